@@ -30,6 +30,8 @@ const hunted = {
   expects: z.string().min(1),
   /** The built-in scenario that is hunted. */
   scenario: z.string().min(1),
+  /** The seed that found it last, which is tried first. */
+  foundAt: z.int().min(1).optional(),
   /** The faults of the smallest plan known that finds it. */
   leastFaults: z.int().min(0).max(1000).optional(),
 };
@@ -102,7 +104,7 @@ function readCorpusFile<One, Several>(file: string, forms: Forms<One, Several>):
   const data = valueOf(file, readSource(file, FILE_BYTES_MAX));
   const [single, several] = forms;
   if (!Array.isArray(data)) {
-    const fields = Object.keys(single.shape).filter((name) => name !== 'leastFaults');
+    const fields = Object.keys(single.shape).filter((name) => name !== 'leastFaults' && name !== 'foundAt');
     throw new UsageError(`${file}: expected a list of bugs, [{ ${fields.join(', ')} }]`);
   }
   if (data.length === 0) throw new UsageError(`${file}: holds no bug; give at least one`);

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { z } from 'zod';
 import { ownMistakeOf } from '../../sim/properties/own-mistake.js';
 import type { PlantedBug } from './corpus.js';
+import { scout, type ScoutedSeed } from './scout.js';
 
 const huntDocument = z.object({
   scenario: z.string(),
@@ -26,7 +27,7 @@ export interface MutantBudget {
 export interface MutantOutcome {
   readonly bug: PlantedBug;
   readonly found: boolean;
-  /** The seed at which the expected property failed first. */
+  /** The seed at which the expected property failed. */
   readonly seed: number | undefined;
   readonly step: string | undefined;
   readonly fingerprint: string | undefined;
@@ -54,11 +55,13 @@ export function runCli(
   });
 }
 
-const BATCH_MAX = 200;
 /** What a process may take beyond its time, to begin and to write its document. */
 const GRACE_MS = 60_000;
 
-/** Hunts in growing batches of seeds, since most bugs show in the first few, until the expected property has failed or the budget is spent. */
+/**
+ * Tries the seed that found the bug last, and then all from the first on, until the expected property has failed or the
+ * budget is spent. A scout looks for the seed, and a hunt of that seed decides.
+ */
 export async function huntMutant(
   cli: string,
   bug: PlantedBug,
@@ -84,19 +87,30 @@ export async function huntMutant(
       wallMs: performance.now() - startedMs,
     };
   };
-  let batch = 1;
-  for (let from = 1; from <= budget.lastSeed; from += batch, batch = Math.min(BATCH_MAX, batch * 2)) {
-    const leftMs = budget.wallMs - (performance.now() - startedMs);
-    if (leftMs <= 0) break;
-    const to = Math.min(budget.lastSeed, from + batch - 1);
-    for (const run of await huntSeeds(cli, bug.scenario, from, to, leftMs, outDirectory)) {
-      seedsRun++;
-      steps += run.steps;
-      if (run.violations.some((violation) => isExpected(bug, violation))) return outcome(run);
-      for (const { property } of run.violations) alsoFailed.add(property);
+  const leftMs = (): number => budget.wallMs - (performance.now() - startedMs);
+  const count = (run: Omit<ScoutedSeed, 'seed'>): void => {
+    seedsRun++;
+    steps += run.steps;
+    for (const property of run.failed) alsoFailed.add(property);
+  };
+  const hitAt = async (seed: number): Promise<HuntRun | undefined> => {
+    const run = await huntSeed(cli, bug.scenario, seed, leftMs(), outDirectory);
+    if (run === undefined) return undefined;
+    const isHit = run.violations.some((violation) => isExpected(bug, violation));
+    count({ steps: run.steps, failed: isHit ? [] : run.violations.map(({ property }) => property) });
+    return isHit ? run : undefined;
+  };
+  const firstTried = bug.foundAt !== undefined && bug.foundAt <= budget.lastSeed ? bug.foundAt : 1;
+  let hit = await hitAt(firstTried);
+  for (let next = firstTried === 1 ? 2 : 1; hit === undefined && next <= budget.lastSeed && leftMs() > 0; next++) {
+    for await (const run of scout(cli, bug.scenario, next, budget.lastSeed)) {
+      if (run.failed.includes(bug.expects)) break;
+      count(run);
+      if (++next > budget.lastSeed || leftMs() <= 0) return outcome();
     }
+    hit = await hitAt(next);
   }
-  return outcome();
+  return outcome(hit);
 }
 
 /** A property that a bug makes throw has not said what is wrong. */
@@ -104,33 +118,29 @@ function isExpected({ expects }: PlantedBug, violation: HuntRun['violations'][nu
   return violation.property === expects && ownMistakeOf(violation) === undefined;
 }
 
-async function huntSeeds(
+async function huntSeed(
   cli: string,
   scenario: string,
-  from: number,
-  to: number,
+  seed: number,
   budgetMs: number,
   outDirectory: string,
-): Promise<readonly HuntRun[]> {
+): Promise<HuntRun | undefined> {
   const args = [
     'hunt',
     scenario,
     '--seeds',
-    `${from}..${to}`,
+    `${seed}..${seed}`,
     '--workers',
     '1',
-    '--keep-going',
-    '--time-budget',
-    `${Math.ceil(budgetMs / 1000)}s`,
     '--json',
     '-',
     '--out',
     outDirectory,
   ];
-  const { stdout, stderr, code } = await runCli(cli, args, budgetMs + GRACE_MS);
-  if (code === -1) return [];
+  const { stdout, stderr, code } = await runCli(cli, args, Math.max(0, budgetMs) + GRACE_MS);
+  if (code === -1) return undefined;
   try {
-    return huntDocument.parse(JSON.parse(stdout)).runs;
+    return huntDocument.parse(JSON.parse(stdout)).runs[0];
   } catch (error) {
     throw new Error(
       `the hunt of ${scenario} printed no document (exit ${code}): ${(error as Error).message}\n${stderr.slice(-2000)}`,
