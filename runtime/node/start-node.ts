@@ -51,6 +51,8 @@ export interface NodeOptions {
    * and nothing waits; the death of the process loses nothing either way. Default `synced`.
    */
   readonly journal?: 'synced' | 'written';
+  /** Types of observations that the journal leaves out, since nobody reads them there. `observed` still sees them. */
+  readonly notJournaled?: ReadonlySet<string>;
   /**
    * Whether an actor's messages are copied for their receivers in this node. `share` is faster, and only for actors that
    * never change what they have sent, stored or been given, nor does who does their work; `freezeMessages` of a run in
@@ -330,6 +332,7 @@ class NodeHost implements RunningNode {
       directory,
       node,
       zoneDataVersion,
+      leftOut: this.options.notJournaled,
       isSynced: durability !== 'written',
       ...(observed === undefined ? {} : { written: (record) => observed.call(this.options, record) }),
       failed: (reason) => this.#halt(reason),

@@ -23,6 +23,8 @@ export class SystemTimers implements Timers {
   #order = 0;
   #timeout: NodeJS.Timeout | undefined;
   #wakesUs = Infinity;
+  /** Wakes for timers without delay, once the event loop has taken in what has arrived: setTimeout waits a millisecond. */
+  #immediate: NodeJS.Immediate | undefined;
 
   constructor(
     private readonly clock: Clock,
@@ -39,7 +41,8 @@ export class SystemTimers implements Timers {
     this.#armed.set(token, armed);
     this.#dropIdle();
     push(this.#heap, armed);
-    if (dueUs < this.#wakesUs) this.#waitUntil(dueUs);
+    if (delayUs <= 0) this.#wakeAtOnce();
+    else this.#wakeBy(dueUs);
   }
 
   cancel(token: number): void {
@@ -49,20 +52,33 @@ export class SystemTimers implements Timers {
 
   cancelAll(): void {
     clearTimeout(this.#timeout);
+    clearImmediate(this.#immediate);
+    this.#immediate = undefined;
     this.#wakesUs = Infinity;
     this.#armed.clear();
     this.#heap = [];
   }
 
-  #waitUntil(dueUs: number): void {
+  #wakeAtOnce(): void {
+    this.#immediate ??= setImmediate(() => {
+      this.#immediate = undefined;
+      this.#wake();
+    });
+  }
+
+  #wakeBy(dueUs: number): void {
+    if (dueUs >= this.#wakesUs) return;
     clearTimeout(this.#timeout);
     this.#wakesUs = dueUs;
     const leftMs = Math.ceil((dueUs - this.clock.monotonicUs()) / 1000);
-    this.#timeout = setTimeout(() => this.#wake(), Math.min(Math.max(0, leftMs), LONGEST_PIECE_MS));
+    const ring = (): void => {
+      this.#wakesUs = Infinity;
+      this.#wake();
+    };
+    this.#timeout = setTimeout(ring, Math.min(Math.max(0, leftMs), LONGEST_PIECE_MS));
   }
 
   #wake(): void {
-    this.#wakesUs = Infinity;
     const nowUs = this.clock.monotonicUs();
     // What is set meanwhile waits for the next time, or timers without delay would keep everything else from its turn.
     const before = this.#order;
@@ -75,7 +91,8 @@ export class SystemTimers implements Timers {
       }
     } finally {
       const next = this.#first();
-      if (next !== undefined) this.#waitUntil(next.dueUs);
+      if (next === undefined) this.cancelAll();
+      else if (this.#immediate === undefined) this.#wakeBy(next.dueUs);
     }
   }
 

@@ -7,20 +7,28 @@ const LARGE_BYTES = 65_536;
 
 /**
  * The payload of a snapshot's file, byte for byte as `codec.encodePlain([actor, value])` gives it, but that large bytes among the value's own
- * fields are not copied: they are pieces by themselves.
+ * fields, or in lists that are, are not copied: they are pieces by themselves.
  */
 export function payloadInPieces(codec: RecordCodec, actor: string, value: Plain): readonly Uint8Array[] {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value) && !isBytes(value);
   if (!isObject) return [codec.encodePlain([actor, value])];
   const fields = Object.entries(value as PlainObject);
-  if (!fields.some(([, field]) => isLarge(field)) || fields.length > 0xffff) return [codec.encodePlain([actor, value])];
+  if (!fields.some(([, field]) => holdsLarge(field)) || fields.length > 0xffff)
+    return [codec.encodePlain([actor, value])];
   const pieces: Uint8Array[] = [listHead(2), codec.encodePlain(actor), objectHead(fields.length)];
-  for (const [name, field] of fields) {
-    pieces.push(codec.encodePlain(name));
-    if (isLarge(field)) pieces.push(largeBytesHead(field.length), field);
-    else pieces.push(codec.encodePlain(field));
-  }
+  const add = (part: Plain): void => {
+    if (isLarge(part)) pieces.push(largeBytesHead(part.length), part);
+    else if (Array.isArray(part) && holdsLarge(part)) {
+      pieces.push(listHead(part.length));
+      part.forEach(add);
+    } else pieces.push(codec.encodePlain(part));
+  };
+  for (const field of fields) field.forEach(add);
   return pieces;
+}
+
+function holdsLarge(field: Plain): boolean {
+  return isLarge(field) || (Array.isArray(field) && field.some(isLarge));
 }
 
 function isBytes(value: Plain): value is Uint8Array {

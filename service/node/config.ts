@@ -202,8 +202,8 @@ export function readConfig(file: string): NodeConfig {
  */
 export function singleNodeConfig(folder: string, slots: number): NodeConfig {
   const listen = '127.0.0.1:0';
-  // There is nobody whose votes or heartbeats could be late.
-  const coordinatorOptions = { electionTimeoutMs: { min: 60, max: 90 }, heartbeatMs: 30 };
+  // There is nobody whose votes or heartbeats could be late, and nobody to make way for when the disk is slow.
+  const coordinatorOptions = { electionTimeoutMs: { min: 60, max: 90 }, heartbeatMs: 30, checkDisk: false };
   const raft = { coordinator: 'raft', coordinatorOptions };
   const values = { node: 'n1', cluster: 'single', listen, ...raft, dataDirectory: folder, slots };
   return withAbsolutePaths(configSchema.parse(values), process.cwd());

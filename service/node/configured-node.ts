@@ -21,6 +21,7 @@ import { Membership } from './membership.js';
 import { StatusPart } from './node-status.js';
 import type { NodePart } from './part.js';
 import { quorumPart } from './quorum-part.js';
+import { ROUTINE_OBSERVATIONS } from './routine-observations.js';
 import { newestVersionOf, upgradePart } from './upgrade-part.js';
 
 export interface ConfiguredNodeOptions {
@@ -78,6 +79,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     newestVersion: newestVersionOf(config),
     allowPlaintext: config.allowPlaintext,
     journal: config.journal ?? 'written',
+    ...(config.journal === undefined ? { notJournaled: ROUTINE_OBSERVATIONS } : {}),
     // None of the actors here changes what it has sent or been given.
     isolation: 'share',
     limits: definedOnly(config.limits),

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { readJournal } from '../../runtime/node/index.js';
 import type { Observation } from '../../runtime/observation.js';
 import { readConfig } from '../node/config.js';
 import { startConfiguredNode } from '../node/configured-node.js';
@@ -15,7 +16,9 @@ tasks:
 `;
 
 /** What a node with a schedule observes until it has audited some of its ticks. */
-async function observedWith(settings: object): Promise<readonly Observation[]> {
+async function observedWith(
+  settings: object,
+): Promise<Readonly<Record<'observed' | 'journaled', readonly Observation[]>>> {
   const directory = mkdtempSync(join(folder, 'node-'));
   const config = {
     node: 'n1',
@@ -42,7 +45,7 @@ async function observedWith(settings: object): Promise<readonly Observation[]> {
   } finally {
     await node.stop();
   }
-  return observed;
+  return { observed, journaled: readJournal(join(directory, 'data')).records.map(({ observation }) => observation) };
 }
 
 function typesOf(observed: readonly Observation[]): readonly string[] {
@@ -51,11 +54,13 @@ function typesOf(observed: readonly Observation[]): readonly string[] {
 
 it('holds the ticks of schedules against the calendar, and tells of executions only where the journal is asked for', async () => {
   const [brief, whole] = [await observedWith({}), await observedWith({ journal: 'written' })];
-  for (const observed of [brief, whole]) {
+  for (const observed of [brief.observed, brief.journaled, whole.journaled]) {
     expect(typesOf(observed)).toContain('tick-recorded');
     expect(typesOf(observed)).not.toContain('tick-unaccounted');
     expect(typesOf(observed)).not.toContain('tick-unknown');
   }
-  expect(typesOf(brief)).not.toContain('execution-changed');
-  expect(typesOf(whole)).toContain('execution-changed');
+  expect(typesOf(brief.observed)).not.toContain('execution-changed');
+  expect(typesOf(brief.journaled)).not.toContain('attempt-reported');
+  expect(typesOf(whole.journaled)).toContain('execution-changed');
+  expect(whole.journaled).toEqual(whole.observed);
 });

@@ -14,6 +14,8 @@ export interface JournalOptions {
   readonly maxFiles?: number;
   /** Whether what is recorded is to survive the death of the machine too. Default true. */
   readonly isSynced?: boolean;
+  /** Types of observations that get no line. `written` is told of them all the same, in their order. */
+  readonly leftOut?: ReadonlySet<string> | undefined;
   /** Told of each record once it has been handed to the operating system. */
   written?(record: ObservedRecord): void;
   /** Writing failed: what was observed last may not be durable, and the node must stop. */
@@ -63,9 +65,10 @@ export class ObservationJournal {
 
   record(record: ObservedRecord): void {
     if (this.#state !== 'open') return;
+    if (this.options.leftOut?.has(record.observation.type) === true) return this.#tellLater(record);
     if (this.#size + this.#lines.length > (this.options.maxFileBytes ?? 64 * 1024 * 1024)) this.#setAside();
     if (record.incarnation !== this.#incarnation) this.#addHeader(record.incarnation);
-    if (this.options.written !== undefined) this.#records.push(record);
+    this.#tellLater(record);
     this.#add(encodeRecord(record));
   }
 
@@ -75,9 +78,9 @@ export class ObservationJournal {
    */
   afterDurable(output: () => void): void {
     if (this.#state !== 'open') return;
-    if (this.#waiting.length === 0 && this.#durable === this.#recorded) return output();
+    if (this.#waiting.length === 0 && this.#durable === this.#recorded && this.#isFlushed) return output();
     this.#waiting.push({ upTo: this.#recorded, run: output });
-    if (this.#isSynced && this.#lines === '') this.#sync();
+    if (this.#isSynced && this.#isFlushed) this.#sync();
   }
 
   /** Hands over what waits for the end of the event, which may never come: the process is about to end. */
@@ -124,14 +127,24 @@ export class ObservationJournal {
     this.#add(encodeHeader({ node, incarnation, zoneDataVersion, startedWallMs: Date.now() }));
   }
 
+  get #isFlushed(): boolean {
+    return this.#lines === '' && this.#records.length === 0;
+  }
+
+  #tellLater(record: ObservedRecord): void {
+    if (this.options.written === undefined) return;
+    if (this.#isFlushed) queueMicrotask(() => this.flush());
+    this.#records.push(record);
+  }
+
   #add(line: string): void {
-    if (this.#lines === '') queueMicrotask(() => this.flush());
+    if (this.#isFlushed) queueMicrotask(() => this.flush());
     this.#lines += line;
     this.#recorded++;
   }
 
   #write(): void {
-    if (this.#lines === '') return;
+    if (this.#isFlushed) return;
     const bytes = Buffer.from(this.#lines);
     const records = this.#records;
     this.#lines = '';

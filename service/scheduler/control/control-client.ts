@@ -1,7 +1,13 @@
 import { connect, type Socket } from 'node:net';
 import { REQUEST_TIMEOUT_MS } from '../scheduler-client.js';
 import { controlPath } from './control-server.js';
-import { LineReader, type ControlAnswer, type ControlQuestion, type ControlResult } from './control-protocol.js';
+import {
+  LineReader,
+  LineWriter,
+  type ControlAnswer,
+  type ControlQuestion,
+  type ControlResult,
+} from './control-protocol.js';
 
 /** A request failed. `mayHaveHappened` says whether what was asked for may have taken place all the same. */
 export class ControlError extends Error {
@@ -24,9 +30,11 @@ const OPERATIONS: ReadonlySet<ControlQuestion['verb']> = new Set(['backup', 'cha
 /** Speaks with the node whose data directory this is. */
 export class ControlClient {
   readonly #waiting = new Map<number, { resolve(result: ControlResult): void; reject(error: Error): void }>();
+  readonly #writer: LineWriter;
   #requests = 0;
 
   private constructor(private readonly socket: Socket) {
+    this.#writer = new LineWriter(socket);
     const reader = new LineReader(MAX_ANSWER_BYTES, (line) => this.#line(line));
     socket.on('data', (chunk) => {
       if (!reader.push(chunk)) socket.destroy(new Error('an answer is too long'));
@@ -71,7 +79,7 @@ export class ControlClient {
         };
       };
       this.#waiting.set(id, { resolve: over(resolve), reject: over(reject) });
-      this.socket.write(`${JSON.stringify({ id, ...question })}\n`);
+      this.#writer.write({ id, ...question });
     });
   }
 

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { isNodeId } from '../../../runtime/address.js';
@@ -97,10 +98,33 @@ export class LineReader {
     let rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     for (let end = rest.indexOf(0x0a); end >= 0; end = rest.indexOf(0x0a)) {
       if (end > this.maxBytes) return false;
-      this.line(rest.subarray(0, end).toString('utf8'));
+      this.line(rest.toString('utf8', 0, end));
       rest = rest.subarray(end + 1);
     }
     this.#rest = rest;
     return rest.length <= this.maxBytes;
+  }
+}
+
+/** Writes documents as lines. Those of one turn of the event loop leave in one piece. */
+export class LineWriter {
+  #lines = '';
+
+  constructor(private readonly socket: Socket) {}
+
+  /** About the bytes that the other end has yet to take. */
+  get waitingBytes(): number {
+    return this.#lines.length + this.socket.writableLength;
+  }
+
+  write(document: object): void {
+    const line = `${JSON.stringify(document)}\n`;
+    if (this.#lines === '') setImmediate(() => this.flush());
+    this.#lines += line;
+  }
+
+  flush(): void {
+    if (this.#lines !== '' && this.socket.writable) this.socket.write(this.#lines);
+    this.#lines = '';
   }
 }

@@ -13,6 +13,7 @@ import {
   CONTROL_SOCKET,
   controlRequest,
   LineReader,
+  LineWriter,
   MAX_CONNECTIONS,
   MAX_LINE_BYTES,
   MAX_REQUESTS_UNDER_WAY,
@@ -74,7 +75,8 @@ export class ControlServer implements NodePart {
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     for (const socket of this.#sockets) {
-      socket.end();
+      // Answers of this turn of the event loop leave first.
+      setImmediate(() => socket.end());
       setTimeout(() => socket.destroy(), CLOSE_GRACE_MS).unref();
     }
     await closed;
@@ -104,7 +106,7 @@ type Operation = Extract<ControlQuestion, { verb: 'backup' | 'change-members' }>
 /** One connection of the command line. */
 class ControlSession {
   readonly #scheduler: SchedulerClient;
-  #isGathering = false;
+  readonly #writer: LineWriter;
 
   constructor(
     private readonly socket: Socket,
@@ -113,10 +115,12 @@ class ControlSession {
     private readonly findOutage: () => string | undefined,
   ) {
     this.#scheduler = new SchedulerClient(node, findOutage);
+    this.#writer = new LineWriter(socket);
     const reader = new LineReader(MAX_LINE_BYTES, (line) => void this.#serve(line));
     socket.on('data', (chunk) => {
       if (reader.push(chunk)) return;
       this.#refuse(null, `a request is longer than ${MAX_LINE_BYTES} bytes`);
+      this.#writer.flush();
       socket.destroySoon();
     });
   }
@@ -128,15 +132,14 @@ class ControlSession {
   async #serve(line: string): Promise<void> {
     const request = parseRequest(line);
     if ('fault' in request) return this.#refuse(request.id, request.fault);
-    const { id, ...question } = request;
-    if (question.verb === 'status') {
+    const { id, verb: type, ...fields } = request;
+    if (type === 'status') {
       return this.#write({ id, ok: true, result: { type: 'status', ...this.status() } });
     }
-    if (question.verb === 'backup' || question.verb === 'change-members') return this.#operate(id, question);
+    if (type === 'backup' || type === 'change-members') return this.#operate(id, request);
     if (this.#scheduler.waitingCount >= MAX_REQUESTS_UNDER_WAY) {
       return this.#refuse(id, `${MAX_REQUESTS_UNDER_WAY} requests wait already; wait for their answers`);
     }
-    const { verb: type, ...fields } = question;
     this.#write({ id, ...(await this.#scheduler.ask({ type, ...fields } as SchedulerRequest)) });
   }
 
@@ -167,21 +170,9 @@ class ControlSession {
 
   #write(answer: ControlAnswer): void {
     if (!this.socket.writable) return;
-    this.#gather();
-    this.socket.write(`${JSON.stringify(answer)}\n`);
+    this.#writer.write(answer);
     // A client that asks and does not read is let go.
-    if (this.socket.writableLength > 16 * MAX_LINE_BYTES) this.socket.destroy();
-  }
-
-  /** Answers that come together leave in one piece. */
-  #gather(): void {
-    if (this.#isGathering) return;
-    this.#isGathering = true;
-    this.socket.cork();
-    setImmediate(() => {
-      this.#isGathering = false;
-      this.socket.uncork();
-    });
+    if (this.#writer.waitingBytes > 16 * MAX_LINE_BYTES) this.socket.destroy();
   }
 }
 

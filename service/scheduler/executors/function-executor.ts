@@ -1,5 +1,5 @@
 import { pathToFileURL } from 'node:url';
-import { copyIfPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../../runtime/data.js';
+import { copyIfPlain, copyPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../../runtime/data.js';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { WorkResult } from '../../../runtime/ports.js';
 import type { WorkInput } from '../../../scheduler/worker/work-input.js';
@@ -62,15 +62,15 @@ export class FunctionExecutor implements Executor {
     const attempt = new FunctionAttempt(name, input, done);
     const { taskId, executionId, attempt: number, fencingToken, nominalMs } = input;
     attempt.call(() =>
-      found(structuredClone(given), {
+      found(copyPlain(given), {
         taskId,
         executionId,
         attempt: number,
         fencingToken,
         nominalMs,
         sinkUrl: this.sinkUrl,
-        steps: structuredClone(input.stepsBefore ?? {}),
-        ...(input.element === undefined ? {} : { element: structuredClone(input.element) }),
+        steps: copyPlain(input.stepsBefore ?? {}),
+        ...(input.element === undefined ? {} : { element: copyPlain(input.element) }),
         clock: this.lamport(),
         get signal() {
           return attempt.signal;
