@@ -11,6 +11,8 @@ export type SchedulerObservation =
   | { readonly type: 'task-rejected'; readonly submissionId: string; readonly reason: string }
   | { readonly type: 'planner-active' | 'planner-inactive'; readonly token: number }
   | { readonly type: 'dispatcher-active' | 'dispatcher-inactive'; readonly token: number }
+  /** The dispatcher has written down where it is, under its guard, at `revision`. */
+  | { readonly type: 'dispatcher-announced'; readonly token: number; readonly revision: number }
   | { readonly type: 'conductor-active' | 'conductor-inactive'; readonly token: number }
   /** A transaction under the dispatcher's guard gave so many executions to workers, at `revision`. */
   | {
@@ -31,7 +33,9 @@ export type SchedulerObservation =
       readonly executionId: string;
       readonly attempt: number;
     }
-  | ({ readonly type: 'attempt-claimed' | 'attempt-started' } & AttemptFields)
+  /** `dispatcherToken`: who gave it to this worker, where its record says so. */
+  | ({ readonly type: 'attempt-claimed'; readonly dispatcherToken?: number } & AttemptFields)
+  | ({ readonly type: 'attempt-started' } & AttemptFields)
   /** The worker gave it up: its claim or its lease is gone. */
   | ({ readonly type: 'attempt-preempted'; readonly reason: string } & AttemptFields)
   | AttemptReported
@@ -167,6 +171,11 @@ export const observed = Object.freeze({
   plannerActive: (token: number): SchedulerObservation => ({ type: 'planner-active', token }),
   plannerInactive: (token: number): SchedulerObservation => ({ type: 'planner-inactive', token }),
   dispatcherActive: (token: number): SchedulerObservation => ({ type: 'dispatcher-active', token }),
+  dispatcherAnnounced: (token: number, revision: number): SchedulerObservation => ({
+    type: 'dispatcher-announced',
+    token,
+    revision,
+  }),
   dispatcherInactive: (token: number): SchedulerObservation => ({ type: 'dispatcher-inactive', token }),
   conductorActive: (token: number): SchedulerObservation => ({ type: 'conductor-active', token }),
   conductorInactive: (token: number): SchedulerObservation => ({ type: 'conductor-inactive', token }),
@@ -209,12 +218,15 @@ export const observed = Object.freeze({
     attempt,
   }),
 
-  attemptClaimed: (executionId: string, attempt: number, token: number): SchedulerObservation => ({
-    type: 'attempt-claimed',
-    executionId,
-    attempt,
-    token,
-  }),
+  attemptClaimed: (
+    executionId: string,
+    attempt: number,
+    token: number,
+    dispatcherToken?: number,
+  ): SchedulerObservation =>
+    dispatcherToken === undefined
+      ? { type: 'attempt-claimed', executionId, attempt, token }
+      : { type: 'attempt-claimed', executionId, attempt, token, dispatcherToken },
   attemptStarted: (executionId: string, attempt: number, token: number): SchedulerObservation => ({
     type: 'attempt-started',
     executionId,

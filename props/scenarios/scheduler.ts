@@ -35,6 +35,7 @@ import {
   drawOverlaps,
   drawPriorities,
   drawRhythm,
+  drawRush,
   drawVainLimits,
   drawWorkflows,
   drawWorkload,
@@ -213,6 +214,12 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
   const isConducted = isUpgraded && coordinator !== 'gossip';
   const workflows = isConducted ? drawWorkflows(random, CLIENTS, FAULT_MS) : [];
   const all = [...overlapping, ...workflows].sort((a, b) => a.atMs - b.atMs);
+  const queued = isConducted
+    ? drawLimits(random, drawPriorities(random, all))
+    : isUpgraded
+      ? drawVainLimits(random, all)
+      : all;
+  const rush = isConducted ? drawRush(random, CLIENTS, FAULT_MS) : [];
   return {
     nodes: [
       ...members.map((id) => node(id, 'member', 'server')),
@@ -220,11 +227,7 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
       ...CLIENTS.map((id) => node(id, 'client', 'client')),
       { ...node(SINK_NODE, 'sink', 'sink'), params: null },
     ],
-    workload: isConducted
-      ? drawLimits(random, drawPriorities(random, all))
-      : isUpgraded
-        ? drawVainLimits(random, all)
-        : all,
+    workload: [...queued, ...rush].sort((a, b) => a.atMs - b.atMs),
   };
 }
 

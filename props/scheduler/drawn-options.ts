@@ -72,6 +72,10 @@ function drawCoordinatorOptions(random: Random, coordinator: Coordinator['name']
         forwardTimeoutMs: pick(declared.forwardTimeoutMs, 300),
         maxEntriesPerAppend: pick(declared.maxEntriesPerAppend, 1, 8),
         maxAppendsInFlight: pick(declared.maxAppendsInFlight, 1, 2),
+        // Members then restart from snapshots, and catch up by them.
+        compactAfterEntries: pick(declared.compactAfterEntries, 150),
+        keepEntries: pick(declared.keepEntries, 10),
+        snapshotStepBytes: pick(declared.snapshotStepBytes, 16_384),
       };
     }
     case 'etcd':

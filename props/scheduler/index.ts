@@ -55,6 +55,7 @@ export { factOf } from './facts.js';
 export { schedulerFigures } from './figures.js';
 export { SINK_NODE, simulateTaskWork } from './users/simulated-work.js';
 export { submitter } from './users/submitter.js';
+export { drawRush } from './users/rush.js';
 export { drawWorkflows } from './users/workflows.js';
 export { ALL_OPERATIONS, drawOperations, drawOverlaps, drawRhythm, drawWorkload } from './users/workload.js';
 export { drawLimits, drawPriorities, drawVainLimits } from './users/queued-tasks.js';

@@ -30,11 +30,11 @@ export function findMisplaced(entries: ReadonlyMap<string, KeyValue>): string | 
   for (const { key, value, modRevision } of entries.values()) {
     if (isPlace(key)) {
       const sign = entries.get(openKey(lastPartOf(key)));
-      if (sign === undefined || placeIn(sign.value) !== key) return `nothing points to ${key}`;
+      if (sign === undefined || placeIn(sign) !== key) return `nothing points to ${key}`;
       if (sign.modRevision !== modRevision)
         return `${key} is of revision ${modRevision}, its sign of ${sign.modRevision}`;
     } else if (key.startsWith(KEYS.openExecutions)) {
-      const place = placeIn(value);
+      const place = placeIn({ key, value });
       if (place !== undefined && !entries.has(place)) return `${key} points to ${place}, where nothing is`;
     }
   }

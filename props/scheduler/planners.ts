@@ -1,3 +1,4 @@
+import { revisionOfToken } from '../../scheduler/store/places.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { watching } from '../watching.js';
@@ -16,9 +17,17 @@ export function deposedPlannersCommitNothing(): Monitor {
   return deposedCommitNothing('planner', plannersCommitIn);
 }
 
-/** The same of dispatchers: once one has given out or taken back executions, none with a lower token does. */
+/** The same of dispatchers: once one has committed anything, none with a lower token gives out or takes back work. */
 export function deposedDispatchersCommitNothing(): Monitor {
-  return deposedCommitNothing('dispatcher', (record) => factOf(record, 'executions-assigned', 'execution-taken-back'));
+  return deposedCommitNothing('dispatcher', dispatchersCommitIn);
+}
+
+/** A deposed dispatcher hears no answers any more, so what it still gives out is seen by the worker that gets it. */
+function dispatchersCommitIn(record: ObservedRecord): Commit | undefined {
+  const fact = factOf(record, 'attempt-claimed', 'dispatcher-announced', 'executions-assigned', 'execution-taken-back');
+  if (fact?.type !== 'attempt-claimed') return fact;
+  const { dispatcherToken, token } = fact;
+  return dispatcherToken === undefined ? undefined : { token: dispatcherToken, revision: revisionOfToken(token) };
 }
 
 function deposedCommitNothing(office: string, commitIn: (record: ObservedRecord) => Commit | undefined): Monitor {

@@ -6,6 +6,9 @@ import type { Plain } from '../../runtime/data.js';
  */
 export const CLUSTER_VERSION_KEY = 'cluster/version';
 
+/** From this version on all nodes of a cluster understand transactions, snapshots and records that are packed. */
+export const PACKING_VERSION = 7;
+
 /** What is stored there, as a number: 1 where it says nothing of that kind. */
 export function clusterVersionOf(value: Plain): number {
   const { version } = (value ?? {}) as { readonly version?: unknown };

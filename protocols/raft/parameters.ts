@@ -19,6 +19,11 @@ export interface RaftParameters extends PlainObject {
   readonly checkQuorum: boolean;
   /** A leader whose disk has completed nothing of what it wrote for the greatest election time-out makes way: it can answer nobody. */
   readonly checkDisk: boolean;
+  /**
+   * A leader that has committed all of its log tells its followers at once, not by the next heartbeat: for groups whose
+   * followers act on what they apply. It costs a round of messages where proposals come one by one.
+   */
+  readonly announceCommit: boolean;
   /** Who is to lead if it can: integers by member, the same at all members; 0 where absent. Safety does not rest on them. */
   readonly priorities: { readonly [member: NodeId]: number };
   /**
@@ -39,7 +44,7 @@ export interface RaftParameters extends PlainObject {
   readonly maxBytesInFlight: number;
   /** A snapshot is taken when so many entries were applied since the last (§7). */
   readonly compactAfterEntries: number;
-  /** Entries that stay in the log before a snapshot's end, for followers that are a little behind; 0 for none. */
+  /** Entries that stay in the log before a snapshot's end, for followers that are a little behind: up to 32 MiB of them; 0 for none. */
   readonly keepEntries: number;
   /**
    * Bytes of a snapshot that are made in one turn; a larger one is made and written while the member goes on. A machine whose state grows that
@@ -73,6 +78,7 @@ export const RAFT_DEFAULTS: Omit<RaftParameters, 'members'> = Object.freeze({
   leaderStickiness: true,
   checkQuorum: true,
   checkDisk: true,
+  announceCommit: false,
   leaseReads: null,
   priorities: Object.freeze({}),
   forwardTimeoutMs: 3000,

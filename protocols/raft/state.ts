@@ -89,6 +89,8 @@ export interface RaftState {
   /** Invariant: `applied = commit <= lastIndex` at the end of every turn. */
   commit: number;
   applied: number;
+  /** Estimated bytes of the entries that were applied since the last snapshot was begun. */
+  appliedBytes: number;
   readonly replica: Replica;
   /** The last one taken or installed, as it is on disk. */
   snapshot: Snapshot | undefined;
@@ -163,6 +165,7 @@ export function initialState(parameters: RaftParameters, machine: AnyStateMachin
     leader: '',
     commit: 0,
     applied: 0,
+    appliedBytes: 0,
     replica: { machine: machine.init(), requests: new Map(), sessions: noSessions(), stateHash: 0 },
     snapshot: undefined,
     taking: undefined,

@@ -9,14 +9,19 @@ import {
   imageOfStore,
   imageWithoutEntries,
   LISTED_MAX,
+  mayPack,
+  packEntry,
+  packOutcome,
   readFrozen,
   readStore,
   storeOfImage,
   thawEntries,
+  unpackTransaction,
   versionBefore,
   type Applied,
   type Change,
   type LeaseCheckpoint,
+  type PackedTransaction,
   type Store,
   type StoreCommand,
   type StoreEntry,
@@ -71,11 +76,15 @@ export interface ReplicatedStoreOptions {
 export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMachine<Store> {
   return Object.freeze({
     init: () => emptyStore(options.limits),
-    toImage: (store: Store) => imageOfStore(store),
+    toImage(store: Store) {
+      const image = imageOfStore(store);
+      return mayPack(store) ? { ...image, entries: image.entries.map(packEntry) } : image;
+    },
     ofImage: (image: Plain) => storeOfImage(image as StoreImage),
     inParts: storeInParts,
     summary: (store: Store) => summaryOf(store, options),
-    apply: (store: Store, command: Plain, index: number) => applyEntry(store, command as StoreEntry, index, options),
+    apply: (store: Store, command: Plain, index: number) =>
+      applyEntry(store, command as StoreEntry | PackedTransaction, index, options),
     query: (store: Store, query: Plain) => answerQuery(store, query as StoreQuery),
   });
 }
@@ -85,13 +94,16 @@ const storeInParts: ImageInParts<Store> = Object.freeze({
     freezeEntries(store);
     return { image: imageWithoutEntries(store), list: 'entries', length: store.entries.size };
   },
-  next: readFrozen,
+  next(store: Store, most: number) {
+    const entries = readFrozen(store, most);
+    return store.frozen?.mayPack === true ? entries.map(packEntry) : entries;
+  },
   end: thawEntries,
 });
 
 function applyEntry(
   store: Store,
-  entry: StoreEntry,
+  entry: StoreEntry | PackedTransaction,
   index: number,
   options: ReplicatedStoreOptions,
 ): { result: Plain; notice: Plain } {
@@ -100,11 +112,12 @@ function applyEntry(
     const noted: StoreNotice = { kind: 'noted', index, checkpoint: entry };
     return { result: null, notice: noted };
   }
-  const applied = applyCommand(store, entry.kind === 'lease-expire' ? entry : { ...entry, requestId: '' });
+  const command = entry.kind === 'packed-txn' ? unpackTransaction(entry) : entry;
+  const applied = applyCommand(store, command.kind === 'lease-expire' ? command : { ...command, requestId: '' });
   const events = eventsToTell(store, applied.events, options);
   const told: Applied = { ...applied, outcome: withoutResults(applied), events };
-  const notice: StoreNotice = { kind: 'applied', index, command: withoutOperations(entry), applied: told };
-  return { result: applied.outcome, notice: notice };
+  const notice: StoreNotice = { kind: 'applied', index, command: withoutOperations(command), applied: told };
+  return { result: entry.kind === 'packed-txn' ? packOutcome(applied.outcome) : applied.outcome, notice };
 }
 
 function withoutResults({ outcome }: Applied): Applied['outcome'] {

@@ -1,10 +1,11 @@
 import type { KeyValue } from '../coordinator/index.js';
+import { mayPack } from './packing/packed-entry.js';
 import { addKey, emptyKeys, keysWithin } from './sorted-keys.js';
 import type { Store } from './store.js';
 
 /** From now on `readFrozen` gives the entries as they are. */
 export function freezeEntries(store: Store): void {
-  store.frozen = { readTo: '', before: new Map(), changedKeys: emptyKeys() };
+  store.frozen = { mayPack: mayPack(store), readTo: '', before: new Map(), changedKeys: emptyKeys() };
 }
 
 export function thawEntries(store: Store): void {

@@ -58,9 +58,7 @@ function dropOldest(store: ChangeHistory, count: number): readonly Change[] {
 
 /** The oldest revision that is kept superseded versions which nobody can read any more, just as those before it. */
 function forgetDropped(store: Store, dropped: readonly Change[]): void {
-  if (dropped.length === 0) return;
-  for (const change of dropped) forgetVersions(store, change.events);
-  forgetVersions(store, store.history[0]?.events ?? []);
+  if (dropped.length > 0) forgetVersions(store, [...dropped, ...store.history.slice(0, 1)]);
 }
 
 /** The first revision whose events are still there; one more than the last revision where none is. */

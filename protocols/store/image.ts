@@ -2,10 +2,11 @@ import type { KeyValue } from '../coordinator/index.js';
 import type { Outcome } from './command.js';
 import { firstKeptRevision } from './history.js';
 import type { StoreLimits } from './limits.js';
+import { unpackEntry, type PackedEntry } from './packing/packed-entry.js';
 import { digestHex, digestPlain, newDigest } from './plain-value.js';
-import { addKey, keysWithin } from './sorted-keys.js';
+import { appendKey, keysWithin } from './sorted-keys.js';
 import { emptyStore, type Change, type PastVersion, type Store } from './store.js';
-import { noteDeleted, supersede } from './versions.js';
+import { indexPast, supersede } from './versions.js';
 
 /** A store as plain data: what a snapshot holds. Equal stores have equal images. */
 export type StoreImage = {
@@ -56,8 +57,8 @@ function imageWith(store: Store, entries: readonly KeyValue[]): StoreImage {
   };
 }
 
-/** The store of an image that `imageOfStore` made. */
-export function storeOfImage(image: StoreImage): Store {
+/** The store of an image that `imageOfStore` made. Its `entries` may be packed, and come from elsewhere. */
+export function storeOfImage(image: StoreImage, entries: Iterable<KeyValue | PackedEntry> = image.entries): Store {
   const store = emptyStore(image.limits);
   store.revision = image.revision;
   store.compactedRevision = image.compactedRevision;
@@ -65,9 +66,10 @@ export function storeOfImage(image: StoreImage): Store {
   for (const { leaseId, ttlMs, remainingMs } of image.leases) {
     store.leases.set(leaseId, { ttlMs, remainingMs, keys: new Set() });
   }
-  for (const entry of image.entries) {
+  for (const item of entries) {
+    const entry = unpackEntry(item);
     store.entries.set(entry.key, entry);
-    addKey(store.keys, entry.key);
+    appendKey(store.keys, entry.key);
     if (entry.leaseId !== '') store.leases.get(entry.leaseId)?.keys.add(entry.key);
   }
   store.history = [...image.history];
@@ -82,7 +84,7 @@ export function storeOfImage(image: StoreImage): Store {
 
 /** In key order. At most one of each key: what is older still is compacted. */
 function versionsBefore(store: Store, revision: number): PastVersion[] {
-  const found: PastVersion[] = [];
+  const found = store.superseded.filter(({ entry }) => entry.modRevision < revision);
   for (const versions of store.past.values()) {
     const [oldest] = versions;
     if (oldest !== undefined && oldest.entry.modRevision < revision) found.push(oldest);
@@ -102,7 +104,7 @@ function restorePast(store: Store, oldest: readonly PastVersion[]): void {
       else last.delete(entry.key);
     }
   }
-  for (const key of store.past.keys()) if (!store.entries.has(key)) noteDeleted(store, key);
+  indexPast(store);
 }
 
 /** 16 hexadecimal digits that two stores share if and, but for accident, only if they are equal. Costs a walk over all of it. */

@@ -10,6 +10,7 @@ import {
   type Outcome,
   type Store,
 } from './index.js';
+import { indexPast } from './versions.js';
 
 function put(store: Store, ...keys: string[]): void {
   change(
@@ -61,10 +62,17 @@ describe('the past of a store', () => {
       [5, {}],
     ] as const) {
       expect(compact(store, revision).kind).toBe('compacted');
+      indexPast(store);
       const kept = [...store.past].map(([key, list]) => [key, list.length] as const);
       expect(Object.fromEntries(kept)).toEqual(versions);
     }
     expect(store.pastKeys).toEqual(emptyStore().pastKeys);
+  });
+
+  it('forgets what is compacted also where nobody ever asks for it', () => {
+    const store = emptyStore({ historyEvents: 20 });
+    for (let n = 0; n < 500; n++) put(store, `k${n % 3}`);
+    expect(store.superseded.map(({ until }) => until)).toEqual(store.history.slice(1).map(({ revision }) => revision));
   });
 
   it('is compacted up to a revision once, also where that takes nothing away', () => {

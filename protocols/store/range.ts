@@ -69,8 +69,8 @@ function readSelected(store: Store, range: Range): OperationResult {
     revision === 0 ? keysWithin(store.keys, span).map((key) => entryOf(store, key)) : entriesAt(store, span, revision);
   const counted = isCounted(range) ? { count: all.length } : {};
   if (range.countOnly === true) return { kind: 'range', found: [], more: false, ...counted };
-  const chosen = isFiltered(range) ? all.filter((entry) => passes(range, entry)) : all;
-  if (sort !== undefined) sortEntries(chosen, sort);
+  const passing = isFiltered(range) ? all.filter((entry) => passes(range, entry)) : all;
+  const chosen = sort === undefined ? passing : firstInOrder(passing, sort, limit === 0 ? Infinity : limit + 1);
   const more = limit > 0 && chosen.length > limit;
   if (more) chosen.length = limit;
   return { kind: 'range', found: chosen.map((entry) => shown(range, entry)), more, ...counted };
@@ -87,10 +87,19 @@ function isBetween(revision: number, min = 0, max = 0): boolean {
   return revision >= min && (max === 0 || revision <= max);
 }
 
-/** Stable: entries that are alike stay in key order, whichever way they are sorted. */
-function sortEntries(entries: KeyValue[], { by, order }: Sort): void {
+/** Stable: entries that are alike stay in key order, whichever way they are sorted. Only contenders are sorted. */
+function firstInOrder(entries: readonly KeyValue[], { by, order }: Sort, count: number): KeyValue[] {
   const sign = order === 'ascending' ? 1 : -1;
-  entries.sort((left, right) => sign * orderOf(by, left, right));
+  const compare = (left: KeyValue, right: KeyValue): number => sign * orderOf(by, left, right);
+  let first: KeyValue[] = [];
+  let last: KeyValue | undefined;
+  for (const entry of entries) {
+    if (last !== undefined && compare(entry, last) >= 0) continue;
+    if (first.push(entry) < 2 * count) continue;
+    first = first.sort(compare).slice(0, count);
+    last = first.at(-1);
+  }
+  return first.sort(compare).slice(0, count);
 }
 
 function orderOf(by: Sort['by'], left: KeyValue, right: KeyValue): number {

@@ -8,7 +8,7 @@ export interface SortedKeys {
   blocks: string[][];
 }
 
-const BLOCK_MAX = 512;
+const BLOCK_MAX = 128;
 
 export function emptyKeys(): SortedKeys {
   return { blocks: [] };
@@ -55,8 +55,17 @@ export function addKey(keys: SortedKeys, key: string): void {
   const block = keys.blocks[blockIndex] as string[];
   const index = lowerBound(block, key);
   if (block[index] === key) return;
-  block.splice(index, 0, key);
+  if (index === block.length) block.push(key);
+  else block.splice(index, 0, key);
   if (block.length > BLOCK_MAX) keys.blocks.splice(blockIndex + 1, 0, block.splice(BLOCK_MAX >>> 1));
+}
+
+/** The same for keys that mostly come in order, as those of a snapshot do: one comparison each, and full blocks. */
+export function appendKey(keys: SortedKeys, key: string): void {
+  const last = keys.blocks.at(-1);
+  if (last === undefined || key <= at(last, last.length - 1)) addKey(keys, key);
+  else if (last.length < BLOCK_MAX) last.push(key);
+  else keys.blocks.push([key]);
 }
 
 /** Removes a key; does nothing where it is not there. */
@@ -80,7 +89,14 @@ export interface Span {
 export function isWithin(span: Span, key: string): boolean {
   if (span.from !== undefined && key < span.from) return false;
   if (span.end !== undefined && key >= span.end) return false;
-  return key.startsWith(span.prefix);
+  return hasPrefix(key, span.prefix);
+}
+
+/** Keys mostly begin alike, so they are told apart sooner from the end of a prefix than from its start. */
+export function hasPrefix(key: string, prefix: string): boolean {
+  if (key.length < prefix.length) return false;
+  for (let at = prefix.length - 1; at >= 0; at--) if (key.charCodeAt(at) !== prefix.charCodeAt(at)) return false;
+  return true;
 }
 
 /** The least that a key of the span can be. */

@@ -9,8 +9,8 @@ import { emptyKeys, type SortedKeys } from './sorted-keys.js';
  *
  * Invariants: `revision` grows by one for each command that changes a key, and by nothing else; an entry's `leaseId`, where not '',
  * names a lease that lives and whose `keys` hold the entry's key; `history` holds all events of the revisions in
- * `compactedRevision .. revision`, in order; \`past\` holds what is needed to tell the state at any of these, and no more: of each key the
- * versions that were superseded after \`compactedRevision\`, oldest first.
+ * `compactedRevision .. revision`, in order; `past` and `superseded` hold what is needed to tell the state at any of these, and no more: of each key the
+ * versions that were superseded after `compactedRevision`, oldest first.
  */
 export interface Store {
   readonly limits: StoreLimits;
@@ -25,6 +25,8 @@ export interface Store {
   readonly past: Map<string, PastVersion[]>;
   /** The keys of `past` that are not there now. */
   readonly pastKeys: SortedKeys;
+  /** Versions that belong into `past` and are not filed there yet, oldest first; see `indexPast`. */
+  readonly superseded: PastVersion[];
   readonly leases: Map<string, Lease>;
   /** Lease ids ever drawn; the next one follows from it. */
   leasesGranted: number;
@@ -41,6 +43,8 @@ export interface Store {
  * and a change costs something only the first time that a key changes which has not been read yet.
  */
 export interface FrozenEntries {
+  /** Whether the store could be packed at that moment. */
+  readonly mayPack: boolean;
   /** All keys up to this one have been read; '' before the first. */
   readTo: string;
   /** What keys beyond that had, where they have changed since; null: nothing. */
@@ -97,6 +101,7 @@ export function emptyStore(limits: Partial<StoreLimits> = {}): Store {
     entries: new Map(),
     past: new Map(),
     pastKeys: emptyKeys(),
+    superseded: [],
     leases: new Map(),
     leasesGranted: 0,
     history: [],

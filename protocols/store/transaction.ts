@@ -7,7 +7,7 @@ import { commitEvents } from './history.js';
 import { findRevisionFault, readOne, spanOf } from './range.js';
 import { addKey, keysWithin, removeKey } from './sorted-keys.js';
 import type { Store } from './store.js';
-import { noteCreated, noteDeleted, supersede } from './versions.js';
+import { noteCreated, supersede } from './versions.js';
 
 type Failure = Extract<Outcome, { kind: 'failed' }>;
 type Put = Extract<Operation, { kind: 'put' }>;
@@ -149,8 +149,8 @@ export function deleteKey(store: Store, key: string, revision: number, events: W
   supersede(store, before, revision);
   store.entries.delete(key);
   removeKey(store.keys, key);
-  noteDeleted(store, key);
-  events.push({ kind: 'delete', entry: { ...before, value: null, modRevision: revision } });
+  const { createRevision, version, leaseId } = before;
+  events.push({ kind: 'delete', entry: { key, value: null, createRevision, modRevision: revision, version, leaseId } });
   return before;
 }
 

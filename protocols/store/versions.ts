@@ -1,19 +1,22 @@
-import { assert } from '../../runtime/assert.js';
 import type { KeyValue, WatchEvent } from '../coordinator/index.js';
 import { addKey, keysWithin, removeKey, type Span } from './sorted-keys.js';
-import type { PastVersion, Store } from './store.js';
+import type { Change, PastVersion, Store } from './store.js';
 
 /** Takes the present version of a key out, into the past. */
 export function supersede(store: Store, entry: KeyValue, until: number): void {
-  const known = store.past.get(entry.key);
-  if (known === undefined) store.past.set(entry.key, [{ entry, until }]);
-  else known.push({ entry, until });
+  store.superseded.push({ entry, until });
 }
 
-/** The key has gone; it is found among the past ones as long as a version of it is. */
-export function noteDeleted(store: Store, key: string): void {
-  assert(store.past.has(key), 'a deleted key has a past version');
-  addKey(store.pastKeys, key);
+/** Files by key what was superseded since the past was last asked for. Most stores are never asked, and save that. */
+export function indexPast({ superseded, past, pastKeys, entries }: Store): void {
+  if (superseded.length === 0) return;
+  for (const version of superseded.splice(0)) {
+    const { key } = version.entry;
+    const known = past.get(key);
+    if (known === undefined) past.set(key, [version]);
+    else known.push(version);
+    if (!entries.has(key)) addKey(pastKeys, key);
+  }
 }
 
 /** The key, which was not there, is there again. */
@@ -25,6 +28,7 @@ export function noteCreated(store: Store, key: string): void {
 export function versionAt(store: Store, key: string, revision: number): KeyValue | undefined {
   const present = store.entries.get(key);
   if (present !== undefined && present.modRevision <= revision) return present;
+  indexPast(store);
   const version = endingAfter(store.past.get(key) ?? [], revision);
   return version !== undefined && version.entry.modRevision <= revision ? version.entry : undefined;
 }
@@ -43,6 +47,7 @@ function endingAfter(versions: readonly PastVersion[], revision: number): PastVe
 
 /** The entries of a span as they were at a revision that is not compacted, in key order. */
 export function entriesAt(store: Store, span: Span, revision: number): KeyValue[] {
+  indexPast(store);
   const present = keysWithin(store.keys, span);
   const past = keysWithin(store.pastKeys, span);
   const found: KeyValue[] = [];
@@ -60,15 +65,22 @@ export function entriesAt(store: Store, span: Span, revision: number): KeyValue[
 }
 
 /** What the key was just before it was changed at `revision`: null if it was not there, undefined if that is compacted. */
-export function versionBefore(store: Pick<Store, 'past'>, event: WatchEvent): KeyValue | null | undefined {
+export function versionBefore(store: Store, event: WatchEvent): KeyValue | null | undefined {
   const { entry, kind } = event;
   if (kind === 'put' && entry.version === 1) return null;
+  indexPast(store);
   const version = endingAfter(store.past.get(entry.key) ?? [], entry.modRevision - 1);
   return version?.until === entry.modRevision ? version.entry : undefined;
 }
 
-/** Drops what these events superseded, up to the compacted revision: no read can ask for it any more. */
-export function forgetVersions(store: Store, events: readonly WatchEvent[]): void {
+/** Drops what these changes superseded, up to the compacted revision: no read can ask for it any more. */
+export function forgetVersions(store: Store, changes: readonly Change[]): void {
+  const kept = store.superseded.findIndex(({ until }) => until > store.compactedRevision);
+  store.superseded.splice(0, kept < 0 ? Infinity : kept);
+  if (store.past.size > 0) for (const { events } of changes) forgetIndexed(store, events);
+}
+
+function forgetIndexed(store: Store, events: readonly WatchEvent[]): void {
   for (const { entry } of events) {
     const versions = store.past.get(entry.key);
     if (versions === undefined) continue;

@@ -2,7 +2,7 @@ import { assert } from '../../runtime/assert.js';
 import type { WatchEvent } from '../coordinator/index.js';
 import { changeIndexFrom, firstKeptRevision } from './history.js';
 import { plainSizeBytes } from './plain-value.js';
-import { isWithin, type Span } from './sorted-keys.js';
+import { hasPrefix, isWithin, type Span } from './sorted-keys.js';
 import type { Change, ChangeHistory } from './store.js';
 
 /**
@@ -97,7 +97,7 @@ export function watchesOf(hub: WatchHub, events: readonly WatchEvent[]): string[
   for (const event of events) {
     const { key } = event.entry;
     if (prefixes !== undefined) {
-      for (const prefix of prefixes) if (key.startsWith(prefix)) addInterested(found, hub, prefix, event);
+      for (const prefix of prefixes) if (hasPrefix(key, prefix)) addInterested(found, hub, prefix, event);
     } else {
       for (const length of lengths) if (length <= key.length) addInterested(found, hub, key.slice(0, length), event);
     }

@@ -10,17 +10,16 @@ import type { SchedulerOptions } from '../options.js';
 import { followVersion, isVersionKnown } from '../upgrade/cluster-version.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
-import { countGiven, slotAnswered, slotTimedOut } from './at-once.js';
+import { askForSlots, countGiven, slotsAnswered, slotsTimedOut } from './at-once.js';
 import { awaitsVersion } from './awaited-version.js';
 import { backfill, backfillSettled, type BackfillPurpose } from './backfill.js';
 import { cancel, executionSettled, show, type ExecutionPurpose } from './executions.js';
 import { list, listingSettled, type ListingPurpose } from './listing.js';
-import { apiMessages, type ApiContext, type ApiMessage, type ApiState } from './messages.js';
+import { apiMessages, type ApiContext, type ApiMessage, type ApiState, type SubmissionPurpose } from './messages.js';
 import { listSchedules, schedulesSettled, type SchedulesPurpose } from './known-schedules.js';
 import { retryRun, retrySettled, type RetryPurpose } from './retried-run.js';
 import { changeSchedule, changeSettled, runSchedule, type ChangePurpose } from './schedule-changes.js';
 import { finishRegistration, register, type SchedulePurpose } from './schedules.js';
-import type { SubmissionPurpose } from './creating.js';
 import { createOne, finishSubmission, refuseMore, refuseWorkflow } from './submissions.js';
 
 /** What a request to the store was made for. Plain data. */
@@ -45,7 +44,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     store: newStoreClient(options.store),
     epochMs: null,
     startedMs: 0,
-    noSlotUntilMs: 0,
+    slots: { wanted: [], askedNode: null, noneUntilMs: 0 },
     position: 0,
     given: { count: 0, token: 0 },
   }),
@@ -78,11 +77,8 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
-    'slot-reserved': (context, state, { slot }) => slotAnswered(context, state, context.answerTag, slot),
-    'no-slot'(context, state, { pauseMs }) {
-      state.noSlotUntilMs = context.nowMs() + pauseMs;
-      slotAnswered(context, state, context.answerTag, undefined);
-    },
+    'ask-for-slots': askForSlots,
+    'slots-reserved': slotsAnswered,
     cancel: (context, state, { executionId }) => cancel(context, state, executionId),
     show: (context, state, { executionId }) => show(context, state, executionId),
     list: (context, state, { type: _type, ...wishes }) => list(context, state, wishes),
@@ -100,7 +96,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
   },
   signals: {
     askTimedOut(context, state, question) {
-      slotTimedOut(context, state, question.tag);
+      slotsTimedOut(context, state, question.tag);
       storeTimedOut(context, state, question, onStore);
     },
   },

@@ -1,23 +1,35 @@
 import { describe, expect, it } from 'vitest';
+import { PACKING_VERSION } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/data.js';
+import { DEFAULT_LEASE_MS } from '../definitions/task.js';
 import { LonelyNode, taskOf } from '../lonely-node.fixture.js';
 import { schedulerActors } from '../program.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
-import { ASSIGNING_VERSION } from '../upgrade/versions.js';
 
 const SLOTS = 2;
+/** With a shorter lease its worker would announce itself anew, and slots that were given meanwhile would lapse. */
+const MAIL = { ...taskOf('mail'), leaseMs: DEFAULT_LEASE_MS };
 
 /** A member that has a dispatcher, and a worker. */
 class Member extends LonelyNode {
-  constructor(slots = SLOTS) {
+  constructor(slots = SLOTS, version = PACKING_VERSION) {
     super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots }));
-    this.write([put(KEYS.clusterVersion, { version: ASSIGNING_VERSION })]);
+    this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(5_000, 20);
   }
   submit(submissionId: string): Message | undefined {
-    return this.ask('n1/scheduler', { type: 'submit', submissionId, task: taskOf('mail') } as Message);
+    return this.ask('n1/scheduler', { type: 'submit', submissionId, task: MAIL } as Message);
+  }
+  /** Does not wait for the answer. */
+  send(submissionId: string, fields: object = {}): void {
+    this.node.tell('n1/scheduler', { type: 'submit', submissionId, task: { ...MAIL, ...fields } } as Message);
+    this.passMs(10);
+  }
+  endOldestWork(): void {
+    this.node.node.workDone(this.node.works.shift()!.workId, { ok: true, value: null });
+    this.passMs(10);
   }
   /** The state of each execution when it was first seen. */
   get firstStates(): readonly string[] {
@@ -49,13 +61,59 @@ describe('what is to run now', () => {
   });
 });
 
+describe('where all slots are taken, and one has just changed hands', () => {
+  function busyMember(): Member {
+    const member = new Member(1);
+    member.send('ended');
+    member.endOldestWork();
+    member.send('running');
+    return member;
+  }
+
+  it('submissions wait for the next slots, in their order', () => {
+    const member = busyMember();
+    for (const id of ['z', 'a']) member.send(id);
+    expect(member.firstStates).toHaveLength(2);
+    member.endOldestWork();
+    expect(member.node.works).toMatchObject([{ input: { executionId: 'mail=z' } }]);
+    member.endOldestWork();
+    expect(member.firstStates.slice(2)).toEqual(['RUNNING', 'RUNNING']);
+  });
+
+  it('they wait a tenth of a second at most, and those that follow not at all', () => {
+    const member = busyMember();
+    member.send('a');
+    member.passMs(100);
+    member.send('b');
+    expect(member.firstStates.slice(2)).toEqual(['PENDING', 'PENDING']);
+  });
+
+  it('what is urgent does not wait, and has the next slot', () => {
+    const member = busyMember();
+    member.send('usual');
+    member.send('urgent', { priority: 9 });
+    member.endOldestWork();
+    expect(member.node.works).toMatchObject([{ input: { executionId: 'mail=urgent' } }]);
+  });
+});
+
+it('writes nothing packed while a node may be there that cannot read it', () => {
+  const formsAt = (version: number): readonly string[] => {
+    const member = new Member(SLOTS, version);
+    member.send('a');
+    return [KEYS.work, KEYS.openExecutions].flatMap((prefix) => member.read(prefix)).map(({ value }) => typeof value);
+  };
+  expect(formsAt(PACKING_VERSION - 1)).toEqual(['object', 'object']);
+  expect(formsAt(PACKING_VERSION)).toEqual(['string', 'string']);
+});
+
 it('names the dispatcher that gave the slots, also where the last of a batch had none', () => {
   const slots = 4;
   const member = new Member(slots);
   const ids = Array.from({ length: 2 * slots }, (_, n) => `s${n}`);
-  // All but the first two travel together, since none waits for the answer to another.
+  // They travel together, since none waits for the answer to another.
   ids.forEach((submissionId, n) => {
-    const message = { type: 'submit', submissionId, task: taskOf('mail') } as Message;
+    const message = { type: 'submit', submissionId, task: MAIL } as Message;
     member.node.tell('n1/scheduler', message, { sequence: 10_000 + n });
   });
   member.passMs(200);

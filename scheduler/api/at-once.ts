@@ -1,27 +1,32 @@
+import { PACKING_VERSION } from '../../protocols/coordinator/index.js';
 import { addressOf, type Address, type NodeId } from '../../runtime/address.js';
 import type { Plain } from '../../runtime/data.js';
 import type { Settled } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { DISPATCHER_ACTOR, type Slot, type SlotRequest } from '../dispatcher/slot-messages.js';
+import { DEFAULT_PRIORITY } from '../definitions/task.js';
+import { DISPATCHER_ACTOR, SLOT_WAIT_MS, type SlotRequest, type Slots } from '../dispatcher/slot-messages.js';
 import { dispatcherNode } from '../dispatcher/whereabouts.js';
 import { observed } from '../observations.js';
 import { scheduleKey } from '../store/keys.js';
 import { isAbsent } from '../store/operations.js';
-import { placeClaimed, POSITIONS } from '../store/places.js';
-import { isAssigning } from '../upgrade/cluster-version.js';
-import type { ApiContext, ApiState } from './messages.js';
-import { create, readingsFor, type SubmissionPurpose } from './creating.js';
+import { claimOf, placeClaimed, POSITIONS } from '../store/places.js';
+import { hasReached } from '../upgrade/cluster-version.js';
+import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
+import { create, readingsFor } from './creating.js';
 
 /*
  * What is to run now is made where a worker finds it, if the dispatcher has a slot free: it reaches the disk once before
  * it begins, not twice.
  */
 
-/** A dispatcher that answers later than this is not there, or has too much to do. */
+/** A dispatcher that answers so much too late is not there, or has too much to do. */
 const ANSWER_MS = 100;
 /** So long it is not asked again then. */
 const SILENCE_MS = 1_000;
+/** Slots that one question asks for. */
+const ASKED_MAX = 256;
+const SLOTS_TAG = 'slots';
 
 /** Creates an execution, with a worker if there is one for it. */
 export function createNow(context: ApiContext, state: ApiState, purpose: SubmissionPurpose): void {
@@ -30,45 +35,78 @@ export function createNow(context: ApiContext, state: ApiState, purpose: Submiss
   const needsWorker = execution.task.executor.kind !== 'workflow';
   // How many run under a limit only the dispatcher can say, who gives out what waits.
   const isFree = execution.task.limit === undefined;
-  const mayAsk = needsWorker && isFree && isAssigning(state.store) && context.nowMs() >= state.noSlotUntilMs;
-  if (!mayAsk) return create(context, state, purpose);
-  const askedNode = dispatcherNode(state.store) ?? context.node;
-  const question = { type: 'reserve-slot', executionId: execution.executionId } as const;
-  const tag: SlotTag = { slotFor: purpose, askedNode };
-  context.ask<SlotRequest, SlotTag>(dispatcherOf(askedNode), question, { timeoutMs: ANSWER_MS, tag });
+  const mayAsk = needsWorker && isFree && state.options.assigns && hasReached(state.store, PACKING_VERSION);
+  if (!mayAsk || context.nowMs() < state.slots.noneUntilMs) return create(context, state, purpose);
+  const { slots } = state;
+  // The question under way may wait, and what is urgent does not queue behind it.
+  if (slots.askedNode !== null && isUrgent(purpose)) return create(context, state, purpose);
+  const count = slots.wanted.push({ purpose, untilMs: context.nowMs() + (isUrgent(purpose) ? 0 : SLOT_WAIT_MS) });
+  if (count === 1) context.setTimer('slots', 0, { type: 'ask-for-slots' });
 }
 
-type SlotTag = { readonly slotFor: SubmissionPurpose; readonly askedNode: NodeId };
+function isUrgent({ execution }: SubmissionPurpose): boolean {
+  return (execution.task.priority ?? DEFAULT_PRIORITY) > DEFAULT_PRIORITY;
+}
 
-/** An answer that came too late has none, and other questions have others. */
-function isSlotTag(tag: Plain): tag is Plain & SlotTag {
-  return typeof tag === 'object' && tag !== null && 'slotFor' in tag;
+/** Asks once for all that has come since the last question. */
+export function askForSlots(context: ApiContext, { slots, store }: ApiState): void {
+  if (slots.wanted.length === 0 || slots.askedNode !== null) return;
+  const first = slots.wanted.slice(0, ASKED_MAX);
+  const executionIds = first.map(({ purpose }) => purpose.execution.executionId);
+  const waitMs = Math.max(0, Math.min(...first.map(({ untilMs }) => untilMs)) - context.nowMs());
+  slots.askedNode = dispatcherNode(store) ?? context.node;
+  const options = { timeoutMs: waitMs + ANSWER_MS, tag: SLOTS_TAG };
+  context.ask(dispatcherOf(slots.askedNode), { type: 'reserve-slots', executionIds, waitMs }, options);
 }
 
 function dispatcherOf(node: NodeId): Address<SlotRequest> {
   return addressOf<SlotRequest>(node, DISPATCHER_ACTOR);
 }
 
-/** The dispatcher has answered a question with that tag: with a slot, or that there is none. */
-export function slotAnswered(context: ApiContext, state: ApiState, tag: Plain, slot: Slot | undefined): void {
-  if (!isSlotTag(tag)) return;
-  const { slotFor, askedNode } = tag;
-  if (slot === undefined) create(context, state, slotFor);
-  else createWith(context, state, slotFor, slot, askedNode);
+/** The dispatcher has answered. Where it had some slots, it is asked for more; where none, all wait in the store. */
+export function slotsAnswered(
+  context: ApiContext,
+  state: ApiState,
+  { reserved, pauseMs }: { readonly reserved: readonly Slots[]; readonly pauseMs: number },
+): void {
+  const { wanted, askedNode } = state.slots;
+  if (context.answerTag !== SLOTS_TAG || askedNode === null) return;
+  if (reserved.length === 0) return doWithoutSlots(context, state, pauseMs);
+  for (const slots of reserved) {
+    for (const { purpose } of wanted.splice(0, slots.count)) createWith(context, state, purpose, slots, askedNode);
+  }
+  state.slots.askedNode = null;
+  const isOverdue = wanted[0] !== undefined && wanted[0].untilMs <= context.nowMs();
+  if (isOverdue) doWithoutSlots(context, state, 0);
+  else askForSlots(context, state);
 }
 
-/** Goes on without an answer, where the question was one for a slot. The slot may have been given all the same. */
-export function slotTimedOut(context: ApiContext, state: ApiState, tag: Plain): void {
-  if (!isSlotTag(tag)) return;
-  const { slotFor, askedNode } = tag;
-  state.noSlotUntilMs = context.nowMs() + SILENCE_MS;
-  context.send(dispatcherOf(askedNode), { type: 'slot-unused', executionId: slotFor.execution.executionId });
-  create(context, state, slotFor);
+/** Goes on without an answer, where the question was one for slots. They may have been given all the same. */
+export function slotsTimedOut(context: ApiContext, state: ApiState, tag: Plain): void {
+  const { wanted, askedNode } = state.slots;
+  if (tag !== SLOTS_TAG || askedNode === null) return;
+  for (const { purpose } of wanted.slice(0, ASKED_MAX)) {
+    context.send(dispatcherOf(askedNode), { type: 'slot-unused', executionId: purpose.execution.executionId });
+  }
+  doWithoutSlots(context, state, SILENCE_MS);
 }
 
-function createWith(context: ApiContext, state: ApiState, purpose: SubmissionPurpose, slot: Slot, node: NodeId): void {
-  const { worker, session, token, guards } = slot;
-  const claim = { worker, session, leaseId: '', claimedMs: clusterMs(context, state) };
+function doWithoutSlots(context: ApiContext, state: ApiState, pauseMs: number): void {
+  const { slots } = state;
+  slots.askedNode = null;
+  slots.noneUntilMs = context.nowMs() + pauseMs;
+  for (const { purpose } of slots.wanted.splice(0)) create(context, state, purpose);
+}
+
+function createWith(
+  context: ApiContext,
+  state: ApiState,
+  purpose: SubmissionPurpose,
+  slots: Slots,
+  node: NodeId,
+): void {
+  const { token, guards } = slots;
+  const claim = claimOf(slots, clusterMs(context, state), 'packed');
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
   const { compare, then } = placeClaimed(purpose.execution, claim, state.position, guards);

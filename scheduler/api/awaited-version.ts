@@ -1,23 +1,17 @@
-import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
-import { clusterVersionOf } from '../../protocols/coordinator/index.js';
 import { neededVersion } from '../definitions/first-release.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
-import { KEYS } from '../store/keys.js';
+import { followVersion, isVersionKnown, knownVersion, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import { QUEUES_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState } from './messages.js';
 
-/** Opened when the first definition comes that needs it. Not that of the dispatcher, which gossip has not. */
-const MIRROR = 'version-for-definitions';
-const RESYNC_MS = 30_000;
 /** A cluster that has just started goes up within seconds: so long whoever submits is told to try again. */
 const PATIENCE_MS = 15_000;
 
 /** The version of the cluster, or undefined as long as that has not been read. */
 export function reachedVersion(context: ApiContext, { store }: ApiState): number | undefined {
-  if (!store.mirrors.has(MIRROR)) openMirror(context, store, MIRROR, KEYS.clusterVersion, { resyncMs: RESYNC_MS });
-  if (!isFilled(store, MIRROR)) return undefined;
-  return clusterVersionOf(entriesOf(store, MIRROR).get(KEYS.clusterVersion)?.value ?? null);
+  if (!store.mirrors.has(VERSION_MIRROR)) followVersion(context, store);
+  return isVersionKnown(store) ? knownVersion(store) : undefined;
 }
 
 /**

@@ -1,23 +1,12 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { transact, type Transaction } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
-import type { NodeId } from '../../runtime/address.js';
-import { scheduleKey } from '../store/keys.js';
+import { doneKey, openKey, scheduleKey } from '../store/keys.js';
 import { createExecution, isAbsent, readExecution } from '../store/operations.js';
 import { placeNew } from '../store/places.js';
 import type { Execution } from '../store/records.js';
-import { isAssigning, isVersionUnchanged } from '../upgrade/cluster-version.js';
-import type { Asked } from './answers.js';
-import type { ApiContext, ApiState } from './messages.js';
-
-export type SubmissionPurpose = Asked & {
-  readonly kind: 'create';
-  readonly submissionId: string;
-  readonly execution: Execution;
-  readonly triesLeft: number;
-  /** The dispatcher that has a worker for it, by its node and office; null for none. */
-  readonly slotFrom: { readonly node: NodeId; readonly token: number } | null;
-};
+import { isAssigning, isVersionUnchanged, recordFormOf } from '../upgrade/cluster-version.js';
+import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
 
 /** Creates an execution together with what becomes of the schedule of its task: there must be none where nothing is said. */
 export function create(
@@ -30,8 +19,8 @@ export function create(
   },
 ): void {
   const { execution } = purpose;
-  const isPlaced = isAssigning(store);
-  const { compare, then } = isPlaced ? placeNew(execution) : createExecution(execution);
+  const isPlaced = options.assigns && isAssigning(store);
+  const { compare, then } = isPlaced ? placeNew(execution, recordFormOf(store)) : createExecution(execution);
   const guards = options.assigns && !isPlaced ? [isVersionUnchanged(store)] : [];
   const transaction: Transaction = {
     compare: [...compare, ...schedule.compare, ...guards],
@@ -45,8 +34,12 @@ export function create(
 /** What shows why an execution was not created: itself, open or done, and then the schedule of its task. */
 export function readingsFor(execution: Execution, isPlaced = true): readonly Operation[] {
   const { executionId, task } = execution;
-  const reads = readExecution(executionId);
+  const schedule: Operation = { kind: 'get', key: scheduleKey(task.id) };
+  if (!isPlaced) return [...readExecution(executionId), schedule];
   // Of executions that are there nobody needs more than the key, and many come together.
-  const looks = isPlaced ? reads.map((read) => ({ ...read, keysOnly: true })) : reads;
-  return [...looks, { kind: 'get', key: scheduleKey(task.id) }];
+  return [
+    { kind: 'get', key: openKey(executionId), keysOnly: true },
+    { kind: 'get', key: doneKey(executionId), keysOnly: true },
+    schedule,
+  ];
 }

@@ -4,7 +4,8 @@ import { clusterMs } from '../clock/cluster-time-user.js';
 import { cancelled } from '../store/execution.js';
 import { cancelExecution, foundIn, readExecution } from '../store/operations.js';
 import { decodePlaced, moveOn, placeIn } from '../store/places.js';
-import { decode, executionType, type Execution } from '../store/records.js';
+import type { Execution } from '../store/records.js';
+import { executionIn } from '../store/stored-execution.js';
 import { answer, type Asked } from './answers.js';
 import type { ApiContext, ApiState } from './messages.js';
 
@@ -49,13 +50,13 @@ export function executionSettled(
     return look(context, state, { ...again, kind: 'cancel' });
   }
   const [open, done, placed] = results.map(foundIn);
-  const at = open === undefined || done !== undefined ? undefined : placeIn(open.value);
+  const at = open === undefined || done !== undefined ? undefined : placeIn(open);
   if (at !== undefined && placed?.modRevision !== open?.modRevision && triesLeft > 0) {
     return look(context, state, again, at);
   }
   const found = { open, done, placed: at === undefined ? undefined : placed };
   if (purpose.kind === 'cancel') return cancelFound(context, state, purpose, found);
-  const execution = executionIn(found);
+  const execution = executionAmong(found);
   answer(context, purpose, { type: 'shown', execution: execution ?? null });
 }
 
@@ -70,10 +71,10 @@ interface Found {
 }
 
 /** Where it is among both, it is done. */
-function executionIn({ open, done, placed }: Found): Execution | undefined {
-  if (done !== undefined) return decode(executionType, done)?.value;
+function executionAmong({ open, done, placed }: Found): Execution | undefined {
+  if (done !== undefined) return executionIn(done)?.value;
   if (placed !== undefined) return decodePlaced(placed)?.value.execution;
-  return open === undefined ? undefined : decode(executionType, open)?.value;
+  return open === undefined ? undefined : executionIn(open)?.value;
 }
 
 const BEING_UNDONE = 'it has not succeeded, and ends when what it has done is undone';
@@ -81,7 +82,7 @@ const BEING_UNDONE = 'it has not succeeded, and ends when what it has done is un
 /** Cancels what was found, if it can be cancelled. */
 function cancelFound(context: ApiContext, state: ApiState, purpose: ExecutionPurpose, found: Found): void {
   const { executionId, triesLeft } = purpose;
-  const execution = executionIn(found);
+  const execution = executionAmong(found);
   const transaction = triesLeft > 0 ? cancellation(context, state, found) : undefined;
   if (transaction !== undefined) return transact(context, state.store, transaction, { ...purpose, kind: 'cancelled' });
   const isOpen = found.open !== undefined && found.done === undefined;
@@ -103,6 +104,6 @@ function cancellation(context: ApiContext, state: ApiState, { open, done, placed
   const inPlace = placed === undefined ? undefined : decodePlaced(placed);
   if (inPlace?.value.execution.undo !== undefined) return undefined;
   if (inPlace !== undefined) return moveOn(inPlace, after(inPlace.value.execution));
-  const claimable = decode(executionType, open);
+  const claimable = executionIn(open);
   return claimable === undefined ? undefined : cancelExecution(claimable, after(claimable.value));
 }

@@ -99,7 +99,7 @@ describe.each([
   it('reads no more than it shows of what waits', () => {
     const many = new Door(coordinator);
     const waiting = Array.from({ length: 3_000 }, (_, n) => execution(`w=${n}`, 'PENDING', 10_000 + n));
-    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0)]));
+    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0, 'packed')]));
     many.write([put(KEYS.allAssigned, {})]);
     const before = many.node.node.step;
     const { open, next } = many.list({ limit: 20, state: 'PENDING' });
@@ -116,7 +116,7 @@ describe.each([
     const waiting = Array.from({ length: 2_000 }, (_, n) =>
       withPriority(execution(`w=${n}`, 'PENDING', 10_000 + n), 1 + (n % 2)),
     );
-    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0)]));
+    many.write(waiting.flatMap((one) => [...putInPlace(one, 1, 0, 'packed')]));
     many.write([put(KEYS.allAssigned, {})]);
     const before = many.node.node.step;
     const { open, next } = many.list({ limit: 20, state: 'PENDING' });

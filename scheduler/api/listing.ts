@@ -17,15 +17,9 @@ import {
 import { foundIn } from '../store/operations.js';
 import { beginReading, nextPage, skipPrefix, turnPage, withoutPages, type Reading } from '../store/pages.js';
 import { decodePlaced } from '../store/places.js';
-import {
-  cursorType,
-  decode,
-  executionType,
-  type Cursor,
-  type Execution,
-  type ExecutionState,
-} from '../store/records.js';
+import { cursorType, decode, type Cursor, type Execution, type ExecutionState } from '../store/records.js';
 import { isEnded } from '../store/schedule.js';
+import { executionIn } from '../store/stored-execution.js';
 import { readOnInQueues } from './queued-pages.js';
 import { answer, answerFailure, type Asked } from './answers.js';
 import { LIST_LIMIT, type ApiContext, type ApiState, type ListWishes, type PlaceInList } from './messages.js';
@@ -129,7 +123,7 @@ function isEnough({ wishes, reading, open, done }: ListingPurpose, entries: read
     return tooLate !== undefined && last !== undefined && waitsUntilMs(last.key) >= tooLate.notBeforeMs;
   }
   if (!prefix.startsWith(KEYS.doneExecutions) || reading.isWhole || last === undefined) return false;
-  const ended = entries.flatMap((entry) => decode(executionType, entry)?.value ?? []);
+  const ended = entries.flatMap((entry) => executionIn(entry)?.value ?? []);
   // Only the history that is no longer kept lies behind.
   if (ended.every(isRememberedKey)) return true;
   const first = done[wishes.limit];
@@ -147,7 +141,7 @@ function withPage(listing: ListingPurpose, entries: readonly KeyValue[]): Listin
   }
   const isPlaced = isPlace(prefix);
   const found = entries.flatMap((entry) => {
-    const execution = isPlaced ? decodePlaced(entry)?.value.execution : decode(executionType, entry)?.value;
+    const execution = isPlaced ? decodePlaced(entry)?.value.execution : executionIn(entry)?.value;
     return execution !== undefined && isWanted(wishes, execution) ? [execution] : [];
   });
   if (found.length === 0) return listing;

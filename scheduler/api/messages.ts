@@ -1,4 +1,5 @@
-import type { Context } from '../../runtime/context.js';
+import type { NodeId } from '../../runtime/address.js';
+import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type Infer, type MessageOf } from '../../runtime/schema.js';
 import { coordinatorAnswers, coordinatorErrorType } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType } from '../definitions/task.js';
@@ -6,7 +7,7 @@ import { storeTimers, type StoreClient } from '../../protocols/recipes/client/cl
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { slotAnswers } from '../dispatcher/slot-messages.js';
 import type { SchedulerOptions } from '../options.js';
-import { cursorType, executionStateType, executionType } from '../store/records.js';
+import { cursorType, executionStateType, executionType, type Execution } from '../store/records.js';
 
 /** The actor path at which a node's scheduler takes the requests of `schedulerRequests`. */
 export const SCHEDULER_ACTOR = 'scheduler';
@@ -118,25 +119,47 @@ export const schedulerAnswers = messages('scheduler-answer', {
 });
 export type SchedulerAnswer = MessageOf<typeof schedulerAnswers>;
 
+const apiTimers = messages('scheduler', { 'ask-for-slots': {} });
+
 export const apiMessages = combineMessages(
   'scheduler',
-  combineMessages(
-    'scheduler',
-    combineMessages('scheduler', schedulerRequests, slotAnswers),
-    combineMessages('scheduler', timeNews, storeTimers),
-  ),
+  schedulerRequests,
+  slotAnswers,
+  apiTimers,
+  timeNews,
+  storeTimers,
   coordinatorAnswers,
 );
 export type ApiMessage = MessageOf<typeof apiMessages>;
 export type ApiContext = Context<ApiMessage>;
+
+/** A submission on its way into the store. */
+export type SubmissionPurpose = {
+  readonly replyTo: ReplyTo;
+  readonly kind: 'create';
+  readonly submissionId: string;
+  readonly execution: Execution;
+  readonly triesLeft: number;
+  /** The dispatcher that has a worker for it, by its node and office; null for none. */
+  readonly slotFrom: { readonly node: NodeId; readonly token: number } | null;
+};
+
+/** What a door wants of the dispatcher. Times are monotonic. */
+interface SlotWishes {
+  /** Submissions that wait for a slot, in the order of their coming. */
+  readonly wanted: { readonly purpose: SubmissionPurpose; readonly untilMs: number }[];
+  /** Where the one question has gone that is under way, for the first of them; null where there is none. */
+  askedNode: NodeId | null;
+  /** Until then the dispatcher has no slot to give. */
+  noneUntilMs: number;
+}
 
 export interface ApiState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
   /** Monotonic. */
   startedMs: number;
-  /** Monotonic: until then the dispatcher of this node has no slot to give. */
-  noSlotUntilMs: number;
+  readonly slots: SlotWishes;
   /** That of the last execution that was made with its worker; see `Placed.position`. */
   position: number;
   /** How many of the batch whose end is being told were given to workers, and by which dispatcher. */

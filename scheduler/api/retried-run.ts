@@ -5,12 +5,13 @@ import type { TaskDefinition } from '../definitions/task.js';
 import { isTerminal, newExecution } from '../store/execution.js';
 import { submittedExecutionId } from '../store/keys.js';
 import { foundIn, readExecution } from '../store/operations.js';
-import { decode, executionType, type Execution } from '../store/records.js';
+import type { Execution } from '../store/records.js';
+import { executionIn } from '../store/stored-execution.js';
 import { stepsToRetry } from '../workflows/progress.js';
 import { stepsToUndo } from '../workflows/undoing.js';
 import { answer, type Asked } from './answers.js';
-import { create, type SubmissionPurpose } from './creating.js';
-import type { ApiContext, ApiState, SchedulerRequest } from './messages.js';
+import { create } from './creating.js';
+import type { ApiContext, ApiState, SchedulerRequest, SubmissionPurpose } from './messages.js';
 
 type Wishes = Omit<Extract<SchedulerRequest, { type: 'retry-run' }>, 'type'>;
 
@@ -34,7 +35,7 @@ export function retrySettled(
 ): void {
   const { executionId, submissionId, task: mended } = wishes;
   const done = results.map(foundIn)[1];
-  const run = done === undefined ? undefined : decode(executionType, done)?.value;
+  const run = done === undefined ? undefined : executionIn(done)?.value;
   const reason = findRefusal(context, run, mended);
   if (run === undefined || reason !== undefined) {
     return answer(context, { replyTo }, { type: 'not-retried', executionId, reason: reason ?? UNKNOWN });

@@ -7,8 +7,8 @@ import { foundIn, isUnchanged, put } from '../store/operations.js';
 import { decodeCursor, type Cursor, type Stored } from '../store/records.js';
 import { endedSchedule, isEnded, isPaused, pausedSchedule, resumedSchedule } from '../store/schedule.js';
 import { answer, answerFailure, type Asked } from './answers.js';
-import type { ApiContext, ApiState, ScheduleChange } from './messages.js';
-import { create, type SubmissionPurpose } from './creating.js';
+import type { ApiContext, ApiState, ScheduleChange, SubmissionPurpose } from './messages.js';
+import { create } from './creating.js';
 
 export type ChangePurpose = Asked & {
   readonly taskId: string;

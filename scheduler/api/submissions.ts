@@ -9,8 +9,8 @@ import { decodeCursor } from '../store/records.js';
 import { endedSchedule, isEnded } from '../store/schedule.js';
 import { answer, answerFailure } from './answers.js';
 import { createNow } from './at-once.js';
-import { create, type SubmissionPurpose } from './creating.js';
-import type { ApiContext, ApiState } from './messages.js';
+import { create } from './creating.js';
+import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
 
 /**
  * A task that runs once. Its execution's id follows from the dedupe key, or else from the submission. If it was a

@@ -4,21 +4,14 @@ import type { Plain } from '../../runtime/data.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema.js';
 import { coordinatorAnswers, type KeyValue } from '../../protocols/coordinator/index.js';
 import { observed } from '../observations.js';
+import { decodeExecution } from '../store/stored-execution.js';
 import { settledRanges, ticksIn, type SettledRange } from './audit.js';
 import { findForeign } from '../store/schedule.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import { isPlace, KEYS, tickKey } from '../store/keys.js';
 import { closeMirror, entriesOf, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import { decodePlaced, placeIn, tokenOf } from '../store/places.js';
-import {
-  decode,
-  decodeCursor,
-  decodeExecution,
-  tickType,
-  type AttemptOutcome,
-  type Cursor,
-  type Execution,
-} from '../store/records.js';
+import { decode, decodeCursor, tickType, type AttemptOutcome, type Cursor, type Execution } from '../store/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { askForTime, clusterMs, timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
@@ -139,7 +132,7 @@ function tellChange(context: AuditorContext, state: AuditorState, { key, before,
   else if (key.startsWith(KEYS.ticks)) tellTick(context, state, after);
   else if (isPlace(key)) tellPlaced(context, after);
   else if (key.startsWith(KEYS.doneExecutions)) tellExecution(context, after, decodeExecution(after)?.value, 0);
-  else if (key.startsWith(KEYS.openExecutions) && placeIn(after.value) === undefined) {
+  else if (key.startsWith(KEYS.openExecutions) && placeIn(after) === undefined) {
     tellExecution(context, after, decodeExecution(after)?.value, after.modRevision);
   }
 }

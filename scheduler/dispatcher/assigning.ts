@@ -8,7 +8,7 @@ import { claimed } from '../store/execution.js';
 import { KEYS, lastPartOf, workPrefix } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import type { Office } from '../store/offices.js';
-import { decodePlaced, moveOn, POSITIONS } from '../store/places.js';
+import { claimOf, decodePlaced, moveOn, POSITIONS } from '../store/places.js';
 import { announcementType, decode, type Announcement } from '../store/records.js';
 import { countStart, startSettled, unsettledStart } from './limits.js';
 import { readQueue, releaseQueues } from './queues.js';
@@ -24,10 +24,12 @@ export type AssignPurpose = {
 
 /** The lane of its transactions. */
 const LANE = 'assign';
+/** So many executions are on their way to workers at most. */
+const ASSIGNED_MAX = 4 * TRANSACTIONS_MAX;
 /** Pause before an execution is given out again whose transaction was refused: the mirrors are behind. */
 const AGAIN_MS = 100;
 
-interface FreeWorker {
+export interface FreeWorker {
   readonly name: string;
   readonly entry: KeyValue;
   readonly announcement: Announcement;
@@ -38,11 +40,12 @@ interface FreeWorker {
 export function dispatch(context: DispatcherContext, state: DispatcherState): void {
   const { office } = state;
   if (office === null || !isReady(state)) return;
-  const due = beginTurns(state, clusterMs(context, state));
   const workers = isLaneFree(state.store, LANE) ? findFreeWorkers(state) : [];
+  const slotsFree = workers.reduce((sum, worker) => sum + worker.slotsFree, 0);
+  const due = beginTurns(state, clusterMs(context, state), Math.min(slotsFree, ASSIGNED_MAX));
   const parts: Part[] = [];
   let turn = nextTurn(context, state, due);
-  while (turn !== undefined && parts.length < TRANSACTIONS_MAX) {
+  while (turn !== undefined && parts.length < ASSIGNED_MAX) {
     const worker = takeSlot(workers);
     if (worker === undefined) break;
     const entry = takeTurn(context, state, due, turn);
@@ -92,7 +95,7 @@ export function takeSlot(workers: readonly FreeWorker[]): FreeWorker | undefined
 function assign(
   context: DispatcherContext,
   state: DispatcherState,
-  { guard }: Office,
+  { guard, token }: Office,
   { entry, worker, queue }: { readonly entry: KeyValue; readonly worker: FreeWorker; readonly queue: string },
 ): Part | undefined {
   const { name, entry: workerEntry, announcement } = worker;
@@ -100,7 +103,7 @@ function assign(
   const executionId = lastPartOf(entry.key);
   // What this build cannot carry on is left to another dispatcher.
   if (before === undefined) return undefined;
-  const claim = { worker: name, session: announcement.session, leaseId: '', claimedMs: clusterMs(context, state) };
+  const claim = claimOf({ worker: name, session: announcement.session, token }, clusterMs(context, state), before.form);
   const isThere = isUnchanged(workerEntry.key, workerEntry.modRevision);
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;

@@ -8,7 +8,7 @@ import type { Office } from '../store/offices.js';
 import { foundIn, isAbsent, put } from '../store/operations.js';
 import { nextPage, turnPage } from '../store/pages.js';
 import { placeClaimable, placeIn } from '../store/places.js';
-import { decodeExecution } from '../store/records.js';
+import { decodeExecution } from '../store/stored-execution.js';
 import { readingOfClaimable, type DispatcherContext, type DispatcherState } from './state.js';
 
 /*
@@ -44,7 +44,7 @@ export function placeFound(context: DispatcherContext, state: DispatcherState, o
   }
   const { entries, rest } = turnPage(search.reading, page);
   for (const entry of entries) {
-    if (placeIn(entry.value) !== undefined) continue;
+    if (placeIn(entry) !== undefined) continue;
     search.found++;
     const transaction = transactionFor(context, state, office, entry);
     if (transaction !== undefined) transactTogether(context, state.store, 'place', transaction, { kind: 'place' });

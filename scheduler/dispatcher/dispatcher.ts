@@ -12,7 +12,7 @@ import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { assignmentSettled, countHeld, dispatch, forgetShown, type AssignPurpose } from './assigning.js';
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
 import { countShown } from './limits.js';
-import { reserveSlot } from './reserving.js';
+import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot } from './reserving.js';
 import {
   forgetQueues,
   queuesChanged,
@@ -26,6 +26,7 @@ import {
 } from './queues.js';
 import {
   dispatcherMessages,
+  DUE_IN_MEMORY,
   MIRRORS,
   newDispatcherState,
   noStarts,
@@ -36,9 +37,6 @@ import {
 } from './state.js';
 import { takeBackAbandoned, takenBack, type TakeBackPurpose } from './taking-back.js';
 import { tellWhereabouts, type TellPurpose } from './whereabouts.js';
-
-/** So many executions that are due next are in memory, or twice as many; the others wait in the store. */
-const DUE_IN_MEMORY = 512;
 
 const TELL_AGAIN_MS = 1_000;
 
@@ -80,8 +78,9 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         campaign(candidate, context, state);
       },
       'take-back-now': takeBackAbandoned,
-      'reserve-slot': (context, state, { executionId }) => reserveSlot(context, state, executionId),
-      'slot-unused': (_context, { reserved }, { executionId }) => void reserved.delete(executionId),
+      'reserve-slots': askedForSlots,
+      'answer-slot-questions': answerSlotQuestions,
+      'slot-unused': (_context, state, { executionId }) => giveBackSlot(state, executionId),
       'place-next': placeNext,
       'tell-whereabouts'(context, { office, store: client }) {
         if (office !== null) tellWhereabouts(context, client, office);
@@ -148,6 +147,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   for (const timer of ['dispatch', 'take-back', 'place', 'whereabouts']) context.cancelTimer(timer);
   state.assignments.clear();
   state.reserved.clear();
+  answerSlotQuestions(context, state);
   state.assigned = 0;
   state.held.clear();
   state.abandoned.clear();
@@ -165,10 +165,12 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
   }
   if (event.mirror === MIRRORS.work) {
     countHeld(state, event.changes);
+    countFreed(context, state, event.changes);
     releaseQueues(state.queues, countShown(state, event.changes));
   }
   forgetShown(context, state);
   dispatch(context, state);
+  answerSlotQuestions(context, state);
 }
 
 type Purpose = AssignPurpose | TakeBackPurpose | PlacePurpose | ReadQueuesPurpose | TellPurpose;
@@ -189,6 +191,7 @@ function onSettled(context: DispatcherContext, state: DispatcherState, settled: 
     case 'search':
       return placeFound(context, state, office, settled);
     case 'tell-whereabouts':
+      if (settled.kind === 'done') context.observe(observed.dispatcherAnnounced(office.token, settled.revision));
       if (settled.kind === 'failed') context.setTimer('whereabouts', TELL_AGAIN_MS, { type: 'tell-whereabouts' });
       return;
     case 'place':

@@ -4,7 +4,8 @@ import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js
 import type { StartLimit } from '../definitions/start-limit.js';
 import { KEYS, lastPartOf, workPrefix } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
-import { placeIn, type Placed } from '../store/places.js';
+import { mayHaveLimit } from '../store/packed-execution.js';
+import { decodePlaced, placeIn, type Placed } from '../store/places.js';
 import { beginOne, hasBegun, paceOf } from './pace.js';
 import { MIRRORS, type DispatcherState, type StartCounts } from './state.js';
 
@@ -15,7 +16,10 @@ import { MIRRORS, type DispatcherState, type StartCounts } from './state.js';
  */
 
 /** The limit of an execution in its place. Most have none, so no more of the record is looked at. */
-export function limitOf({ value }: KeyValue): StartLimit | undefined {
+export function limitOf(entry: KeyValue): StartLimit | undefined {
+  const { value } = entry;
+  if (typeof value === 'string')
+    return mayHaveLimit(value) ? decodePlaced(entry)?.value.execution.task.limit : undefined;
   return (value as Partial<Placed> | null)?.execution?.task.limit;
 }
 
@@ -74,7 +78,7 @@ export function startSettled(
 /** An earlier try may have taken effect, though its answer was lost. */
 function workingSince({ results }: Extract<Settled, { kind: 'lost' }>): number {
   const [sign] = results.map(foundIn);
-  const isAtWork = sign !== undefined && placeIn(sign.value)?.startsWith(KEYS.work) === true;
+  const isAtWork = sign !== undefined && placeIn(sign)?.startsWith(KEYS.work) === true;
   return isAtWork ? sign.modRevision : 1;
 }
 

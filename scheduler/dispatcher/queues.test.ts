@@ -23,7 +23,7 @@ class Cluster extends LonelyNode {
   }
   submit(executionId: string, dueMs: number, task: Partial<TaskDefinition> = {}): void {
     const plain = execution(executionId, 'PENDING', dueMs);
-    this.write(putInPlace({ ...plain, task: { ...plain.task, ...task } }, 1, 0));
+    this.write(putInPlace({ ...plain, task: { ...plain.task, ...task } }, 1, 0, 'packed'));
   }
   openSlots(slots: number): void {
     this.write([put(workerKey('w'), { session: 's', slots })]);

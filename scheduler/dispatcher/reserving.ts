@@ -1,29 +1,118 @@
+import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
+import type { Change } from '../../protocols/recipes/client/mirror.js';
+import { clusterMs } from '../clock/cluster-time-user.js';
+import { dueMsOf } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
-import { findFreeWorkers, takeSlot } from './assigning.js';
-import { isReady, type DispatcherContext, type DispatcherState } from './state.js';
+import { findFreeWorkers, takeSlot, type FreeWorker } from './assigning.js';
+import { SLOT_WAIT_MS, type SlotRequest, type Slots } from './slot-messages.js';
+import {
+  DUE_IN_MEMORY,
+  isReady,
+  MIRRORS,
+  type DispatcherContext,
+  type DispatcherState,
+  type SlotQuestion,
+} from './state.js';
 
 /*
  * An execution that may run at once needs no place among those that wait. Where nobody waits before it, and a worker
  * has a slot free, the door makes it in the place where that worker finds it: one transaction in place of two.
+ * Where tasks are so short that a slot will be free in a moment, the door's question waits for it.
  */
 
-/** Pause for a door whose dispatcher is not in office, or has no slot free. */
+/** Pause for a door whose dispatcher is not in office, has no slot free, or has let it wait in vain. */
 const ELSEWHERE_MS = 1_000;
 const BUSY_MS = 20;
+const IN_VAIN_MS = 500;
 
-export function reserveSlot(context: DispatcherContext, state: DispatcherState, executionId: string): void {
+export function askedForSlots(
+  context: DispatcherContext,
+  state: DispatcherState,
+  { executionIds, waitMs }: Extract<SlotRequest, { type: 'reserve-slots' }>,
+): void {
+  const question = { replyTo: context.replyTo(), executionIds, untilMs: context.nowMs() + waitMs };
+  if (!isReady(state)) return refuse(context, question, ELSEWHERE_MS);
+  if (state.slotQuestions.length === 0 && reserve(context, state, question)) return;
+  if (waitMs === 0 || !isSlotNear(context, state)) return refuse(context, question, BUSY_MS);
+  state.slotQuestions.push(question);
+  answerSlotQuestions(context, state);
+}
+
+/** Gives free slots to the doors that wait, in their order, and lets go of those whose time is over. */
+export function answerSlotQuestions(context: DispatcherContext, state: DispatcherState): void {
+  const { slotQuestions } = state;
+  if (slotQuestions.length === 0) return;
+  const nowMs = context.nowMs();
+  for (const question of slotQuestions.splice(0)) {
+    if (slotQuestions.length === 0 && reserve(context, state, question)) continue;
+    if (question.untilMs > nowMs && isReady(state)) slotQuestions.push(question);
+    else refuse(context, question, IN_VAIN_MS);
+  }
+  if (slotQuestions.length === 0) return context.cancelTimer('slot-questions');
+  const untilMs = Math.min(...slotQuestions.map((question) => question.untilMs));
+  context.setTimer('slot-questions', Math.ceil(untilMs - nowMs), { type: 'answer-slot-questions' });
+}
+
+function refuse(context: DispatcherContext, { replyTo }: SlotQuestion, pauseMs: number): void {
+  context.answer(replyTo, { type: 'slots-reserved', reserved: [], pauseMs });
+}
+
+/** Answers with the slots that are free; false, and no answer, where there is none. */
+function reserve(context: DispatcherContext, state: DispatcherState, { replyTo, executionIds }: SlotQuestion): boolean {
   const { office, options } = state;
-  if (office === null || !isReady(state)) return context.reply({ type: 'no-slot', pauseMs: ELSEWHERE_MS });
-  const worker = state.isBehind ? undefined : takeSlot(findFreeWorkers(state));
-  if (worker === undefined) return context.reply({ type: 'no-slot', pauseMs: BUSY_MS });
-  const { name, entry, announcement } = worker;
+  if (office === null) return false;
   // The door has given up by then.
-  state.reserved.set(executionId, { worker: name, untilMs: context.nowMs() + options.store.giveUpMs });
-  const guards = [office.guard, isUnchanged(entry.key, entry.modRevision)];
-  const slot = { worker: name, session: announcement.session, token: office.token, guards };
-  context.reply({ type: 'slot-reserved', slot });
-  // While the execution is being made.
+  const untilMs = context.nowMs() + options.store.giveUpMs;
+  const left = [...executionIds];
+  const reserved: Slots[] = [];
+  for (const [{ name, entry, announcement }, count] of takeSlots(state, left.length)) {
+    for (const executionId of left.splice(0, count)) state.reserved.set(executionId, { worker: name, untilMs });
+    const guards = [office.guard, isUnchanged(entry.key, entry.modRevision)];
+    reserved.push({ count, worker: name, session: announcement.session, token: office.token, guards });
+  }
+  if (reserved.length === 0) return false;
+  context.answer(replyTo, { type: 'slots-reserved', reserved, pauseMs: 0 });
+  // While the executions are being made.
   if (context.faultPoint('dispatcher.resign-early')) context.setTimer('resign', 1, { type: 'resign-now' });
+  return true;
+}
+
+/** Keeps count of the slots that have become free of late. */
+export function countFreed(context: DispatcherContext, { freed }: DispatcherState, changes: readonly Change[]): void {
+  const count = changes.filter(({ after }) => after === undefined).length;
+  const atMs = context.nowMs();
+  while (freed[0] !== undefined && freed[0].atMs < atMs - SLOT_WAIT_MS) freed.shift();
+  if (count > 0) freed.push({ atMs, count });
+}
+
+/** Whether, at the pace of the last moment, all that is due has begun before a door has to stop waiting. */
+function isSlotNear(context: DispatcherContext, state: DispatcherState): boolean {
+  const sinceMs = context.nowMs() - SLOT_WAIT_MS;
+  const expected = state.freed.reduce((sum, { atMs, count }) => (atMs < sinceMs ? sum : sum + count), 0);
+  if (expected === 0 || !state.isBehind) return expected > 0;
+  const looked = Math.min(expected, DUE_IN_MEMORY / 2);
+  const beyond = firstEntries(state.store, MIRRORS.due, looked)[looked - 1];
+  const timeMs = clusterMs(context, state);
+  return state.queues.heads.blocks.length === 0 && (beyond === undefined || dueMsOf(beyond.key) > timeMs);
+}
+
+/** How many slots each worker gives, up to `wanted` in all. What is due already comes first. */
+function takeSlots(state: DispatcherState, wanted: number): ReadonlyMap<FreeWorker, number> {
+  const workers = state.isBehind ? [] : findFreeWorkers(state);
+  const counts = new Map<FreeWorker, number>();
+  for (let taken = 0; taken < wanted; taken++) {
+    const worker = takeSlot(workers);
+    if (worker === undefined) break;
+    counts.set(worker, (counts.get(worker) ?? 0) + 1);
+  }
+  return counts;
+}
+
+/** A door has no use for a slot. Where its question for it still waits, nobody would hear the answer. */
+export function giveBackSlot({ reserved, slotQuestions }: DispatcherState, executionId: string): void {
+  if (reserved.delete(executionId)) return;
+  const at = slotQuestions.findIndex(({ executionIds }) => executionIds[0] === executionId);
+  if (at >= 0) slotQuestions.splice(at, 1);
 }
 
 /** Forgets slots that were not used in time. */

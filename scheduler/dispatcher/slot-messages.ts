@@ -4,29 +4,32 @@ import { messages, t, type Infer, type MessageOf } from '../../runtime/schema.js
 /** The actor path of a node's dispatcher. */
 export const DISPATCHER_ACTOR = 'dispatcher';
 
-/** A slot of a worker, for one execution that is about to be made. */
-const slotType = t.object({
+/** So long a submission waits for a slot at most, before it is made without one. */
+export const SLOT_WAIT_MS = 100;
+
+/** Slots of one worker, each for an execution that is about to be made. */
+const slotsType = t.object({
+  count: t.int,
   worker: t.string,
   /** That of the worker's announcement. */
   session: t.string,
-  /** The office of the dispatcher that gives it. */
+  /** The office of the dispatcher that gives them. */
   token: t.int,
-  /** What must hold when the execution is made: the office and the worker are as they were. */
+  /** What must hold when an execution is made: the office and the worker are as they were. */
   guards: t.array(compareType),
 });
-export type Slot = Infer<typeof slotType>;
+export type Slots = Infer<typeof slotsType>;
 
 /** What the door of any node may ask of the dispatcher. */
 export const slotRequests = messages('slot-request', {
-  /** Answer: `slot-reserved` or `no-slot`. */
-  'reserve-slot': { executionId: t.string },
+  /** Answer: `slots-reserved`; within `waitMs` where no slot is free yet and some are about to be. */
+  'reserve-slots': { executionIds: t.array(t.string), waitMs: t.number },
   /** The execution was not made with the slot that it had. */
   'slot-unused': { executionId: t.string },
 });
 export type SlotRequest = MessageOf<typeof slotRequests>;
 
 export const slotAnswers = messages('slot-answer', {
-  'slot-reserved': { slot: slotType },
-  /** `pauseMs`: so long there is no use in asking again. */
-  'no-slot': { pauseMs: t.number },
+  /** Slots for the first of the executions, in their order. For `pauseMs` there is no use in asking for more. */
+  'slots-reserved': { reserved: t.array(slotsType), pauseMs: t.number },
 });

@@ -2,7 +2,7 @@ import { coordinatorAnswers, type KeyValue } from '../../protocols/coordinator/i
 import { newStoreClient, storeTimers, type Part, type StoreClient } from '../../protocols/recipes/client/client.js';
 import { isFilled } from '../../protocols/recipes/client/mirror.js';
 import { emptyKeys, type SortedKeys } from '../../protocols/store/index.js';
-import type { Context } from '../../runtime/context.js';
+import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
@@ -13,6 +13,7 @@ import { slotRequests } from './slot-messages.js';
 
 const dispatcherTimers = messages('dispatcher', {
   'dispatch-now': {},
+  'answer-slot-questions': {},
   'resign-now': {},
   'take-back-now': {},
   'campaign-now': {},
@@ -77,6 +78,14 @@ export interface Reservation {
   readonly untilMs: number;
 }
 
+/** A door waits for slots. */
+export interface SlotQuestion {
+  readonly replyTo: ReplyTo;
+  readonly executionIds: readonly string[];
+  /** Monotonic. */
+  readonly untilMs: number;
+}
+
 /** What runs under limits, as far as the dispatcher knows. */
 export interface StartCounts {
   /** Executions that run or may do so, by the key of their limit. */
@@ -109,6 +118,10 @@ export interface DispatcherState extends KnowsTime {
   readonly assignments: Map<string, Assignment>;
   /** Slots of executions that are about to be made, by the id of the execution. */
   readonly reserved: Map<string, Reservation>;
+  /** In the order of their coming. */
+  readonly slotQuestions: SlotQuestion[];
+  /** How many slots became free of late, and when (monotonic). */
+  readonly freed: { readonly atMs: number; readonly count: number }[];
   /** Whether something is due that has not been given out. */
   isBehind: boolean;
   /** That of the last transaction which gave an execution out; see `Placed.position`. */
@@ -144,6 +157,8 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     office: null,
     assignments: new Map(),
     reserved: new Map(),
+    slotQuestions: [],
+    freed: [],
     isBehind: false,
     position: 0,
     assigned: 0,
@@ -160,6 +175,9 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
 export function readingOfClaimable(): Reading {
   return beginReading([KEYS.openExecutions]);
 }
+
+/** So many executions that are due next are in memory, or twice as many; the others wait in the store. */
+export const DUE_IN_MEMORY = 512;
 
 /** Names of the dispatcher's mirrors. */
 export const MIRRORS = Object.freeze({ due: 'due', work: 'work', workers: 'workers' });

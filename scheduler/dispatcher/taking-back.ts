@@ -9,8 +9,8 @@ import { workerLost } from '../store/execution.js';
 import { workerKey } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { isUnchanged } from '../store/operations.js';
-import { decodePlaced, moveOn, placeOf, type Placed } from '../store/places.js';
-import { announcementType, decode, type Announcement, type Stored } from '../store/records.js';
+import { decodePlaced, moveOn, placeOf, type Placed, type StoredPlaced } from '../store/places.js';
+import { announcementType, decode, type Announcement } from '../store/records.js';
 import { forgetReserved } from './reserving.js';
 import { isReady, MIRRORS, type DispatcherContext, type DispatcherState } from './state.js';
 
@@ -65,7 +65,7 @@ function takeBack(
   context: DispatcherContext,
   state: DispatcherState,
   { guard }: Office,
-  before: Stored<Placed>,
+  before: StoredPlaced,
   workerEntry: KeyValue | undefined,
 ): void {
   const { execution } = before.value;

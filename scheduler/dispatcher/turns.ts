@@ -1,6 +1,5 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
-import { TRANSACTIONS_MAX } from '../../protocols/recipes/client/lanes.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { dueMsOf, lastPartOf } from '../store/keys.js';
 import { POSITIONS } from '../store/places.js';
@@ -34,8 +33,9 @@ export interface Turn {
   readonly queue: string;
 }
 
-export function beginTurns(state: DispatcherState, timeMs: number): Due {
-  const ordinary = firstEntries(state.store, MIRRORS.due, state.assignments.size + TRANSACTIONS_MAX + 1);
+/** `most`: so many turns are taken at most. */
+export function beginTurns(state: DispatcherState, timeMs: number, most: number): Due {
+  const ordinary = firstEntries(state.store, MIRRORS.due, state.assignments.size + most + 1);
   return { timeMs, ordinary, taken: 0, wakeInMs: state.options.planEveryMs };
 }
 

@@ -4,8 +4,9 @@ import { workerLost } from '../store/execution.js';
 import { claimKey, lastPartOf, openKey } from '../store/keys.js';
 import { entriesOf } from '../../protocols/recipes/client/mirror.js';
 import { reapExecution } from '../store/operations.js';
-import { claimType, decode, decodeExecution, type Execution, type Stored } from '../store/records.js';
+import { claimType, decode, type Execution, type Stored } from '../store/records.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
+import { decodeExecution } from '../store/stored-execution.js';
 import { isAssigning } from '../upgrade/cluster-version.js';
 import { isReady, MIRRORS, type Mandate, type PlannerContext, type PlannerState } from './state.js';
 

@@ -6,8 +6,7 @@ import { isFilled } from '../../protocols/recipes/client/mirror.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 import type { Office } from '../store/offices.js';
-import type { Placed } from '../store/places.js';
-import type { Stored } from '../store/records.js';
+import type { StoredPlaced } from '../store/places.js';
 import { isAssigning } from '../upgrade/cluster-version.js';
 import { newDueTimes, type DueTimes } from './due-times.js';
 
@@ -52,9 +51,9 @@ export interface Planning {
   /** Where there is a dispatcher: the execution that a refused plan has found to be open, '' for none. */
   openExecutionId: string;
   /** The same execution, where it is one of a tick that is still to come. */
-  early: Stored<Placed> | undefined;
+  early: StoredPlaced | undefined;
   /** The same execution, where the next tick is to take its place. */
-  toReplace: Stored<Placed> | undefined;
+  toReplace: StoredPlaced | undefined;
 }
 
 export interface Yield {

@@ -3,6 +3,7 @@ import { plainSizeBytes } from '../../protocols/store/index.js';
 import { assert } from '../../runtime/assert.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
+import { decodeExecution } from '../store/stored-execution.js';
 import { forgetDue, nextDue, setDue, takeDue } from './due-times.js';
 import { isReplacing, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
 import { cronOf, findForeign, isAstray, isToCome } from '../store/schedule.js';
@@ -19,10 +20,10 @@ import { readStore, transact, type Transaction } from '../../protocols/recipes/c
 import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../store/keys.js';
 import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js';
 import { foundIn } from '../store/operations.js';
-import { decodePlaced, placeIn, type Placed } from '../store/places.js';
-import { decodeCursor, decodeExecution, type Cursor, type Execution, type Stored } from '../store/records.js';
+import { decodePlaced, placeIn, type StoredPlaced } from '../store/places.js';
+import { decodeCursor, type Cursor, type Execution, type Stored } from '../store/records.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { isAssigning, isVersionUnchanged } from '../upgrade/cluster-version.js';
+import { isAssigning, isVersionUnchanged, recordFormOf } from '../upgrade/cluster-version.js';
 import {
   isReady,
   MIRRORS,
@@ -187,7 +188,8 @@ function planOne(
     caughtUp: plan.ticks.filter(({ nominalMs }) => nominalMs < mandate.sinceMs).length,
     executionIds: plan.executions.map(({ executionId }) => executionId),
   };
-  const transaction = planTransaction(cursor, plan, guards, isLastOpen, isPlaced);
+  const layout = { isAssigning: isPlaced, form: recordFormOf(state.store) };
+  const transaction = planTransaction(cursor, plan, guards, isLastOpen, layout);
   transact(context, state.store, withoutLast(transaction, plan, cursor.value, last, planning), purpose);
 }
 
@@ -239,7 +241,7 @@ function isTakenForOpen({ openExecutionId }: Planning, executionId: string): boo
 }
 
 /** The last execution of a schedule, where it waits for a time to come by a clock that was ahead. */
-function earlyOf({ early }: Planning, { lastExecutionId }: Cursor): Stored<Placed> | undefined {
+function earlyOf({ early }: Planning, { lastExecutionId }: Cursor): StoredPlaced | undefined {
   return early?.value.execution.executionId === lastExecutionId ? early : undefined;
 }
 
@@ -278,7 +280,7 @@ export function planLost(
   planning.openExecutionId = last === undefined ? '' : lastPartOf(last.key);
   planning.early = undefined;
   planning.toReplace = undefined;
-  const at = last === undefined ? undefined : placeIn(last.value);
+  const at = last === undefined ? undefined : placeIn(last);
   const isWaiting = at !== undefined && waitsUntilMs(at) > clusterMs(context, state);
   const schedule = cursor === undefined ? undefined : decodeCursor(cursor)?.value;
   const replaces = schedule !== undefined && isReplacing(cronOf(schedule));

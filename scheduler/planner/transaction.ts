@@ -3,9 +3,10 @@ import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { doneKey, openKey, scheduleKey, tickKey } from '../store/keys.js';
 import { cancelled } from '../store/execution.js';
 import { cancelExecution, isAbsent, isPresent, isUnchanged, put, readExecution } from '../store/operations.js';
-import { moveOn, putInPlace, type Placed } from '../store/places.js';
-import { decodeExecution, type Cursor, type Execution, type Stored } from '../store/records.js';
+import { moveOn, putInPlace, type RecordForm, type StoredPlaced } from '../store/places.js';
+import type { Cursor, Execution, Stored } from '../store/records.js';
 import { cronOf } from '../store/schedule.js';
+import { decodeExecution } from '../store/stored-execution.js';
 import type { Plan } from './plan-ticks.js';
 
 /**
@@ -26,7 +27,7 @@ export function planTransaction(
   plan: Plan,
   guards: readonly Compare[],
   isLastOpen: boolean,
-  isAssigning: boolean,
+  { isAssigning, form }: { readonly isAssigning: boolean; readonly form: RecordForm },
 ): Transaction {
   const key = scheduleKey(before.value.task.id);
   const last = before.value.lastExecutionId;
@@ -39,7 +40,7 @@ export function planTransaction(
   const then: Operation[] = [];
   for (const tick of plan.ticks) then.push(put(tickKey(tick.taskId, tick.nominalMs, tick.generation), tick));
   for (const execution of plan.executions) {
-    if (isAssigning) then.push(...putInPlace(execution, 1, 0));
+    if (isAssigning) then.push(...putInPlace(execution, 1, 0, form));
     else then.push(put(openKey(execution.executionId), execution));
   }
   then.push(put(key, plan.cursor));
@@ -56,7 +57,7 @@ export interface LastExecution {
 }
 
 /** Where there is a dispatcher. */
-export function lastInPlace(last: Stored<Placed>): LastExecution {
+export function lastInPlace(last: StoredPlaced): LastExecution {
   return { execution: last.value.execution, moveOn: (after) => moveOn(last, after) };
 }
 

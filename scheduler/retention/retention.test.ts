@@ -7,10 +7,10 @@ import { execution, LonelyNode, taskOf } from '../lonely-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { doneKey, KEYS, lastPartOf, tickKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
-import { decodeExecution } from '../store/records.js';
 import { submissionIdOf } from '../../service/scheduler/submit-definitions.js';
 import { api } from '../api/api.js';
 import { SCHEDULER_ACTOR } from '../api/messages.js';
+import { decodeExecution } from '../store/stored-execution.js';
 import { newTimes, noteTime, startOfNewest } from './newest.js';
 import { RETENTION_ACTOR, retention } from './retention.js';
 

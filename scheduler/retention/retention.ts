@@ -23,7 +23,8 @@ import type { SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { beginReading, nextPage, turnPage, withoutPages, type Reading } from '../store/pages.js';
-import { decode, executionType, tickType, type Execution } from '../store/records.js';
+import { decode, tickType, type Execution } from '../store/records.js';
+import { executionIn } from '../store/stored-execution.js';
 import { newTimes, noteTime, startOfNewest, startWithin, type Times } from './newest.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 
@@ -174,7 +175,7 @@ function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): O
     const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
     return isOld ? { kind: 'delete', key } : undefined;
   }
-  const execution = decode(executionType, entry)?.value;
+  const execution = executionIn(entry)?.value;
   if (execution === undefined) return undefined;
   const left = leftOf(options, round, execution);
   if (left !== undefined && isRememberedKey(left)) noteTime(round.kept.keysMs, left.finishedMs);

@@ -10,8 +10,9 @@ import { observed } from '../observations.js';
 import { attemptFailed, isSameEnd, isTerminal, lastOutcome, succeeded, withoutTexts } from '../store/execution.js';
 import { lastPartOf } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
-import { decodePlaced, moveOn, placeOf, tokenOf, type Placed } from '../store/places.js';
-import { decode, executionType, type Execution, type Stored } from '../store/records.js';
+import { decodePlaced, moveOn, placeOf, tokenOf, type StoredPlaced } from '../store/places.js';
+import type { Execution } from '../store/records.js';
+import { executionIn } from '../store/stored-execution.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput } from '../worker/work-input.js';
 import { WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 
@@ -39,11 +40,11 @@ export function takeChanges(context: RunnerContext, state: RunnerState, changes:
   }
 }
 
-function begin(context: RunnerContext, state: RunnerState, given: Stored<Placed>): void {
+function begin(context: RunnerContext, state: RunnerState, given: StoredPlaced): void {
   const { execution } = given.value;
   const { executionId, attempt: number, task } = execution;
   const token = tokenOf(given);
-  context.observe(observed.attemptClaimed(executionId, number, token));
+  context.observe(observed.attemptClaimed(executionId, number, token, execution.claim?.dispatcherToken));
   const workId = context.startWork(task.executor.kind, workInput(execution, token), { executionId, token });
   const startedMs = context.nowMs();
   state.attempts.set(executionId, { phase: 'running', given, token, workId, startedMs, after: null });
@@ -184,7 +185,7 @@ function isShown({ store }: RunnerState, { given }: AssignedAttempt): boolean {
 /** The revision at which this very end of the attempt was written, or undefined. */
 function revisionOfEnd(results: readonly OperationResult[], after: Execution): number | undefined {
   const [, done, placed] = results.map(foundIn);
-  const ended = done === undefined ? undefined : decode(executionType, done);
+  const ended = done === undefined ? undefined : executionIn(done);
   const waiting = placed === undefined ? undefined : decodePlaced(placed);
   const found = ended?.value ?? waiting?.value.execution;
   return found !== undefined && isSameEnd(found, after) ? (ended ?? waiting)?.revision : undefined;

@@ -5,8 +5,8 @@ import { combineMessages, messages, t, type MessageOf } from '../../runtime/sche
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { DEFAULT_LEASE_MS } from '../definitions/task.js';
 import type { SchedulerOptions } from '../options.js';
-import type { Placed } from '../store/places.js';
-import type { Execution, Stored } from '../store/records.js';
+import type { StoredPlaced } from '../store/places.js';
+import type { Execution } from '../store/records.js';
 import { leaseTimers, type HoldsLeases } from '../worker/leases.js';
 
 /** What may be asked of a node's runner, at the actor path `runner`. */
@@ -47,7 +47,7 @@ export type AttemptPhase = 'running' | 'reporting' | 'over';
 export interface AssignedAttempt {
   phase: AttemptPhase;
   /** As it was given to this worker. */
-  readonly given: Stored<Placed>;
+  readonly given: StoredPlaced;
   readonly token: number;
   readonly workId: number;
   /** Monotonic. */

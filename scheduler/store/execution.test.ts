@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { randomStream } from '../../runtime/random.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, type TaskDefinition } from '../definitions/task.js';
 import { attemptFailed, cancelled, claimed, isTerminal, mayFollow, newExecution, succeeded } from './execution.js';
-import { decodeExecution, EXECUTION_STATES, executionType, type Execution, type Stored } from './records.js';
+import { EXECUTION_STATES, executionType, type Execution, type Stored } from './records.js';
+import { decodeExecution } from './stored-execution.js';
 
 const task: TaskDefinition = {
   id: 'task',

@@ -1,14 +1,26 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { assert } from '../../runtime/assert.js';
-import type { Plain } from '../../runtime/data.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { claimed, isTerminal } from './execution.js';
 import { newsOfEnd } from '../workflows/news.js';
-import { doneKey, dueKey, dueRunKey, openKey, queuedKey, queuePrefix, runKey, workPrefix } from './keys.js';
+import {
+  doneKey,
+  dueKey,
+  dueRunKey,
+  isPlace,
+  lastPartOf,
+  openKey,
+  queuedKey,
+  queuePrefix,
+  runKey,
+  workPrefix,
+} from './keys.js';
 import { createExecution, isUnchanged, put, readExecution } from './operations.js';
-import { decode, executionType, isWhole, type Claim, type Execution, type Stored } from './records.js';
+import { packExecution, unpackExecution } from './packed-execution.js';
+import { decode, executionType, type Claim, type Execution, type Stored } from './records.js';
+import { isWhole } from './stored-execution.js';
 
 /*
  * Where the open executions of a cluster are that has a dispatcher: each in one place, under its time while it waits,
@@ -26,21 +38,44 @@ export const placedType = t.object({
 });
 export type Placed = Infer<typeof placedType>;
 
-/** Stands under the id of an open execution. */
+/** How an execution is written. It keeps the form in which it was made, so no cluster has to migrate any. */
+export type RecordForm = 'fields' | 'packed';
+
+export type StoredPlaced = Stored<Placed> & { readonly form: RecordForm };
+
+/** Stands under the id of an open execution. Packed it is a text: the place, without the id that it ends with. */
 export const signType = t.object({ at: t.string });
 
 /** Fewer transactions than these are carried out in one revision. */
 export const POSITIONS = 128;
 
 /** The execution at a place, or undefined where this build cannot carry it on. */
-export function decodePlaced(entry: KeyValue): Stored<Placed> | undefined {
-  const found = decode<Placed>(placedType, entry);
-  return found !== undefined && isWhole(found.value.execution) ? found : undefined;
+export function decodePlaced(entry: KeyValue): StoredPlaced | undefined {
+  const { key, value } = entry;
+  const isPacked = typeof value === 'string';
+  const found = decode<Placed>(placedType, entry, isPacked ? (unpackExecution(lastPartOf(key), value) ?? null) : value);
+  if (found === undefined || !isWhole(found.value.execution)) return undefined;
+  return { value: found.value, revision: found.revision, form: isPacked ? 'packed' : 'fields' };
 }
 
 /** The fencing token of an attempt: grows with every attempt, and no two have the same. */
 export function tokenOf({ value, revision }: Stored<Placed>): number {
   return revision * POSITIONS + value.position;
+}
+
+/** The revision at which the attempt of a fencing token was given to its worker. */
+export function revisionOfToken(token: number): number {
+  return Math.floor(token / POSITIONS);
+}
+
+/** The claim of a worker that the dispatcher of `token` has chosen. Builds that cannot unpack know no such token. */
+export function claimOf(
+  { worker, session, token }: { readonly worker: string; readonly session: string; readonly token: number },
+  claimedMs: number,
+  form: RecordForm,
+): Claim {
+  if (form === 'fields') return { worker, session, leaseId: '', claimedMs };
+  return { worker, session, leaseId: '', claimedMs, dispatcherToken: token };
 }
 
 /** Where an open execution belongs. */
@@ -56,11 +91,11 @@ export function placeOf({ executionId, task, state, claim, notBeforeMs }: Execut
 }
 
 /** Creates an execution unless one of that id exists or existed. */
-export function placeNew(execution: Execution): Transaction {
-  return { ...createExecution(execution), then: putInPlace(execution, 1, 0) };
+export function placeNew(execution: Execution, form: RecordForm): Transaction {
+  return { ...createExecution(execution), then: putInPlace(execution, 1, 0, form) };
 }
 
-/** The same of one that has its worker already. */
+/** The same of one that has its worker already, in a cluster that packs its records. */
 export function placeClaimed(
   execution: Execution,
   claim: Claim,
@@ -68,7 +103,7 @@ export function placeClaimed(
   further: readonly Compare[],
 ): Transaction {
   const { compare, else: readings } = createExecution(execution);
-  const then = putInPlace(claimed(execution, claim), 2, position);
+  const then = putInPlace(claimed(execution, claim), 2, position, 'packed');
   return { compare: [...compare, ...further], then, else: readings };
 }
 
@@ -77,23 +112,24 @@ export function placeClaimed(
  * sent together.
  */
 export function moveOn(
-  before: Stored<Placed>,
+  before: StoredPlaced,
   after: Execution,
   position = 0,
   further: readonly Compare[] = [],
 ): Transaction {
+  const { form } = before;
   const { execution, writes } = before.value;
   const { executionId } = execution;
   const compare = [isUnchanged(openKey(executionId), before.revision), ...further];
   const otherwise = readExecution(executionId);
   // A run of a workflow moves on in its place. Writes are counted by the states of an execution.
   if (after.state === execution.state) {
-    return { compare, then: putInPlace(after, writes, position), else: otherwise };
+    return { compare, then: putInPlace(after, writes, position, form), else: otherwise };
   }
   const leave: Operation = { kind: 'delete', key: placeOf(execution) };
   return {
     compare,
-    then: [leave, ...(isTerminal(after.state) ? end(after) : putInPlace(after, writes + 1, position))],
+    then: [leave, ...(isTerminal(after.state) ? end(after, form) : putInPlace(after, writes + 1, position, form))],
     else: otherwise,
   };
 }
@@ -112,23 +148,37 @@ export function placeClaimable(
   const writes = after === before.value ? version : version + 1;
   return {
     compare: [isUnchanged(openKey(executionId), before.revision), ...further],
-    then: isTerminal(after.state) ? end(after) : putInPlace(after, writes, 0),
+    then: isTerminal(after.state) ? end(after, 'fields') : putInPlace(after, writes, 0, 'fields'),
     else: [],
   };
 }
 
-export function putInPlace(execution: Execution, writes: number, position: number): readonly Operation[] {
+export function putInPlace(
+  execution: Execution,
+  writes: number,
+  position: number,
+  form: RecordForm,
+): readonly Operation[] {
+  const { executionId } = execution;
   const at = placeOf(execution);
-  const placed: Placed = { execution, writes, position };
-  return [put(at, placed), put(openKey(execution.executionId), { at })];
+  const packed = form === 'packed' ? packExecution(execution, writes, position) : undefined;
+  const placed: Placed | string = packed ?? { execution, writes, position };
+  const sign = form === 'packed' ? at.slice(0, -executionId.length) : { at };
+  return [put(at, placed), put(openKey(executionId), sign)];
 }
 
-function end(after: Execution): readonly Operation[] {
+function end(after: Execution, form: RecordForm): readonly Operation[] {
   const { executionId } = after;
-  return [{ kind: 'delete', key: openKey(executionId) }, put(doneKey(executionId), after), ...newsOfEnd(after)];
+  const packed = form === 'packed' ? packExecution(after) : undefined;
+  return [
+    { kind: 'delete', key: openKey(executionId) },
+    put(doneKey(executionId), packed ?? after),
+    ...newsOfEnd(after),
+  ];
 }
 
 /** Where the sign under an execution's id points, or undefined where the execution itself lies there. */
-export function placeIn(value: Plain): string | undefined {
+export function placeIn({ key, value }: Pick<KeyValue, 'key' | 'value'>): string | undefined {
+  if (typeof value === 'string') return isPlace(value) ? value + lastPartOf(key) : undefined;
   return signType.check(value, 'sign') === undefined ? (value as Infer<typeof signType>).at : undefined;
 }

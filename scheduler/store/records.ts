@@ -1,6 +1,5 @@
 import { t, type Infer, type Type } from '../../runtime/schema.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
-import { findNumberFault } from '../definitions/definition-fault.js';
 import { taskDefinitionType, tickRulesType } from '../definitions/task.js';
 import { stepEndType, stepRunType } from '../workflows/steps.js';
 
@@ -26,7 +25,14 @@ export type ExecutionState = (typeof EXECUTION_STATES)[number];
  * Who runs an execution now. `session` is unique for each life of a worker: it tells one's own claim from an earlier
  * life's.
  */
-export const claimType = t.object({ worker: t.string, session: t.string, leaseId: t.string, claimedMs: t.int });
+export const claimType = t.object({
+  worker: t.string,
+  session: t.string,
+  leaseId: t.string,
+  claimedMs: t.int,
+  /** Fencing token of the dispatcher that gave it out. */
+  dispatcherToken: t.optional(t.int),
+});
 export type Claim = Infer<typeof claimType>;
 
 /** What a run has done is undone since it has not succeeded: it ends when that is over, with this outcome and detail. */
@@ -137,29 +143,13 @@ export interface Stored<T> {
 }
 
 /** The record under a key, or undefined where it is not what it should be (another version, a foreign writer). */
-export function decode<T>(type: Type<T>, entry: KeyValue): Stored<T> | undefined {
-  if (type.check(entry.value, entry.key) !== undefined) return undefined;
-  return { value: entry.value as T, revision: entry.modRevision };
+export function decode<T>(type: Type<T>, entry: KeyValue, value: unknown = entry.value): Stored<T> | undefined {
+  if (type.check(value, entry.key) !== undefined) return undefined;
+  return { value: value as T, revision: entry.modRevision };
 }
 
 /** A schedule: a cursor whose task has one. */
 export function decodeCursor(entry: KeyValue): Stored<Cursor> | undefined {
   const found = decode(cursorType, entry);
   return found?.value.task.schedule.kind === 'cron' ? found : undefined;
-}
-
-/**
- * An execution that this build can carry on. A newer one may have accepted a task beyond the limits of this one, which
- * leaves it to the others.
- */
-export function decodeExecution(entry: KeyValue): Stored<Execution> | undefined {
-  const found = decode(executionType, entry);
-  return found !== undefined && isWhole(found.value) ? found : undefined;
-}
-
-/** Whether the parts of an execution fit together, and its task is within the limits of this build. */
-export function isWhole({ task, state, claim, attempt, history }: Execution): boolean {
-  const isRunning = state === 'RUNNING';
-  const fits = (claim !== null) === isRunning && history.length === attempt - Number(isRunning);
-  return fits && findNumberFault(task) === undefined;
 }

@@ -1,8 +1,9 @@
-import { clusterVersionOf, type Compare } from '../../protocols/coordinator/index.js';
+import { clusterVersionOf, PACKING_VERSION, type Compare } from '../../protocols/coordinator/index.js';
 import type { StoreClient, StoreContext } from '../../protocols/recipes/client/client.js';
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
 import { KEYS } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
+import type { RecordForm } from '../store/places.js';
 import { ASSIGNING_VERSION } from './versions.js';
 
 /** Name of the mirror of the cluster's version. */
@@ -23,10 +24,19 @@ export function isAssigning(store: StoreClient): boolean {
   return hasReached(store, ASSIGNING_VERSION);
 }
 
+/** How new executions are written. */
+export function recordFormOf(store: StoreClient): RecordForm {
+  return hasReached(store, PACKING_VERSION) ? 'packed' : 'fields';
+}
+
 /** Whether the cluster has reached a version, as far as this actor knows. */
 export function hasReached(store: StoreClient, version: number): boolean {
-  const entry = entriesOf(store, VERSION_MIRROR).get(KEYS.clusterVersion);
-  return entry !== undefined && clusterVersionOf(entry.value) >= version;
+  return knownVersion(store) >= version;
+}
+
+/** The first version as long as this actor knows of no other. */
+export function knownVersion(store: StoreClient): number {
+  return clusterVersionOf(entriesOf(store, VERSION_MIRROR).get(KEYS.clusterVersion)?.value ?? null);
 }
 
 /** Holds as long as the cluster is at the version that this actor knows of. */

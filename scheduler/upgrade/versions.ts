@@ -11,8 +11,10 @@
  * - 5: an elected conductor moves the runs of workflows on, where there is a dispatcher; tasks may have a priority and a
  *   limit, and wait in queues.
  * - 6: steps of workflows may say what undoes them, and run for each element of a list.
+ * - 7: executions, and the transactions and snapshots of the embedded store, are packed (`PACKING_VERSION`); a door asks
+ *   the dispatcher for many slots at once.
  */
-export const NEWEST_VERSION = 6;
+export const NEWEST_VERSION = 7;
 /** From these on. */
 export const ASSIGNING_VERSION = 3;
 export const DEFINITIONS_VERSION = 4;

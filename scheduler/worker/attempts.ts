@@ -8,8 +8,9 @@ import { attemptFailed, claimed, isSameEnd, lastOutcome, succeeded } from '../st
 import { openKey } from '../store/keys.js';
 import { entriesOf } from '../../protocols/recipes/client/mirror.js';
 import { claimExecution, endAttempt, forgetOpen, foundIn } from '../store/operations.js';
-import { decode, executionType, type Execution, type Stored } from '../store/records.js';
+import type { Execution, Stored } from '../store/records.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
+import { executionIn } from '../store/stored-execution.js';
 import { isLeaseAlive, type WorkerLease } from './leases.js';
 import { OPEN_MIRROR, type RunningAttempt, type WorkerContext, type WorkerState } from './state.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput } from './work-input.js';
@@ -73,7 +74,7 @@ export function claimLost(
 ): void {
   const { executionId } = attempt.execution;
   const [open, done] = results.map(foundIn);
-  const found = open === undefined ? undefined : decode(executionType, open);
+  const found = open === undefined ? undefined : executionIn(open);
   if (found !== undefined && done === undefined && isOwn(state, attempt, found.value)) {
     return claimDone(context, state, attempt, found.revision);
   }
@@ -171,7 +172,7 @@ export function reportLost(
   assert(after !== null, 'a report is answered after it was sent');
   const [open, done] = results.map(foundIn);
   const entry = done ?? open;
-  const found = entry === undefined ? undefined : decode(executionType, entry);
+  const found = entry === undefined ? undefined : executionIn(entry);
   if (found !== undefined && isSameEnd(found.value, after)) return reportDone(context, attempt, found.revision);
   context.observe(observed.reportRefused(after.executionId, after.attempt, token));
   attempt.phase = 'over';

@@ -8,8 +8,8 @@ import { nextDue, setDue, takeDue } from '../planner/due-times.js';
 import { lastPartOf, openKey, runKey, waitsUntilMs } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { isUnchanged } from '../store/operations.js';
-import { decodePlaced, moveOn, putInPlace, type Placed } from '../store/places.js';
-import { decode, type Stored } from '../store/records.js';
+import { decodePlaced, moveOn, putInPlace, type StoredPlaced } from '../store/places.js';
+import { decode } from '../store/records.js';
 import { cancelOpenSteps, clearUp } from './clearing.js';
 import { workflowNewsType } from './news.js';
 import { beginRun, moveRun, type EndedStep } from './progress.js';
@@ -95,7 +95,7 @@ function move(
   context: ConductorContext,
   state: ConductorState,
   { guard }: Office,
-  before: Stored<Placed>,
+  before: StoredPlaced,
   progress: Progress,
   news: readonly KeyValue[],
 ): void {
@@ -107,7 +107,7 @@ function move(
  * only for the elected conductor, and on the run that it has seen.
  */
 function moveTransaction(
-  before: Stored<Placed>,
+  before: StoredPlaced,
   { run, started }: Progress,
   guard: Compare,
   news: readonly KeyValue[],
@@ -116,7 +116,7 @@ function moveTransaction(
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
       ...moveOn(before, run).then,
-      ...started.flatMap((execution) => putInPlace(execution, 1, 0)),
+      ...started.flatMap((execution) => putInPlace(execution, 1, 0, before.form)),
       ...news.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],

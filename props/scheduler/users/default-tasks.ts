@@ -16,7 +16,7 @@ interface Shape {
   readonly dedupeKey?: string;
 }
 
-function task(id: string, shape: Shape): TaskDefinition {
+export function task(id: string, shape: Shape): TaskDefinition {
   return {
     id,
     description: '',

@@ -5,7 +5,6 @@ import {
   checkpointLeases,
   findCommandFault,
   forgetDeadline,
-  imageOfStore,
   repeatedOutcome,
   setDeadline,
   type LeaseCheckpoint,
@@ -18,6 +17,7 @@ import { observeApplied, observeCheckpoint } from './observing.js';
 import type { ServerMessage } from './server-messages.js';
 import { publish, publishAll } from './sessions.js';
 import type { LeaseServer } from './state.js';
+import { loggedForm } from './stored.js';
 
 /**
  * Takes a command into the log and applies it. What it comes to may be told at once: output commit holds every answer, batch and
@@ -37,27 +37,11 @@ export function execute(context: Context<ServerMessage>, server: LeaseServer, co
   if (command.kind === 'compact') publishAll(context, server);
   const applied = applyCommand(server.store, command);
   assert(!applied.repeated, 'a repetition was told apart before it was logged');
+  server.loggedEvents += applied.events.length;
   noteLeases(context, server, command, applied.outcome);
   observeApplied(context, { command, applied }, false);
   if (applied.events.length > 0) publish(context, server, applied.events);
   return applied.outcome;
-}
-
-/**
- * Puts a snapshot in the place of a long log. It waits for a moment when all of the log is durable: what a snapshot holds is not
- * replayed, so it must have been told before. Under a load that never leaves such a moment it is taken at four times the length.
- */
-export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseServer): void {
-  const { snapshotEvery } = server.options;
-  const isDurable = context.storage.durableLsn() >= server.lastLsn;
-  const isShort = server.logged < snapshotEvery;
-  if (server.logged === 0 || (isShort && !context.faultPoint('lease.snapshot-early'))) return;
-  if (!isDurable && server.logged < 4 * snapshotEvery) return;
-  const logIndex = context.storage.lastIndex();
-  context.storage.snapshot({ logIndex, image: imageOfStore(server.store) });
-  context.storage.compact(logIndex);
-  server.logged = 0;
-  observe(context, { type: 'store-snapshot', revision: server.store.revision, logIndex });
 }
 
 /** Notes in the log what leases have left. */
@@ -73,7 +57,7 @@ export function checkpoint(
 }
 
 function append(context: Context<ServerMessage>, server: LeaseServer, entry: StoreEntry): void {
-  context.storage.append(entry);
+  context.storage.append(loggedForm(server.store, entry));
   server.lastLsn = context.storage.pendingLsn();
   server.logged += 1;
 }

@@ -8,15 +8,12 @@ import {
   findCommandFault,
   LISTED_MAX,
   readStore,
-  storeOfImage,
   timeLeftMs,
   type StoreCommand,
-  type StoreEntry,
-  type StoreImage,
   type StoreLimits,
 } from '../../store/index.js';
 import type { StoreAnswer, StoreRequest } from '../messages.js';
-import { execute, observeOpening, snapshotIfLong } from './commands.js';
+import { execute, observeOpening } from './commands.js';
 import {
   checkpointRings,
   deadlineRings,
@@ -28,6 +25,7 @@ import {
 import { findReadFault } from './reading.js';
 import { serverMessages, type ServerMessage } from './server-messages.js';
 import { forgetIdleSessions, takeNext, takeRound } from './sessions.js';
+import { continueSnapshot, snapshotIfLong } from './snapshots.js';
 import {
   defaultServerOptions,
   newServer,
@@ -36,6 +34,7 @@ import {
   type LeaseServerOptions,
   type Replayed,
 } from './state.js';
+import { entryOfLogged, storeOfSnapshot, type LoggedEntry, type ServerSnapshot } from './stored.js';
 
 /**
  * A lease store on one node: etcd's semantics (keys with revisions, transactions, leases, watches) without replication. Each change is
@@ -95,6 +94,7 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
     'checkpoint-due'(context, server) {
       checkpointRings(context, server);
     },
+    'snapshot-due': continueSnapshot,
     'sessions-due'(context, server) {
       forgetIdleSessions(context, server);
     },
@@ -141,15 +141,15 @@ function serverOptions(params: Plain): LeaseServerOptions {
 }
 
 function recoverServer(durable: Durable, options: LeaseServerOptions): LeaseServer {
-  const snapshot = durable.snapshot as { logIndex: number; image: StoreImage } | undefined;
-  const store = snapshot === undefined ? emptyStore(options.limits) : storeOfImage(snapshot.image);
+  const snapshot = durable.snapshot as ServerSnapshot | undefined;
+  const store = snapshot === undefined ? emptyStore(options.limits) : storeOfSnapshot(snapshot);
   const replayFrom = (snapshot?.logIndex ?? 0) + 1;
   const { firstIndex, entries } = durable.log;
   assert(entries.length === 0 || firstIndex <= replayFrom, 'the log goes on where the snapshot ends');
   const replayed: Replayed[] = [];
   entries.forEach((entry, offset) => {
     if (firstIndex + offset < replayFrom) return;
-    const command = entry as StoreEntry;
+    const command = entryOfLogged(entry as LoggedEntry);
     if (command.kind === 'lease-checkpoint') {
       checkpointLeases(store, command);
       replayed.push({ command });

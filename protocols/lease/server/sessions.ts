@@ -222,7 +222,7 @@ function previousAsWanted(
   changes: WatchBatch['changes'],
   isWanted: boolean,
 ): WatchBatch['changes'] {
-  if (!isWanted && store.past !== undefined) return changes;
+  if (!isWanted && 'past' in store) return changes;
   return changes.map(({ revision, events }) => ({
     revision,
     events: events.map(({ kind, entry, previous: told }) => {
@@ -238,9 +238,8 @@ function previousOf(
   event: WatchEvent,
   told: WatchEvent['previous'],
 ): WatchEvent['previous'] {
-  const { past, compactedRevision } = store;
-  if (past !== undefined) return versionBefore({ past }, event);
-  return told === null || event.entry.modRevision > compactedRevision ? told : undefined;
+  if ('past' in store) return versionBefore(store, event);
+  return told === null || event.entry.modRevision > store.compactedRevision ? told : undefined;
 }
 
 function fail(

@@ -14,6 +14,7 @@ import {
   type StoreLimits,
   type WatchHub,
 } from '../../store/index.js';
+import type { ServerSnapshot } from './stored.js';
 
 /** What bounds the watches of a store node. */
 export interface WatchOptions {
@@ -32,7 +33,7 @@ export interface WatchOptions {
 /** What a lease store on one node is set up with; all of it has defaults. */
 export interface LeaseServerOptions extends WatchOptions {
   readonly limits: Partial<StoreLimits>;
-  /** Log entries after which a snapshot takes their place. */
+  /** Log entries after which a snapshot takes their place; more of them where the store is large. */
   readonly snapshotEvery: number;
   /**
    * How much of a lease's time a restart may forget. What leases have left is noted in the log often enough for that; a lease that is kept
@@ -56,7 +57,7 @@ export const defaultServerOptions: LeaseServerOptions = Object.freeze({
 /** What serves watches: a history of changes, of which the past versions may be left out if its events have the previous entries. */
 export interface WatchServer {
   readonly options: WatchOptions;
-  readonly store: ChangeHistory & Partial<Pick<Store, 'past'>>;
+  readonly store: ChangeHistory | Store;
   readonly hub: WatchHub;
   readonly sessions: Map<string, Session>;
 }
@@ -67,6 +68,10 @@ export interface LeaseServer extends WatchServer, LeaseTimes {
   readonly store: Store;
   /** Entries in the log since the last snapshot. */
   logged: number;
+  /** Changes of keys by those entries. */
+  loggedEvents: number;
+  /** A snapshot that is taken beside the work, and the LSN of the last entry in it. */
+  taking: { readonly snapshot: Required<ServerSnapshot>; readonly lastLsn: Lsn } | undefined;
   /** LSN of the last entry of this life; a snapshot waits until it is durable. */
   lastLsn: Lsn;
   /** What the log told at the start, for the observations; emptied then. */
@@ -101,6 +106,8 @@ export function serverOf(options: LeaseServerOptions, store: Store, replayed: Re
     hub: emptyHub(),
     sessions: new Map(),
     logged: replayed.length,
+    loggedEvents: replayed.reduce((sum, one) => sum + ('applied' in one ? one.applied.events.length : 0), 0),
+    taking: undefined,
     lastLsn: 0,
     replayed,
     ringsAtMs: undefined,

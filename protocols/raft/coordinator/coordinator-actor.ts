@@ -1,5 +1,5 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor.js';
-import { CLUSTER_VERSION_KEY, clusterVersionOf, type KeyValue } from '../../coordinator/index.js';
+import { CLUSTER_VERSION_KEY, clusterVersionOf, PACKING_VERSION, type KeyValue } from '../../coordinator/index.js';
 import {
   learnNotice,
   learnSummary,
@@ -15,7 +15,16 @@ import {
   type StoreNotice,
   type StoreSummary,
 } from '../../replicated-store/index.js';
-import { defaultStoreLimits, findOperationsFault, type Outcome, type StoreCommand } from '../../store/index.js';
+import {
+  defaultStoreLimits,
+  findOperationsFault,
+  packTransaction,
+  unpackOutcome,
+  type Outcome,
+  type PackedOutcome,
+  type PackedTransaction,
+  type StoreCommand,
+} from '../../store/index.js';
 import { answerClient, answerOf, failClient, purposeOfAnswer } from './asking.js';
 import {
   advanceElections,
@@ -104,11 +113,17 @@ export const raftCoordinatorActor: Actor<CoordinatorState, CoordinatorMessage, C
 function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn'>): void {
   const { requestId, compare, then, else: otherwise } = message;
   const purpose = { for: 'txn', replyTo: turn.context.replyTo(), requestId } as const;
-  change(turn, requestId, { kind: 'txn', requestId: '', compare, then, else: otherwise }, purpose);
+  const packed = turn.state.mayPack ? packTransaction(message) : undefined;
+  change(turn, requestId, packed ?? { kind: 'txn', requestId: '', compare, then, else: otherwise }, purpose);
 }
 
 /** Raft knows a repetition by the request's id, so the command has none. */
-function change(turn: CoordinatorTurn, requestId: string, command: StoreCommand, purpose: Purpose): void {
+function change(
+  turn: CoordinatorTurn,
+  requestId: string,
+  command: StoreCommand | PackedTransaction,
+  purpose: Purpose,
+): void {
   propose(turn.context, turn.state, requestId, command, purpose, { direct: false });
 }
 
@@ -174,13 +189,14 @@ function onRaftRestored(turn: CoordinatorTurn, message: CoordinatorMessageOf<'ra
 
 /** A cluster never goes back to an earlier version. */
 function learnVersion(state: CoordinatorState, entries: readonly KeyValue[]): void {
-  const version = entries.find(({ key }) => key === CLUSTER_VERSION_KEY);
-  if (version !== undefined && clusterVersionOf(version.value) >= NOTES_SINCE_VERSION) state.mayNote = true;
+  const version = clusterVersionOf(entries.find(({ key }) => key === CLUSTER_VERSION_KEY)?.value ?? null);
+  if (version >= NOTES_SINCE_VERSION) state.mayNote = true;
+  if (version >= PACKING_VERSION) state.mayPack = true;
 }
 
 function onProposed(turn: CoordinatorTurn, message: CoordinatorMessageOf<'proposed'>): void {
   const purpose = purposeOfAnswer(turn);
-  const outcome = message.result as Outcome;
+  const outcome = unpackOutcome(message.result as PackedOutcome | Outcome);
   switch (purpose?.for) {
     case 'txn':
     case 'lease-grant':

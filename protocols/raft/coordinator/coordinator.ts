@@ -39,7 +39,7 @@ type Options = Partial<RaftParameters> & { readonly checkpointEveryMs?: number }
 function memberActors({ members }: CoordinatorCluster, options: Plain): readonly ActorSpec[] {
   const { checkpointEveryMs = CHECKPOINT_EVERY_MS, ...raft } = (options ?? {}) as Options;
   const machine = replicatedStore({ summarized: [ELECTION_PREFIX, CLUSTER_VERSION_KEY] });
-  const member = raftMember(machine, { ...raft, members });
+  const member = raftMember(machine, { announceCommit: true, ...raft, members });
   const { electionTimeoutMs, forwardTimeoutMs } = member.params as RaftParameters;
   const parameters: CoordinatorParameters = {
     members,

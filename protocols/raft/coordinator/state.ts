@@ -59,6 +59,8 @@ export interface CoordinatorState extends Lessor {
   readonly memberViewers: Set<Client>;
   /** What is replicated has come to as much as it may. */
   isFull: boolean;
+  /** All members understand packed transactions. */
+  mayPack: boolean;
 }
 
 export type CoordinatorParameters = LessorOptions & {
@@ -77,6 +79,7 @@ export function initialCoordinator(parameters: CoordinatorParameters): Coordinat
     viewTerm: 0,
     memberViewers: new Set(),
     isFull: false,
+    mayPack: false,
   };
 }
 

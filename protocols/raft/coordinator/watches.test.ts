@@ -42,6 +42,16 @@ describe('watches', () => {
     ]);
   });
 
+  it('go on after more changes of other keys than the history holds', () => {
+    const member = new CoordinatorUnderTest().follow('n2');
+    member.ask(watch('a', 'a', 1));
+    const then = Array.from({ length: 100 }, (_, n) => ({ kind: 'put', key: `b${n}`, value: 1, leaseId: '' }) as const);
+    for (let n = 0; n < 120; n++) member.applyAll({ kind: 'txn', requestId: '', compare: [], then, else: [] });
+    member.applyAll(put('a1', 1));
+    expect(member.store.compactedRevision).toBeGreaterThan(1);
+    expect(seen(member, 'a')).toEqual([[121, 'put a1']]);
+  });
+
   it('"from now on" begin behind what is committed now', () => {
     const member = new CoordinatorUnderTest().lead();
     const write = (requestId: string): void => {

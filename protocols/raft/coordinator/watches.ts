@@ -71,7 +71,13 @@ function endWatch({ state }: CoordinatorTurn, key: string): void {
 
 /** A change was applied here: tells the watches that it concerns. */
 export function serveChange(turn: CoordinatorTurn, events: readonly WatchEvent[]): void {
-  for (const key of watchesOf(turn.state.hub, events)) serveWatch(turn, key);
+  const { hub, store } = turn.state;
+  for (const key of watchesOf(hub, events)) {
+    const watch = hub.watches.get(key);
+    // Each earlier change that concerned it was served at once, so a watch that was idle for long has missed nothing.
+    if (watch !== undefined) watch.nextRevision = Math.max(watch.nextRevision, store.revision);
+    serveWatch(turn, key);
+  }
 }
 
 /** After a snapshot: what happened meanwhile is served from the store's own history, as far as that goes back. */

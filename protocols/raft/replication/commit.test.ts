@@ -15,6 +15,17 @@ describe('§5.3, §5.4: commitment', () => {
     expect(leader.last('n3', 'append-entries').commit).toBe(2);
   });
 
+  it('with announceCommit they learn it as soon as nothing more is under way', () => {
+    const leader = new MemberUnderTest(undefined, undefined, { announceCommit: true }).lead();
+    leader.accept('n2', 1);
+    for (const n of [2, 3]) leader.ask(n, { type: 'propose', requestId: `r${n}`, command: n });
+    leader.sync();
+    leader.taken('n2', 'append-entries');
+    leader.accept('n2', 2);
+    leader.accept('n2', 3);
+    expect(leader.taken('n2', 'append-entries')).toMatchObject([{ prevIndex: 3, entries: [], commit: 3 }]);
+  });
+
   it('the leader counts itself only once its own disk has the entry', () => {
     const leader = new MemberUnderTest(['n1', 'n2', 'n3', 'n4', 'n5']).lead(['n2', 'n3']);
     leader.ask(1, { type: 'propose', requestId: 'a', command: 5 });

@@ -75,6 +75,7 @@ function applyCommitted(turn: RaftTurn): void {
     const entry = entryAt(state.log, index);
     const outcome = applyEntry(turn, entry, index, notices);
     state.applied = index;
+    state.appliedBytes += requestBytesAt(state.log, index);
     if (state.role === 'leader') state.uncommittedBytes -= requestBytesAt(state.log, index);
     const { requestId } = entry;
     const waiting = state.proposals.get(requestId);

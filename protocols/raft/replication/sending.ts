@@ -42,6 +42,16 @@ export function heartbeatToAll(turn: RaftTurn): void {
   }
 }
 
+/** Tells the followers that keep up what is committed. While more is under way, what commits that will tell it. */
+export function announceCommit(turn: RaftTurn): void {
+  const { parameters, commit, log, peers } = turn.state;
+  if (!parameters.announceCommit || commit < lastIndex(log)) return;
+  for (const peer of peers) {
+    const progress = progressOf(turn.state, peer);
+    if (progress.mode === 'replicate' && progress.next > commit) sendEntries(turn, peer, progress, false);
+  }
+}
+
 const WHEN_DURABLE = Object.freeze({});
 const AT_ONCE = Object.freeze({ beforeDurable: true });
 

@@ -3,7 +3,7 @@ import { prefixHashAt, termAt } from '../log/log.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import { firstToKeep, replaceLog, storedAt } from './log-replacement.js';
 import { makeSnapshot } from './snapshot.js';
-import { estimatedStateBytes, isFull } from './state-size.js';
+import { estimatedStateBytes } from './state-size.js';
 import { beginTaking } from './taking.js';
 
 /**
@@ -18,6 +18,7 @@ export function compactWhenDue(turn: RaftTurn): void {
   const term = termAt(state.log, applied);
   assert(term !== undefined, `the log has the entry ${applied} that was applied`);
   const prefixHash = prefixHashAt(state.log, applied);
+  state.appliedBytes = 0;
   const head = { index: applied, term, prefixHash, configurationIndex: index, configuration };
   if (estimatedStateBytes(state) > state.parameters.snapshotStepBytes) return beginTaking(turn, head);
   const snapshot = makeSnapshot(turn.machine, state.replica, head);
@@ -26,21 +27,24 @@ export function compactWhenDue(turn: RaftTurn): void {
 
 /** Where a snapshot is larger, the next is taken when the log has grown by a good part of it: otherwise most of the work would be snapshots. */
 const LARGE_BYTES = 4 * 1024 * 1024;
-const GROWTH_PER_SIZE = 1 / 4;
-/** Only the next one shows that a state which was full has room again. */
+const GROWTH_PER_SIZE = 1 / 3;
+/** Only the next one shows whether a state that seems nearly full has room. */
+const NEARLY_FULL = 0.9;
 const GROWTH_PER_SIZE_WHEN_FULL = 1 / 32;
 
 /** A log of large entries is put into a snapshot before there are many of them. */
 const LONG_LOG_BYTES = 32 * 1024 * 1024;
 
 function isDue({ context, state }: RaftTurn): boolean {
-  const { parameters, applied, snapshot, log, nextSnapshotIndex } = state;
+  const { parameters, applied, snapshot, nextSnapshotIndex } = state;
   const since = applied - (snapshot?.head.index ?? 0);
   const size = snapshot?.head.size ?? 0;
-  const growth = isFull(state) ? GROWTH_PER_SIZE_WHEN_FULL : GROWTH_PER_SIZE;
-  const isWorthwhile = size < LARGE_BYTES || log.bytes >= size * growth;
-  const isLong =
-    since >= parameters.compactAfterEntries || (log.bytes >= LONG_LOG_BYTES && since > parameters.keepEntries);
+  const isNearlyFull = estimatedStateBytes(state) >= NEARLY_FULL * parameters.maxStateBytes;
+  const growth = isNearlyFull ? GROWTH_PER_SIZE_WHEN_FULL : GROWTH_PER_SIZE;
+  // What is not applied yet, or kept for followers, would be there after the next snapshot as well.
+  const grownBytes = state.appliedBytes;
+  const isWorthwhile = size < LARGE_BYTES || grownBytes >= size * growth;
+  const isLong = since >= parameters.compactAfterEntries || (since > 0 && grownBytes >= LONG_LOG_BYTES);
   if (isLong && isWorthwhile && applied >= nextSnapshotIndex) return true;
   return since > 0 && context.faultPoint('raft.compact-early');
 }

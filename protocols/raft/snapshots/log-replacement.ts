@@ -1,6 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import { noteWrite } from '../log/durability.js';
-import { compactTo, prefixHashAt, termAt, type RaftLog } from '../log/log.js';
+import { compactTo, lastIndex, prefixHashAt, termAt, type RaftLog } from '../log/log.js';
 import { observeRaft } from '../observations.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import type { Snapshot, StoredSnapshot } from './types.js';
@@ -28,8 +28,12 @@ export function storedAt(log: RaftLog, { head, image }: Snapshot, baseIndex: num
 /** The first entry of the log that stays beside a snapshot up to `index`. */
 export function firstToKeep(turn: RaftTurn, index: number): number {
   const { log, parameters } = turn.state;
-  return Math.max(log.firstIndex, Math.min(index - parameters.keepEntries, sendingFrom(turn)) + 1);
+  const keptAfter = Math.max(index - parameters.keepEntries, lowestIndexWithin(log, BEHIND_BYTES_MAX, index));
+  return Math.max(log.firstIndex, Math.min(keptAfter, sendingFrom(turn)) + 1);
 }
+
+/** Of large entries fewer than `keepEntries` are kept: 2,000 of a megabyte each would outweigh any state. */
+const BEHIND_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Whoever looks after the group has time to do something when its state has come to so much of what it may. */
 const WARNED_FROM = 0.7;
@@ -49,12 +53,15 @@ function sendingFrom({ context, state }: RaftTurn): number {
     if (sending !== undefined && lastContactMs >= sinceMs) lowest = Math.min(lowest, sending.snapshot.head.index);
   }
   if (lowest === Infinity) return lowest;
-  return Math.max(lowest, lowestIndexWithin(state.log, Math.min(maxSnapshotBytes, KEPT_BYTES_MAX)));
+  return Math.max(
+    lowest,
+    lowestIndexWithin(state.log, Math.min(maxSnapshotBytes, KEPT_BYTES_MAX), lastIndex(state.log)),
+  );
 }
 
-/** The lowest index after which the log has no more than `maxBytes`. */
-function lowestIndexWithin({ firstIndex, sizes }: RaftLog, maxBytes: number): number {
-  let count = sizes.length;
+/** The lowest index after which the log up to `endIndex` has no more than `maxBytes`. */
+function lowestIndexWithin({ firstIndex, sizes }: RaftLog, maxBytes: number, endIndex: number): number {
+  let count = endIndex - firstIndex + 1;
   for (let bytes = 0; count > 0; count--) {
     bytes += sizes[count - 1] ?? 0;
     if (bytes > maxBytes) break;

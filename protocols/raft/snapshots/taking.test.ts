@@ -84,3 +84,16 @@ describe('a snapshot that is too large for a turn', () => {
     expect(member.state.snapshot?.head.index).toBe(9);
   });
 });
+
+it('a log of few large entries is bounded by its bytes', () => {
+  const member = new MemberUnderTest(['n1']).lead([]);
+  const command = '1'.padEnd(1_000_000);
+  for (let n = 1; n <= 110; n++) {
+    member.ask(n, { type: 'propose', requestId: `r${n}`, command });
+    member.sync();
+    if (member.state.taking !== undefined) diskHas(member, 'ready');
+    expect(member.state.log.bytes).toBeLessThan(68_000_000);
+  }
+  expect(member.observed('raft-compacted')).toHaveLength(3);
+  expect(totalOf(member)).toBe(110);
+});

@@ -18,6 +18,7 @@ import { shorterPage } from './page-size.js';
 export const storeTimers = messages('store-timer', {
   'retry-request': { requestId: t.string },
   'resync-mirror': { mirror: t.string },
+  'send-lane': { lane: t.string },
 });
 export type StoreTimer = MessageOf<typeof storeTimers>;
 
@@ -241,9 +242,13 @@ export function tellCoordinator(context: Pick<StoreContext, 'node' | 'send'>, re
 export function transactBatch(context: StoreContext, client: StoreClient, batch: Batch): void {
   const [first, ...others] = batch.parts.map(({ transaction }) => transaction);
   if (first === undefined) return;
-  const then = [first, ...others].map((transaction) => ({ kind: 'txn', ...transaction }) as const);
+  const then = [first, ...others].map(nested);
   const transaction = others.length === 0 ? first : { compare: [], then, else: [] };
   begin(context, client, { kind: 'txn', transaction }, {}, batch);
+}
+
+function nested({ compare, then, else: otherwise }: Transaction): Operation {
+  return { kind: 'txn', compare, then, else: otherwise };
 }
 
 function begin(

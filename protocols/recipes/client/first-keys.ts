@@ -18,7 +18,7 @@ export function noFirstKeys(): FirstKeys {
 export function firstEntries(client: StoreClient, name: string, limit: number): readonly KeyValue[] {
   const mirror = client.mirrors.get(name);
   if (mirror?.first === undefined) return [];
-  return keysWithin(mirror.first.keys, { prefix: '' }, limit).flatMap((key) => mirror.entries.get(key) ?? []);
+  return keysWithin(mirror.first.keys, { prefix: '' }, limit).map((key) => mirror.entries.get(key)!);
 }
 
 export function isBehindFirst({ first }: Mirror, key: string): boolean {

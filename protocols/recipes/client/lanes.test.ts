@@ -18,6 +18,7 @@ class Owner {
     if (event.kind === 'settled') this.settled.push(event.settled);
   });
   #ids = 0;
+  #isTimerSet = false;
   answerTag: unknown = null;
 
   constructor(readonly store: Store) {}
@@ -31,7 +32,7 @@ class Owner {
       uniqueId: () => `id-${++this.#ids}`,
       ask: (_to: string, question: Question, { tag }: { readonly tag: unknown }) => this.asked.push({ question, tag }),
       send: () => undefined,
-      setTimer: () => undefined,
+      setTimer: () => (this.#isTimerSet = true),
       cancelTimer: () => undefined,
       random: () => ({ uint32: () => 0, between: (low: number) => low }),
     } as unknown as StoreContext;
@@ -42,6 +43,17 @@ class Owner {
     const then: readonly Operation[] = [{ kind: 'put', key, value, leaseId: '' }];
     const transaction: Transaction = { compare: [absent], then, else: [{ kind: 'get', key }] };
     transactTogether(this.context, this.state.store, 'lane', transaction, { purpose });
+  }
+
+  endMoment(): void {
+    if (!this.#isTimerSet) return;
+    this.#isTimerSet = false;
+    this.#handlers['send-lane'](this.context, this.state, { type: 'send-lane', lane: 'lane' });
+  }
+
+  answerAll(): void {
+    this.endMoment();
+    while (this.asked.length > 0) this.answerOne();
   }
 
   /** Carries out the oldest question and brings the answer. */
@@ -67,6 +79,7 @@ const commands = fc.array(
   fc.oneof(
     fc.record({ kind: fc.constant('transact' as const), key: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f') }),
     fc.record({ kind: fc.constant('answer' as const) }),
+    fc.record({ kind: fc.constant('end-moment' as const) }),
   ),
   { maxLength: 60 },
 );
@@ -78,9 +91,10 @@ test('each transaction of a lane ends once, as if it had been alone: of those th
       const wanted: string[] = [];
       for (const command of drawn) {
         if (command.kind === 'answer') owner.answerOne();
+        else if (command.kind === 'end-moment') owner.endMoment();
         else owner.transact(command.key, wanted.push(command.key) - 1);
       }
-      while (owner.asked.length > 0) owner.answerOne();
+      owner.answerAll();
       const ends = new Map(owner.settled.map((end) => [(end.purpose as { purpose: number }).purpose, end.kind]));
       expect(owner.settled.length).toBe(wanted.length);
       expect(ends.size).toBe(wanted.length);
@@ -92,18 +106,29 @@ test('each transaction of a lane ends once, as if it had been alone: of those th
   );
 });
 
-test('one alone goes at once, and what comes while two are under way goes together', () => {
+test('what comes within a moment goes at its end, and what comes while that is under way goes together', () => {
   const owner = new Owner(emptyStore());
-  for (let index = 0; index < 12; index++) owner.transact(`k${index}`, index);
-  expect(owner.asked).toHaveLength(2);
-  while (owner.asked.length > 0) owner.answerOne();
-  expect(owner.sizes).toEqual([1, 1, 10]);
+  for (let index = 0; index < 12; index++) {
+    owner.transact(`k${index}`, index);
+    if (index > 0) owner.endMoment();
+  }
+  expect(owner.asked).toHaveLength(1);
+  owner.answerAll();
+  expect(owner.sizes).toEqual([2, 10]);
+});
+
+test('a full batch waits for no other, up to four under way', () => {
+  const owner = new Owner(emptyStore());
+  for (let index = 0; index < 330; index++) owner.transact(`k${index}`, index);
+  expect(owner.asked).toHaveLength(4);
+  owner.answerAll();
+  expect(owner.sizes).toEqual([64, 64, 64, 64, 64, 10]);
 });
 
 test('a transaction that the store refuses leaves the others of its batch alone', () => {
   const owner = new Owner(emptyStore());
   for (let index = 0; index < 5; index++) owner.transact(index === 3 ? '' : `k${index}`, index);
-  while (owner.asked.length > 0) owner.answerOne();
+  owner.answerAll();
   const kinds = owner.settled
     .map((end) => ({ ...(end.purpose as { purpose: number }), kind: end.kind }))
     .sort((left, right) => left.purpose - right.purpose)

@@ -18,12 +18,12 @@ import {
 export const TRANSACTIONS_MAX = 64;
 /** An etcd takes requests up to 1.5 MiB. */
 const BYTES_MAX = 512 * 1024;
-/** A second batch fills while the first is written. */
-const UNDER_WAY_MAX = 2;
+/** Each batch costs every replica a write, so while one is under way the next waits unless it is full. */
+const UNDER_WAY_MAX = 4;
 
 /**
- * Runs a transaction as `transact` does, together with others of the same lane: one alone goes at once, and what comes
- * while it is under way goes with the next. Each acts or not by its own compares, on the state before all of them, and
+ * Runs a transaction as `transact` does, together with others of the same lane: those of one moment go at its end, and what
+ * comes while they are under way goes with the next. Each acts or not by its own compares, on the state before all of them, and
  * ends as if it had been alone. What changes a key that another one changes waits for the next batch. None may attach a
  * key to a lease: one lease that has ended would fail them all.
  */
@@ -34,21 +34,28 @@ export function transactTogether(
   transaction: Transaction,
   purpose: object,
 ): void {
-  transactAll(context, client, name, [{ transaction, purpose: purpose as Part['purpose'] }]);
+  if (isLaneFree(client, name)) context.setTimer(`lane/${name}`, 0, { type: 'send-lane', lane: name });
+  const count = laneOf(client, name).waiting.push({ transaction, purpose: purpose as Part['purpose'] });
+  if (count >= TRANSACTIONS_MAX) sendWaiting(context, client, name);
 }
 
-/** The same of several that are there at once. */
+/** The same of several that are there at once, and need not wait for others. */
 export function transactAll(context: StoreContext, client: StoreClient, name: string, parts: readonly Part[]): void {
-  const lane: Lane = client.lanes.get(name) ?? { waiting: [], batchesUnderWay: 0 };
-  client.lanes.set(name, lane);
-  lane.waiting.push(...parts);
-  sendWaiting(context, client, name, lane);
+  const { waiting } = laneOf(client, name);
+  for (const part of parts) waiting.push(part);
+  sendWaiting(context, client, name);
+}
+
+function laneOf({ lanes }: StoreClient, name: string): Lane {
+  const lane = lanes.get(name) ?? { waiting: [], batchesUnderWay: 0 };
+  lanes.set(name, lane);
+  return lane;
 }
 
 /** Whether what is sent in this lane now goes at once. */
 export function isLaneFree(client: StoreClient, name: string): boolean {
   const lane = client.lanes.get(name);
-  return lane === undefined || (lane.waiting.length === 0 && lane.batchesUnderWay < UNDER_WAY_MAX);
+  return lane === undefined || (lane.waiting.length === 0 && lane.batchesUnderWay === 0);
 }
 
 /** Tells how each transaction of a batch ended, and sends what has come meanwhile. */
@@ -61,19 +68,22 @@ export function endBatch(
   const lane = client.lanes.get(batch.lane);
   if (lane !== undefined) lane.batchesUnderWay--;
   const ends = settled.kind === 'failed' ? failedParts(context, client, batch, settled) : partsOf(batch, settled);
-  if (lane !== undefined) sendWaiting(context, client, batch.lane, lane);
+  sendWaiting(context, client, batch.lane);
   return ends;
 }
 
 function partsOf({ parts }: Batch, settled: Exclude<Settled, { kind: 'failed' }>): readonly Settled[] {
   const { revision, results } = settled;
   if (parts.length === 1) return parts.map(({ purpose }) => ({ ...settled, purpose }));
-  return parts.flatMap(({ purpose }, position): readonly Settled[] => {
+  const ends: Settled[] = [];
+  parts.forEach(({ purpose }, position) => {
     const result = results[position];
-    if (result?.kind !== 'txn') return [];
-    const end = { purpose, revision, results: result.results, left: parts.length - position - 1 };
-    return [result.succeeded ? { kind: 'done', position, ...end } : { kind: 'lost', ...end }];
+    if (result?.kind !== 'txn') return;
+    const left = parts.length - position - 1;
+    if (result.succeeded) ends.push({ kind: 'done', purpose, revision, results: result.results, position, left });
+    else ends.push({ kind: 'lost', purpose, revision, results: result.results, left });
   });
+  return ends;
 }
 
 /**
@@ -93,10 +103,17 @@ function failedParts(
   return [];
 }
 
-function sendWaiting(context: StoreContext, client: StoreClient, name: string, lane: Lane): void {
-  while (lane.waiting.length > 0 && lane.batchesUnderWay < UNDER_WAY_MAX) {
+/** Sends what waits in a lane, as far as it has room. */
+export function sendWaiting(context: StoreContext, client: StoreClient, name: string): void {
+  const lane = laneOf(client, name);
+  while (isToBeSent(lane)) {
     begin(context, client, name, takeBatch(lane.waiting));
   }
+}
+
+function isToBeSent({ waiting, batchesUnderWay }: Lane): boolean {
+  if (batchesUnderWay === 0) return waiting.length > 0;
+  return waiting.length >= TRANSACTIONS_MAX && batchesUnderWay < UNDER_WAY_MAX;
 }
 
 function begin(context: StoreContext, client: StoreClient, name: string, parts: readonly Part[]): void {

@@ -13,7 +13,7 @@ import {
   type StoreTimer,
 } from './client.js';
 import { isRunningLow } from './first-keys.js';
-import { endBatch } from './lanes.js';
+import { endBatch, sendWaiting } from './lanes.js';
 import { mirrorEvents, mirrorRead, pageFailed, readMirror, readOn, watchEnded, type Change } from './mirror.js';
 
 /** What the store client tells its owner. */
@@ -37,7 +37,8 @@ type StoreMessage = Extract<
       | 'watch-started'
       | 'failed'
       | 'retry-request'
-      | 'resync-mirror';
+      | 'resync-mirror'
+      | 'send-lane';
   }
 >;
 
@@ -61,6 +62,7 @@ export function storeHandlers<State extends { readonly store: StoreClient }, C e
     failed: handle,
     'retry-request': handle,
     'resync-mirror': handle,
+    'send-lane': handle,
   };
 }
 
@@ -106,6 +108,9 @@ function takeMessage(context: StoreContext, client: StoreClient, message: StoreM
       return takeFailure(context, client, context.answerTag, message.error);
     case 'retry-request':
       retryRequest(context, client, message.requestId);
+      return [];
+    case 'send-lane':
+      sendWaiting(context, client, message.lane);
       return [];
     case 'resync-mirror': {
       const mirror = client.mirrors.get(message.mirror);

@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import type { Plain } from '../../../runtime/data.js';
+import type { HandDrivenNode } from '../../../runtime/hand-driven-node.fixture.js';
+import { CLUSTER_VERSION_KEY, PACKING_VERSION } from '../../coordinator/index.js';
+import { stateHash } from '../../store/index.js';
+import { advance, durableOf, execute, single } from '../replicated/stores.fixture.js';
+import type { LeaseServer } from './state.js';
+import type { ServerSnapshot } from './stored.js';
+
+const OPTIONS = { snapshotEvery: 80 };
+const serverOf = (node: HandDrivenNode): LeaseServer => node.node.stateOf('lease-store') as LeaseServer;
+
+function write(node: HandDrivenNode, key: string, value: Plain): void {
+  const requestId = `c#${serverOf(node).store.revision}`;
+  execute(node, { kind: 'txn', requestId, compare: [], then: [{ kind: 'put', key, value, leaseId: '' }], else: [] });
+}
+
+/** Its log has just become long, and it holds more than a page. */
+function storeAt(version: number): HandDrivenNode {
+  const node = single.make(OPTIONS);
+  write(node, CLUSTER_VERSION_KEY, { version });
+  for (let n = 1; n < OPTIONS.snapshotEvery; n++) write(node, `k${n}`, 'x'.repeat(9_000));
+  return node;
+}
+
+function expectToSurviveCrash(node: HandDrivenNode): void {
+  expect(stateHash(serverOf(single.make(OPTIONS, durableOf(node))).store)).toBe(stateHash(serverOf(node).store));
+}
+
+describe('a snapshot beside the work', () => {
+  it.each(['ready', 'absent'] as const)('loses nothing by a crash at any step, where the disk says %s', (state) => {
+    const node = storeAt(PACKING_VERSION);
+    for (let step = 1; step <= 5; step++) {
+      // One key has been read by then, the other has not.
+      for (const key of ['k1', 'k9']) write(node, key, step);
+      advance(node, 5_000);
+      expectToSurviveCrash(node);
+    }
+    node.storage.prepared.get('lease-store')!.state = state;
+    advance(node, 5_000);
+    expectToSurviveCrash(node);
+    const { log, snapshot } = durableOf(node).get('lease-store')!;
+    const pages = (snapshot as ServerSnapshot | undefined)?.pages?.length;
+    expect([pages, log.entries.length]).toEqual(state === 'ready' ? [3, 10] : [undefined, 90]);
+    expect(serverOf(node).taking).toBeUndefined();
+  });
+
+  it('is not taken while the store may be given an older build back', () => {
+    const node = storeAt(PACKING_VERSION - 1);
+    write(node, 'k1', 1);
+    const { log, snapshot } = durableOf(node).get('lease-store')!;
+    expect(Object.keys(snapshot as ServerSnapshot)).toEqual(['logIndex', 'image']);
+    expect(log.entries).toMatchObject([{ kind: 'txn' }]);
+  });
+});

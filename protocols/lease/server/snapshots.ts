@@ -1,0 +1,101 @@
+import type { Context } from '../../../runtime/context.js';
+import { RecordCodec } from '../../../runtime/storage/record-codec.js';
+import {
+  freezeEntries,
+  imageOfStore,
+  imageWithoutEntries,
+  mayPack,
+  packEntry,
+  plainSizeBytes,
+  readFrozen,
+  thawEntries,
+  type PackedEntry,
+  type Store,
+} from '../../store/index.js';
+import type { StoreObservation } from '../observations.js';
+import type { ServerMessage } from './server-messages.js';
+import type { LeaseServer } from './state.js';
+import type { ServerSnapshot } from './stored.js';
+
+/** A larger store waits until a good part of it has changed: otherwise most of its work would be snapshots. */
+const LARGE_ENTRIES = 10_000;
+const EVENTS_PER_ENTRY = 1 / 3;
+/** Commands that change nothing make a log long as well. */
+const LOGGED_MAX = 100_000;
+
+const PAGE_BYTES = 512 * 1024;
+const READ_AT_ONCE = 32;
+/** Between two steps, so that the store has time for its clients. */
+const PAUSE_MS = 5;
+
+/**
+ * Puts a snapshot in the place of a long log. What a snapshot holds is not replayed, so it must have been told before.
+ * One that is taken at once waits for a moment when all of the log is durable; under a load that never leaves such a
+ * moment it is taken at four times the length.
+ */
+export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseServer): void {
+  if (server.logged === 0 || server.taking !== undefined) return;
+  if (!isLong(server) && !context.faultPoint('lease.snapshot-early')) return;
+  const { store, lastLsn } = server;
+  const logIndex = context.storage.lastIndex();
+  if (mayPack(store)) {
+    freezeEntries(store);
+    server.taking = { snapshot: { logIndex, image: imageWithoutEntries(store), pages: [] }, lastLsn };
+    goOnSoon(context);
+  } else {
+    if (context.storage.durableLsn() < lastLsn && server.logged < 4 * server.options.snapshotEvery) return;
+    replaceLog(context, { logIndex, image: imageOfStore(store) });
+  }
+  server.logged = 0;
+  server.loggedEvents = 0;
+}
+
+function isLong({ logged, loggedEvents, options, store }: LeaseServer): boolean {
+  const { size } = store.entries;
+  const isWorthwhile = size < LARGE_ENTRIES || loggedEvents >= size * EVENTS_PER_ENTRY || logged >= LOGGED_MAX;
+  return logged >= options.snapshotEvery && isWorthwhile;
+}
+
+/** The next step of a snapshot that is taken beside the work. A crash before its end finds the last one, and the log. */
+export function continueSnapshot(context: Context<ServerMessage>, server: LeaseServer): void {
+  const { store, taking } = server;
+  if (taking === undefined) return;
+  const { snapshot, lastLsn } = taking;
+  if (store.frozen !== undefined) {
+    const entries = nextPage(store);
+    if (entries.length > 0) snapshot.pages.push(new RecordCodec().encodePlain(entries));
+    else {
+      thawEntries(store);
+      context.storage.prepareSnapshot(snapshot);
+    }
+    return goOnSoon(context);
+  }
+  const progress = context.storage.preparedSnapshot(snapshot);
+  if (progress === 'under-way' || context.storage.durableLsn() < lastLsn) return goOnSoon(context);
+  server.taking = undefined;
+  // Where the disk did not take it, the log stays as it is, and grows until the next.
+  if (progress === 'ready') replaceLog(context, snapshot);
+}
+
+function nextPage(store: Store): readonly PackedEntry[] {
+  const page: PackedEntry[] = [];
+  for (let bytes = 0; bytes < PAGE_BYTES;) {
+    const entries = readFrozen(store, READ_AT_ONCE).map(packEntry);
+    if (entries.length === 0) break;
+    for (const entry of entries) page.push(entry);
+    bytes += plainSizeBytes(entries);
+  }
+  return page;
+}
+
+function goOnSoon(context: Context<ServerMessage>): void {
+  context.setTimer('snapshot', PAUSE_MS, { type: 'snapshot-due' });
+}
+
+function replaceLog(context: Context<ServerMessage>, snapshot: ServerSnapshot): void {
+  const { logIndex, image } = snapshot;
+  context.storage.snapshot(snapshot);
+  context.storage.compact(logIndex);
+  const taken: StoreObservation = { type: 'store-snapshot', revision: image.revision, logIndex };
+  context.observe(taken);
+}

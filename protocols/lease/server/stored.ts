@@ -1,0 +1,42 @@
+import { RecordCodec } from '../../../runtime/storage/record-codec.js';
+import {
+  mayPack,
+  packTransaction,
+  storeOfImage,
+  unpackTransaction,
+  type PackedEntry,
+  type PackedTransaction,
+  type Store,
+  type StoreEntry,
+  type StoreImage,
+} from '../../store/index.js';
+
+/** An entry of the log of a lease store. */
+export type LoggedEntry = StoreEntry | (PackedTransaction & { readonly requestId: string });
+
+/** The store as it was after an entry of its log. */
+export type ServerSnapshot = {
+  readonly logIndex: number;
+  readonly image: StoreImage;
+  /** Where it was taken beside the work: the entries, which `image` then lacks, as encoded lists of packed ones. */
+  readonly pages?: Uint8Array[];
+};
+
+export function loggedForm(store: Store, entry: StoreEntry): LoggedEntry {
+  if (entry.kind !== 'txn' || !mayPack(store)) return entry;
+  const packed = packTransaction(entry);
+  return packed === undefined ? entry : { ...packed, requestId: entry.requestId };
+}
+
+export function entryOfLogged(logged: LoggedEntry): StoreEntry {
+  return logged.kind === 'packed-txn' ? { ...unpackTransaction(logged), requestId: logged.requestId } : logged;
+}
+
+export function storeOfSnapshot({ image, pages }: ServerSnapshot): Store {
+  return storeOfImage(image, pages === undefined ? image.entries : entriesIn(pages));
+}
+
+function* entriesIn(pages: readonly Uint8Array[]): Generator<PackedEntry> {
+  const codec = new RecordCodec();
+  for (const page of pages) yield* codec.decodePlain(page) as PackedEntry[];
+}

@@ -1,0 +1,55 @@
+import type { OperationResult } from '../../coordinator/index.js';
+import type { Outcome } from '../command.js';
+import { packedText } from './packed-text.js';
+
+/** What a packed transaction came to, as one text: each replica remembers thousands of them for repetitions. */
+export type PackedOutcome = string;
+
+/**
+ * The text is a flat list in JSON. Snapshots hold its codes, so they never change. After that of a transaction come
+ * the count of its results and those; a number from 0 on is how many keys a delete has removed.
+ */
+const PUT = -1;
+const SUCCEEDED = -2;
+const NOT_SUCCEEDED = -3;
+
+type Item = number | OperationResult;
+
+const LENGTH_MAX = 64 * 1024;
+
+/** A failure stays as it is, and so does what has read much, or bytes. */
+export function packOutcome(outcome: Outcome): PackedOutcome | Outcome {
+  if (outcome.kind !== 'txn-done') return outcome;
+  const { revision, succeeded, results } = outcome;
+  const items: Item[] = [revision];
+  addResult(items, { kind: 'txn', succeeded, results });
+  return packedText(items, LENGTH_MAX) ?? outcome;
+}
+
+export function unpackOutcome(outcome: PackedOutcome | Outcome): Outcome {
+  if (typeof outcome !== 'string') return outcome;
+  const left = (JSON.parse(outcome) as Item[]).reverse();
+  const revision = left.pop() as number;
+  const { succeeded, results } = takeResult(left) as Extract<OperationResult, { kind: 'txn' }>;
+  return { kind: 'txn-done', succeeded, revision, results };
+}
+
+function addResult(items: Item[], result: OperationResult): void {
+  if (result.kind === 'txn') {
+    items.push(result.succeeded ? SUCCEEDED : NOT_SUCCEEDED, result.results.length);
+    for (const inner of result.results) addResult(items, inner);
+  } else if (result.kind === 'put' && result.previous === undefined) items.push(PUT);
+  else if (result.kind === 'delete' && result.previous === undefined) items.push(result.deleted);
+  else items.push(result);
+}
+
+/** `left` has the next item last. */
+function takeResult(left: Item[]): OperationResult {
+  const item = left.pop()!;
+  if (typeof item !== 'number') return item;
+  if (item >= 0) return { kind: 'delete', deleted: item };
+  if (item === PUT) return { kind: 'put' };
+  const results: OperationResult[] = [];
+  for (let count = left.pop() as number; count > 0; count--) results.push(takeResult(left));
+  return { kind: 'txn', succeeded: item === SUCCEEDED, results };
+}

@@ -1,0 +1,147 @@
+import type { Plain } from '../../../runtime/data.js';
+import type { Compare, NestedTransaction, Operation } from '../../coordinator/index.js';
+import type { Transaction } from '../command.js';
+import { packedText } from './packed-text.js';
+
+/**
+ * A transaction as one text, for a log that hands it on and keeps it without looking into it. The text is a flat list
+ * in JSON: compares, `then` and `else`, each as its length and its items; an item is a code and what that needs. A key
+ * is spelled where it occurs first, and named by its number from then on.
+ */
+export type PackedTransaction = { readonly kind: 'packed-txn'; readonly text: string };
+
+type Branches = Pick<Transaction, 'compare' | 'then' | 'else'>;
+
+/** Logs hold these codes, so they never change. A compare or an operation that has none follows `AS_IT_IS` whole. */
+const AS_IT_IS = 0;
+const ABSENT = 1;
+const UNCHANGED = 2;
+const PUT = 3;
+const DELETE = 4;
+const GET = 5;
+const GET_KEY = 6;
+const NESTED = 7;
+
+/** Even at three bytes a character such a text is within what a log takes as one command. */
+const LENGTH_MAX = 320 * 1024;
+
+/** Undefined where the transaction holds bytes, or is so long that its values outweigh all that packing saves. */
+export function packTransaction(transaction: Branches): PackedTransaction | undefined {
+  const packer = new Packer();
+  packer.branches(transaction);
+  const text = packedText(packer.items, LENGTH_MAX);
+  return text === undefined ? undefined : { kind: 'packed-txn', text };
+}
+
+/** The transaction that was packed, without the id of a request. */
+export function unpackTransaction({ text }: PackedTransaction): Transaction {
+  const { compare, then, else: otherwise } = new Unpacker(JSON.parse(text) as Plain[]).branches();
+  return { kind: 'txn', requestId: '', compare, then, else: otherwise };
+}
+
+class Packer {
+  readonly items: Plain[] = [];
+  readonly #keys = new Map<string, number>();
+
+  branches({ compare, then, else: otherwise }: Branches): void {
+    this.items.push(compare.length);
+    for (const one of compare) this.#compare(one);
+    this.#operations(then);
+    this.#operations(otherwise);
+  }
+
+  #compare(compare: Compare): void {
+    const { key, target, operator, operand, end, prefix } = compare;
+    const isOfOneKey = operator === '=' && (end ?? prefix) === undefined;
+    if (isOfOneKey && target === 'mod') this.items.push(UNCHANGED, this.#key(key), operand);
+    else if (isOfOneKey && target === 'create' && operand === 0) this.items.push(ABSENT, this.#key(key));
+    else this.items.push(AS_IT_IS, compare);
+  }
+
+  #operations(operations: readonly Operation[]): void {
+    this.items.push(operations.length);
+    for (const operation of operations) this.#operation(operation);
+  }
+
+  #operation(operation: Operation): void {
+    const { items } = this;
+    if (operation.kind === 'txn') {
+      items.push(NESTED);
+      this.branches(operation);
+    } else if (operation.kind === 'put' && isBarePut(operation)) {
+      items.push(PUT, this.#key(operation.key), operation.value);
+    } else if (operation.kind === 'delete' && operation.previous === undefined) {
+      items.push(DELETE, this.#key(operation.key));
+    } else if (operation.kind === 'get' && operation.revision === undefined && operation.keysOnly !== false) {
+      items.push(operation.keysOnly === true ? GET_KEY : GET, this.#key(operation.key));
+    } else items.push(AS_IT_IS, operation);
+  }
+
+  #key(key: string): string | number {
+    const known = this.#keys.get(key);
+    if (known === undefined) this.#keys.set(key, this.#keys.size);
+    return known ?? key;
+  }
+}
+
+function isBarePut({ leaseId, previous, ignoreValue, ignoreLease }: Extract<Operation, { kind: 'put' }>): boolean {
+  return leaseId === '' && (previous ?? ignoreValue ?? ignoreLease) === undefined;
+}
+
+class Unpacker {
+  readonly #keys: string[] = [];
+  #at = 0;
+
+  constructor(private readonly items: readonly Plain[]) {}
+
+  branches(): NestedTransaction {
+    const compare: Compare[] = [];
+    for (let left = this.#next() as number; left > 0; left--) compare.push(this.#compare());
+    return { kind: 'txn', compare, then: this.#operations(), else: this.#operations() };
+  }
+
+  #compare(): Compare {
+    switch (this.#next()) {
+      case ABSENT:
+        return { key: this.#key(), target: 'create', operator: '=', operand: 0 };
+      case UNCHANGED:
+        return { key: this.#key(), target: 'mod', operator: '=', operand: this.#next() };
+      default:
+        return this.#next() as Compare;
+    }
+  }
+
+  #operations(): Operation[] {
+    const operations: Operation[] = [];
+    for (let left = this.#next() as number; left > 0; left--) operations.push(this.#operation());
+    return operations;
+  }
+
+  #operation(): Operation {
+    switch (this.#next()) {
+      case NESTED:
+        return this.branches();
+      case PUT:
+        return { kind: 'put', key: this.#key(), value: this.#next(), leaseId: '' };
+      case DELETE:
+        return { kind: 'delete', key: this.#key() };
+      case GET:
+        return { kind: 'get', key: this.#key() };
+      case GET_KEY:
+        return { kind: 'get', key: this.#key(), keysOnly: true };
+      default:
+        return this.#next() as Operation;
+    }
+  }
+
+  #key(): string {
+    const key = this.#next() as string | number;
+    if (typeof key === 'number') return this.#keys[key]!;
+    this.#keys.push(key);
+    return key;
+  }
+
+  #next(): Plain {
+    return this.items[this.#at++] as Plain;
+  }
+}

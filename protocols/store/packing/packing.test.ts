@@ -1,0 +1,63 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { copyPlain, type Plain } from '../../../runtime/data.js';
+import { command } from '../drawn-commands.fixture.js';
+import { applyCommand, emptyStore, imageOfStore, storeOfImage, type Transaction } from '../index.js';
+import { packEntry } from './packed-entry.js';
+import { packOutcome, unpackOutcome } from './packed-outcome.js';
+import { packTransaction, unpackTransaction } from './packed-transaction.js';
+
+const putting = (value: unknown, key = 'k'): Transaction => {
+  const then = [{ kind: 'put', key, value: value as Plain, leaseId: '' } as const];
+  return { kind: 'txn', requestId: '', compare: [], then, else: [] };
+};
+
+it('gives back every transaction, what it came to, and the store that all of them made', () => {
+  fc.assert(
+    fc.property(fc.array(command.map(copyPlain), { maxLength: 40, size: 'max' }), (commands) => {
+      const store = emptyStore();
+      for (const next of commands) {
+        const { outcome } = applyCommand(store, next);
+        expect(typeof packOutcome(outcome)).toBe(outcome.kind === 'txn-done' ? 'string' : 'object');
+        expect(unpackOutcome(packOutcome(outcome))).toEqual(outcome);
+        if (next.kind === 'txn') expect(unpackTransaction(packTransaction(next)!)).toEqual({ ...next, requestId: '' });
+      }
+      const image = imageOfStore(store);
+      expect(imageOfStore(storeOfImage(image, image.entries.map(packEntry)))).toEqual(image);
+    }),
+  );
+});
+
+it('reads and writes the texts that logs and snapshots hold', () => {
+  const text = '[2,1,"a",2,"b",0,2,3,0,"x",7,0,1,4,1,0,2,5,0,6,1]';
+  const transaction = unpackTransaction({ kind: 'packed-txn', text });
+  expect(transaction).toMatchObject({
+    compare: [
+      { key: 'a', target: 'create', operator: '=', operand: 0 },
+      { key: 'b', target: 'mod', operator: '=', operand: 0 },
+    ],
+    then: [
+      { kind: 'put', key: 'a', value: 'x', leaseId: '' },
+      { kind: 'txn', compare: [], then: [{ kind: 'delete', key: 'b' }], else: [] },
+    ],
+    else: [
+      { kind: 'get', key: 'a' },
+      { kind: 'get', key: 'b', keysOnly: true },
+    ],
+  });
+  expect(packTransaction(transaction)?.text).toBe(text);
+  expect(packOutcome(applyCommand(emptyStore(), transaction).outcome)).toBe('[1,-2,2,-1,-2,1,0]');
+});
+
+it.each([
+  ['bytes', putting({ in: [Uint8Array.of(1)] })],
+  ['a long text', putting('x'.repeat(400_000))],
+  ['a text that grows by its escapes', putting('\0'.repeat(60_000))],
+  ['what is nested deeply', putting(JSON.parse('['.repeat(40) + ']'.repeat(40)))],
+  ['no number', putting(NaN)],
+  ['a field without a value', putting({ a: undefined })],
+  ['an object of a class', putting(new Map())],
+  ['half a character in its key', putting(1, '\ud800')],
+])('leaves a transaction with %s as it is, for the store to take or refuse', (_, transaction) => {
+  expect(packTransaction(transaction)).toBeUndefined();
+});

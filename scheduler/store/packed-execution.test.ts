@@ -1,0 +1,112 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import { isPlain, type Plain } from '../../runtime/data.js';
+import { randomStream } from '../../runtime/random.js';
+import { DEFAULT_TASKS } from '../../props/scheduler/index.js';
+import { limitOf } from '../dispatcher/limits.js';
+import { execution as executionOf } from '../lonely-node.fixture.js';
+import { attemptFailed, claimed, newExecution, succeeded } from './execution.js';
+import { doneKey } from './keys.js';
+import { packExecution } from './packed-execution.js';
+import { claimOf, decodePlaced, moveOn, placeIn, putInPlace } from './places.js';
+import type { Execution } from './records.js';
+import { executionIn } from './stored-execution.js';
+
+const entryOf = (key: string, value: Plain): KeyValue => {
+  return { key, value, createRevision: 1, modRevision: 1, version: 1, leaseId: '' };
+};
+const entriesOf = (operations: readonly Operation[]): readonly KeyValue[] =>
+  operations.flatMap((operation) => (operation.kind === 'put' ? [entryOf(operation.key, operation.value)] : []));
+
+const data: fc.Arbitrary<Plain> = fc.oneof(
+  {
+    weight: 8,
+    arbitrary: fc
+      .jsonValue({ maxDepth: 3, stringUnit: 'grapheme' })
+      .filter((value) => isPlain(value)) as fc.Arbitrary<Plain>,
+  },
+  fc.uint8Array().map((bytes) => ({ bytes })),
+  fc.constantFrom<Plain>('"'.repeat(9_000), { limit: { key: 'none of its own', atOnce: 1 } }),
+);
+const timeMs = fc.integer({ min: 0, max: 4e12 });
+const unusual = fc.record(
+  {
+    executor: fc.oneof(
+      fc.record({ kind: fc.constant('function' as const), name: fc.string(), input: data }, { noNullPrototype: true }),
+      fc.constant({ kind: 'shell', command: 'true' } as const),
+    ),
+    description: fc.string(),
+    priority: fc.integer({ min: 1, max: 9 }),
+    limit: fc.constant({ key: 'host', atOnce: 2 }),
+  },
+  { requiredKeys: [] },
+);
+const created = fc
+  .record({
+    executionId: fc.constant('mail=1'),
+    task: fc.tuple(fc.constantFrom(...DEFAULT_TASKS), unusual).map(([task, fields]) => ({ ...task, ...fields })),
+    generation: fc.nat(2),
+    nominalMs: timeMs,
+    createdMs: timeMs,
+    notBeforeMs: timeMs,
+  })
+  .map(newExecution);
+
+it('is read as it was written at each step of its life, in either form', () => {
+  fc.assert(
+    fc.property(created, timeMs, data, fc.constantFrom('packed', 'fields'), (first, atMs, result, form) => {
+      const claim = claimOf({ worker: 'n1', session: 's', token: 3 }, atMs, form);
+      const failed = attemptFailed(claimed(first, claim), 'failed', atMs + 1, 'why\n"so"', randomStream('test'));
+      const life: Execution[] = [first, claimed(first, claim), failed];
+      if (failed.state === 'PENDING')
+        life.push(claimed(failed, claim), succeeded(claimed(failed, claim), atMs, result));
+      let [record, sign] = entriesOf(putInPlace(first, 1, 7, form));
+      for (const [index, next] of life.slice(1).entries()) {
+        const placed = decodePlaced(record!)!;
+        expect(placed.value).toEqual({ execution: life[index], writes: index + 1, position: 7 });
+        expect(placeIn(sign!)).toBe(record!.key);
+        expect(limitOf(record!)).toEqual(first.task.limit);
+        [record, sign] = entriesOf(moveOn(placed, next, 7).then);
+        // Builds that cannot unpack may still be there.
+        if (form === 'fields') expect(typeof record!.value).toBe('object');
+      }
+      expect(executionIn(record!)?.value).toEqual(life.at(-1));
+    }),
+  );
+});
+
+it('reads and writes the text that stores hold', () => {
+  const text =
+    '[["mail",null,["send",7],null],"SUCCEEDED",1000,0,1,null,[[1,"n1",2,5,"succeeded",""]],"ok",5,null,0,0]';
+  const read = executionIn(entryOf(doneKey('mail=1'), text))!.value;
+  expect(read).toEqual({
+    ...executionOf('mail=1', 'SUCCEEDED', 1000, 1005),
+    task: {
+      id: 'mail',
+      description: '',
+      schedule: { kind: 'now' },
+      executor: { kind: 'function', name: 'send', input: 7 },
+      retry: { maxAttempts: 5, initialMs: 500, maxMs: 30_000, multiplier: 2, jitterPercent: 20 },
+      timeoutMs: 60_000,
+      leaseMs: 3_000,
+      dedupeKey: '',
+      simulate: { minDurationMs: 50, maxDurationMs: 500, exitCode: 0, failFirst: 0, effect: true },
+    },
+    attempt: 1,
+    history: [{ attempt: 1, worker: 'n1', startedMs: 1002, endedMs: 1005, outcome: 'succeeded', detail: '' }],
+    result: 'ok',
+  });
+  expect(packExecution(read)).toBe(text);
+});
+
+it('takes no text of another writer for an execution', () => {
+  const whole = packExecution(executionOf('mail=1', 'PENDING', 1))!;
+  const cut = fc.nat(whole.length - 1).map((length) => whole.slice(0, length));
+  fc.assert(
+    fc.property(fc.oneof(fc.string(), fc.json(), cut), (text) => {
+      const entry = entryOf(doneKey('mail=1'), text);
+      expect([executionIn(entry), decodePlaced(entry), placeIn(entry)]).toEqual([undefined, undefined, undefined]);
+    }),
+  );
+});

@@ -1,0 +1,159 @@
+import { packedText, plainEqual } from '../../protocols/store/index.js';
+import type { Plain, PlainObject } from '../../runtime/data.js';
+import type { TaskDefinition } from '../definitions/task.js';
+import type { Attempt, Execution } from './records.js';
+
+/*
+ * An execution as one short text: a row of JSON without names, without the id that its key has, and without what nearly
+ * all have in common. Stores hold such texts, so nothing here may change, whatever becomes of the defaults of tasks.
+ */
+
+const USUAL_TASK: PlainObject = Object.freeze({
+  description: '',
+  retry: Object.freeze({ maxAttempts: 5, initialMs: 500, maxMs: 30_000, multiplier: 2, jitterPercent: 20 }),
+  timeoutMs: 60_000,
+  leaseMs: 3_000,
+  dedupeKey: '',
+  simulate: Object.freeze({ minDurationMs: 50, maxDurationMs: 500, exitCode: 0, failFirst: 0, effect: true }),
+});
+const USUAL_EXECUTION: PlainObject = Object.freeze({ generation: 0, nominalMs: 0 });
+
+const TASK_COLUMNS: ReadonlySet<string> = new Set(['id', 'schedule', 'executor']);
+const EXECUTION_COLUMNS: ReadonlySet<string> = new Set(
+  'executionId task state createdMs notBeforeMs attempt claim history result finishedMs'.split(' '),
+);
+
+/** A schedule is null for now, and a number for a delay. */
+type TaskRow = [
+  id: string,
+  schedule: null | number | PlainObject,
+  executor: [name: string, input: Plain] | PlainObject,
+  unusual: PlainObject | null,
+];
+type ClaimRow = [worker: string, session: string, leaseId: string, claimedMs: number, dispatcherToken: number | null];
+type AttemptRow = [
+  attempt: number,
+  worker: string,
+  startedMs: number,
+  endedMs: number,
+  outcome: string,
+  detail: string,
+];
+/** Times but `createdMs` count from that one, which makes them short. */
+type Row = [
+  task: TaskRow,
+  state: string,
+  createdMs: number,
+  notBeforeMs: number,
+  attempt: number,
+  claim: ClaimRow | null,
+  history: AttemptRow[],
+  result: Plain,
+  finishedMs: number | null,
+  unusual: PlainObject | null,
+  writes: number,
+  position: number,
+];
+
+/** In a longer record the names weigh nothing beside the values, and escapes could take it over a store's limit. */
+const LENGTH_MAX = 16 * 1024;
+
+/** Undefined where the execution holds bytes or is long. `writes` and `position` are those of `Placed`. */
+export function packExecution(execution: Execution, writes = 0, position = 0): string | undefined {
+  const { claim, createdMs, finishedMs } = execution;
+  const row: Row = [
+    taskRow(execution.task),
+    execution.state,
+    createdMs,
+    execution.notBeforeMs - createdMs,
+    execution.attempt,
+    claim && [claim.worker, claim.session, claim.leaseId, claim.claimedMs - createdMs, claim.dispatcherToken ?? null],
+    execution.history.map((attempt) => attemptRow(attempt, createdMs)),
+    execution.result,
+    finishedMs === 0 ? null : finishedMs - createdMs,
+    unusualFields(execution, EXECUTION_COLUMNS, USUAL_EXECUTION),
+    writes,
+    position,
+  ];
+  return packedText(row, LENGTH_MAX);
+}
+
+/** What a text holds, in the form of `Placed` and yet to be checked; undefined where it is no row. */
+export function unpackExecution(executionId: string, text: string): { readonly execution: unknown } | undefined {
+  if (!text.startsWith('[')) return undefined;
+  try {
+    return placedOf(executionId, JSON.parse(text) as Row);
+  } catch {
+    return undefined;
+  }
+}
+
+/** False where the task of a packed execution certainly has no limit, which is known without unpacking it. */
+export function mayHaveLimit(text: string): boolean {
+  return text.includes('"limit":');
+}
+
+function taskRow(task: TaskDefinition): TaskRow {
+  const { id, schedule, executor } = task;
+  return [
+    id,
+    schedule.kind === 'now' ? null : schedule.kind === 'delay' ? schedule.delayMs : schedule,
+    executor.kind === 'function' ? [executor.name, executor.input] : executor,
+    unusualFields(task, TASK_COLUMNS, USUAL_TASK),
+  ];
+}
+
+function attemptRow({ attempt, worker, startedMs, endedMs, outcome, detail }: Attempt, createdMs: number): AttemptRow {
+  return [attempt, worker, startedMs - createdMs, endedMs - createdMs, outcome, detail];
+}
+
+function unusualFields(record: PlainObject, columns: ReadonlySet<string>, usual: PlainObject): PlainObject | null {
+  let unusual: Record<string, Plain> | null = null;
+  for (const name in record) {
+    if (columns.has(name)) continue;
+    const value = record[name]!;
+    const expected = usual[name];
+    if (expected === undefined || !plainEqual(value, expected)) (unusual ??= {})[name] = value;
+  }
+  return unusual;
+}
+
+function placedOf(executionId: string, row: Row): { execution: unknown; writes: number; position: number } {
+  const [task, state, createdMs, notBeforeMs, attempt, claim, history, result, finishedMs, unusual, writes, position] =
+    row;
+  const execution = {
+    executionId,
+    task: taskOf(task),
+    generation: USUAL_EXECUTION.generation,
+    nominalMs: USUAL_EXECUTION.nominalMs,
+    createdMs,
+    notBeforeMs: createdMs + notBeforeMs,
+    state,
+    attempt,
+    claim: claim && claimOfRow(claim, createdMs),
+    history: history.map((ended) => attemptOf(ended, createdMs)),
+    result,
+    finishedMs: finishedMs === null ? 0 : createdMs + finishedMs,
+  };
+  return { execution: Object.assign(execution, unusual), writes, position };
+}
+
+function taskOf([id, when, work, unusual]: TaskRow): unknown {
+  const { description, retry, timeoutMs, leaseMs, dedupeKey, simulate } = USUAL_TASK;
+  const schedule = typeof when === 'number' ? { kind: 'delay', delayMs: when } : (when ?? { kind: 'now' });
+  const executor = Array.isArray(work) ? { kind: 'function', name: work[0], input: work[1] } : work;
+  return Object.assign(
+    { id, description, schedule, executor, retry, timeoutMs, leaseMs, dedupeKey, simulate },
+    unusual,
+  );
+}
+
+function claimOfRow([worker, session, leaseId, sinceMs, dispatcherToken]: ClaimRow, createdMs: number): unknown {
+  const claimedMs = createdMs + sinceMs;
+  if (dispatcherToken === null) return { worker, session, leaseId, claimedMs };
+  return { worker, session, leaseId, claimedMs, dispatcherToken };
+}
+
+function attemptOf([attempt, worker, startedMs, endedMs, outcome, detail]: AttemptRow, createdMs: number): unknown {
+  return { attempt, worker, startedMs: createdMs + startedMs, endedMs: createdMs + endedMs, outcome, detail };
+}
