@@ -1,4 +1,3 @@
-import { setTimeout as wait } from 'node:timers/promises';
 import { isTerminal, schedulerObservation, type Execution } from '../../scheduler/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
@@ -20,13 +19,14 @@ export interface Run<Result> {
   cancel(): Promise<boolean>;
 }
 
-/** Another process may have ended a run, of which this one hears nothing. */
-const LOOK_MS = 250;
+/** Another process may have ended a run, of which this one hears nothing: it looks soon, and then ever more seldom. */
+const LOOK_MS = 20;
 const LOOK_AT_MOST_MS = 2_000;
 
 /** Knows of runs that somebody waits for, and looks after them. */
 export class Runs {
-  readonly #waiting = new Map<string, AbortController>();
+  /** What ends the pause of each who waits, by run. */
+  readonly #waiting = new Map<string, Set<() => void>>();
   #isClosed = false;
 
   constructor(private readonly client: () => SchedulerClient) {}
@@ -38,27 +38,45 @@ export class Runs {
   /** What this process observes of its own work ends the waiting at once. */
   observed(record: ObservedRecord): void {
     const report = schedulerObservation(record, 'attempt-reported');
-    if (report !== undefined && isTerminal(report.state)) this.#waiting.get(report.executionId)?.abort();
+    if (report !== undefined && isTerminal(report.state)) this.#wake(report.executionId);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const looking of this.#waiting.values()) looking.abort();
+    for (const id of this.#waiting.keys()) this.#wake(id);
   }
 
   async #ended(id: string): Promise<Execution['result']> {
     for (let pauseMs = LOOK_MS; !this.#isClosed; pauseMs = Math.min(2 * pauseMs, LOOK_AT_MOST_MS)) {
-      const looking = this.#waiting.get(id) ?? new AbortController();
-      this.#waiting.set(id, looking);
-      const execution = await this.#show(id);
-      if (execution !== undefined && isTerminal(execution.state)) {
-        this.#waiting.delete(id);
-        return resultOf(execution);
+      // It begins before the question, so that an end in between is not missed.
+      const pause = this.#pause(id, pauseMs);
+      try {
+        const execution = await this.#show(id);
+        if (execution !== undefined && isTerminal(execution.state)) return resultOf(execution);
+        await pause.over;
+      } finally {
+        pause.forget();
       }
-      await wait(pauseMs, undefined, { signal: looking.signal, ref: false }).catch(() => undefined);
-      if (looking.signal.aborted) this.#waiting.delete(id);
     }
     throw new SchedulerUnavailable(`the scheduler was closed before ${id} had ended`, false);
+  }
+
+  #pause(id: string, pauseMs: number): { readonly over: Promise<void>; forget(): void } {
+    let wake = (): void => undefined;
+    const over = new Promise<void>((resolve) => (wake = resolve));
+    const timer = setTimeout(wake, pauseMs).unref();
+    const waiting = this.#waiting.get(id) ?? new Set();
+    this.#waiting.set(id, waiting.add(wake));
+    const forget = (): void => {
+      clearTimeout(timer);
+      waiting.delete(wake);
+      if (waiting.size === 0) this.#waiting.delete(id);
+    };
+    return { over, forget };
+  }
+
+  #wake(id: string): void {
+    for (const wake of this.#waiting.get(id) ?? []) wake();
   }
 
   async #show(executionId: string): Promise<Execution | undefined> {

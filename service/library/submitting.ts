@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { copyIfPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../runtime/data.js';
 import { LIMITS, type TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
@@ -8,9 +8,18 @@ import { taken } from './runs.js';
 /** How often a submission is sent of which nobody knows whether it was taken. Its id makes it one. */
 const TRIES = 3;
 
+/** Tells the submissions of this process from those of any other. */
+const ID_PREFIX = randomBytes(9).toString('base64url').replace(/^[-_]/, '0');
+let submissions = 0;
+
+/** Ids rise, so that a store files each next to the last: random ones would send it all over its memory. */
+function nextSubmissionId(): string {
+  return ID_PREFIX + (submissions++).toString(36).padStart(6, '0');
+}
+
 /** Hands a task in. Answers the id of the execution, '' for a schedule. */
 export async function submitTask(client: () => SchedulerClient, task: TaskDefinition): Promise<string> {
-  const submissionId = randomUUID();
+  const submissionId = nextSubmissionId();
   for (let triesLeft = TRIES; ; triesLeft--) {
     try {
       const answer = taken(await client().ask({ type: 'submit', submissionId, task }));

@@ -11,7 +11,7 @@ import {
 } from './task-options.js';
 
 /** So many submissions are on their way at once. */
-const TOGETHER = 500;
+const TOGETHER = 256;
 
 /** A kind of work with its handler. Made by `Scheduler.handle`; input and result have the types of the handler. */
 export class Task<Input, Result> {
