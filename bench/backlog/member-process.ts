@@ -6,6 +6,10 @@ import type { Answer, Order } from './orders.js';
 
 const HOUR_MS = 3_600_000;
 const SUBMITTED_TOGETHER = 5_000;
+const WAITING = {
+  delayed: { delayMs: 100 * HOUR_MS },
+  held: { limit: { key: 'mail', starts: 1, perMs: 24 * HOUR_MS } },
+};
 
 const [, , configuration = '{}'] = process.argv;
 const scheduler = new Scheduler(JSON.parse(configuration) as ConstructorParameters<typeof Scheduler>[0]);
@@ -13,13 +17,13 @@ const later = scheduler.handle('send-mail', (_mail: { readonly to: string; reado
 const now = scheduler.handle('no-op', () => null);
 const delay = monitorEventLoopDelay({ resolution: 5 });
 
-async function fill(from: number, count: number): Promise<void> {
+async function fill({ from, count, waiting, inputBytes }: Extract<Order, { kind: 'fill' }>): Promise<void> {
   for (let at = from; at < from + count; at += SUBMITTED_TOGETHER) {
     const mails = Array.from({ length: Math.min(SUBMITTED_TOGETHER, from + count - at) }, (_, n) => ({
       to: `user-${at + n}@example.org`,
-      template: 'welcome',
+      template: `welcome${'.'.repeat(inputBytes)}`,
     }));
-    await later.submitMany(mails, { delayMs: 100 * HOUR_MS });
+    await later.submitMany(mails, WAITING[waiting]);
   }
 }
 
@@ -27,10 +31,10 @@ async function tasksPerSecond(inFlight: number, seconds: number): Promise<number
   const untilMs = performance.now() + 1000 * seconds;
   let done = 0;
   const submitOn = async (): Promise<void> => {
-    while (performance.now() < untilMs) {
+    do {
       await (await now.submit(null)).result();
       done += 1;
-    }
+    } while (performance.now() < untilMs);
   };
   await Promise.all(Array.from({ length: inFlight }, submitOn));
   return done / seconds;
@@ -39,14 +43,16 @@ async function tasksPerSecond(inFlight: number, seconds: number): Promise<number
 async function obey(order: Order): Promise<number> {
   switch (order.kind) {
     case 'fill':
-      await fill(order.from, order.count);
+      await fill(order);
       return order.count;
     case 'run':
-      delay.reset();
       return tasksPerSecond(order.inFlight, order.seconds);
-    case 'memory':
+    case 'watch-loop':
+      delay.reset();
+      return 0;
+    case 'collect':
       globalThis.gc?.();
-      return process.memoryUsage().rss;
+      return process.pid;
     case 'loop-delay':
       return delay.percentile(order.percentile) / 1e6;
   }

@@ -14,7 +14,7 @@ export class Member {
   /** Resolves when it takes tasks; answers how long that took, in milliseconds. */
   async start(): Promise<number> {
     const sinceMs = performance.now();
-    const child = fork(PROGRAM, [JSON.stringify(this.settings)], { execArgv: ['--expose-gc'] });
+    const child = fork(PROGRAM, [JSON.stringify(this.settings)], { execArgv: [...process.execArgv, '--expose-gc'] });
     this.#child = child;
     await this.#answer(child);
     return performance.now() - sinceMs;

@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 import { processOutput, renderTable } from '../../cli/output.js';
+import { wholeNumbers } from '../flags.js';
 import { bullMq } from './bullmq.js';
 import { measurePeer, type Figures, type Plan } from './measure.js';
 import { orrery } from './orrery.js';
@@ -9,6 +10,7 @@ const HELP = `Compares the scheduler with its peers, end to end: tasks that do n
 
   --rounds N         all peers take turns so often, and medians are told (3)
   --seconds N        how long each figure is measured (4)
+  --warm-up N        seconds of full load before the first figure, in which programs compile their code (10)
   --pending N,N,...  delayed tasks that wait meanwhile (1000,10000)
   --only TEXT        only peers whose names have this in them
   --json             print one JSON document`;
@@ -17,6 +19,7 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '4' },
+    'warm-up': { type: 'string', default: '10' },
     pending: { type: 'string', default: '1000,10000' },
     only: { type: 'string', default: '' },
     json: { type: 'boolean', default: false },
@@ -27,12 +30,6 @@ const { values } = parseArgs({
 /** Tasks that each peer runs at once, in all. */
 const SLOTS = 48;
 const PEERS = [orrery(1, SLOTS), orrery(3, SLOTS / 3), bullMq(SLOTS)];
-
-function numbers(name: string, text: string, least: number, most: number): readonly number[] {
-  const found = text.split(',').map(Number);
-  if (found.every((value) => Number.isInteger(value) && value >= least && value <= most)) return found;
-  throw new RangeError(`--${name}: give whole numbers from ${least} to ${most}, not ${JSON.stringify(text)}`);
-}
 
 function median(values: readonly number[]): number {
   return [...values].sort((left, right) => left - right)[Math.floor(values.length / 2)] ?? NaN;
@@ -73,16 +70,17 @@ function print(medians: ReadonlyMap<string, Figures>): void {
 
 async function main(): Promise<void> {
   if (values.help) return console.log(HELP);
-  const [rounds = 3] = numbers('rounds', values.rounds, 1, 99);
-  const [seconds = 4] = numbers('seconds', values.seconds, 1, 600);
-  const pending = values.pending === '' ? [] : numbers('pending', values.pending, 1, 1_000_000);
+  const [rounds = 3] = wholeNumbers('rounds', values.rounds, 1, 99);
+  const [seconds = 4] = wholeNumbers('seconds', values.seconds, 1, 600);
+  const [warmUpSeconds = 10] = wholeNumbers('warm-up', values['warm-up'], 0, 600);
+  const pending = values.pending === '' ? [] : wholeNumbers('pending', values.pending, 1, 1_000_000);
   const peers = PEERS.filter((peer) => {
     if (!peer.name.includes(values.only)) return false;
     const missing = peer.findMissing();
     if (missing !== undefined) console.error(`skipped: ${peer.name}: ${missing}`);
     return missing === undefined;
   });
-  const plan = { seconds, inFlight: [50, 200], pending, steadyPerSecond: 300 };
+  const plan = { warmUpSeconds, seconds, inFlight: [50, 200], pending, steadyPerSecond: 300 };
   const medians = await measureInTurns(peers, rounds, plan);
   if (values.json) console.log(JSON.stringify({ rounds, ...plan, medians: Object.fromEntries(medians) }, null, 2));
   else print(medians);

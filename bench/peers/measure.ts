@@ -5,6 +5,8 @@ import { Place, type Peer, type PeerKind } from './peer.js';
 import { Starts } from './starts.js';
 
 export interface Plan {
+  /** So long each peer works before anything is measured. */
+  readonly warmUpSeconds: number;
   /** How long each figure is measured. */
   readonly seconds: number;
   readonly inFlight: readonly number[];
@@ -75,6 +77,7 @@ async function measureAll(client: Client, place: Place, plan: Plan, tell: (what:
     figures[name] = value;
     tell(`${name}: ${Number.isNaN(value) ? 'behind' : value.toFixed(1)}`);
   };
+  if (plan.warmUpSeconds > 0) await client.tasksPerSecond(Math.min(...plan.inFlight), plan.warmUpSeconds);
   const latencies = await client.latenciesMs(plan.steadyPerSecond, 3 * plan.seconds);
   // The first third warms up.
   const steady = latencies.slice(latencies.length / 3);

@@ -28,6 +28,11 @@ export class EtcdMember {
     private readonly logFile: string,
   ) {}
 
+  /** Undefined while it does not run. */
+  get pid(): number | undefined {
+    return this.child?.pid;
+  }
+
   async start(): Promise<void> {
     const log = await open(this.logFile, 'a');
     this.child = spawn('etcd', this.flags, { stdio: ['ignore', log.fd, log.fd] });

@@ -1,0 +1,72 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { startEtcd, type EtcdCluster } from '../../examples/cluster/etcd-cluster.js';
+import { freePort } from '../../examples/cluster/free-port.js';
+import { readJournal } from '../../runtime/node/index.js';
+import type { Observation } from '../../runtime/observation.js';
+import { Member } from './member.js';
+
+export const COORDINATORS = ['raft', 'lease', 'etcd'] as const;
+export type CoordinatorName = (typeof COORDINATORS)[number];
+
+const STORE = 'store';
+const SLOTS = 48;
+
+/** Members and whatever coordinates them, as processes on this machine. */
+export class Cluster {
+  readonly #directory = mkdtempSync(join(tmpdir(), 'orrery-backlog-'));
+  readonly #nodes = new Map<string, Member>();
+  #etcd: EtcdCluster | undefined;
+
+  /** Those that run tasks. */
+  get members(): readonly Member[] {
+    return [...this.#nodes].flatMap(([id, node]) => (id === STORE ? [] : [node]));
+  }
+
+  /** The members, and the store of `lease`. */
+  get nodes(): readonly Member[] {
+    return [...this.#nodes.values()];
+  }
+
+  /** What holds the tasks, where the members do not. */
+  get store(): { kill(): Promise<void>; start(): Promise<unknown> } | undefined {
+    return this.#nodes.get(STORE) ?? this.#etcd?.members[0];
+  }
+
+  async start(coordinator: CoordinatorName, memberCount: number): Promise<void> {
+    if (coordinator === 'etcd') this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd') });
+    const stores = coordinator === 'lease' ? [STORE] : [];
+    const etcd = this.#etcd && { endpoints: this.#etcd.endpoints };
+    const shared = { cluster: 'backlog', coordinator, stores, etcd, slots: SLOTS / memberCount };
+    const ids = [...Array.from({ length: memberCount }, (_, n) => `n${n + 1}`), ...stores];
+    const addresses = new Map<string, string>();
+    for (const id of ids) addresses.set(id, `127.0.0.1:${await freePort()}`);
+    for (const [node, listen] of addresses) {
+      const config = join(this.#directory, `${node}.json`);
+      const peers = Object.fromEntries([...addresses].filter(([id]) => id !== node));
+      writeFileSync(config, JSON.stringify({ ...shared, node, listen, peers, dataDirectory: node }));
+      this.#nodes.set(node, new Member({ config }));
+    }
+    await Promise.all(this.nodes.map((node) => node.start()));
+  }
+
+  /** Resident in one process that holds all tasks. */
+  async memoryBytes(): Promise<number> {
+    const pid = this.#etcd?.members[0]?.pid ?? (await this.nodes.at(-1)?.order({ kind: 'collect' }));
+    return 1024 * Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' }));
+  }
+
+  /** How many of the observations in all journals are of that kind. */
+  count(isMeant: (observation: Observation) => boolean): number {
+    const records = [...this.#nodes.keys()].flatMap((id) => readJournal(join(this.#directory, id)).records);
+    return records.filter(({ observation }) => isMeant(observation)).length;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.kill()));
+    await this.#etcd?.close();
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+}

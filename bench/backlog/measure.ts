@@ -1,0 +1,117 @@
+import type { Observation } from '../../runtime/observation.js';
+import { Cluster, type CoordinatorName } from './cluster.js';
+import type { Member } from './member.js';
+import type { Waiting } from './orders.js';
+
+export interface Plan {
+  readonly coordinator: CoordinatorName;
+  readonly nodes: number;
+  /** Upwards. */
+  readonly pending: readonly number[];
+  readonly waiting: Waiting;
+  readonly inputBytes: number;
+  readonly seconds: number;
+  readonly inFlight: number;
+}
+
+export interface Figures {
+  readonly pending: number;
+  readonly tasksPerSecond: number;
+  /** 99.9 of a hundred moments, and the longest, of the worst node, while tasks were submitted and run. */
+  readonly loopDelayMs: readonly [number, number];
+  /** Snapshots that were taken meanwhile, by all nodes together. */
+  readonly snapshots: number;
+  /** Offices that changed hands and leases that ended meanwhile. */
+  readonly losses: number;
+  readonly memoryBytes: number;
+  readonly restartMs: number;
+  /** From the death of a member to the end of a task that was submitted to another; the longest of all. NaN with one. */
+  readonly takeOverMs: number;
+}
+
+/** Each figure is of processes that were restarted since the last, and compile their code anew. */
+const WARM_UP_SECONDS = 8;
+
+/** The figures with nothing pending, and with each number of the plan. */
+export async function measureBacklog(plan: Plan, tell: (what: string) => void): Promise<readonly Figures[]> {
+  const cluster = new Cluster();
+  try {
+    await cluster.start(plan.coordinator, plan.nodes);
+    const figures: Figures[] = [];
+    for (const pending of [0, ...plan.pending]) {
+      const from = figures.at(-1)?.pending ?? 0;
+      tell(`${pending} pending: ${pending - from} more are submitted`);
+      const atWork = await measureWork(cluster, plan, from, pending);
+      tell(`${pending} pending: ${atWork.tasksPerSecond.toFixed(0)} tasks/s; each process is killed in turn`);
+      figures.push({ pending, ...atWork, memoryBytes: await cluster.memoryBytes(), ...(await measureDeaths(cluster)) });
+    }
+    return figures;
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function measureWork(
+  cluster: Cluster,
+  { waiting, inputBytes, inFlight, seconds }: Plan,
+  from: number,
+  pending: number,
+): Promise<Pick<Figures, 'tasksPerSecond' | 'loopDelayMs' | 'snapshots' | 'losses'>> {
+  const first = cluster.members[0]!;
+  await first.order({ kind: 'run', inFlight, seconds: WARM_UP_SECONDS });
+  const [snapshotsBefore, lossesBefore] = [cluster.count(isSnapshot), cluster.count(isLoss)];
+  await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'watch-loop' })));
+  await first.order({ kind: 'fill', from, count: pending - from, waiting, inputBytes });
+  const tasksPerSecond = await first.order({ kind: 'run', inFlight, seconds });
+  const delayMs = async (percentile: number): Promise<number> =>
+    Math.max(...(await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'loop-delay', percentile })))));
+  return {
+    tasksPerSecond,
+    loopDelayMs: [await delayMs(99.9), await delayMs(100)],
+    snapshots: cluster.count(isSnapshot) - snapshotsBefore,
+    losses: cluster.count(isLoss) - lossesBefore,
+  };
+}
+
+function isSnapshot({ type }: Observation): boolean {
+  return type === 'raft-compacted' || type === 'store-snapshot';
+}
+
+function isLoss({ type, stage }: Observation): boolean {
+  return type === 'raft-became-leader' || type === 'dispatcher-active' || (type === 'worker-lease' && stage === 'lost');
+}
+
+async function measureDeaths({ members, store }: Cluster): Promise<Pick<Figures, 'restartMs' | 'takeOverMs'>> {
+  const restarts: number[] = [];
+  const takeOvers: number[] = [];
+  for (const member of members) {
+    const other = members.find((one) => one !== member);
+    if (other === undefined) await member.kill();
+    else takeOvers.push(await untilServedMs(other, () => member.kill()));
+    restarts.push(await untilServedMs(member, () => member.start()));
+  }
+  if (store !== undefined) {
+    await store.kill();
+    restarts.push(await untilServedMs(members[0]!, () => store.start()));
+  }
+  return { restartMs: Math.max(...restarts), takeOverMs: takeOvers.length === 0 ? NaN : Math.max(...takeOvers) };
+}
+
+const SERVED_WITHIN_MS = 120_000;
+const AGAIN_MS = 50;
+
+/** From the beginning of `act` until a task that is submitted to that member has its result. */
+async function untilServedMs(member: Member, act: () => Promise<unknown>): Promise<number> {
+  const sinceMs = performance.now();
+  await act();
+  for (;;) {
+    try {
+      await member.order({ kind: 'run', inFlight: 1, seconds: 0 });
+      return performance.now() - sinceMs;
+    } catch (error) {
+      // A member that knows that its cluster cannot serve says so at once.
+      if (performance.now() - sinceMs > SERVED_WITHIN_MS) throw error;
+      await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
+    }
+  }
+}
