@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 
 /** The packages of Debian that have the programs. */
-const PACKAGES = { etcd: 'etcd-server', openssl: 'openssl' } as const;
+const PACKAGES = { etcd: 'etcd-server', openssl: 'openssl', prometheus: 'prometheus', promtool: 'prometheus' } as const;
 
 export type ProgramName = keyof typeof PACKAGES;
 

@@ -131,6 +131,11 @@ export interface RunningNode {
    * version that was reached before changes nothing.
    */
   raiseVersion(version: number): void;
+  /**
+   * Takes other certificates while it runs; where `ca` differs, all connections are made anew. Throws NodeSetupError,
+   * and changes nothing, where they do not fit together or the node was started without TLS.
+   */
+  renewTls(tls: TlsOptions): void;
   /** Stops the actors, lets out what they said last, closes files and connections. */
   stop(): Promise<void>;
 }
@@ -298,6 +303,11 @@ class NodeHost implements RunningNode {
     if (!this.#spoken.raise(version)) return;
     this.options.event?.({ type: 'version-raised', version });
     this.#transport.renewOutdated();
+  }
+
+  renewTls(tls: TlsOptions): void {
+    checkTls(tls);
+    this.#transport.renewTls(tls);
   }
 
   stop(): Promise<void> {

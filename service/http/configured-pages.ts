@@ -1,5 +1,6 @@
 import { assert } from '../../runtime/assert.js';
 import type { RunningNode } from '../../runtime/node/index.js';
+import type { CertificateInUse } from '../metrics/certificate-metrics.js';
 import { metricsPart } from '../metrics/metrics-part.js';
 import type { NodeConfig } from '../node/config.js';
 import type { Log } from '../node/log.js';
@@ -10,7 +11,7 @@ import { changingRoutes } from './api/changing-routes.js';
 import { nodeOverview, type NodeOverview } from './api/node-overview.js';
 import { openApiRoute } from './api/openapi.js';
 import { readingRoutes } from './api/reading-routes.js';
-import { CertificateFiles } from './certificate-files.js';
+import { CertificateFiles } from '../certificates/certificate-files.js';
 import { healthRoutes } from './health.js';
 import { httpPart } from './http-part.js';
 import { pageFiles } from './page-files.js';
@@ -22,10 +23,13 @@ export function configuredPages(
   status: () => NodeStatus,
   findOutage: () => string | undefined,
   log: Log,
+  peerCertificates: CertificateInUse | undefined,
 ): readonly NodePart[] {
   if (config.http === undefined) return [];
   const { listen, tokenFile, changes, tls } = config.http;
-  const metrics = metricsPart(Object.keys(config.peers), findOutage);
+  const certificates = tls === undefined ? undefined : new CertificateFiles('http.tls', tls, log);
+  const inUse = [peerCertificates, certificates].filter((files) => files !== undefined);
+  const metrics = metricsPart(Object.keys(config.peers), findOutage, inUse);
   const scheduler = schedulerAccess(findOutage);
   const mayChange = changes || tokenFile !== undefined;
   const overview = async (): Promise<NodeOverview & { readonly mayChange: boolean }> => ({
@@ -35,7 +39,6 @@ export function configuredPages(
   const api = [...readingRoutes({ client: scheduler.client, overview }), ...changingRoutes(scheduler.client)];
   const routes = [...pageFiles(), ...healthRoutes(findOutage), metrics.route, ...api, openApiRoute(api)];
   const rules = { host: listen.host, changes, ...(tokenFile === undefined ? {} : { token: readToken(tokenFile) }) };
-  const certificates = tls === undefined ? undefined : new CertificateFiles(tls, log);
   return [metrics.part, scheduler.part, httpPart(listen.port, rules, routes, log, certificates)];
 }
 

@@ -5,7 +5,7 @@ import { NodeSetupError } from '../../runtime/node/index.js';
 import type { Log } from '../node/log.js';
 import type { NodePart } from '../node/part.js';
 import { refusalOf, type AccessRules } from './access.js';
-import type { CertificateFiles } from './certificate-files.js';
+import type { CertificateFiles } from '../certificates/certificate-files.js';
 import { MAX_BODY_BYTES, readBody } from './request-body.js';
 import { findRoute, plainText, type Page, type Route } from './route.js';
 

@@ -9,7 +9,7 @@ import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
 import { makeCertificates } from '../certificates/make-certificates.js';
 import { freePort } from '../node/free-port.fixture.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
-import { CertificateFiles } from './certificate-files.js';
+import { CertificateFiles } from '../certificates/certificate-files.js';
 import { healthRoutes } from './health.js';
 import { httpPart } from './http-part.js';
 
@@ -42,7 +42,7 @@ describe.skipIf(!hasPrograms('pages by HTTPS', 'openssl'))('pages by HTTPS', () 
     const port = await freePort();
     const logged: string[] = [];
     const log = (_level: string, message: string): void => void logged.push(message);
-    const certificates = new CertificateFiles({ cert: file('n1.pem'), key: file('n1.key') }, log);
+    const certificates = new CertificateFiles('http.tls', { cert: file('n1.pem'), key: file('n1.key') }, log);
     const part = httpPart(
       port,
       { host: '127.0.0.1', changes: false },
@@ -70,8 +70,9 @@ describe.skipIf(!hasPrograms('pages by HTTPS', 'openssl'))('pages by HTTPS', () 
   });
 
   it('need a certificate to begin with, and name the command that makes one', () => {
-    const read = (): unknown => new CertificateFiles({ cert: file('none.pem'), key: file('n1.key') }, () => undefined);
-    expect(read).toThrow(/^http\.tls: .*none\.pem.*"orrery certificates" makes some$/);
+    const read = (): unknown =>
+      new CertificateFiles('http.tls', { cert: file('none.pem'), key: file('n1.key') }, () => undefined);
+    expect(read).toThrow(/^http\.tls\.cert: .*none\.pem.*"orrery certificates" makes some$/);
   });
 
   it('take it up while the node runs, by a signal and by themselves', async () => {

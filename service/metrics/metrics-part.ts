@@ -1,5 +1,6 @@
 import { plainText, type Route } from '../http/route.js';
 import type { NodePart } from '../node/part.js';
+import { certificateMetrics, type CertificateInUse } from './certificate-metrics.js';
 import { nodeMetrics } from './node-metrics.js';
 import { loadPrometheus } from './prometheus.js';
 import { raftMetrics } from './raft-metrics.js';
@@ -11,12 +12,14 @@ const NO_LIBRARY = 'metrics need the library prom-client, which is not installed
 export function metricsPart(
   peers: readonly string[],
   findOutage: () => string | undefined,
+  certificates: readonly CertificateInUse[] = [],
 ): { readonly part: NodePart; readonly route: Route } {
   const page = { path: '/metrics', purpose: 'read' } as const;
   const library = loadPrometheus();
   if (library === undefined) return { part: {}, route: { ...page, answer: () => plainText(501, NO_LIBRARY) } };
   const register = new library.Registry();
   library.collectDefaultMetrics({ register });
+  certificateMetrics(library, register, certificates);
   const raft = raftMetrics(library, register);
   const scheduler = schedulerMetrics(library, register);
   return {

@@ -3,11 +3,16 @@ import type { ObservedRecord } from '../../runtime/observation.js';
 import type { Prometheus } from './prometheus.js';
 
 /** What the node is to its Raft group, where it is in one. */
-export function raftMetrics({ Gauge }: Prometheus, register: Registry): (record: ObservedRecord) => void {
+export function raftMetrics({ Counter, Gauge }: Prometheus, register: Registry): (record: ObservedRecord) => void {
   const registers = [register];
   const leader = new Gauge({
     name: 'orrery_raft_leader',
     help: '1 where this member leads its Raft group.',
+    registers,
+  });
+  const elections = new Counter({
+    name: 'orrery_raft_elections_won_total',
+    help: 'How often this member has become the leader.',
     registers,
   });
   const lastIndex = new Gauge({ name: 'orrery_raft_last_index', help: 'The last entry of the log here.', registers });
@@ -18,6 +23,7 @@ export function raftMetrics({ Gauge }: Prometheus, register: Registry): (record:
   });
   return ({ observation }) => {
     const { type, index, fromIndex, terms } = observation;
+    if (type === 'raft-became-leader') elections.inc();
     if (type === 'raft-committed') commitIndex.set(index as number);
     else if (type === 'raft-appended') lastIndex.set((fromIndex as number) + (terms as readonly number[]).length - 1);
     else if (type.startsWith('raft-became-')) leader.set(type === 'raft-became-leader' ? 1 : 0);

@@ -6,6 +6,8 @@ import type { Prometheus } from './prometheus.js';
 /** From a hundredth of a second to an hour. */
 const DURATION_SECONDS = [0.01, 0.05, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600];
 
+const OUTCOMES = ['succeeded', 'failed', 'timed-out', 'lost', 'preempted'];
+
 /** Attempts whose begin is remembered: more than a node runs at once. */
 const STARTS_MAX = 4096;
 
@@ -25,6 +27,8 @@ function countersOf({ Counter }: Prometheus, registers: Registry[]) {
       'orrery_attempts_refused_total',
       'Outcomes that the store did not take, as the execution was another node’s by then.',
     ),
+    failed: counter('orrery_executions_failed_total', 'Executions whose last attempt has failed on this node.'),
+    leasesLost: counter('orrery_worker_leases_lost_total', 'Leases that this worker could not renew in time.'),
     ticks: counter('orrery_ticks_planned_total', 'Ticks of schedules that this node has recorded as planner.'),
     unaccounted: counter('orrery_ticks_unaccounted_total', 'Ticks that the calendar has and the ledger lacks.'),
     damaged: counter('orrery_records_damaged_total', 'Records of the store that this node could not read.'),
@@ -53,6 +57,8 @@ class AttemptMetrics {
     private readonly counters: ReturnType<typeof countersOf>,
     private readonly gauges: ReturnType<typeof gaugesOf>,
   ) {
+    // A series that begins with its first failure would show no increase.
+    for (const outcome of OUTCOMES) counters.ended.inc({ outcome }, 0);
     this.#duration = new Histogram({
       name: 'orrery_attempt_duration_seconds',
       help: 'From the begin of an attempt to the moment when the store had taken its outcome.',
@@ -87,6 +93,7 @@ const OBSERVED = [
   'attempt-reported',
   'attempt-preempted',
   'report-refused',
+  'worker-lease',
   'plan-committed',
   'tick-unaccounted',
   'record-damaged',
@@ -117,7 +124,10 @@ export function schedulerMetrics(library: Prometheus, register: Registry): (reco
         return counters.rejected.inc();
       case 'attempt-started':
         return attempts.begin(told, record.atUs);
+      case 'worker-lease':
+        return counters.leasesLost.inc(told.stage === 'lost' ? 1 : 0);
       case 'attempt-reported':
+        if (told.state === 'FAILED') counters.failed.inc();
         return attempts.end(told, record.atUs, told.outcome);
       case 'attempt-preempted':
         return attempts.end(told, record.atUs, 'preempted');

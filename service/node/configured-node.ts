@@ -1,12 +1,7 @@
-import { readFileSync } from 'node:fs';
-import {
-  makeDirectory,
-  NodeSetupError,
-  startNode,
-  type RunningNode,
-  type TlsOptions,
-} from '../../runtime/node/index.js';
+import { makeDirectory, startNode, type RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
+import { CertificateFiles } from '../certificates/certificate-files.js';
+import { peerCertificatesPart } from '../certificates/peer-certificates-part.js';
 import { etcdPart } from '../etcd/etcd-part.js';
 import { configuredPages } from '../http/configured-pages.js';
 import { ControlServer } from '../scheduler/control/control-server.js';
@@ -58,16 +53,17 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const isControlled = options.isControlled ?? true;
   const control = isControlled ? [new ControlServer(config.dataDirectory, () => status.status(), findOutage)] : [];
   makeDirectory(config.dataDirectory, 0o700);
+  const tls = config.tls && new CertificateFiles('tls', config.tls, log);
   const parts: readonly NodePart[] = [
     status,
+    ...(tls === undefined ? [] : [peerCertificatesPart(tls)]),
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership),
-    ...configuredPages(config, () => status.status(), findOutage, options.log),
+    ...configuredPages(config, () => status.status(), findOutage, log, tls),
     ...(await clusterPartsOf(config, options)),
     upgradePart(config, log, membership),
     ...control,
   ];
-  const tls = readTls(config);
   const work = parts.find((part) => part.work !== undefined)?.work;
   const node = await startNode({
     node: config.node,
@@ -83,7 +79,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     // None of the actors here changes what it has sent or been given.
     isolation: 'share',
     limits: definedOnly(config.limits),
-    ...(tls === undefined ? {} : { tls }),
+    ...(tls === undefined ? {} : { tls: tls.current }),
     ...(work === undefined ? {} : { work }),
     observed(record) {
       for (const part of parts) part.observed?.(record);
@@ -135,18 +131,6 @@ async function close(node: RunningNode, parts: readonly NodePart[]): Promise<voi
   for (const part of parts) await part.close?.();
   await node.stop();
   for (const part of parts) await part.stopped?.();
-}
-
-function readTls({ tls }: NodeConfig): TlsOptions | undefined {
-  if (tls === undefined) return undefined;
-  const read = (field: keyof TlsOptions): string => {
-    try {
-      return readFileSync(tls[field], 'utf8');
-    } catch (error) {
-      throw new NodeSetupError(`tls.${field}: cannot read ${tls[field]}: ${(error as Error).message}`);
-    }
-  };
-  return { ca: read('ca'), cert: read('cert'), key: read('key') };
 }
 
 function definedOnly<T extends object>(object: T): { [K in keyof T]: Exclude<T[K], undefined> } {

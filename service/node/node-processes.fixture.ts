@@ -1,5 +1,5 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { ControlQuestion, ControlResult } from '../scheduler/control/control-protocol.js';
@@ -43,6 +43,12 @@ export class NodeProcesses {
       ...fields,
     };
     writeFileSync(join(this.folder, `${node}.json`), JSON.stringify(config));
+  }
+
+  /** Adds to what was written for one node. */
+  amend(node: string, fields: object): void {
+    const written = JSON.parse(readFileSync(join(this.folder, `${node}.json`), 'utf8')) as object;
+    this.write(node, { ...written, ...fields });
   }
 
   address(node: string): string {

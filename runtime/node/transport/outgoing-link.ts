@@ -30,7 +30,7 @@ export interface Endpoint {
 export interface TransportSetting {
   readonly identity: Identity;
   readonly limits: TransportLimits;
-  readonly tls: TlsOptions | undefined;
+  tls: TlsOptions | undefined;
   readonly codec: PlainCodec;
   readonly counters: Counters;
   readonly random: Random;
@@ -126,7 +126,11 @@ export class OutgoingLink {
 
   /** Comes again where the cluster has gone up since this connection was made: only who understands that is met again. */
   renewOutdated(): void {
-    if (!this.#isOpen || findOutdated(this.setting.identity, this.#peerSchema) === undefined) return;
+    if (this.#isOpen && findOutdated(this.setting.identity, this.#peerSchema) !== undefined) this.renew();
+  }
+
+  /** Lets what was sent go out, and dials again. */
+  renew(): void {
     this.#flush();
     this.#connection?.end(RENEWAL_LINGER_MS);
   }

@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { createServer as createTcpServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
 import { nodeOf, type NodeId } from '../../address.js';
 import type { Envelope } from '../../envelope.js';
 import type { Network, Random } from '../../ports.js';
@@ -29,6 +30,7 @@ export interface TcpTransportOptions {
 
 /** How long peers have to come again with the version that the cluster has gone up to, before they are turned away. */
 const RENEWAL_MS = 5000;
+const TICKET_KEY_BYTES = 48;
 /** How many unknown peers are told apart before their messages are dropped without a word. */
 const UNKNOWN_PEERS_NAMED = 64;
 
@@ -128,6 +130,20 @@ export class TcpTransport implements Network, AcceptorRules {
     this.#renewal = setTimeout(() => {
       for (const connection of this.#connections) connection.refuseOutdated();
     }, RENEWAL_MS);
+  }
+
+  /** New connections use these. Where the authorities have changed, every peer has to prove itself anew. */
+  renewTls(tls: TlsOptions): void {
+    if (!(this.#server instanceof TlsServer))
+      throw new NodeSetupError('tls: this node was started without; start it anew');
+    this.#server.setSecureContext({ ...tls, minVersion: 'TLSv1.3' });
+    const isTrustChanged = tls.ca !== this.#setting.tls?.ca;
+    this.#setting.tls = tls;
+    if (!isTrustChanged) return;
+    // A session that was resumed would show no certificate.
+    this.#server.setTicketKeys(randomBytes(TICKET_KEY_BYTES));
+    for (const link of this.#links.values()) link.renew();
+    for (const connection of this.#connections) connection.end(0);
   }
 
   /** Closes all; what was sent still goes out to those who take it within `graceMs`. */

@@ -1,0 +1,109 @@
+# promtool test rules alerts.test.yaml: which alerts fire after twenty minutes, and that no other does.
+rule_files: [alerts.yaml]
+tests:
+  - name: a few attempts fail, and workers claim for themselves
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_attempts_total{job="orrery",instance="n1",outcome="succeeded"}', values: 0+100x20 }
+      - { series: 'orrery_attempts_total{job="orrery",instance="n1",outcome="failed"}', values: 0+5x20 }
+      - { series: 'orrery_dispatcher{job="orrery",instance="n1"}', values: 0x20 }
+      - { series: 'orrery_certificate_expiry_timestamp_seconds{job="orrery",instance="n1"}', values: 9000000x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+  - name: one node is gone
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'up{job="orrery",instance="n2"}', values: 0x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryNodeDown"}', value: 1 }
+  - name: the majority is gone, which explains the rest
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 0x20 }
+      - { series: 'orrery_dispatcher{job="orrery",instance="n1"}', values: 1 0x19 }
+      - { series: 'orrery_worker_leases_lost_total{job="orrery",instance="n1"}', values: 0+1x20 }
+      - { series: 'up{job="orrery",instance="n2"}', values: 0x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryClusterDown"}', value: 1 }
+  - name: all nodes are gone
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 0x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryClusterDown"}', value: 1 }
+  - name: the dispatcher has no successor
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_dispatcher{job="orrery",instance="n1"}', values: 1 0x19 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryNoDispatcher"}', value: 1 }
+  - name: tasks fail
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_attempts_total{job="orrery",instance="n1",outcome="succeeded"}', values: 0+100x20 }
+      - { series: 'orrery_attempts_total{job="orrery",instance="n1",outcome="failed"}', values: 0+20x20 }
+      - { series: 'orrery_executions_failed_total{job="orrery",instance="n1"}', values: 0x15 1x5 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryAttemptsFail"}', value: 1 }
+          - { labels: '{alertname="OrreryTaskFailed"}', value: 1 }
+  - name: a node stalls again and again
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_raft_elections_won_total{job="orrery",instance="n1"}', values: 0+1x20 }
+      - { series: 'orrery_worker_leases_lost_total{job="orrery",instance="n1"}', values: 0+1x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryLeaderFlaps"}', value: 1 }
+          - { labels: '{alertname="OrreryWorkerLosesLeases"}', value: 1 }
+  - name: a tick is missing
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_ticks_unaccounted_total{job="orrery",instance="n1"}', values: 0 1x19 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryTicksUnaccounted"}', value: 1 }
+  - name: a certificate ends
+    interval: 1m
+    input_series:
+      - { series: 'up{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_serving{job="orrery",instance="n1"}', values: 1x20 }
+      - { series: 'orrery_certificate_expiry_timestamp_seconds{job="orrery",instance="n1"}', values: 86400x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryCertificateEnds"}', value: 1 }

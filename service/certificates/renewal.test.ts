@@ -1,0 +1,124 @@
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { startNode, type RunningNode } from '../../runtime/node/index.js';
+import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
+import { freePort } from '../node/free-port.fixture.js';
+import { CertificateFiles } from './certificate-files.js';
+import { makeCertificates } from './make-certificates.js';
+import { peerCertificatesPart } from './peer-certificates-part.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'orrery-renewal-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const WAIT = { timeout: 60_000 };
+const DAY_MS = 86_400_000;
+
+interface Renewed {
+  readonly node: RunningNode;
+  /** Lines of its log, and events of its transport. */
+  readonly said: string[];
+  /** Gives it the certificate of that name, such as `new/n1`, and these authorities to trust. */
+  give(certificate: string, ...authorities: readonly string[]): void;
+}
+
+async function start(id: string, port: number, peer: string, peerPort: number): Promise<Renewed> {
+  const own = mkdtempSync(join(folder, id));
+  const paths = { ca: join(own, 'ca'), cert: join(own, 'cert'), key: join(own, 'key') };
+  const write: Renewed['give'] = (certificate, ...authorities) => {
+    writeFileSync(paths.ca, authorities.map((name) => readFileSync(join(folder, name, 'ca.pem'), 'utf8')).join(''));
+    copyFileSync(join(folder, `${certificate}.pem`), paths.cert);
+    copyFileSync(join(folder, `${certificate}.key`), paths.key);
+  };
+  write(`old/${id}`, 'old');
+  const said: string[] = [];
+  const files = new CertificateFiles('tls', paths, (...line) => void said.push(JSON.stringify(line)));
+  const node = await startNode({
+    node: id,
+    cluster: 'renewal',
+    actors: [],
+    listen: { host: '127.0.0.1', port },
+    peers: { [peer]: { host: '127.0.0.1', port: peerPort } },
+    dataDirectory: join(own, 'data'),
+    limits: { minBackoffMs: 10, maxBackoffMs: 50 },
+    tls: files.current,
+    event: ({ type }) => void said.push(type),
+  });
+  const part = peerCertificatesPart(files);
+  await part.started?.(node);
+  onTestFinished(async () => {
+    await part.close?.();
+    await node.stop();
+  });
+  const give: Renewed['give'] = (...given) => {
+    write(...given);
+    part.reload?.();
+  };
+  return { node, said, give };
+}
+
+async function startBoth(): Promise<readonly [Renewed, Renewed, () => readonly boolean[]]> {
+  const [port1, port2] = [await freePort(), await freePort()];
+  const [n1, n2] = [await start('n1', port1, 'n2', port2), await start('n2', port2, 'n1', port1)];
+  const links = (): readonly boolean[] => [n1.node.isConnectedTo('n2'), n2.node.isConnectedTo('n1')];
+  await expect.poll(links, WAIT).toEqual([true, true]);
+  return [n1, n2, links];
+}
+
+describe.skipIf(!hasPrograms('renewed certificates', 'openssl'))('certificates between nodes that run', () => {
+  beforeAll(() => {
+    const nodes = ['n1', 'n2'].map((node) => ({ node, hosts: [] }));
+    for (const authority of ['old', 'new']) makeCertificates(join(folder, authority), nodes);
+  });
+
+  it('go over to another authority in three rounds', async () => {
+    const [n1, n2, links] = await startBoth();
+    for (const [signer, ...trusted] of [
+      ['old', 'old', 'new'],
+      ['new', 'old', 'new'],
+      ['new', 'new'],
+    ]) {
+      for (const one of [n1, n2]) {
+        one.give(`${signer}/${one.node.node}`, ...trusted);
+        await expect.poll(links, WAIT).toEqual([true, true]);
+      }
+    }
+    expect(n1.said.filter((line) => line.includes('"certificate-taken"'))).toHaveLength(3);
+  });
+
+  it('shut out a peer whose authority is no longer trusted, though it was connected', async () => {
+    const [n1, n2, links] = await startBoth();
+    n2.give('old/n2', 'old', 'new');
+    await expect.poll(links, WAIT).toEqual([true, true]);
+    n1.said.length = 0;
+    n1.give('new/n1', 'new');
+    await expect.poll(() => n1.said, WAIT).toEqual(expect.arrayContaining(['connection-refused', 'peer-unreachable']));
+    expect(links()).toEqual([false, false]);
+  });
+
+  it.each([
+    ['old/n2', ['old'], 'does not name n1'],
+    ['new/n1', ['old'], 'no authority in tls.ca has signed it'],
+    ['old/n1', [], 'it is empty'],
+  ])('stay as they are where %s with %j would cut the node off', async (certificate, trusted, reason) => {
+    const [n1, , links] = await startBoth();
+    n1.give(certificate, ...trusted);
+    expect(n1.said.at(-1)).toContain(reason);
+    expect(links()).toEqual([true, true]);
+  });
+
+  it('are warned of once a day in their last month', () => {
+    const log = vi.fn();
+    const files = new CertificateFiles(
+      'tls',
+      { cert: join(folder, 'old/n1.pem'), key: join(folder, 'old/n1.key') },
+      log,
+    );
+    onTestFinished(() => void vi.useRealTimers());
+    for (const days of [31, 29, 28.5, 28]) {
+      vi.setSystemTime(files.endsMs - days * DAY_MS);
+      files.look();
+    }
+    expect(log.mock.calls).toMatchObject([29, 28].map((daysLeft) => ['warn', 'certificate-ends', { daysLeft }]));
+  });
+});

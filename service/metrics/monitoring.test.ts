@@ -1,0 +1,77 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { makeCertificates } from '../certificates/make-certificates.js';
+import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
+import { freePort } from '../node/free-port.fixture.js';
+import { NodeProcesses } from '../node/node-processes.fixture.js';
+
+const RULES = 'examples/operating/alerts.yaml';
+const NODES = ['n1', 'n2'];
+
+/** Answers where each node serves its metrics. */
+async function startCluster(nodes: NodeProcesses): Promise<readonly string[]> {
+  await nodes.configure('watched', NODES);
+  makeCertificates(
+    nodes.folder,
+    NODES.map((node) => ({ node, hosts: [] })),
+  );
+  const targets: string[] = [];
+  for (const node of NODES) {
+    const http = `127.0.0.1:${await freePort()}`;
+    nodes.amend(node, { http, tls: { ca: 'ca.pem', cert: `${node}.pem`, key: `${node}.key` } });
+    targets.push(http);
+  }
+  nodes.start(...NODES);
+  return targets;
+}
+
+/** Answers its address. */
+async function startPrometheus(folder: string, targets: readonly string[]): Promise<string> {
+  const job = { job_name: 'orrery', scrape_interval: '1s', static_configs: [{ targets }] };
+  writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify({ scrape_configs: [job] }));
+  const address = `127.0.0.1:${await freePort()}`;
+  const flags = ['--config.file=prometheus.yml', '--storage.tsdb.path=series', `--web.listen-address=${address}`];
+  const server = spawn('prometheus', flags, { cwd: folder, stdio: 'ignore' });
+  const ended = once(server, 'exit');
+  onTestFinished(async () => {
+    server.kill('SIGKILL');
+    await ended;
+  });
+  return address;
+}
+
+function queriesOfBoard(): readonly string[] {
+  const board = readFileSync('examples/operating/grafana.json', 'utf8');
+  const { panels } = JSON.parse(board) as { panels: { targets: { expr: string }[] }[] };
+  const queries = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
+  return queries.map((query) => query.replaceAll('$job', 'orrery').replaceAll('$__rate_interval', '1m'));
+}
+
+describe.skipIf(!hasPrograms('alerts and the board', 'prometheus', 'promtool', 'openssl'))(
+  'what is shipped for Prometheus',
+  () => {
+    it.each([
+      ['check', RULES],
+      ['test', 'examples/operating/alerts.test.yaml'],
+    ])('passes promtool %s rules', (verb, file) => {
+      expect(execFileSync('promtool', [verb, 'rules', file], { encoding: 'utf8' })).toContain('SUCCESS');
+    });
+
+    it('asks for nothing that a real cluster does not tell', async () => {
+      const nodes = new NodeProcesses();
+      onTestFinished(() => nodes.remove());
+      const address = await startPrometheus(nodes.folder, await startCluster(nodes));
+      const queries = [...queriesOfBoard(), ...readFileSync(RULES, 'utf8').match(/orrery_\w+/g)!];
+      const unanswered = async (query: string): Promise<readonly string[]> => {
+        const answer = await fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(query)}`);
+        const { data } = (await answer.json()) as { data?: { result: readonly unknown[] } };
+        return (data?.result.length ?? 0) > 0 ? [] : [query];
+      };
+      const left = async (): Promise<readonly string[]> => (await Promise.all(queries.map(unanswered))).flat();
+      await expect.poll(left, { timeout: 120_000, interval: 1_000 }).toEqual([]);
+    });
+  },
+);
