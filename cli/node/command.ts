@@ -19,8 +19,9 @@ Examples:
   orrery node --config examples/cluster/n1.yaml
   orrery task list --config examples/cluster/n1.yaml    ask the node what it does
 
-SIGHUP makes the node look at its certificates for HTTPS, which it does by itself every 10 s.
-SIGTERM and SIGINT end the node in good order: it resigns from office, ends its work and lets its leases go.
+SIGHUP makes the node look at its certificates, which it does by itself every 10 s.
+SIGTERM and SIGINT end the node in good order: it takes no more work, waits up to drainSeconds (5) for what runs,
+ends the rest, resigns from office and lets its leases go.
 Ends with 0 after that, 1 where the node could not go on, 2 where the configuration cannot be used.`;
 
 export function registerNodeCommand(program: Command): void {

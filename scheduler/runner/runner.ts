@@ -69,9 +69,9 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     },
     'review-attempts': giveUpUnconfirmed,
     drain(context, state) {
-      if (state.slots > 0) takeNoMore(context, state);
+      const isClosed = takeNoMore(context, state);
       const left = [...state.attempts.values()].filter(({ phase }) => phase !== 'over');
-      context.reply({ type: 'attempts-left', count: left.length });
+      context.reply({ type: 'attempts-left', count: left.length, isClosed });
     },
   },
   signals: {

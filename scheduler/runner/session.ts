@@ -1,5 +1,6 @@
 import { tellCoordinator, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import type { Operation } from '../../protocols/coordinator/index.js';
+import { readMirror } from '../../protocols/recipes/client/mirror.js';
 import { workerKey } from '../store/keys.js';
 import type { Announcement } from '../store/records.js';
 import {
@@ -12,11 +13,12 @@ import {
   type LeaseTag,
 } from '../worker/leases.js';
 import { giveUpUnconfirmed } from './attempts.js';
-import type { RunnerContext, RunnerState } from './state.js';
+import { WORK_MIRROR, type RunnerContext, type RunnerState } from './state.js';
 
 export type AnnouncePurpose = {
   readonly kind: 'announce';
   readonly leaseId: string;
+  readonly slots: number;
 };
 
 /** Sees to it that this worker is announced under a lease that lives as long as its tasks want. */
@@ -27,16 +29,17 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   const { session, slots } = state;
   const announcement: Announcement = { session, slots };
   const put: Operation = { kind: 'put', key: workerKey(context.node), value: announcement, leaseId: lease.leaseId };
-  const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId };
+  const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId, slots };
   transact(context, state.store, { compare: [], then: [put], else: [] }, purpose);
 }
 
 export function announcementSettled(
   context: RunnerContext,
   state: RunnerState,
-  { leaseId }: AnnouncePurpose,
+  { leaseId, slots }: AnnouncePurpose,
   settled: Settled,
 ): void {
+  if (slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (state.announcedUnder !== leaseId) return;
   if (settled.kind === 'done') return endOtherLeases(context, state, leaseId);
   state.announcedUnder = '';
@@ -77,11 +80,24 @@ function afterLease(context: RunnerContext, state: RunnerState): void {
   giveUpUnconfirmed(context, state);
 }
 
-/** This node is to end: the dispatcher gives it nothing more. */
-export function takeNoMore(context: RunnerContext, state: RunnerState): void {
+/**
+ * This node is to end: the dispatcher gives it nothing more. Answers whether that holds already, and all has arrived that
+ * was given before; to be called until then.
+ */
+export function takeNoMore(context: RunnerContext, state: RunnerState): boolean {
+  const hadSlots = state.slots > 0;
   state.slots = 0;
-  state.announcedUnder = '';
-  keepSession(context, state);
+  const work = state.store.mirrors.get(WORK_MIRROR);
+  if (work === undefined) return true;
+  if (hadSlots) {
+    state.announcedUnder = '';
+    keepSession(context, state);
+  }
+  if (state.closedRevision === 0) return false;
+  if (work.revision >= state.closedRevision) return true;
+  // A watch does not say that nothing has happened.
+  if (work.reading === undefined) readMirror(context, state.store, work);
+  return false;
 }
 
 /** Says that what this worker holds is free: others need not wait for the end of its lease. */

@@ -17,7 +17,10 @@ export const runnerRequests = messages('runner-request', {
 
 export const runnerAnswers = messages('runner-answer', {
   /** Attempts that this node has been given, and whose end the store does not know yet. */
-  'attempts-left': { count: t.int },
+  'attempts-left': {
+    count: t.int,
+    /** The store knows that it takes no more, and what was given before has arrived. */ isClosed: t.bool,
+  },
 });
 
 const runnerTimers = messages('runner', {
@@ -68,6 +71,8 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   confirmedMs: number;
   /** The lease under which this worker is announced; '' for none. */
   announcedUnder: string;
+  /** The revision at which it was announced without slots; 0 until then. */
+  closedRevision: number;
   readonly attempts: Map<string, AssignedAttempt>;
 }
 
@@ -82,6 +87,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     ttlMs: DEFAULT_LEASE_MS,
     confirmedMs: 0,
     announcedUnder: '',
+    closedRevision: 0,
     attempts: new Map(),
   };
 }

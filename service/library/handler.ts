@@ -33,7 +33,16 @@ export function taskFunctionOf<Input, Result>(handler: Handler<Input, Result>): 
 }
 
 /** What the node's executor tells, as handlers know it. */
-export function taskContextOf({ signal, executionId, fencingToken, attempt, nominalMs }: FunctionContext): TaskContext {
-  const dueAt = nominalMs === 0 ? undefined : new Date(nominalMs);
-  return { signal, idempotencyKey: executionId, fencingToken, attempt, dueAt };
+export function taskContextOf(context: FunctionContext): TaskContext {
+  const { executionId: idempotencyKey, fencingToken, attempt, nominalMs } = context;
+  return {
+    // It is made for those that ask for it.
+    get signal() {
+      return context.signal;
+    },
+    idempotencyKey,
+    fencingToken,
+    attempt,
+    dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
+  };
 }

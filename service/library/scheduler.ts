@@ -6,9 +6,9 @@ import { schedulerObservation, type AttemptOutcome } from '../../scheduler/index
 import { readConfig, singleNodeConfig } from '../node/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import { lineLog, type Log } from '../node/log.js';
+import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
-import { drainRunner } from './draining.js';
 import { SchedulerUnavailable } from './failures.js';
 import { taskFunctionOf, type Handler } from './handler.js';
 import { Runs, type Run } from './runs.js';

@@ -143,6 +143,8 @@ const configSchema = z.strictObject({
   executors: executorsSchema.prefault({}),
   /** Attempts that run at once on this node. */
   slots: z.int().min(1).max(1024).default(8),
+  /** So long attempts that run may take to end after SIGTERM. */
+  drainSeconds: z.number().min(0).max(86_400).default(5),
   history: historySchema.prefault({}),
   limits: limitsSchema.prefault({}),
 });

@@ -1,11 +1,12 @@
-import { readConfig } from './config.js';
+import { drainRunner } from '../scheduler/draining.js';
+import { isMember, readConfig } from './config.js';
 import { lineLog, type Log } from './log.js';
 import { OrphanCollector } from './orphans.js';
 import { startConfiguredNode } from './configured-node.js';
 import { surviveUserErrors } from './stray-errors.js';
 import { hasTerminal } from './terminal.js';
 
-/** How long a shutdown may take before the process ends regardless. */
+/** How long a shutdown may take, besides the draining, before the process ends regardless. */
 const SHUTDOWN_MS = 10_000;
 
 /**
@@ -19,11 +20,13 @@ export async function runNode(configFile: string): Promise<number> {
   const exit = process.exit.bind(process);
   surviveUserErrors({ log, stopAtOnce: () => exit(1) });
   new OrphanCollector(log).start();
+  // Only those have a runner to whom a dispatcher gives work.
+  const drainMs = isMember(config) && config.coordinator !== 'gossip' ? 1000 * config.drainSeconds : 0;
   let resolveEnded: (code: number) => void = () => undefined;
   const ended = new Promise<number>((resolve) => (resolveEnded = resolve));
   const end = (code: number): void => {
     resolveEnded(code);
-    setTimeout(() => exit(1), SHUTDOWN_MS).unref();
+    setTimeout(() => exit(1), SHUTDOWN_MS + (code === 0 ? drainMs : 0)).unref();
   };
   // Before a module of functions can have listeners of its own.
   endOnSignals(log, { end: () => end(0), endAtOnce: () => exit(130) });
@@ -47,6 +50,7 @@ export async function runNode(configFile: string): Promise<number> {
     running.reload();
   });
   const code = await ended;
+  if (code === 0) await drainRunner(running.node, drainMs);
   await running.stop();
   log('info', 'stopped');
   return code;

@@ -6,19 +6,22 @@ import { runnerAnswers } from '../../scheduler/runner/state.js';
 
 const RUNNER_ACTOR = 'runner';
 const LOOK_MS = 20;
+/** An idle node waits no longer for a cluster that does not answer, as when all its nodes are ended together. */
+const UNHEARD_MS = 500;
 
 /**
  * Has a node take no more work, and waits up to `graceMs` for what it has. Resolves at once where the node has no
  * runner.
  */
 export async function drainRunner(node: Pick<RunningNode, 'connect'>, graceMs: number): Promise<void> {
-  let attemptsLeft = Infinity;
+  const sinceMs = performance.now();
+  let isDrained = false;
   const client = node.connect((_questionId, message: Message) => {
-    const isAnswer = runnerAnswers.check(message) === undefined;
-    attemptsLeft = isAnswer ? (message as MessageOf<typeof runnerAnswers>).count : 0;
+    const hasRunner = runnerAnswers.check(message) === undefined;
+    const { count, isClosed } = message as MessageOf<typeof runnerAnswers>;
+    isDrained = !hasRunner || (count === 0 && (isClosed || performance.now() - sinceMs > UNHEARD_MS));
   });
-  const untilMs = performance.now() + graceMs;
-  while (attemptsLeft > 0 && performance.now() < untilMs) {
+  while (!isDrained && performance.now() - sinceMs < graceMs) {
     client.ask(RUNNER_ACTOR, { type: 'drain' });
     await wait(LOOK_MS);
   }
