@@ -13,6 +13,8 @@ export type CoordinatorName = (typeof COORDINATORS)[number];
 
 const STORE = 'store';
 const SLOTS = 48;
+/** Long texts take hardly more of a heap than of a snapshot, so a member holds more of them than by default. */
+const STATE_BYTES = 1_500_000_000;
 
 /** Members and whatever coordinates them, as processes on this machine. */
 export class Cluster {
@@ -35,11 +37,12 @@ export class Cluster {
     return this.#nodes.get(STORE) ?? this.#etcd?.members[0];
   }
 
-  async start(coordinator: CoordinatorName, memberCount: number): Promise<void> {
+  async start(coordinator: CoordinatorName, memberCount: number, hasLargeInputs: boolean): Promise<void> {
     if (coordinator === 'etcd') this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd') });
     const stores = coordinator === 'lease' ? [STORE] : [];
     const etcd = this.#etcd && { endpoints: this.#etcd.endpoints };
-    const shared = { cluster: 'backlog', coordinator, stores, etcd, slots: SLOTS / memberCount };
+    const coordinatorOptions = coordinator === 'raft' && hasLargeInputs ? { maxStateBytes: STATE_BYTES } : undefined;
+    const shared = { cluster: 'backlog', coordinator, coordinatorOptions, stores, etcd, slots: SLOTS / memberCount };
     const ids = [...Array.from({ length: memberCount }, (_, n) => `n${n + 1}`), ...stores];
     const addresses = new Map<string, string>();
     for (const id of ids) addresses.set(id, `127.0.0.1:${await freePort()}`);

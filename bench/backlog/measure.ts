@@ -36,7 +36,7 @@ const WARM_UP_SECONDS = 8;
 export async function measureBacklog(plan: Plan, tell: (what: string) => void): Promise<readonly Figures[]> {
   const cluster = new Cluster();
   try {
-    await cluster.start(plan.coordinator, plan.nodes);
+    await cluster.start(plan.coordinator, plan.nodes, plan.inputBytes > 0);
     const figures: Figures[] = [];
     for (const pending of [0, ...plan.pending]) {
       const from = figures.at(-1)?.pending ?? 0;
@@ -97,21 +97,10 @@ async function measureDeaths({ members, store }: Cluster): Promise<Pick<Figures,
   return { restartMs: Math.max(...restarts), takeOverMs: takeOvers.length === 0 ? NaN : Math.max(...takeOvers) };
 }
 
-const SERVED_WITHIN_MS = 120_000;
-const AGAIN_MS = 50;
-
 /** From the beginning of `act` until a task that is submitted to that member has its result. */
 async function untilServedMs(member: Member, act: () => Promise<unknown>): Promise<number> {
   const sinceMs = performance.now();
   await act();
-  for (;;) {
-    try {
-      await member.order({ kind: 'run', inFlight: 1, seconds: 0 });
-      return performance.now() - sinceMs;
-    } catch (error) {
-      // A member that knows that its cluster cannot serve says so at once.
-      if (performance.now() - sinceMs > SERVED_WITHIN_MS) throw error;
-      await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
-    }
-  }
+  await member.order({ kind: 'probe' });
+  return performance.now() - sinceMs;
 }

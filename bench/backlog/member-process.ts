@@ -1,18 +1,25 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { Scheduler } from '../../service/library/index.js';
+import { setTimeout as wait } from 'node:timers/promises';
+import { Scheduler, type SchedulerSettings } from '../../service/library/index.js';
 import type { Answer, Order } from './orders.js';
 
 // One member of a cluster with a backlog: does what its parent orders, one thing after the other, and ends with it.
 
 const HOUR_MS = 3_600_000;
 const SUBMITTED_TOGETHER = 5_000;
+const PROBE_EVERY_MS = 50;
+const PROBES_MAX = 2_400;
 const WAITING = {
   delayed: { delayMs: 100 * HOUR_MS },
   held: { limit: { key: 'mail', starts: 1, perMs: 24 * HOUR_MS } },
 };
 
 const [, , configuration = '{}'] = process.argv;
-const scheduler = new Scheduler(JSON.parse(configuration) as ConstructorParameters<typeof Scheduler>[0]);
+const scheduler = new Scheduler({
+  ...(JSON.parse(configuration) as SchedulerSettings),
+  // Members are killed on purpose, so warnings of that are no news.
+  log: (level, ...line) => void (level === 'error' && console.error(...line)),
+});
 const later = scheduler.handle('send-mail', (_mail: { readonly to: string; readonly template: string }) => null);
 const now = scheduler.handle('no-op', () => null);
 const delay = monitorEventLoopDelay({ resolution: 5 });
@@ -31,13 +38,28 @@ async function tasksPerSecond(inFlight: number, seconds: number): Promise<number
   const untilMs = performance.now() + 1000 * seconds;
   let done = 0;
   const submitOn = async (): Promise<void> => {
-    do {
+    while (performance.now() < untilMs) {
       await (await now.submit(null)).result();
       done += 1;
-    } while (performance.now() < untilMs);
+    }
   };
   await Promise.all(Array.from({ length: inFlight }, submitOn));
   return done / seconds;
+}
+
+/** One that was given to a dead worker waits for the end of its lease, and a cluster that cannot serve refuses them. */
+async function probe(): Promise<number> {
+  let isServed = false;
+  const tryOne = async (): Promise<void> => {
+    await (await now.submit(null)).result();
+    isServed = true;
+  };
+  for (let count = 1; count <= PROBES_MAX; count++) {
+    tryOne().catch(() => undefined);
+    await wait(PROBE_EVERY_MS);
+    if (isServed) return count;
+  }
+  throw new Error(`none of ${PROBES_MAX} tasks was done`);
 }
 
 async function obey(order: Order): Promise<number> {
@@ -47,6 +69,8 @@ async function obey(order: Order): Promise<number> {
       return order.count;
     case 'run':
       return tasksPerSecond(order.inFlight, order.seconds);
+    case 'probe':
+      return probe();
     case 'watch-loop':
       delay.reset();
       return 0;

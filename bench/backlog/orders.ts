@@ -13,6 +13,8 @@ export type Order =
     }
   /** Keeps so many tasks in flight; answers how many it did in a second. */
   | { readonly kind: 'run'; readonly inFlight: number; readonly seconds: number }
+  /** Submits a task every moment until one of them has its result; answers how many it submitted. */
+  | { readonly kind: 'probe' }
   /** Collects garbage; answers the id of the process. */
   | { readonly kind: 'collect' }
   /** Forgets the delays of the event loop so far; answers 0. */
