@@ -1,4 +1,5 @@
 import {
+  close,
   closeSync,
   fdatasync,
   fsync,
@@ -19,6 +20,7 @@ import { assertFileName, isFileName } from '../storage/file-names.js';
 import { lockDirectory } from './directory-lock.js';
 
 const openFile = promisify(open);
+const closeFile = promisify(close);
 const writeBytes = promisify(write);
 const syncData = promisify(fdatasync);
 const syncAll = promisify(fsync);
@@ -130,7 +132,10 @@ class NodeDisk implements DirectoryDisk {
   remove(file: string, done: DiskDone): void {
     this.perform('remove', [file], done, async () => {
       await unlinkFile(this.pathOf(file));
-      this.forget(file);
+      const opened = this.openFiles.get(file);
+      this.openFiles.delete(file);
+      // The last close frees the blocks of a file, which takes long for a large one.
+      if (opened !== undefined) await closeFile(opened.descriptor);
     });
   }
 

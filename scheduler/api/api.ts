@@ -96,7 +96,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
   },
   signals: {
     askTimedOut(context, state, question) {
-      slotsTimedOut(context, state, question.tag);
+      slotsTimedOut(context, state, question);
       storeTimedOut(context, state, question, onStore);
     },
   },

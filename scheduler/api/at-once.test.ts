@@ -97,6 +97,30 @@ describe('where all slots are taken, and one has just changed hands', () => {
   });
 });
 
+describe('no slot lies idle', () => {
+  const question = { type: 'reserve-slots', executionIds: ['mail=elsewhere'], waitMs: 0 };
+
+  it('after a repetition has had it', () => {
+    const member = new Member(1);
+    member.send('a');
+    member.endOldestWork();
+    member.passMs(200);
+    member.node.tell('n1/scheduler', { type: 'submit', submissionId: 'a', task: MAIL } as Message);
+    member.send('b');
+    expect(member.node.works).toHaveLength(1);
+  });
+
+  it.each([
+    ['twice', [question, { type: 'slot-unused', executionId: 'mail=elsewhere' }, question]],
+    ['after it was withdrawn', [{ type: 'slots-unwanted', incarnation: 1, questionId: 7, executionIds: [] }, question]],
+  ])('where a question comes %s', (_, messages) => {
+    const member = new Member(1);
+    for (const message of messages) member.node.tell('n1/dispatcher', message, { correlation: 7 });
+    member.send('a');
+    expect(member.node.works).toHaveLength(1);
+  });
+});
+
 it('writes nothing packed while a node may be there that cannot read it', () => {
   const formsAt = (version: number): readonly string[] => {
     const member = new Member(SLOTS, version);

@@ -1,6 +1,6 @@
 import { PACKING_VERSION } from '../../protocols/coordinator/index.js';
+import type { Question } from '../../runtime/actor.js';
 import { addressOf, type Address, type NodeId } from '../../runtime/address.js';
-import type { Plain } from '../../runtime/data.js';
 import type { Settled } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
@@ -82,12 +82,12 @@ export function slotsAnswered(
 }
 
 /** Goes on without an answer, where the question was one for slots. They may have been given all the same. */
-export function slotsTimedOut(context: ApiContext, state: ApiState, tag: Plain): void {
+export function slotsTimedOut(context: ApiContext, state: ApiState, { tag, questionId }: Question): void {
   const { wanted, askedNode } = state.slots;
   if (tag !== SLOTS_TAG || askedNode === null) return;
-  for (const { purpose } of wanted.slice(0, ASKED_MAX)) {
-    context.send(dispatcherOf(askedNode), { type: 'slot-unused', executionId: purpose.execution.executionId });
-  }
+  const executionIds = wanted.slice(0, ASKED_MAX).map(({ purpose }) => purpose.execution.executionId);
+  const { incarnation } = context;
+  context.send(dispatcherOf(askedNode), { type: 'slots-unwanted', incarnation, questionId, executionIds });
   doWithoutSlots(context, state, SILENCE_MS);
 }
 

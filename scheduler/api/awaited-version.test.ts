@@ -67,7 +67,6 @@ test('a priority waits until all nodes know queues, and is refused where there i
   cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
   cluster.passMs(16_000, 20);
   const urgent = { ...taskOf('urgent'), priority: 9 };
-  expect(cluster.submit('one', urgent)).toMatchObject({ type: 'scheduler-failed' });
   expect(cluster.submit('one', urgent)).toMatchObject({ type: 'rejected', awaitsVersion: 5 });
   cluster.write([put(KEYS.clusterVersion, { version: 5 })]);
   cluster.passMs(1_000, 20);

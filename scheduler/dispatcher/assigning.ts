@@ -148,7 +148,6 @@ export function assignmentSettled(
   }
   state.assigned = 0;
   forgetShown(context, state);
-  dispatch(context, state);
 }
 
 /** Forgets assignments that the mirrors show, and refusals that are over. */

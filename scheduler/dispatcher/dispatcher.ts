@@ -12,7 +12,7 @@ import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { assignmentSettled, countHeld, dispatch, forgetShown, type AssignPurpose } from './assigning.js';
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
 import { countShown } from './limits.js';
-import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot } from './reserving.js';
+import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot, withdrawQuestion } from './reserving.js';
 import {
   forgetQueues,
   queuesChanged,
@@ -72,7 +72,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         state.epochMs = epochMs;
         dispatch(context, state);
       },
-      'dispatch-now': dispatch,
+      'dispatch-now': fillSlots,
       'resign-now'(context, state) {
         resign(candidate, context, state);
         campaign(candidate, context, state);
@@ -80,7 +80,8 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'take-back-now': takeBackAbandoned,
       'reserve-slots': askedForSlots,
       'answer-slot-questions': answerSlotQuestions,
-      'slot-unused': (_context, state, { executionId }) => giveBackSlot(state, executionId),
+      'slot-unused': (context, state, { executionId }) => giveBackSlot(context, state, executionId),
+      'slots-unwanted': withdrawQuestion,
       'place-next': placeNext,
       'tell-whereabouts'(context, { office, store: client }) {
         if (office !== null) tellWhereabouts(context, client, office);
@@ -169,6 +170,11 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
     releaseQueues(state.queues, countShown(state, event.changes));
   }
   forgetShown(context, state);
+  fillSlots(context, state);
+}
+
+/** What is due comes first, then the doors that wait. */
+function fillSlots(context: DispatcherContext, state: DispatcherState): void {
   dispatch(context, state);
   answerSlotQuestions(context, state);
 }
@@ -181,7 +187,9 @@ function onSettled(context: DispatcherContext, state: DispatcherState, settled: 
   if (office === null) return;
   switch (purpose.kind) {
     case 'assign':
-      return assignmentSettled(context, state, office, purpose, settled);
+      assignmentSettled(context, state, office, purpose, settled);
+      if (settled.left === 0) fillSlots(context, state);
+      return;
     case 'take-back':
       return takenBack(context, state, office, purpose, settled);
     case 'read-queues':

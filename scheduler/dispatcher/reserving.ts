@@ -1,5 +1,7 @@
 import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import type { Change } from '../../protocols/recipes/client/mirror.js';
+import { nodeOf, type NodeId } from '../../runtime/address.js';
+import type { ReplyTo } from '../../runtime/context.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { dueMsOf } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
@@ -31,11 +33,20 @@ export function askedForSlots(
   { executionIds, waitMs }: Extract<SlotRequest, { type: 'reserve-slots' }>,
 ): void {
   const question = { replyTo: context.replyTo(), executionIds, untilMs: context.nowMs() + waitMs };
+  if (!noteQuestion(state, question.replyTo)) return;
   if (!isReady(state)) return refuse(context, question, ELSEWHERE_MS);
   if (state.slotQuestions.length === 0 && reserve(context, state, question)) return;
   if (waitMs === 0 || !isSlotNear(context, state)) return refuse(context, question, BUSY_MS);
   state.slotQuestions.push(question);
   answerSlotQuestions(context, state);
+}
+
+/** False for a question that comes twice, or late: nobody would hear the answer, and its slots would lie idle. */
+function noteQuestion({ lastQuestions }: DispatcherState, replyTo: ReplyTo): boolean {
+  const last = lastQuestions.get(replyTo.to);
+  if (last?.toIncarnation === replyTo.toIncarnation && last.questionId >= replyTo.questionId) return false;
+  lastQuestions.set(replyTo.to, replyTo);
+  return true;
 }
 
 /** Gives free slots to the doors that wait, in their order, and lets go of those whose time is over. */
@@ -65,7 +76,7 @@ function reserve(context: DispatcherContext, state: DispatcherState, { replyTo, 
   const untilMs = context.nowMs() + options.store.giveUpMs;
   const left = [...executionIds];
   const reserved: Slots[] = [];
-  for (const [{ name, entry, announcement }, count] of takeSlots(state, left.length)) {
+  for (const [{ name, entry, announcement }, count] of takeSlots(state, left.length, nodeOf(replyTo.to))) {
     for (const executionId of left.splice(0, count)) state.reserved.set(executionId, { worker: name, untilMs });
     const guards = [office.guard, isUnchanged(entry.key, entry.modRevision)];
     reserved.push({ count, worker: name, session: announcement.session, token: office.token, guards });
@@ -97,8 +108,10 @@ function isSlotNear(context: DispatcherContext, state: DispatcherState): boolean
 }
 
 /** How many slots each worker gives, up to `wanted` in all. What is due already comes first. */
-function takeSlots(state: DispatcherState, wanted: number): ReadonlyMap<FreeWorker, number> {
+function takeSlots(state: DispatcherState, wanted: number, asker: NodeId): ReadonlyMap<FreeWorker, number> {
   const workers = state.isBehind ? [] : findFreeWorkers(state);
+  // Of workers that are equally free, the one beside the door is known to live, and nearest to who waits for a result.
+  workers.sort((left, right) => Number(right.name === asker) - Number(left.name === asker));
   const counts = new Map<FreeWorker, number>();
   for (let taken = 0; taken < wanted; taken++) {
     const worker = takeSlot(workers);
@@ -108,11 +121,21 @@ function takeSlots(state: DispatcherState, wanted: number): ReadonlyMap<FreeWork
   return counts;
 }
 
-/** A door has no use for a slot. Where its question for it still waits, nobody would hear the answer. */
-export function giveBackSlot({ reserved, slotQuestions }: DispatcherState, executionId: string): void {
-  if (reserved.delete(executionId)) return;
-  const at = slotQuestions.findIndex(({ executionIds }) => executionIds[0] === executionId);
-  if (at >= 0) slotQuestions.splice(at, 1);
+/** A door has no use for a slot. Once all of its batch are back, they go to whoever waits. */
+export function giveBackSlot(context: DispatcherContext, { reserved }: DispatcherState, executionId: string): void {
+  if (reserved.delete(executionId)) context.setTimer('slots-back', 0, { type: 'dispatch-now' });
+}
+
+export function withdrawQuestion(
+  context: DispatcherContext,
+  state: DispatcherState,
+  { incarnation, questionId, executionIds }: Extract<SlotRequest, { type: 'slots-unwanted' }>,
+): void {
+  const door = context.sender;
+  noteQuestion(state, { to: door, toIncarnation: incarnation, questionId });
+  const at = state.slotQuestions.findIndex(({ replyTo }) => replyTo.to === door && replyTo.questionId === questionId);
+  if (at >= 0) state.slotQuestions.splice(at, 1);
+  for (const executionId of executionIds) giveBackSlot(context, state, executionId);
 }
 
 /** Forgets slots that were not used in time. */

@@ -24,6 +24,8 @@ export type Slots = Infer<typeof slotsType>;
 export const slotRequests = messages('slot-request', {
   /** Answer: `slots-reserved`; within `waitMs` where no slot is free yet and some are about to be. */
   'reserve-slots': { executionIds: t.array(t.string), waitMs: t.number },
+  /** The door has stopped waiting for the answer to that question, which may have been given, or not have arrived yet. */
+  'slots-unwanted': { incarnation: t.int, questionId: t.int, executionIds: t.array(t.string) },
   /** The execution was not made with the slot that it had. */
   'slot-unused': { executionId: t.string },
 });

@@ -120,6 +120,8 @@ export interface DispatcherState extends KnowsTime {
   readonly reserved: Map<string, Reservation>;
   /** In the order of their coming. */
   readonly slotQuestions: SlotQuestion[];
+  /** The last question for slots that each door has asked or withdrawn, by its address. */
+  readonly lastQuestions: Map<string, ReplyTo>;
   /** How many slots became free of late, and when (monotonic). */
   readonly freed: { readonly atMs: number; readonly count: number }[];
   /** Whether something is due that has not been given out. */
@@ -158,6 +160,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     assignments: new Map(),
     reserved: new Map(),
     slotQuestions: [],
+    lastQuestions: new Map(),
     freed: [],
     isBehind: false,
     position: 0,

@@ -22,6 +22,7 @@ import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/r
 import type { SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
+import { packExecution } from '../store/packed-execution.js';
 import { beginReading, nextPage, turnPage, withoutPages, type Reading } from '../store/pages.js';
 import { decode, tickType, type Execution } from '../store/records.js';
 import { executionIn } from '../store/stored-execution.js';
@@ -181,7 +182,8 @@ function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): O
   if (left !== undefined && isRememberedKey(left)) noteTime(round.kept.keysMs, left.finishedMs);
   else if (left !== undefined) noteTime(round.kept.executionsMs, left.finishedMs, plainSizeBytes(left));
   if (left === execution) return undefined;
-  return left === undefined ? { kind: 'delete', key } : put(key, left);
+  if (left === undefined) return { kind: 'delete', key };
+  return put(key, typeof entry.value === 'string' ? (packExecution(left) ?? left) : left);
 }
 
 /** What stays of an execution: all, the memory of its key, or nothing. */

@@ -27,7 +27,7 @@ const data: fc.Arbitrary<Plain> = fc.oneof(
       .filter((value) => isPlain(value)) as fc.Arbitrary<Plain>,
   },
   fc.uint8Array().map((bytes) => ({ bytes })),
-  fc.constantFrom<Plain>('"'.repeat(9_000), { limit: { key: 'none of its own', atOnce: 1 } }),
+  fc.constantFrom<Plain>('"'.repeat(170_000), { limit: { key: 'none of its own', atOnce: 1 } }),
 );
 const timeMs = fc.integer({ min: 0, max: 4e12 });
 const unusual = fc.record(

@@ -55,8 +55,8 @@ type Row = [
   position: number,
 ];
 
-/** In a longer record the names weigh nothing beside the values, and escapes could take it over a store's limit. */
-const LENGTH_MAX = 16 * 1024;
+/** Even at three bytes a character such a text is within a store's limit, which escapes could take a longer one over. */
+const LENGTH_MAX = 320 * 1024;
 
 /** Undefined where the execution holds bytes or is long. `writes` and `position` are those of `Placed`. */
 export function packExecution(execution: Execution, writes = 0, position = 0): string | undefined {

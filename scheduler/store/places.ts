@@ -38,7 +38,7 @@ export const placedType = t.object({
 });
 export type Placed = Infer<typeof placedType>;
 
-/** How an execution is written. It keeps the form in which it was made, so no cluster has to migrate any. */
+/** How an execution is written. Only what was packed is packed again, so no cluster has to migrate any. */
 export type RecordForm = 'fields' | 'packed';
 
 export type StoredPlaced = Stored<Placed> & { readonly form: RecordForm };

@@ -36,8 +36,8 @@ function warnOfSize(log: Log): (record: ObservedRecord) => void {
   };
 }
 
-/** A heap holds what is replicated in two to three times the bytes of a snapshot, and the log since the last snapshot besides. */
-const HEAP_PER_STATE = 5;
+/** A heap holds what is replicated in two to three times the bytes of a snapshot, in more where it is not packed, and the log since the last snapshot besides. */
+const HEAP_PER_STATE = 8;
 
 function coordinationOf(config: NodeConfig): Parameters<Coordinator['memberActors']> {
   const cluster = { members: membersOf(config), stores: config.stores };

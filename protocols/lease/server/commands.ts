@@ -5,6 +5,7 @@ import {
   checkpointLeases,
   findCommandFault,
   forgetDeadline,
+  plainSizeBytes,
   repeatedOutcome,
   setDeadline,
   type LeaseCheckpoint,
@@ -37,7 +38,6 @@ export function execute(context: Context<ServerMessage>, server: LeaseServer, co
   if (command.kind === 'compact') publishAll(context, server);
   const applied = applyCommand(server.store, command);
   assert(!applied.repeated, 'a repetition was told apart before it was logged');
-  server.loggedEvents += applied.events.length;
   noteLeases(context, server, command, applied.outcome);
   observeApplied(context, { command, applied }, false);
   if (applied.events.length > 0) publish(context, server, applied.events);
@@ -57,7 +57,9 @@ export function checkpoint(
 }
 
 function append(context: Context<ServerMessage>, server: LeaseServer, entry: StoreEntry): void {
-  context.storage.append(loggedForm(server.store, entry));
+  const logged = loggedForm(server.store, entry);
+  context.storage.append(logged);
+  server.loggedBytes += plainSizeBytes(logged);
   server.lastLsn = context.storage.pendingLsn();
   server.logged += 1;
 }

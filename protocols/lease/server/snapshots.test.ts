@@ -53,3 +53,18 @@ describe('a snapshot beside the work', () => {
     expect(log.entries).toMatchObject([{ kind: 'txn' }]);
   });
 });
+
+it('a large store waits with its snapshot until the log is heavy, and no longer', () => {
+  const node = single.make({ snapshotEvery: 110 });
+  for (let page = 0; page < 110; page++) {
+    const then = Array.from(
+      { length: 100 },
+      (_, n) => ({ kind: 'put', key: `${page}/${n}`, value: 'x'.repeat(20), leaseId: '' }) as const,
+    );
+    execute(node, { kind: 'txn', requestId: `filling#${page}`, compare: [], then, else: [] });
+  }
+  for (let n = 0; n < 200; n++) write(node, 'light', n);
+  expect(serverOf(node).logged).toBe(200);
+  for (let n = 0; n < 6; n++) write(node, 'heavy', 'x'.repeat(100_000));
+  expect(serverOf(node).logged).toBeLessThan(6);
+});

@@ -17,11 +17,9 @@ import type { ServerMessage } from './server-messages.js';
 import type { LeaseServer } from './state.js';
 import type { ServerSnapshot } from './stored.js';
 
-/** A larger store waits until a good part of it has changed: otherwise most of its work would be snapshots. */
+/** A larger store waits until its log weighs a good part of it: otherwise most of its work would be snapshots. */
 const LARGE_ENTRIES = 10_000;
-const EVENTS_PER_ENTRY = 1 / 3;
-/** Commands that change nothing make a log long as well. */
-const LOGGED_MAX = 100_000;
+const LOG_BYTES_PER_ENTRY = 100;
 
 const PAGE_BYTES = 512 * 1024;
 const READ_AT_ONCE = 32;
@@ -47,12 +45,12 @@ export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseSer
     replaceLog(context, { logIndex, image: imageOfStore(store) });
   }
   server.logged = 0;
-  server.loggedEvents = 0;
+  server.loggedBytes = 0;
 }
 
-function isLong({ logged, loggedEvents, options, store }: LeaseServer): boolean {
+function isLong({ logged, loggedBytes, options, store }: LeaseServer): boolean {
   const { size } = store.entries;
-  const isWorthwhile = size < LARGE_ENTRIES || loggedEvents >= size * EVENTS_PER_ENTRY || logged >= LOGGED_MAX;
+  const isWorthwhile = size < LARGE_ENTRIES || loggedBytes >= size * LOG_BYTES_PER_ENTRY;
   return logged >= options.snapshotEvery && isWorthwhile;
 }
 

@@ -5,6 +5,7 @@ import {
   CHECKPOINT_EVERY_MS,
   emptyHub,
   emptyStore,
+  plainSizeBytes,
   type Applied,
   type ChangeHistory,
   type LeaseCheckpoint,
@@ -68,8 +69,8 @@ export interface LeaseServer extends WatchServer, LeaseTimes {
   readonly store: Store;
   /** Entries in the log since the last snapshot. */
   logged: number;
-  /** Changes of keys by those entries. */
-  loggedEvents: number;
+  /** About what they weigh. */
+  loggedBytes: number;
   /** A snapshot that is taken beside the work, and the LSN of the last entry in it. */
   taking: { readonly snapshot: Required<ServerSnapshot>; readonly lastLsn: Lsn } | undefined;
   /** LSN of the last entry of this life; a snapshot waits until it is durable. */
@@ -106,7 +107,7 @@ export function serverOf(options: LeaseServerOptions, store: Store, replayed: Re
     hub: emptyHub(),
     sessions: new Map(),
     logged: replayed.length,
-    loggedEvents: replayed.reduce((sum, one) => sum + ('applied' in one ? one.applied.events.length : 0), 0),
+    loggedBytes: replayed.reduce((sum, { command }) => sum + plainSizeBytes(command), 0),
     taking: undefined,
     lastLsn: 0,
     replayed,

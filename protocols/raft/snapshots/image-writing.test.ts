@@ -60,3 +60,11 @@ it('makes the very bytes that the whole makes at once, while other commands are 
     { numRuns: 300 },
   );
 });
+
+it('keeps its steps short where a list of heavy items follows one of light ones', () => {
+  const light = Array.from({ length: 1_000 }, (_, n) => n);
+  const heavy = Array.from({ length: 100 }, () => 'x'.repeat(30_000));
+  const writing = beginImage({ entries: [] }, { name: 'entries', length: 0 }, { light, heavy });
+  while (!continueImage(writing, machine, emptyStore(), 100_000));
+  expect(Math.max(...writing.pieces.map(({ length }) => length))).toBeLessThan(131_000);
+});

@@ -81,7 +81,7 @@ function addObjectHead(parts: ImagePart[], object: PlainObject): void {
 }
 
 /** Items that are encoded together at most; more where they are small, so that a step does not go far beyond its bytes. */
-const ITEMS_MAX = 256;
+const ITEMS_MAX = 64;
 
 /** Encodes about `stepBytes` more, as one piece. Answers whether all is done. */
 export function continueImage(
@@ -93,16 +93,17 @@ export function continueImage(
   const codec = new RecordCodec();
   const encoded: Uint8Array[] = [];
   let bytes = 0;
-  let items = 1;
+  let most = 1;
   while (bytes < stepBytes) {
     const part = writing.parts.at(-1);
     if (part === undefined) break;
-    const most = Math.max(1, Math.min(ITEMS_MAX, Math.floor((stepBytes - bytes) / (1 + bytes / items))));
-    const next = encodeNext(codec, part, machine, state, bytes === 0 ? 1 : most);
+    const next = encodeNext(codec, part, machine, state, most);
     if (next.isWhole) writing.parts.pop();
     encoded.push(next.bytes);
     bytes += next.bytes.length;
-    items += next.items;
+    // The items of one list say nothing of those of the next.
+    const fitting = next.isWhole ? 1 : Math.floor(((stepBytes - bytes) * next.items) / next.bytes.length);
+    most = Math.max(1, Math.min(fitting, 2 * most, ITEMS_MAX));
   }
   writing.pieces.push(concatenated(encoded, bytes));
   writing.size += bytes;
