@@ -24,7 +24,7 @@ export default defineConfig({
     hookTimeout: 600_000,
     sequence: { sequencer: LongestFirst },
     reporters: ['default', './checks/tally.ts'],
-    setupFiles: ['./checks/fixed-draws.ts'],
+    setupFiles: ['./checks/fixed-draws.ts', './checks/quick-equality.ts'],
     projects: [
       {
         extends: true,

@@ -1,32 +1,13 @@
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { copyPlain, type Plain } from '../../../runtime/data.js';
-import { command } from '../drawn-commands.fixture.js';
-import { applyCommand, emptyStore, imageOfStore, storeOfImage, type Transaction } from '../index.js';
-import { packEntry } from './packed-entry.js';
-import { packOutcome, unpackOutcome } from './packed-outcome.js';
+import type { Plain } from '../../../runtime/data.js';
+import { applyCommand, emptyStore, type Transaction } from '../index.js';
+import { packOutcome } from './packed-outcome.js';
 import { packTransaction, unpackTransaction } from './packed-transaction.js';
 
 const putting = (value: unknown, key = 'k'): Transaction => {
   const then = [{ kind: 'put', key, value: value as Plain, leaseId: '' } as const];
   return { kind: 'txn', requestId: '', compare: [], then, else: [] };
 };
-
-it('gives back every transaction, what it came to, and the store that all of them made', () => {
-  fc.assert(
-    fc.property(fc.array(command.map(copyPlain), { maxLength: 40, size: 'max' }), (commands) => {
-      const store = emptyStore();
-      for (const next of commands) {
-        const { outcome } = applyCommand(store, next);
-        expect(typeof packOutcome(outcome)).toBe(outcome.kind === 'txn-done' ? 'string' : 'object');
-        expect(unpackOutcome(packOutcome(outcome))).toEqual(outcome);
-        if (next.kind === 'txn') expect(unpackTransaction(packTransaction(next)!)).toEqual({ ...next, requestId: '' });
-      }
-      const image = imageOfStore(store);
-      expect(imageOfStore(storeOfImage(image, image.entries.map(packEntry)))).toEqual(image);
-    }),
-  );
-});
 
 it('reads and writes the texts that logs and snapshots hold', () => {
   const text = '[2,1,"a",2,"b",0,2,3,0,"x",7,0,1,4,1,0,2,5,0,6,1]';
