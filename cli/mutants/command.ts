@@ -26,7 +26,12 @@ export function registerMutantsCommand(program: Command): void {
     .description('Tests the tests: plants each bug of a corpus in a scratch copy of the build and hunts for it.')
     .option('--corpus <file...>', 'corpus files; default: those under props/planted of the project')
     .option('--only <name...>', 'only these bugs')
-    .option('--seeds <N>', 'seeds 1..N at most for each bug', wholeNumber(1, 1_000_000), 1000)
+    .option(
+      '--seeds <N>',
+      'seeds 1..N at most for each bug, after the one that found it last',
+      wholeNumber(1, 1_000_000),
+      1000,
+    )
     .option('--budget <seconds>', 'time at most for each bug', wholeNumber(1, 86_400), 120)
     .option('--minimise', 'make each run that found one small, and compare it with the smallest known')
     .option(

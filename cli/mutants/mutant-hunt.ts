@@ -100,7 +100,7 @@ export async function huntMutant(
     count({ steps: run.steps, failed: isHit ? [] : run.violations.map(({ property }) => property) });
     return isHit ? run : undefined;
   };
-  const firstTried = bug.foundAt !== undefined && bug.foundAt <= budget.lastSeed ? bug.foundAt : 1;
+  const firstTried = bug.foundAt ?? 1;
   let hit = await hitAt(firstTried);
   for (let next = firstTried === 1 ? 2 : 1; hit === undefined && next <= budget.lastSeed && leftMs() > 0; next++) {
     for await (const run of scout(cli, bug.scenario, next, budget.lastSeed)) {

@@ -8,7 +8,7 @@ const TIMEOUT_MS = 300_000;
 export interface Verification {
   /** The planted build replays the seed to the same step and fingerprint. */
   readonly isReplayed: boolean;
-  /** The build without the bug passes every seed up to that one. */
+  /** The build without the bug passes the seeds that were tried. */
   readonly isCleanPassing: boolean;
 }
 
@@ -26,28 +26,29 @@ export async function verifyMutant(
   if (!found || seed === undefined) return { isReplayed: false, isCleanPassing: false };
   return {
     isReplayed: await isReplayed(outcome, plantedCli),
-    isCleanPassing: await cleanSeeds.pass(bug.scenario, seed),
+    isCleanPassing: await cleanSeeds.pass(bug.scenario, seed === bug.foundAt ? seed : 1, seed),
   };
 }
 
 /** The seeds that the build without bugs passes: each is run once, for all bugs of its scenario. */
 export class CleanSeeds {
-  readonly #passedUpTo = new Map<string, number>();
+  readonly #passed = new Set<string>();
 
   constructor(
     private readonly cli: string,
     private readonly outDirectory: string,
   ) {}
 
-  /** Whether every seed up to this one passes. */
-  async pass(scenario: string, lastSeed: number): Promise<boolean> {
-    const passedUpTo = this.#passedUpTo.get(scenario) ?? 0;
-    if (lastSeed <= passedUpTo) return true;
-    const seeds = `${passedUpTo + 1}..${lastSeed}`;
+  /** Whether every seed from the first to the last passes. */
+  async pass(scenario: string, firstSeed: number, lastSeed: number): Promise<boolean> {
+    let from = firstSeed;
+    while (this.#passed.has(`${scenario} ${from}`)) from++;
+    if (from > lastSeed) return true;
+    const seeds = `${from}..${lastSeed}`;
     const args = ['hunt', scenario, '--seeds', seeds, '--workers', '1', '--out', this.outDirectory];
     const { code } = await runCli(this.cli, args, TIMEOUT_MS);
     const isPassing = code === EXIT.fine || code === EXIT.vacuous;
-    if (isPassing) this.#passedUpTo.set(scenario, lastSeed);
+    for (let seed = from; isPassing && seed <= lastSeed; seed++) this.#passed.add(`${scenario} ${seed}`);
     return isPassing;
   }
 }
