@@ -185,9 +185,10 @@ function schedulerScenario(coordinator: Coordinator, world: World): Scenario {
 function setup(random: Random, params: Plain, coordinator: Coordinator['name'], world: World): Setup {
   const { stores, membersDrawn = MEMBERS_DRAWN, drawTasks = (_random, all) => all } = world;
   const { tasks, copies = 3 } = (params ?? {}) as SchedulerScenarioParams;
+  const countDrawn = membersDrawn[random.between(0, membersDrawn.length - 1)] ?? MEMBERS;
   const drawn = {
-    count: membersDrawn[random.between(0, membersDrawn.length - 1)] ?? MEMBERS,
-    options: drawOptions(random, coordinator),
+    count: countDrawn,
+    options: drawOptions(random, coordinator, countDrawn),
     clientTimeoutMs: random.between(0, 1) === 0 ? CLIENT_TIMEOUT_MS : 500,
     // Of four runs one has workers that claim to its end.
     newestVersion: random.between(0, 3) === 0 ? 1 : NEWEST_VERSION,

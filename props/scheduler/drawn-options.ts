@@ -20,13 +20,13 @@ const DECLARED: DrawnOptions = Object.freeze({ scheduler: null, coordinator: nul
  * declared or hostile. Hostile is what a user may set, and where what is promised must still hold and still be over in
  * the time of healing.
  */
-export function drawOptions(random: Random, coordinator: Coordinator['name']): DrawnOptions {
-  const scheduler = drawSchedulerOptions(random, coordinator);
+export function drawOptions(random: Random, coordinator: Coordinator['name'], members: number): DrawnOptions {
+  const scheduler = drawSchedulerOptions(random, coordinator, members);
   const drawn = { scheduler, coordinator: drawCoordinatorOptions(random, coordinator) };
   return random.between(0, 1) === 0 ? DECLARED : drawn;
 }
 
-function drawSchedulerOptions(random: Random, coordinator: string): Plain {
+function drawSchedulerOptions(random: Random, coordinator: string, members: number): Plain {
   const declared = DEFAULT_SCHEDULER_OPTIONS;
   const { store } = declared;
   const pick = (usual: number, ...hostile: readonly number[]): number => pickOption(random, usual, hostile);
@@ -38,7 +38,8 @@ function drawSchedulerOptions(random: Random, coordinator: string): Plain {
       // A copy that is read anew all the time overtakes the events of its watch, and they it.
       resyncMs: pick(store.resyncMs, 250, 1_000),
     },
-    slots: pick(declared.slots, 2),
+    // The schedules alone keep two slots busy, so a member that is alone has those of three.
+    slots: pick(declared.slots, members === 1 ? 6 : 2),
     planEveryMs: pick(declared.planEveryMs, 100, 2_000),
     reapEveryMs: pick(declared.reapEveryMs, 50, 1_500),
     reapGraceMs: pick(declared.reapGraceMs, 50, 1_500),
