@@ -30,11 +30,17 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     ranges.push({ ...before.backfill, afterMs: before.backfill.throughMs, throughMs });
   }
   // A change owes the rest of the generation before it; where it says nothing of that, it says that there is none.
-  if (after.generation === before.generation + 1 && after.replaced?.generation !== before.generation) {
+  if (isChangeOf(before, after) && after.replaced?.generation !== before.generation) {
     const { generation, throughMs: afterMs } = before;
     ranges.push({ ...timetableOf(cronOf(before)), generation, afterMs, throughMs: after.startMs });
   }
   return nonEmpty(ranges);
+}
+
+/** Replicas that each changed the schedule keep one line of changes when they meet, which owes nothing of the other. */
+function isChangeOf(before: Cursor, after: Cursor): boolean {
+  const isNext = after.generation === before.generation + 1 && before.replaced === null;
+  return isNext && after.submissions.at(-2) === before.submissions.at(-1);
 }
 
 function nonEmpty(ranges: readonly SettledRange[]): readonly SettledRange[] {
