@@ -1,9 +1,9 @@
-import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { NodeSetupError } from '../../runtime/node/index.js';
 import type { Log } from '../node/log.js';
+import { validityOf } from './chain.js';
 
 /** Paths of PEM files, or what stands in them. */
 export type Certificate = { readonly cert: string; readonly key: string };
@@ -37,9 +37,9 @@ export class CertificateFiles<Files extends Certificate = Certificate> {
     return this.#current;
   }
 
-  /** When the certificate in use ends, in milliseconds since 1970. */
+  /** When the certificate in use ends, or its authority if that is sooner, in milliseconds since 1970. */
   get endsMs(): number {
-    return Date.parse(new X509Certificate(this.#current.cert).validTo);
+    return validityOf(this.#current).endsMs;
   }
 
   /** Offers each new certificate to `take` until `close`. That refuses one by throwing the reason. */
@@ -81,7 +81,7 @@ export class CertificateFiles<Files extends Certificate = Certificate> {
     const daysLeft = Math.floor((this.endsMs - nowMs) / DAY_MS);
     if (daysLeft >= WARNED_DAYS || nowMs - this.#warnedMs < DAY_MS) return;
     this.#warnedMs = nowMs;
-    const remedy = 'put a new one in its place; "orrery certificates" makes some';
+    const remedy = 'replace it, or its authority where that ends first; "orrery certificates" makes some';
     this.log('warn', 'certificate-ends', { file: this.files.cert, daysLeft, remedy });
   }
 

@@ -1,11 +1,16 @@
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startNode, type RunningNode } from '../../runtime/node/index.js';
 import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
 import { freePort } from '../node/free-port.fixture.js';
 import { CertificateFiles } from './certificate-files.js';
+import { findPeerProblem, validityOf } from './chain.js';
 import { makeCertificates } from './make-certificates.js';
 import { peerCertificatesPart } from './peer-certificates-part.js';
 
@@ -13,6 +18,10 @@ const folder = mkdtempSync(join(tmpdir(), 'orrery-renewal-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const WAIT = { timeout: 60_000 };
 const DAY_MS = 86_400_000;
+
+function openssl(words: string): string {
+  return execFileSync('openssl', words.split(' '), { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+}
 
 interface Renewed {
   readonly node: RunningNode;
@@ -105,6 +114,42 @@ describe.skipIf(!hasPrograms('renewed certificates', 'openssl'))('certificates b
     n1.give(certificate, ...trusted);
     expect(n1.said.at(-1)).toContain(reason);
     expect(links()).toEqual([true, true]);
+  });
+
+  it('are refused before and after their time, which ends with that of their authority', () => {
+    const ca = openssl('x509 -in old/ca.pem -signkey old/ca.key -days 2');
+    const tls = { ca, cert: openssl('x509 -in old/n1.pem'), key: '' };
+    const { beginsMs } = validityOf(tls);
+    onTestFinished(() => void vi.useRealTimers());
+    const problems = [-1, 1, 3].map((days) => {
+      vi.setSystemTime(beginsMs + days * DAY_MS);
+      return findPeerProblem(tls, 'n1');
+    });
+    expect(problems).toEqual([
+      expect.stringContaining('not valid before'),
+      undefined,
+      expect.stringContaining('ended'),
+    ]);
+    expect(findPeerProblem({ ...tls, ca: ca + openssl('x509 -in old/ca.pem') }, 'n1')).toBeUndefined();
+  });
+
+  it('are refused where they are for servers only', () => {
+    const cert = openssl('req -x509 -key old/n1.key -subj /CN=n1 -addext extendedKeyUsage=serverAuth');
+    expect(findPeerProblem({ ca: cert, cert, key: '' }, 'n1')).toContain('clientAuth');
+  });
+
+  it('shut out a peer whose handshake began while its authority was trusted', async () => {
+    const n1 = await start('n1', await freePort(), 'n2', await freePort());
+    const [ca, cert, key] = ['ca.pem', 'n2.pem', 'n2.key'].map((name) => readFileSync(join(folder, 'old', name)));
+    const address = { host: '127.0.0.1', port: n1.node.port };
+    const socket = connect(address);
+    await once(socket, 'connect');
+    // Connections are accepted in order, so the first has been once a second is through.
+    const second = connectTls({ ...address, ca, cert, key });
+    await once(second, 'secureConnect');
+    second.destroy();
+    n1.give('new/n1', 'new');
+    await expect(once(connectTls({ socket, ca, cert, key }), 'secureConnect')).rejects.toThrow();
   });
 
   it('are warned of once a day in their last month', () => {

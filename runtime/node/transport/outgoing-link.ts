@@ -131,6 +131,7 @@ export class OutgoingLink {
 
   /** Lets what was sent go out, and dials again. */
   renew(): void {
+    this.#dialling?.destroy(new Error('the connection is made anew'));
     this.#flush();
     this.#connection?.end(RENEWAL_LINGER_MS);
   }

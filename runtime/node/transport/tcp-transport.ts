@@ -40,6 +40,8 @@ const UNKNOWN_PEERS_NAMED = 64;
  */
 export class TcpTransport implements Network, AcceptorRules {
   readonly #links = new Map<NodeId, OutgoingLink>();
+  /** All that were accepted, also those whose TLS handshake is under way. */
+  readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<IncomingConnection>();
   readonly #admitted = new Map<NodeId, { readonly connection: IncomingConnection; readonly incarnation: number }>();
   readonly #newestIncarnation = new Map<NodeId, number>();
@@ -101,6 +103,10 @@ export class TcpTransport implements Network, AcceptorRules {
             accept,
           );
     server.on('tlsClientError', (error: Error, socket: Socket) => this.#tlsFailed(error, socket));
+    server.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.once('close', () => this.#sockets.delete(socket));
+    });
     server.maxConnections = this.#setting.limits.maxIncomingConnections;
     this.#server = server;
     await new Promise<void>((resolve, reject) => {
@@ -143,6 +149,7 @@ export class TcpTransport implements Network, AcceptorRules {
     // A session that was resumed would show no certificate.
     this.#server.setTicketKeys(randomBytes(TICKET_KEY_BYTES));
     for (const link of this.#links.values()) link.renew();
+    for (const socket of this.#sockets) socket.destroy();
     for (const connection of this.#connections) connection.end(0);
   }
 
