@@ -66,10 +66,12 @@ tests:
       - { series: 'orrery_attempts_total{job="orrery",instance="n1",outcome="succeeded"}', values: 0+100x20 }
       - { series: 'orrery_attempts_total{job="orrery",instance="n1",outcome="failed"}', values: 0+20x20 }
       - { series: 'orrery_executions_failed_total{job="orrery",instance="n1"}', values: 0x15 1x5 }
+      - { series: 'orrery_executions_taken_back_total{job="orrery",instance="n1"}', values: 0x15 1x5 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
+          - { labels: '{alertname="OrreryWorkerLost"}', value: 1 }
           - { labels: '{alertname="OrreryAttemptsFail"}', value: 1 }
           - { labels: '{alertname="OrreryTaskFailed"}', value: 1 }
   - name: a node stalls again and again

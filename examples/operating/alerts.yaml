@@ -22,7 +22,7 @@ groups:
         expr: >-
           max by (job) (orrery_dispatcher) == 0
           and max by (job) (orrery_serving) == 1
-          and max by (job) (max_over_time(orrery_dispatcher[1d])) == 1
+          and max by (job) (max_over_time(orrery_dispatcher[14d])) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -39,6 +39,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A task has used up its attempts. "orrery task list --state failed" has the reason.
+      - alert: OrreryWorkerLost
+        expr: >-
+          sum by (job) (increase(orrery_executions_taken_back_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A worker was lost at work. "orrery task list --state failed" has the tasks that had no attempt left.
       - alert: OrreryAttemptsFail
         expr: >-
           sum by (job) (rate(orrery_attempts_total{outcome=~"failed|timed-out|lost"}[5m]))

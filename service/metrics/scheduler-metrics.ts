@@ -28,6 +28,7 @@ function countersOf({ Counter }: Prometheus, registers: Registry[]) {
       'Outcomes that the store did not take, as the execution was another node’s by then.',
     ),
     failed: counter('orrery_executions_failed_total', 'Executions whose last attempt has failed on this node.'),
+    takenBack: counter('orrery_executions_taken_back_total', 'Executions that this node took from a lost worker.'),
     leasesLost: counter('orrery_worker_leases_lost_total', 'Leases that this worker could not renew in time.'),
     ticks: counter('orrery_ticks_planned_total', 'Ticks of schedules that this node has recorded as planner.'),
     unaccounted: counter('orrery_ticks_unaccounted_total', 'Ticks that the calendar has and the ledger lacks.'),
@@ -102,6 +103,8 @@ const OBSERVED = [
   'planner-inactive',
   'dispatcher-active',
   'dispatcher-inactive',
+  'execution-taken-back',
+  'execution-reaped',
   'version-reached',
 ] as const;
 
@@ -131,6 +134,9 @@ export function schedulerMetrics(library: Prometheus, register: Registry): (reco
         return attempts.end(told, record.atUs, told.outcome);
       case 'attempt-preempted':
         return attempts.end(told, record.atUs, 'preempted');
+      case 'execution-taken-back':
+      case 'execution-reaped':
+        return counters.takenBack.inc();
       case 'report-refused':
         return counters.refused.inc();
       case 'plan-committed':
