@@ -22,19 +22,21 @@ export async function runNode(configFile: string): Promise<number> {
   new OrphanCollector(log).start();
   // Only those have a runner to whom a dispatcher gives work.
   const drainMs = isMember(config) && config.coordinator !== 'gossip' ? 1000 * config.drainSeconds : 0;
-  let resolveEnded: (code: number) => void = () => undefined;
-  const ended = new Promise<number>((resolve) => (resolveEnded = resolve));
-  const end = (code: number): void => {
-    resolveEnded(code);
-    setTimeout(() => exit(1), SHUTDOWN_MS + (code === 0 ? drainMs : 0)).unref();
+  const halt = new AbortController();
+  let resolveEnded = (): void => undefined;
+  const ended = new Promise<void>((resolve) => (resolveEnded = resolve));
+  const end = (): void => {
+    resolveEnded();
+    setTimeout(() => exit(1), SHUTDOWN_MS + (halt.signal.aborted ? 0 : drainMs)).unref();
   };
   // Before a module of functions can have listeners of its own.
-  endOnSignals(log, { end: () => end(0), endAtOnce: () => exit(130) });
+  endOnSignals(log, { end, endAtOnce: () => exit(130) });
   const running = await startConfiguredNode(config, {
     log,
     halted(reason) {
       log('error', 'halted', { reason });
-      end(1);
+      halt.abort();
+      end();
     },
   });
   log('info', 'started', {
@@ -45,12 +47,13 @@ export async function runNode(configFile: string): Promise<number> {
   const beganInTerminal = hasTerminal();
   process.on('SIGHUP', () => {
     // A terminal that is closed says the same as somebody who wants changed files to count.
-    if (beganInTerminal && !hasTerminal()) return end(0);
+    if (beganInTerminal && !hasTerminal()) return end();
     log('info', 'reloading', { signal: 'SIGHUP' });
     running.reload();
   });
-  const code = await ended;
-  if (code === 0) await drainRunner(running.node, drainMs);
+  await ended;
+  await drainRunner(running.node, drainMs, halt.signal);
+  const code = halt.signal.aborted ? 1 : 0;
   await running.stop();
   log('info', 'stopped');
   return code;
@@ -63,12 +66,11 @@ function outliveReaders(): void {
 
 /** A module of functions may have listeners for the same signals; these come first. */
 function endOnSignals(log: Log, { end, endAtOnce }: Readonly<Record<'end' | 'endAtOnce', () => void>>): void {
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    const stop = (): void => {
-      log('info', 'stopping', { signal });
-      process.prependOnceListener(signal, endAtOnce);
-      end();
-    };
-    process.once(signal, stop);
-  }
+  const signals = ['SIGTERM', 'SIGINT'] as const;
+  const stop = (signal: string): void => {
+    log('info', 'stopping', { signal });
+    for (const next of signals) process.prependOnceListener(next, endAtOnce);
+    end();
+  };
+  for (const signal of signals) process.once(signal, () => stop(signal));
 }

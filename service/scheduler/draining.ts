@@ -11,9 +11,15 @@ const UNHEARD_MS = 500;
 
 /**
  * Has a node take no more work, and waits up to `graceMs` for what it has. Resolves at once where the node has no
- * runner.
+ * runner, or when `halted` is aborted.
  */
-export async function drainRunner(node: Pick<RunningNode, 'connect'>, graceMs: number): Promise<void> {
+export async function drainRunner(
+  node: Pick<RunningNode, 'connect'>,
+  graceMs: number,
+  halted?: AbortSignal,
+): Promise<void> {
+  const isHalted = (): boolean => halted?.aborted === true;
+  if (isHalted()) return;
   const sinceMs = performance.now();
   let isDrained = false;
   const client = node.connect((_questionId, message: Message) => {
@@ -21,7 +27,7 @@ export async function drainRunner(node: Pick<RunningNode, 'connect'>, graceMs: n
     const { count, isClosed } = message as MessageOf<typeof runnerAnswers>;
     isDrained = !hasRunner || (count === 0 && (isClosed || performance.now() - sinceMs > UNHEARD_MS));
   });
-  while (!isDrained && performance.now() - sinceMs < graceMs) {
+  while (!isDrained && !isHalted() && performance.now() - sinceMs < graceMs) {
     client.ask(RUNNER_ACTOR, { type: 'drain' });
     await wait(LOOK_MS);
   }
