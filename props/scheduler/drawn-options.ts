@@ -20,7 +20,7 @@ const DECLARED: DrawnOptions = Object.freeze({ scheduler: null, coordinator: nul
  * declared or hostile. Hostile is what a user may set, and where what is promised must still hold and still be over in
  * the time of healing.
  */
-export function drawOptions(random: Random, coordinator: Coordinator['name'], members: number): DrawnOptions {
+export function drawOptions(random: Random, coordinator: Coordinator['name'], members = 3): DrawnOptions {
   const scheduler = drawSchedulerOptions(random, coordinator, members);
   const drawn = { scheduler, coordinator: drawCoordinatorOptions(random, coordinator) };
   return random.between(0, 1) === 0 ? DECLARED : drawn;
