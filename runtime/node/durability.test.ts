@@ -68,6 +68,7 @@ vi.mock('node:fs', async (original) => {
         ? void setImmediate(done, new Error('EIO: the medium is gone'))
         : noting(real.fdatasync, synced)(descriptor, done),
     fdatasyncSync: noting(real.fdatasyncSync, synced),
+    close: noting(real.close, closed),
     closeSync: noting(real.closeSync, closed),
     rename: noting(real.rename, renamed),
     renameSync: noting(real.renameSync, renamed),
