@@ -68,8 +68,13 @@ export class EtcdMember {
   }
 
   /** Stands still; its connections stay. */
-  pause(): void {
+  async pause(): Promise<void> {
     this.child?.kill('SIGSTOP');
+    // The signal stops one thread after the other, and the last of them can still answer a request.
+    const untilMs = Date.now() + HEALTHY_WITHIN_MS;
+    while ((await this.ask('health')) !== '') {
+      if (Date.now() > untilMs) throw new Error(`etcd at ${this.endpoint} still answers after SIGSTOP`);
+    }
   }
 
   resume(): void {

@@ -56,7 +56,7 @@ describe.skipIf(!hasPrograms('outages of a store in etcd', 'etcd'))('a store in 
     const { etcd, asked } = await open(1);
     const member = etcd.members[0] as EtcdMember;
     await asked.change(put('a'));
-    member.pause();
+    await member.pause();
     const outcome = asked.change(put('b'));
     expect(await outcome).toMatchObject({ error: 'unknown', detail: expect.stringContaining('may have happened') });
     member.resume();
