@@ -12,6 +12,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const blocks = (page: string): readonly string[] =>
   [...readFileSync(page, 'utf8').matchAll(/```yaml\n([^]*?)```/g)].map(([, text = '']) => text);
 
+const PAGES = ['docs/scheduler/work.md', 'docs/scheduler/failures.md', 'docs/operating.md'];
 const NODE = ['node: n1', 'cluster: shop', 'listen: 127.0.0.1:0', 'coordinator: raft', 'dataDirectory: n1'];
 
 /** What a page shows of a configuration, with whatever else one needs. */
@@ -22,7 +23,7 @@ function completed(text: string): string {
 
 it('the definitions and configurations that the pages show are taken as they stand', () => {
   const read = { definitions: 0, configurations: 0 };
-  for (const [number, text] of [...blocks('docs/scheduler/work.md'), ...blocks('docs/operating.md')].entries()) {
+  for (const [number, text] of PAGES.flatMap(blocks).entries()) {
     const file = join(folder, `${number}.yaml`);
     const isDefinitions = /^version:/m.test(text);
     writeFileSync(file, isDefinitions ? text : completed(text));
@@ -30,5 +31,5 @@ it('the definitions and configurations that the pages show are taken as they sta
     else expect(readConfig(file).node).toBe('n1');
     read.configurations += isDefinitions ? 0 : 1;
   }
-  expect(read).toEqual({ definitions: 6, configurations: 3 });
+  expect(read).toEqual({ definitions: 8, configurations: 3 });
 });

@@ -21,8 +21,11 @@ export type SchedulerObservation =
       readonly revision: number;
       readonly count: number;
     }
-  /** The dispatcher is about to give this attempt to a worker, and not sooner: its limit has a rate. */
+  /** The dispatcher is about to give this attempt to a worker, and not sooner: its limit has a rate or a breaker. */
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
+  | BreakerChanged
+  /** The store has taken from the dispatcher that the breakers of these limits are open. */
+  | { readonly type: 'breakers-stored'; readonly open: readonly string[] }
   | PlanCommitted
   | { readonly type: 'plan-refused'; readonly token: number; readonly taskId: string }
   /** By the planner, where workers claim; by the dispatcher, where it hands the work out. */
@@ -78,6 +81,9 @@ export type SchedulerObservation =
 
 /** Which attempt it was, with its fencing token. */
 export type AttemptFields = { readonly executionId: string; readonly attempt: number; readonly token: number };
+
+/** The dispatcher has opened or closed the circuit breaker of a limit. */
+export type BreakerChanged = { readonly type: 'breaker-opened' | 'breaker-closed'; readonly limitKey: string };
 
 export type TaskAccepted = {
   readonly type: 'task-accepted';
@@ -190,6 +196,7 @@ export const observed = Object.freeze({
     executionId,
     attempt,
   }),
+  breakersStored: (open: readonly string[]): SchedulerObservation => ({ type: 'breakers-stored', open }),
   executionTakenBack: (
     token: number,
     revision: number,

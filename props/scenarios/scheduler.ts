@@ -26,6 +26,7 @@ import {
   type Setup,
   type SwarmOptions,
 } from '../../sim/index.js';
+import { withFailureProperties } from '../scheduler/failures.js';
 import {
   ALL_OPERATIONS,
   DEFAULT_TASKS,
@@ -46,6 +47,7 @@ import {
   submitter,
   type DrawnOptions,
 } from '../scheduler/index.js';
+import { drawFailingTasks } from '../scheduler/users/failing-tasks.js';
 
 const FAULT_MS = 30_000;
 const HEAL_MS = 30_000;
@@ -278,4 +280,12 @@ export const schedulerEtcdScenario: Scenario = schedulerScenario(etcdCoordinator
 export const schedulerGossipScenario: Scenario = schedulerScenario(gossipCoordinator, {
   stores: [],
   faultPoints: GOSSIP_FAULT_POINTS,
+});
+
+/** Tasks that fail, with classes of failures and circuit breakers, where dispatchers change often. */
+export const schedulerFailuresScenario: Scenario = Object.freeze<Scenario>({
+  ...schedulerLeaseScenario,
+  name: 'scheduler-failures',
+  setup: (random) => schedulerLeaseScenario.setup(random, { tasks: drawFailingTasks(random), copies: 4 }),
+  properties: withFailureProperties(schedulerProperties(leaseCoordinator.guarantees)),
 });

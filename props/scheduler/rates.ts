@@ -21,6 +21,11 @@ const CLOCK_GAINS = 0.002;
 /** Times are whole milliseconds on both sides. */
 const ROUNDED_MS = 2;
 
+/** How much true time has passed at least, when a dispatcher has waited for so long. */
+export function leastTrueMs(waitedMs: number): number {
+  return waitedMs * (1 - CLOCK_GAINS) - ROUNDED_MS;
+}
+
 /**
  * In no period more attempts are given to workers than the rate of their limit allows, whoever gives them out; nor in any
  * of the steps over which they are spread. When the store took an assignment nobody tells; but it was after it was
@@ -73,7 +78,7 @@ export function findTooFast(starts: readonly Start[], limit: StartLimit): string
     { most: pace?.count ?? Infinity, periodMs: pace?.everyMs ?? 0 },
   ];
   for (const { most, periodMs } of bounds) {
-    const certainMs = periodMs * (1 - CLOCK_GAINS) - ROUNDED_MS;
+    const certainMs = leastTrueMs(periodMs);
     for (const { sentMs } of starts) {
       const within = starts.filter((other) => other.sentMs >= sentMs && other.seenMs < sentMs + certainMs);
       if (within.length > most) {

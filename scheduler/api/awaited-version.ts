@@ -2,7 +2,6 @@ import { neededVersion } from '../definitions/first-release.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
 import { followVersion, isVersionKnown, knownVersion, VERSION_MIRROR } from '../upgrade/cluster-version.js';
-import { QUEUES_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState } from './messages.js';
 
 /** A cluster that has just started goes up within seconds: so long whoever submits is told to try again. */
@@ -26,7 +25,7 @@ export function awaitsVersion(
 ): boolean {
   const needed = neededVersion(task);
   if (needed === 1) return false;
-  if (needed === QUEUES_VERSION && !state.options.assigns) {
+  if ((task.priority ?? task.limit) !== undefined && !state.options.assigns) {
     const reason =
       `${task.limit === undefined ? 'priority' : 'limit'}: nobody here could keep to it, since workers claim for ` +
       'themselves; leave it out, or use the ' +

@@ -1,9 +1,9 @@
-import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { readStore, transact, type Settled, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { cancelled } from '../store/execution.js';
-import { cancelExecution, foundIn, readExecution } from '../store/operations.js';
-import { decodePlaced, moveOn, placeIn } from '../store/places.js';
+import { findExecution, readingOf, type Found } from '../store/finding.js';
+import { cancelExecution } from '../store/operations.js';
+import { decodePlaced, moveOn } from '../store/places.js';
 import type { Execution } from '../store/records.js';
 import { executionIn } from '../store/stored-execution.js';
 import { answer, type Asked } from './answers.js';
@@ -32,8 +32,7 @@ function look(
   purpose: ExecutionPurpose,
   at: string | undefined = undefined,
 ): void {
-  const place = at === undefined ? [] : [{ kind: 'get', key: at } as const];
-  readStore(context, state.store, [...readExecution(purpose.executionId), ...place], purpose);
+  readStore(context, state.store, readingOf(purpose.executionId, at), purpose);
 }
 
 /** The store has answered a request that `show` or `cancel` made. */
@@ -49,32 +48,10 @@ export function executionSettled(
     if (kind === 'done') return answer(context, purpose, { type: 'cancelled', executionId });
     return look(context, state, { ...again, kind: 'cancel' });
   }
-  const [open, done, placed] = results.map(foundIn);
-  const at = open === undefined || done !== undefined ? undefined : placeIn(open);
-  if (at !== undefined && placed?.modRevision !== open?.modRevision && triesLeft > 0) {
-    return look(context, state, again, at);
-  }
-  const found = { open, done, placed: at === undefined ? undefined : placed };
+  const found = findExecution(results);
+  if (found.movedTo !== undefined && triesLeft > 0) return look(context, state, again, found.movedTo);
   if (purpose.kind === 'cancel') return cancelFound(context, state, purpose, found);
-  const execution = executionAmong(found);
-  answer(context, purpose, { type: 'shown', execution: execution ?? null });
-}
-
-/**
- * What lies under the id of an execution among the open and the done ones, and at the place to which the first may
- * point.
- */
-interface Found {
-  readonly open: KeyValue | undefined;
-  readonly done: KeyValue | undefined;
-  readonly placed: KeyValue | undefined;
-}
-
-/** Where it is among both, it is done. */
-function executionAmong({ open, done, placed }: Found): Execution | undefined {
-  if (done !== undefined) return executionIn(done)?.value;
-  if (placed !== undefined) return decodePlaced(placed)?.value.execution;
-  return open === undefined ? undefined : executionIn(open)?.value;
+  answer(context, purpose, { type: 'shown', execution: found.execution ?? null });
 }
 
 const BEING_UNDONE = 'it has not succeeded, and ends when what it has done is undone';
@@ -82,7 +59,7 @@ const BEING_UNDONE = 'it has not succeeded, and ends when what it has done is un
 /** Cancels what was found, if it can be cancelled. */
 function cancelFound(context: ApiContext, state: ApiState, purpose: ExecutionPurpose, found: Found): void {
   const { executionId, triesLeft } = purpose;
-  const execution = executionAmong(found);
+  const execution = found.execution;
   const transaction = triesLeft > 0 ? cancellation(context, state, found) : undefined;
   if (transaction !== undefined) return transact(context, state.store, transaction, { ...purpose, kind: 'cancelled' });
   const isOpen = found.open !== undefined && found.done === undefined;

@@ -76,10 +76,16 @@ export const schedulerRequests = messages('scheduler-request', {
    */
   'run-schedule': { taskId: t.string, submissionId: t.string },
   /**
-   * Lets a run of a workflow that has failed or was cancelled go on from there, as a run of its own: of `task`, if it is
-   * there, which has the same id. Answer: `accepted`, `not-retried` or `scheduler-failed`.
+   * Runs again what has ended, as an execution of its own; a run of a workflow goes on from where it failed or was
+   * cancelled. `task`, which has the same id, takes the place of its definition, and `input` that of its function's.
+   * Answer: `accepted`, `not-retried` or `scheduler-failed`.
    */
-  'retry-run': { executionId: t.string, submissionId: t.string, task: t.optional(taskDefinitionType) },
+  'retry-run': {
+    executionId: t.string,
+    submissionId: t.string,
+    task: t.optional(taskDefinitionType),
+    input: t.optional(t.plain),
+  },
 });
 export type SchedulerRequest = MessageOf<typeof schedulerRequests>;
 export type ListWishes = Omit<Extract<SchedulerRequest, { type: 'list' }>, 'type'>;

@@ -2,8 +2,9 @@ import { readStore, type Settled } from '../../protocols/recipes/client/client.j
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../definitions/definition-fault.js';
 import type { TaskDefinition } from '../definitions/task.js';
-import { isTerminal, newExecution } from '../store/execution.js';
-import { submittedExecutionId } from '../store/keys.js';
+import { isRememberedKey } from '../retention/remembered-key.js';
+import { newExecution } from '../store/execution.js';
+import { runIdOf, submittedExecutionId } from '../store/keys.js';
 import { foundIn, readExecution } from '../store/operations.js';
 import type { Execution } from '../store/records.js';
 import { executionIn } from '../store/stored-execution.js';
@@ -18,8 +19,8 @@ type Wishes = Omit<Extract<SchedulerRequest, { type: 'retry-run' }>, 'type'>;
 export type RetryPurpose = Asked & { readonly kind: 'retry-read'; readonly wishes: Wishes };
 
 /**
- * Lets a run of a workflow that has not succeeded go on, as another run that takes over what was done; one that could not
- * be undone goes on with that.
+ * Runs again what has ended, as another execution. A run of a workflow takes over what was done; one that could not be
+ * undone goes on with that.
  */
 export function retryRun(context: ApiContext, state: ApiState, wishes: Wishes): void {
   const purpose: RetryPurpose = { kind: 'retry-read', wishes, replyTo: context.replyTo() };
@@ -33,23 +34,20 @@ export function retrySettled(
   { wishes, replyTo }: RetryPurpose,
   { results }: Exclude<Settled, { kind: 'failed' }>,
 ): void {
-  const { executionId, submissionId, task: mended } = wishes;
+  const { executionId, submissionId } = wishes;
+  const refuse = (reason: string): void => answer(context, { replyTo }, { type: 'not-retried', executionId, reason });
   const done = results.map(foundIn)[1];
   const run = done === undefined ? undefined : executionIn(done)?.value;
-  const reason = findRefusal(context, run, mended);
-  if (run === undefined || reason !== undefined) {
-    return answer(context, { replyTo }, { type: 'not-retried', executionId, reason: reason ?? UNKNOWN });
-  }
+  if (run === undefined || isRememberedKey(run)) return refuse(UNKNOWN);
+  const task = mendedTask(run, wishes);
+  const reason =
+    findRefusal(run, task, wishes) ?? findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
+  if (reason !== undefined) return refuse(reason);
   const { nominalMs, generation } = run;
-  const task = mended === undefined ? run.task : { ...mended, schedule: run.task.schedule };
   const createdMs = clusterMs(context, state);
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
   const next = newExecution({ executionId: submittedExecutionId(task.id, submissionId), task, generation, ...times });
-  const { undo, steps = [] } = run;
-  const execution: Execution =
-    undo?.state === 'UNDO_FAILED'
-      ? { ...next, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } }
-      : { ...next, steps: stepsToRetry(task, steps) };
+  const execution = task.executor.kind === 'workflow' ? goingOn(next, run) : next;
   const purpose: SubmissionPurpose = {
     kind: 'create',
     submissionId,
@@ -63,17 +61,28 @@ export function retrySettled(
 
 const UNKNOWN = 'there is no such run that has ended, or its history is no longer kept';
 
-function findRefusal(
-  { calendar }: ApiContext,
-  run: Execution | undefined,
-  mended: TaskDefinition | undefined,
-): string | undefined {
-  if (run === undefined || !isTerminal(run.state)) return UNKNOWN;
-  if (run.task.executor.kind !== 'workflow') return 'it is no run of a workflow; submit its task again';
-  if (run.state === 'SUCCEEDED') return 'it has succeeded, so nothing is left to do';
-  if (mended === undefined) return undefined;
-  if (mended.id !== run.task.id || mended.executor.kind !== 'workflow') return `${mended.id} is another task`;
-  return findLeftStep(run, mended) ?? findDefinitionFault(mended, calendar);
+function mendedTask(run: Execution, { task: mended = run.task, input }: Wishes): TaskDefinition {
+  const { executor } = mended;
+  const task = { ...mended, schedule: run.task.schedule };
+  return input === undefined || executor.kind !== 'function' ? task : { ...task, executor: { ...executor, input } };
+}
+
+function goingOn(next: Execution, { undo, steps = [] }: Execution): Execution {
+  return undo?.state === 'UNDO_FAILED'
+    ? { ...next, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } }
+    : { ...next, steps: stepsToRetry(next.task, steps) };
+}
+
+function findRefusal(run: Execution, task: TaskDefinition, { input }: Wishes): string | undefined {
+  const isWorkflow = run.task.executor.kind === 'workflow';
+  if (run.stepsBefore !== undefined) return `it is a step of a workflow; retry its run, ${runIdOf(run.executionId)}`;
+  if (isWorkflow && run.state === 'SUCCEEDED') return 'it has succeeded, so nothing is left to do';
+  if (task.id !== run.task.id || isWorkflow !== (task.executor.kind === 'workflow'))
+    return `${task.id} is another task`;
+  if (input !== undefined && task.executor.kind !== 'function') {
+    return 'only a function takes an input; give a mended definition instead';
+  }
+  return findLeftStep(run, task);
 }
 
 /** A step that is still to be undone, and that a mended workflow says nothing of. */

@@ -1,5 +1,6 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import type { Calendar, TickRules } from '../../runtime/ports.js';
+import { findClassFault } from './failure-classes.js';
 import { findRequestFault } from './http-request.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { findLimitFault } from './start-limit.js';
@@ -73,6 +74,7 @@ export function findNumberFault(
     findRangeFault('retry.maxMs', retry.maxMs, retry.initialMs, LIMITS.backoffMs) ??
     findRangeFault('retry.multiplier', retry.multiplier, 1, LIMITS.multiplier) ??
     findRangeFault('retry.jitterPercent', retry.jitterPercent, 0, 100) ??
+    findClassFault(retry) ??
     findRangeFault('timeoutMs', timeoutMs, 1, longestMs) ??
     findRangeFault('leaseMs', leaseMs, LIMITS.leaseMsMin, LIMITS.leaseMs) ??
     findRangeFault('simulate.minDurationMs', minDurationMs, 0, LIMITS.simulatedDurationMs) ??

@@ -1,7 +1,14 @@
 import { readTickSources } from '../../runtime/cron/tick-sources.js';
 import { t } from '../../runtime/schema.js';
-import { COMPOSING_VERSION, DEFINITIONS_VERSION, QUEUES_VERSION, WORKFLOWS_VERSION } from '../upgrade/versions.js';
-import type { TaskDefinition } from './task.js';
+import {
+  COMPOSING_VERSION,
+  DEFINITIONS_VERSION,
+  FAILURES_VERSION,
+  QUEUES_VERSION,
+  WORKFLOWS_VERSION,
+} from '../upgrade/versions.js';
+import { namesClasses } from './failure-classes.js';
+import type { Retry, TaskDefinition } from './task.js';
 
 /** A definition as the first release reads it. Whatever else one holds, that release takes its record for damaged. */
 const firstReleaseType = t.object({
@@ -41,6 +48,7 @@ const firstReleaseType = t.object({
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
   const { schedule, executor, priority, limit } = task;
+  if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {
     const isNewer = executor.steps.some(({ undo, forEach }) => (undo ?? forEach) !== undefined);
     return isNewer ? COMPOSING_VERSION : WORKFLOWS_VERSION;
@@ -50,4 +58,9 @@ export function neededVersion(task: TaskDefinition): number {
     firstReleaseType.check(task, '') !== undefined ||
     (schedule.kind === 'cron' && readTickSources(schedule.expression).isNewer);
   return isNewer ? DEFINITIONS_VERSION : 1;
+}
+
+function retriesOf({ retry, executor }: TaskDefinition): readonly Retry[] {
+  if (executor.kind !== 'workflow') return [retry];
+  return [retry, ...executor.steps.flatMap((step) => [step.retry, step.undo?.retry ?? retry])];
 }

@@ -32,7 +32,12 @@ export const LIMITS = Object.freeze({
   starts: 100_000,
   perMsMin: 1_000,
   perMs: 86_400_000,
+  breakerFailures: 1_000,
+  breakerPauseMsMin: 100,
+  breakerPauseMs: 3_600_000,
   maxAttempts: 100,
+  /** In each list of `retry`. */
+  failureClasses: 50,
   multiplier: 10,
   exitCode: 255,
   delayMs: 366 * 86_400_000,

@@ -1,4 +1,5 @@
 import type { Calendar } from '../../runtime/ports.js';
+import { readClasses, RETRY_TIMES } from './failure-classes.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
@@ -40,7 +41,7 @@ const TASK_FIELDS = [
 const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
 const RUN_FORM = '{ shell: "a command" }, { function: name } or { http: address }';
 const WORK_FORM = `${RUN_FORM}; or several of these under "steps"`;
-const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent'] as const;
+const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent', ...RETRY_TIMES] as const;
 const SIMULATE_FIELDS = ['duration', 'maxDuration', 'exitCode', 'failFirst', 'effect'] as const;
 
 /** Reads a parsed document as task definitions. `calendar` judges cron expressions and zones. */
@@ -253,6 +254,7 @@ function readRetry(reader: FieldReader, field: Field | undefined): Retry {
     maxMs,
     multiplier: reader.integer(fields.get('multiplier'), DEFAULT_RETRY.multiplier, { min: 1, max: LIMITS.multiplier }),
     jitterPercent: reader.integer(fields.get('jitterPercent'), DEFAULT_RETRY.jitterPercent, { min: 0, max: 100 }),
+    ...readClasses(reader, fields),
   };
 }
 

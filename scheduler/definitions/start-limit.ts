@@ -3,7 +3,7 @@ import { t, type Infer } from '../../runtime/schema.js';
 import type { Field, FieldReader } from './field-reader.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
 
-/** Holds for all tasks that name its key, whoever submits them. At least one of `atOnce` and `starts` is there. */
+/** Holds for all tasks that name its key, whoever submits them. It has `atOnce`, `starts` or `breaker`, or several. */
 export const startLimitType = t.object({
   /** A customer, say, or a host. */
   key: t.string,
@@ -12,29 +12,37 @@ export const startLimitType = t.object({
   /** So many begin within any `perMs`. Both are there or neither. */
   starts: t.optional(t.int),
   perMs: t.optional(t.int),
+  /** When `failures` attempts in a row have failed, one begins in every `pauseMs`, until one succeeds. */
+  breaker: t.optional(t.object({ failures: t.int, pauseMs: t.int })),
 });
 export type StartLimit = Infer<typeof startLimitType>;
+export type BreakerRule = NonNullable<StartLimit['breaker']>;
 
-const LIMIT_FIELDS = ['key', 'atOnce', 'starts', 'per'] as const;
+const LIMIT_FIELDS = ['key', 'atOnce', 'starts', 'per', 'breaker'] as const;
+const BREAKER_FIELDS = ['failures', 'pause'] as const;
+const DEFAULT_BREAKER: BreakerRule = Object.freeze({ failures: 5, pauseMs: 30_000 });
 const LIMIT_FORM = '{ key: customer-7, atOnce: 3 }, { key: customer-7, starts: 100, per: 1m } or both in one';
 const RANGES = Object.freeze({
   atOnce: { min: 1, max: LIMITS.atOnce },
   starts: { min: 1, max: LIMITS.starts },
   perMs: { min: LIMITS.perMsMin, max: LIMITS.perMs },
+  'breaker.failures': { min: 1, max: LIMITS.breakerFailures },
+  'breaker.pauseMs': { min: LIMITS.breakerPauseMsMin, max: LIMITS.breakerPauseMs },
 });
 
 /** The first fault of a limit that came as data, as `field: reason`, or undefined. */
 export function findLimitFault(limit: StartLimit): string | undefined {
   if (!isSubmissionKey(limit.key)) return `limit.key: use ${KEY_FORM}`;
-  for (const name of ['atOnce', 'starts', 'perMs'] as const) {
+  const numbers = { ...limit, 'breaker.failures': limit.breaker?.failures, 'breaker.pauseMs': limit.breaker?.pauseMs };
+  for (const name of Object.keys(RANGES) as (keyof typeof RANGES)[]) {
     const { min, max } = RANGES[name];
-    const value = limit[name] ?? min;
+    const value = numbers[name] ?? min;
     if (value < min || value > max) return `limit.${name}: ${value} is out of range; allowed is ${min} to ${max}`;
   }
   if ((limit.starts === undefined) !== (limit.perMs === undefined))
     return 'limit: give both of starts and perMs, or none';
-  return limit.atOnce === undefined && limit.starts === undefined
-    ? 'limit: limits nothing; give atOnce, or starts and perMs'
+  return (limit.atOnce ?? limit.starts ?? limit.breaker) === undefined
+    ? 'limit: limits nothing; give atOnce, or starts and perMs, or breaker'
     : undefined;
 }
 
@@ -46,8 +54,8 @@ export function readLimit(reader: FieldReader, field: Field, taskId: string): St
   if (key !== undefined && text !== taskId && !isSubmissionKey(text)) {
     reader.fault(key.node.at, key.path, `"${text}" cannot be the key of a limit; use ${KEY_FORM}`);
   }
-  const [atOnce, starts, per] = [fields.get('atOnce'), fields.get('starts'), fields.get('per')];
-  const isWhole = (starts === undefined) === (per === undefined) && (atOnce ?? starts) !== undefined;
+  const [atOnce, starts, per, breaker] = ['atOnce', 'starts', 'per', 'breaker'].map((name) => fields.get(name));
+  const isWhole = (starts === undefined) === (per === undefined) && (atOnce ?? starts ?? breaker) !== undefined;
   if (!isWhole && field.node.kind === 'map')
     reader.fault(field.node.at, field.path, `is not whole; write ${LIMIT_FORM}`);
   return {
@@ -55,6 +63,15 @@ export function readLimit(reader: FieldReader, field: Field, taskId: string): St
     ...(atOnce === undefined ? {} : { atOnce: reader.integer(atOnce, 1, RANGES.atOnce) }),
     ...(starts === undefined ? {} : { starts: reader.integer(starts, 1, RANGES.starts) }),
     ...(per === undefined ? {} : { perMs: reader.durationMs(per, LIMITS.perMsMin, RANGES.perMs) }),
+    ...(breaker === undefined ? {} : { breaker: readBreaker(reader, breaker) }),
+  };
+}
+
+function readBreaker(reader: FieldReader, field: Field): BreakerRule {
+  const fields = reader.map(field, BREAKER_FIELDS);
+  return {
+    failures: reader.integer(fields.get('failures'), DEFAULT_BREAKER.failures, RANGES['breaker.failures']),
+    pauseMs: reader.durationMs(fields.get('pause'), DEFAULT_BREAKER.pauseMs, RANGES['breaker.pauseMs']),
   };
 }
 

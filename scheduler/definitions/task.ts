@@ -65,6 +65,12 @@ export const retryType = t.object({
   multiplier: t.int,
   /** The delay is drawn from `delay - delay * jitterPercent / 100 .. delay`. */
   jitterPercent: t.int,
+  /** Failures that end the execution, by exit code (`64`), status (`404`, `4xx`), or name or code of the error. */
+  never: t.optional(t.array(t.string)),
+  /** Those that are tried again after the delay, as are all that no list names. */
+  later: t.optional(t.array(t.string)),
+  /** Those that are tried again without a delay. */
+  atOnce: t.optional(t.array(t.string)),
 });
 export type Retry = Infer<typeof retryType>;
 

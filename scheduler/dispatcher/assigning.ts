@@ -117,7 +117,7 @@ function assign(
   });
   const purpose: AssignPurpose = { kind: 'assign', executionId, queue };
   const part: Part = { transaction, purpose };
-  const isPaced = countStart(state, entry, name, part);
+  const isPaced = countStart(state, entry, name, part, context.nowMs());
   if (isPaced) context.observe(observed.pacedStartSent(executionId, before.value.execution.attempt + 1));
   return part;
 }

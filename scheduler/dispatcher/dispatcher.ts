@@ -10,6 +10,8 @@ import { KEYS } from '../store/keys.js';
 import { campaign, officeHandlers, resign, type Candidate, type Office } from '../store/offices.js';
 import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { assignmentSettled, countHeld, dispatch, forgetShown, type AssignPurpose } from './assigning.js';
+import { outcomeRead, readOutcomes, type OutcomePurpose } from './breakers/outcomes.js';
+import { breakersRead, breakersStored, storeBreakers, type StoredBreakersPurpose } from './breakers/stored.js';
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
 import { countShown } from './limits.js';
 import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot, withdrawQuestion } from './reserving.js';
@@ -29,6 +31,7 @@ import {
   DUE_IN_MEMORY,
   MIRRORS,
   newDispatcherState,
+  noBreakers,
   noStarts,
   readingOfClaimable,
   type DispatcherContext,
@@ -83,6 +86,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'slot-unused': (context, state, { executionId }) => giveBackSlot(context, state, executionId),
       'slots-unwanted': withdrawQuestion,
       'place-next': placeNext,
+      'store-breakers': storeBreakers,
       'tell-whereabouts'(context, { office, store: client }) {
         if (office !== null) tellWhereabouts(context, client, office);
       },
@@ -155,6 +159,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   state.returning.clear();
   forgetQueues(context, state);
   state.starts = noStarts(0);
+  state.breakers = noBreakers();
   Object.assign(state.search, { reading: readingOfClaimable(), found: 0 });
 }
 
@@ -167,6 +172,7 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
   if (event.mirror === MIRRORS.work) {
     countHeld(state, event.changes);
     countFreed(context, state, event.changes);
+    readOutcomes(context, state, event.changes);
     releaseQueues(state.queues, countShown(state, event.changes));
   }
   forgetShown(context, state);
@@ -179,7 +185,14 @@ function fillSlots(context: DispatcherContext, state: DispatcherState): void {
   answerSlotQuestions(context, state);
 }
 
-type Purpose = AssignPurpose | TakeBackPurpose | PlacePurpose | ReadQueuesPurpose | TellPurpose;
+type Purpose =
+  | AssignPurpose
+  | TakeBackPurpose
+  | PlacePurpose
+  | ReadQueuesPurpose
+  | TellPurpose
+  | OutcomePurpose
+  | StoredBreakersPurpose;
 
 function onSettled(context: DispatcherContext, state: DispatcherState, settled: Settled): void {
   const purpose = settled.purpose as Purpose;
@@ -196,6 +209,14 @@ function onSettled(context: DispatcherContext, state: DispatcherState, settled: 
     case 'read-queue':
       queuesRead(context, state, purpose, settled);
       return dispatch(context, state);
+    case 'read-outcome':
+      outcomeRead(context, state, purpose, settled);
+      return dispatch(context, state);
+    case 'read-breakers':
+      breakersRead(context, state, settled);
+      return dispatch(context, state);
+    case 'store-breakers':
+      return breakersStored(context, state, purpose.open, settled);
     case 'search':
       return placeFound(context, state, office, settled);
     case 'tell-whereabouts':

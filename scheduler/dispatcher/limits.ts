@@ -6,8 +6,10 @@ import { KEYS, lastPartOf, workPrefix } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import { mayHaveLimit } from '../store/packed-execution.js';
 import { decodePlaced, placeIn, type Placed } from '../store/places.js';
+import { countProbe, untilProbeMs } from './breakers/circuits.js';
+import { knowsBreakers } from './breakers/stored.js';
 import { beginOne, hasBegun, paceOf } from './pace.js';
-import { MIRRORS, type DispatcherState, type StartCounts } from './state.js';
+import { MIRRORS, type DispatcherContext, type DispatcherState, type StartCounts } from './state.js';
 
 /*
  * How many executions run under each limit. All that count lie with their workers in the store, and only the dispatcher
@@ -34,8 +36,24 @@ export function untilMayStartMs({ starts }: DispatcherState, limit: StartLimit, 
   return Math.max(0, lastMs + pace.everyMs - nowMs);
 }
 
-/** To be called before it is sent. Answers whether its limit has a rate. */
-export function countStart({ starts }: DispatcherState, entry: KeyValue, worker: string, part: Part): boolean {
+/** The same as far as the breaker of a limit has a say. */
+export function untilBreakerLetsMs(context: DispatcherContext, state: DispatcherState, limit: StartLimit): number {
+  const { key, breaker, atOnce = Infinity } = limit;
+  if (breaker === undefined) return 0;
+  const { circuits, unread } = state.breakers;
+  const underWay = (state.starts.running.get(key)?.size ?? 0) + (unread.get(key) ?? 0);
+  if (!knowsBreakers(context, state, key) || underWay >= atOnce) return Infinity;
+  return untilProbeMs(circuits.get(key), breaker, underWay, context.nowMs());
+}
+
+/** To be called before it is sent. Answers whether its limit has a rate or a breaker. */
+export function countStart(
+  { starts, breakers }: DispatcherState,
+  entry: KeyValue,
+  worker: string,
+  part: Part,
+  nowMs: number,
+): boolean {
   const limit = limitOf(entry);
   if (limit === undefined) return false;
   const limitKey = limit.key;
@@ -44,7 +62,8 @@ export function countStart({ starts }: DispatcherState, entry: KeyValue, worker:
   const executionId = lastPartOf(entry.key);
   starts.starting.set(executionId, { limitKey, worker, shownFrom: 0, part });
   countRunning(starts, limitKey, executionId);
-  return pace !== undefined;
+  if (limit.breaker !== undefined) countProbe(breakers.circuits, limitKey, nowMs);
+  return (pace ?? limit.breaker) !== undefined;
 }
 
 function countRunning({ running }: StartCounts, limitKey: string, executionId: string): void {

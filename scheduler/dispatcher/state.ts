@@ -9,6 +9,7 @@ import type { SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { beginReading, type Reading } from '../store/pages.js';
+import type { Circuits } from './breakers/circuits.js';
 import { slotRequests } from './slot-messages.js';
 
 const dispatcherTimers = messages('dispatcher', {
@@ -19,6 +20,7 @@ const dispatcherTimers = messages('dispatcher', {
   'campaign-now': {},
   'place-next': {},
   'tell-whereabouts': {},
+  'store-breakers': {},
   'watch-queues': {},
   'release-limit': { limitKey: t.string },
   'read-queue': { queue: t.string },
@@ -110,6 +112,18 @@ export interface Starting {
   readonly part: Part;
 }
 
+export interface Breakers {
+  readonly circuits: Circuits;
+  /** How many attempts have ended whose outcome is being read, by the key of their limit. */
+  readonly unread: Map<string, number>;
+  /** That of the record of open breakers, 0 for none; null until it has been read. */
+  revision: number | null;
+  /** Limits that wait for that reading. */
+  readonly waiting: Set<string>;
+  hasChanged: boolean;
+  isStoring: boolean;
+}
+
 export interface DispatcherState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
@@ -139,6 +153,7 @@ export interface DispatcherState extends KnowsTime {
   /** What waits in queues. */
   queues: Queues;
   starts: StartCounts;
+  breakers: Breakers;
   /** The search for executions that workers used to claim. */
   readonly search: { reading: Reading; found: number; isOver: boolean };
 }
@@ -149,6 +164,17 @@ export function noQueues(): Queues {
 
 export function noStarts(sinceMs: number): StartCounts {
   return { running: new Map(), starting: new Map(), begun: new Map(), begunMost: 0, sinceMs };
+}
+
+export function noBreakers(): Breakers {
+  return {
+    circuits: new Map(),
+    unread: new Map(),
+    revision: null,
+    waiting: new Set(),
+    hasChanged: false,
+    isStoring: false,
+  };
 }
 
 export function newDispatcherState(options: SchedulerOptions): DispatcherState {
@@ -170,6 +196,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     returning: new Set(),
     queues: noQueues(),
     starts: noStarts(0),
+    breakers: noBreakers(),
     search: { reading: readingOfClaimable(), found: 0, isOver: false },
   };
 }

@@ -3,7 +3,7 @@ import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { dueMsOf, lastPartOf } from '../store/keys.js';
 import { POSITIONS } from '../store/places.js';
-import { limitOf, untilMayStartMs } from './limits.js';
+import { limitOf, untilBreakerLetsMs, untilMayStartMs } from './limits.js';
 import { firstQueue, holdBack, takeFirst, type QueueHead } from './queues.js';
 import { MIRRORS, type DispatcherContext, type DispatcherState } from './state.js';
 
@@ -72,8 +72,9 @@ function firstFree(
     if (head === undefined || head.dueMs > timeMs) return undefined;
     const [entry] = queues.byPrefix.get(head.prefix)?.entries ?? [];
     const limit = entry === undefined ? undefined : limitOf(entry);
-    const waitMs = limit === undefined ? 0 : untilMayStartMs(state, limit, context.nowMs());
-    if (limit === undefined || waitMs === 0) return head;
+    if (limit === undefined) return head;
+    const waitMs = Math.max(untilMayStartMs(state, limit, context.nowMs()), untilBreakerLetsMs(context, state, limit));
+    if (waitMs === 0) return head;
     holdBack(queues, head.prefix);
     if (waitMs === Infinity) continue;
     context.setTimer(`limit/${limit.key}`, Math.ceil(waitMs), { type: 'release-limit', limitKey: limit.key });

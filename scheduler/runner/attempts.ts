@@ -4,7 +4,6 @@ import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js';
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
-import type { WorkResult } from '../../runtime/ports.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { observed } from '../observations.js';
 import { attemptFailed, isSameEnd, isTerminal, lastOutcome, succeeded, withoutTexts } from '../store/execution.js';
@@ -12,8 +11,9 @@ import { lastPartOf } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import { decodePlaced, moveOn, placeOf, tokenOf, type StoredPlaced } from '../store/places.js';
 import type { Execution } from '../store/records.js';
+import type { RetryAdvice } from '../store/retry.js';
 import { executionIn } from '../store/stored-execution.js';
-import { failedOutcome, OVERDUE_GRACE_MS, workInput } from '../worker/work-input.js';
+import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from '../worker/work-input.js';
 import { WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 
 export type ReportPurpose = {
@@ -83,12 +83,12 @@ export function workEnded(
   context: RunnerContext,
   state: RunnerState,
   attempt: AssignedAttempt,
-  result: WorkResult,
+  result: AttemptResult,
 ): void {
   const { execution } = attempt.given.value;
   if (!result.ok) {
     const outcome = failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
-    return failed(context, state, attempt, outcome, result.error);
+    return failed(context, state, attempt, outcome, result.error, result);
   }
   finish(context, state, attempt, succeeded(execution, clusterMs(context, state), result.value));
 }
@@ -128,10 +128,11 @@ function failed(
   attempt: AssignedAttempt,
   outcome: 'failed' | 'timed-out' | 'lost',
   detail: string,
+  advice?: RetryAdvice,
 ): void {
   const { execution } = attempt.given.value;
   const random = context.random('retry-jitter');
-  finish(context, state, attempt, attemptFailed(execution, outcome, clusterMs(context, state), detail, random));
+  finish(context, state, attempt, attemptFailed(execution, outcome, clusterMs(context, state), detail, random, advice));
 }
 
 function finish(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, after: Execution): void {

@@ -2,7 +2,7 @@ import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
 import type { Random } from '../../runtime/ports.js';
 import type { TaskDefinition } from '../definitions/task.js';
-import { retryDelayMs } from './retry.js';
+import { untilRetryMs, type RetryAdvice } from './retry.js';
 import type { StepRun } from '../workflows/steps.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
 
@@ -64,7 +64,7 @@ export function succeeded(execution: Execution, atMs: number, result: Plain): Ex
 
 /**
  * The attempt did not succeed, or its worker is gone: back to PENDING with a backoff, or FAILED where no attempt is
- * left.
+ * left or none would help.
  */
 export function attemptFailed(
   execution: Execution,
@@ -72,10 +72,10 @@ export function attemptFailed(
   atMs: number,
   detail: string,
   random: Random,
+  advice: RetryAdvice = {},
 ): Execution {
-  const { retry } = execution.task;
-  if (execution.attempt >= retry.maxAttempts) return ended(execution, 'FAILED', outcome, atMs, detail);
-  const delayMs = retryDelayMs(retry, execution.attempt, random);
+  const delayMs = untilRetryMs(execution.task.retry, execution.attempt, advice, random);
+  if (delayMs === undefined) return ended(execution, 'FAILED', outcome, atMs, detail);
   return { ...ended(execution, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
 }
 

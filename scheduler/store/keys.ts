@@ -20,6 +20,8 @@ export const KEYS = Object.freeze({
   work: 'scheduler/work/',
   /** On which node the dispatcher is. */
   dispatcher: 'scheduler/dispatcher',
+  /** The keys of the limits whose circuit breakers are open. */
+  openBreakers: 'scheduler/open-breakers',
   /** Workers that are there; each key is attached to its worker's lease. */
   workers: 'scheduler/workers/',
   /** Runs of workflows that wait for their time, under it. */

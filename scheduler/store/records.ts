@@ -136,6 +136,9 @@ export const announcementType = t.object({
 });
 export type Announcement = Infer<typeof announcementType>;
 
+/** The keys of the limits whose circuit breakers are open. */
+export const openBreakersType = t.array(t.string);
+
 /** A record with the revision of its last change, the operand of every compare-and-set. */
 export interface Stored<T> {
   readonly value: T;

@@ -12,7 +12,8 @@
  *   limit, and wait in queues.
  * - 6: steps of workflows may say what undoes them, and run for each element of a list.
  * - 7: executions, and the transactions and snapshots of the embedded store, are packed (`PACKING_VERSION`); a door asks
- *   the dispatcher for many slots at once.
+ *   the dispatcher for many slots at once; tasks may name classes of failures and have a circuit breaker; executions may
+ *   belong to a trace.
  */
 export const NEWEST_VERSION = 7;
 /** From these on. */
@@ -21,3 +22,5 @@ export const DEFINITIONS_VERSION = 4;
 export const WORKFLOWS_VERSION = 5;
 export const QUEUES_VERSION = 5;
 export const COMPOSING_VERSION = 6;
+export const FAILURES_VERSION = 7;
+export const TRACING_VERSION = 7;

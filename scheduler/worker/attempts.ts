@@ -1,5 +1,4 @@
 import type { OperationResult } from '../../protocols/coordinator/index.js';
-import type { WorkResult } from '../../runtime/ports.js';
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
 import { observed } from '../observations.js';
@@ -13,7 +12,7 @@ import { clusterMs } from '../clock/cluster-time-user.js';
 import { executionIn } from '../store/stored-execution.js';
 import { isLeaseAlive, type WorkerLease } from './leases.js';
 import { OPEN_MIRROR, type RunningAttempt, type WorkerContext, type WorkerState } from './state.js';
-import { failedOutcome, OVERDUE_GRACE_MS, workInput } from './work-input.js';
+import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from './work-input.js';
 
 export interface AttemptPurpose {
   readonly kind: 'claim' | 'report';
@@ -114,14 +113,14 @@ export function workEnded(
   context: WorkerContext,
   state: WorkerState,
   attempt: RunningAttempt,
-  result: WorkResult,
+  result: AttemptResult,
 ): void {
   const { execution } = attempt;
   const nowMs = clusterMs(context, state);
   const outcome = failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
   const after = result.ok
     ? succeeded(execution, nowMs, result.value)
-    : attemptFailed(execution, outcome, nowMs, result.error, context.random('retry-jitter'));
+    : attemptFailed(execution, outcome, nowMs, result.error, context.random('retry-jitter'), result);
   finish(context, state, attempt, after);
 }
 

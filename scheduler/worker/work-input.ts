@@ -1,6 +1,8 @@
+import type { WorkResult } from '../../runtime/ports.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { executorType, simulateType, type TaskDefinition } from '../definitions/task.js';
 import type { Execution } from '../store/records.js';
+import type { RetryAdvice } from '../store/retry.js';
 import { stepEndType } from '../workflows/steps.js';
 
 /**
@@ -13,6 +15,9 @@ export const OVERDUE_GRACE_MS = 1_000;
 export function failedOutcome({ timeoutMs }: TaskDefinition, tookMs: number): 'failed' | 'timed-out' {
   return tookMs < timeoutMs ? 'failed' : 'timed-out';
 }
+
+/** What an executor at the edge answers. */
+export type AttemptResult = WorkResult & RetryAdvice;
 
 /** What an executor at the edge is given. The fencing token goes with every effect that it has. */
 export const workInputType = t.object({

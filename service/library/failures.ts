@@ -1,3 +1,5 @@
+import { PERMANENT_FAILURE } from '../../scheduler/definitions/failure-classes.js';
+
 /** The scheduler refuses a task as it is, and says why. Nothing was submitted. */
 export class TaskRejected extends Error {
   override readonly name = 'TaskRejected';
@@ -26,6 +28,23 @@ export class SchedulerUnavailable extends Error {
   constructor(
     message: string,
     readonly mayHaveHappened: boolean,
+  ) {
+    super(message);
+  }
+}
+
+/** For a handler to throw where another attempt would not help: the run has failed at once. */
+export class PermanentFailure extends Error {
+  override readonly name = PERMANENT_FAILURE;
+}
+
+/** For a handler to throw where the next attempt is to wait at least `retryAfterMs` milliseconds, up to a day. */
+export class RetryLater extends Error {
+  override readonly name = 'RetryLater';
+
+  constructor(
+    message: string,
+    readonly retryAfterMs: number,
   ) {
     super(message);
   }

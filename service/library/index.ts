@@ -11,4 +11,4 @@ export type { Run } from './runs.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
 export type { StartLimit } from '../../scheduler/index.js';
-export { SchedulerUnavailable, TaskFailed, TaskRejected } from './failures.js';
+export { PermanentFailure, RetryLater, SchedulerUnavailable, TaskFailed, TaskRejected } from './failures.js';

@@ -1,8 +1,9 @@
 import { isTerminal, schedulerObservation, type Execution } from '../../scheduler/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
-import type { SchedulerReply, SchedulerClient } from '../scheduler/scheduler-client.js';
+import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskFailed } from './failures.js';
+import { retryRun, taken } from './submitting.js';
 
 /** One submission, from whichever process it came. */
 export interface Run<Result> {
@@ -17,6 +18,11 @@ export interface Run<Result> {
    * Ends it. An attempt that runs is told by its signal, and may have had its effect. False where it has ended already.
    */
   cancel(): Promise<boolean>;
+  /**
+   * Runs it again after its end, as a new run with an idempotency key of its own; with `input` in place of what it had. A
+   * workflow goes on from the step that failed. Rejects with `TaskRejected` where it has not ended or is no longer known.
+   */
+  retry(changes?: { readonly input?: unknown }): Promise<Run<Result>>;
 }
 
 /** Another process may have ended a run, of which this one hears nothing: it looks soon, and then ever more seldom. */
@@ -32,7 +38,12 @@ export class Runs {
   constructor(private readonly client: () => SchedulerClient) {}
 
   of<Result>(id: string): Run<Result> {
-    return { id, result: async () => (await this.#ended(id)) as Result, cancel: () => this.#cancel(id) };
+    return {
+      id,
+      result: async () => (await this.#ended(id)) as Result,
+      cancel: () => this.#cancel(id),
+      retry: async ({ input } = {}) => this.of(await retryRun(this.client, id, input)),
+    };
   }
 
   /** What this process observes of its own work ends the waiting at once. */
@@ -92,12 +103,6 @@ export class Runs {
     const reply = await this.client().ask({ type: 'cancel', executionId });
     return taken(reply).type === 'cancelled';
   }
-}
-
-/** What the scheduler answered. Throws SchedulerUnavailable where it did not. */
-export function taken(reply: SchedulerReply): Extract<SchedulerReply, { ok: true }>['result'] {
-  if (!reply.ok) throw new SchedulerUnavailable(reply.error, reply.mayHaveHappened);
-  return reply.result;
 }
 
 function resultOf({ executionId, state, result, history, steps }: Execution): Execution['result'] {

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { copyIfPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../runtime/data.js';
+import type { SchedulerRequest } from '../../scheduler/api/messages.js';
 import { LIMITS, type TaskDefinition } from '../../scheduler/index.js';
-import type { SchedulerClient } from '../scheduler/scheduler-client.js';
+import type { SchedulerClient, SchedulerReply } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
-import { taken } from './runs.js';
 
 /** How often a submission is sent of which nobody knows whether it was taken. Its id makes it one. */
 const TRIES = 3;
@@ -18,18 +18,33 @@ function nextSubmissionId(): string {
 }
 
 /** Hands a task in. Answers the id of the execution, '' for a schedule. */
-export async function submitTask(client: () => SchedulerClient, task: TaskDefinition): Promise<string> {
-  const submissionId = nextSubmissionId();
+export function submitTask(client: () => SchedulerClient, task: TaskDefinition): Promise<string> {
+  return handIn(client, task.id, { type: 'submit', submissionId: nextSubmissionId(), task });
+}
+
+/** Has an execution run again. Answers the id of the new one. */
+export function retryRun(client: () => SchedulerClient, executionId: string, input: unknown): Promise<string> {
+  const changes = input === undefined ? {} : { input: plainOf(input) };
+  return handIn(client, executionId, { type: 'retry-run', submissionId: nextSubmissionId(), executionId, ...changes });
+}
+
+async function handIn(client: () => SchedulerClient, name: string, request: SchedulerRequest): Promise<string> {
   for (let triesLeft = TRIES; ; triesLeft--) {
     try {
-      const answer = taken(await client().ask({ type: 'submit', submissionId, task }));
+      const answer = taken(await client().ask(request));
       if (answer.type === 'accepted') return answer.executionId;
-      const reason = answer.type === 'rejected' ? answer.reason : `the scheduler answered ${answer.type}`;
-      throw new TaskRejected(`${task.id}: ${reason}`);
+      const reason = 'reason' in answer ? answer.reason : `the scheduler answered ${answer.type}`;
+      throw new TaskRejected(`${name}: ${reason}`);
     } catch (error) {
       if (!(error instanceof SchedulerUnavailable) || !error.mayHaveHappened || triesLeft === 1) throw error;
     }
   }
+}
+
+/** What the scheduler answered. Throws SchedulerUnavailable where it did not. */
+export function taken(reply: SchedulerReply): Extract<SchedulerReply, { ok: true }>['result'] {
+  if (!reply.ok) throw new SchedulerUnavailable(reply.error, reply.mayHaveHappened);
+  return reply.result;
 }
 
 /** The input as the scheduler keeps it: a copy. */

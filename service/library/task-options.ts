@@ -29,7 +29,7 @@ export interface TaskOptions {
   readonly priority?: number;
   /**
    * Of all that name the same key, a customer, say, or a host, at most `atOnce` run at once in the whole cluster, and at
-   * most `starts` begin in any `perMs`.
+   * most `starts` begin in any `perMs`. With a `breaker` they wait while one after the other fails.
    */
   readonly limit?: StartLimit;
 }
@@ -111,7 +111,7 @@ function requireKnown(options: object, known: object): void {
 
 export function requireTaskOptions(options: TaskOptions): void {
   requireKnown(options, TASK_OPTIONS);
-  requireKnown(options.retry ?? {}, DEFAULT_RETRY);
+  requireKnown(options.retry ?? {}, { ...DEFAULT_RETRY, never: true, later: true, atOnce: true });
 }
 
 /** A task as the scheduler knows it, which calls the handler of that name. */

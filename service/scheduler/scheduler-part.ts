@@ -37,7 +37,10 @@ export async function schedulerPart(
       dedupeKeyCount: config.history.dedupeKeyCount,
     }),
     work: (host) => (router = routerOf(config, functions, host, failures)),
-    observed: (record) => logNotUnderstood(log, record),
+    observed(record) {
+      logNotUnderstood(log, record);
+      logBreaker(log, record);
+    },
     started(node: RunningNode) {
       if (file === undefined) return;
       client = new SchedulerClient(node);
@@ -58,4 +61,10 @@ function logNotUnderstood(log: Log, record: ObservedRecord): void {
   const { type, taskId, reason } = schedule;
   const remedy = 'run the Node here that the other members run; they plan this schedule meanwhile';
   log('warn', type, { task: taskId, reason, remedy });
+}
+
+function logBreaker(log: Log, record: ObservedRecord): void {
+  const change = schedulerObservation(record, 'breaker-opened', 'breaker-closed');
+  if (change !== undefined)
+    log(change.type === 'breaker-opened' ? 'warn' : 'info', change.type, { limit: change.limitKey });
 }

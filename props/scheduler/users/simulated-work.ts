@@ -1,5 +1,6 @@
 import type { Plain } from '../../../runtime/data.js';
 import { SINK_ACTOR, type SinkMessage, type WorkInput } from '../../../scheduler/index.js';
+import type { AttemptResult } from '../../../scheduler/worker/work-input.js';
 import type { SimulatedWork, SimulatedWorkOutcome } from '../../../sim/scenario.js';
 
 /** The node of the simulated sink. */
@@ -13,7 +14,8 @@ export function simulateTaskWork({ input, random }: SimulatedWork): SimulatedWor
   const code = work.attempt <= failFirst ? Math.max(1, exitCode) : exitCode;
   if (code !== 0) {
     const error = `exit code ${code}`;
-    return { durationMs, result: { ok: false, error, mayHaveHappened: false } };
+    const result: AttemptResult = { ok: false, error, mayHaveHappened: false, classes: [String(code)] };
+    return { durationMs, result };
   }
   const value: Plain = { exitCode: code };
   const effects = effect ? [{ to: `${SINK_NODE}/${SINK_ACTOR}`, message: effectOf(work) }] : [];

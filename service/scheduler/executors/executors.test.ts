@@ -170,7 +170,7 @@ describe('shell work', () => {
   it('fails with its code and its last words', async () => {
     router.start(1, 'shell', shell('echo first; echo no such table >&2; exit 4'));
     const error = 'exit code 4: no such table\nfirst\nno such table';
-    expect(await resultOf(1)).toEqual({ ok: false, error, mayHaveHappened: true });
+    expect(await resultOf(1)).toEqual({ ok: false, error, mayHaveHappened: true, classes: ['4'] });
     router.start(2, 'shell', shell('echo no such table; exit 4'));
     expect(await resultOf(2)).toMatchObject({ error: 'exit code 4: no such table' });
   });
@@ -228,7 +228,12 @@ describe('function work', () => {
     [
       'broken',
       null,
-      { ok: false, error: expect.stringMatching(/^out of paper\n.*\n +at .*test/), mayHaveHappened: true },
+      {
+        ok: false,
+        error: expect.stringMatching(/^out of paper\n.*\n +at .*test/),
+        mayHaveHappened: true,
+        classes: ['Error'],
+      },
     ],
     ['obscure', null, { ok: false, error: '[Object: null prototype] {}', mayHaveHappened: true }],
     ['odd', null, { ok: false, error: expect.stringContaining('cannot be kept'), mayHaveHappened: true }],

@@ -1,13 +1,13 @@
 import { pathToFileURL } from 'node:url';
 import { copyIfPlain, copyPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../../runtime/data.js';
 import { NodeSetupError } from '../../../runtime/node/index.js';
-import type { WorkResult } from '../../../runtime/ports.js';
-import type { WorkInput } from '../../../scheduler/worker/work-input.js';
+import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
 import type { StepEnd } from '../../../scheduler/workflows/steps.js';
 import type { Executor, RunningWork } from './executor.js';
 import { failureText, overdueReason } from './failure-text.js';
 import { runUserCode, thrownDetail, thrownText, type CodeOwner } from '../../node/user-code.js';
+import { adviceOfError } from './retry-advice.js';
 
 /** What a function of a task is told besides its input. */
 export interface FunctionContext {
@@ -48,7 +48,7 @@ export class FunctionExecutor implements Executor {
     private readonly lamport: () => number,
   ) {}
 
-  run(input: WorkInput, done: (result: WorkResult) => void): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
     const { executor } = input;
     const name = executor.kind === 'function' ? executor.name : '';
     const given = executor.kind === 'function' ? executor.input : null;
@@ -96,7 +96,7 @@ class FunctionAttempt implements CodeOwner {
   constructor(
     functionName: string,
     { taskId, executionId, attempt }: WorkInput,
-    private readonly done: (result: WorkResult) => void,
+    private readonly done: (result: AttemptResult) => void,
   ) {
     this.name = `function ${functionName}, task ${taskId}, execution ${executionId}, attempt ${attempt}`;
   }
@@ -129,11 +129,11 @@ class FunctionAttempt implements CodeOwner {
     this.#tellFunction('the attempt was given up');
   }
 
-  async #resultOf(task: () => unknown): Promise<WorkResult> {
+  async #resultOf(task: () => unknown): Promise<AttemptResult> {
     try {
       return judge((await runUserCode(this, task)) ?? null);
     } catch (error) {
-      return failure(thrownText(error), thrownDetail(error));
+      return { ...failure(thrownText(error), thrownDetail(error)), ...adviceOfError(error) };
     }
   }
 
@@ -144,19 +144,19 @@ class FunctionAttempt implements CodeOwner {
     if (abort !== undefined) runUserCode(this, () => abort.abort(new Error(reason)));
   }
 
-  #end(result: WorkResult): void {
+  #end(result: AttemptResult): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.done(result);
   }
 }
 
-function failure(reason: string, detail = ''): WorkResult {
+function failure(reason: string, detail = ''): AttemptResult {
   return { ok: false, error: failureText(reason, detail), mayHaveHappened: true };
 }
 
 /** The result is a copy: the function may keep what it answered, and change it. */
-function judge(value: unknown): WorkResult {
+function judge(value: unknown): AttemptResult {
   const copy = copyIfPlain(value);
   if (copy !== NOT_PLAIN) return { ok: true, value: withinLength(copy as Plain) };
   const fault = findNotPlain(value, 'result');

@@ -77,11 +77,33 @@ describe('the request of a task', () => {
   });
 
   it.each([
-    ['/500', ['2xx'], { ok: false, error: 'answered 500 Internal Server Error\nsaid 500', mayHaveHappened: true }],
+    [
+      '/500',
+      ['2xx'],
+      {
+        ok: false,
+        error: 'answered 500 Internal Server Error\nsaid 500',
+        mayHaveHappened: true,
+        classes: ['500', '5xx'],
+      },
+    ],
     ['/409', ['2xx', '409'], { ok: true, value: { status: 409, output: 'said 409' } }],
-    ['/302', ['2xx'], { ok: false, error: 'answered 302 Found /elsewhere\nsaid 302', mayHaveHappened: true }],
+    [
+      '/302',
+      ['2xx'],
+      { ok: false, error: 'answered 302 Found /elsewhere\nsaid 302', mayHaveHappened: true, classes: ['302', '3xx'] },
+    ],
     ['/302', ['3xx'], { ok: true, value: { status: 302, output: 'said 302' } }],
-    ['/cut', ['2xx'], { ok: false, error: expect.stringContaining('no answer: '), mayHaveHappened: true }],
+    [
+      '/cut',
+      ['2xx'],
+      {
+        ok: false,
+        error: expect.stringContaining('no answer: '),
+        mayHaveHappened: true,
+        classes: ['ECONNRESET', 'Error'],
+      },
+    ],
   ])('to %s, done with %j, ends as that says', async (path, done, expected) => {
     expect(await asked({ url: origin + path, done }).result).toEqual(expected);
   });

@@ -1,12 +1,12 @@
 import { request as requestPlain, type IncomingMessage } from 'node:http';
 import { request as requestSecure } from 'node:https';
-import type { WorkResult } from '../../../runtime/ports.js';
 import { countsAsDone, type HttpRequest } from '../../../scheduler/definitions/http-request.js';
-import type { WorkInput } from '../../../scheduler/worker/work-input.js';
+import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
 import type { Executor, RunningWork } from './executor.js';
 import { failureText, overdueReason } from './failure-text.js';
 import { OutputTail } from './output-tail.js';
+import { adviceOfAnswer, adviceOfError } from './retry-advice.js';
 
 export interface HttpOptions {
   /** Origins that requests may go to; `*` for all. */
@@ -30,7 +30,7 @@ const NEVER_SENT =
 export class HttpExecutor implements Executor {
   constructor(private readonly options: HttpOptions) {}
 
-  run(input: WorkInput, done: (result: WorkResult) => void): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
     const { executor } = input;
     if (executor.kind !== 'http') throw new TypeError(`a request was expected, not ${executor.kind}`);
     const url = new URL(executor.url);
@@ -62,19 +62,19 @@ async function ask(
   input: WorkInput,
   maxOutputBytes: number,
   signal: AbortSignal,
-): Promise<WorkResult> {
+): Promise<AttemptResult> {
   try {
     const answer = await send(url, asked, input, signal);
     const output = await readEnd(answer, maxOutputBytes);
     const status = answer.statusCode ?? 0;
     if (countsAsDone(asked, status)) return { ok: true, value: { status, output } };
     const said = [`answered ${status}`, answer.statusMessage, answer.headers.location].filter(Boolean).join(' ');
-    return { ok: false, error: failureText(said, output), mayHaveHappened: true };
+    return { ok: false, error: failureText(said, output), mayHaveHappened: true, ...adviceOfAnswer(answer) };
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
     const mayHaveHappened = !NEVER_SENT.test(code);
     const reason = `${mayHaveHappened ? DOUBT.noAnswer : 'nobody was asked: '}${message || code}`;
-    return { ok: false, error: failureText(reason, ''), mayHaveHappened };
+    return { ok: false, error: failureText(reason, ''), mayHaveHappened, ...adviceOfError(error) };
   }
 }
 

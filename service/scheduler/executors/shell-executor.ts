@@ -1,7 +1,6 @@
 import type { Plain } from '../../../runtime/data.js';
-import type { WorkResult } from '../../../runtime/ports.js';
 import { variableOf } from '../../../scheduler/definitions/step-faults.js';
-import type { WorkInput } from '../../../scheduler/worker/work-input.js';
+import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
 import type { Executor, RunningWork } from './executor.js';
 import { failureText, overdueReason } from './failure-text.js';
@@ -26,7 +25,7 @@ export interface ShellOptions {
 export class ShellExecutor implements Executor {
   constructor(private readonly options: ShellOptions) {}
 
-  run(input: WorkInput, done: (result: WorkResult) => void): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
     const { directory, maxOutputBytes, killGraceMs } = this.options;
     const command = input.executor.kind === 'shell' ? input.executor.command : '';
     const shell = new ShellProcess(
@@ -88,11 +87,16 @@ function withoutNul(text: string): string {
   return text.replaceAll('\0', '');
 }
 
-function resultOf({ exitCode, signal, startError, output }: ShellOutcome): WorkResult {
+function resultOf({ exitCode, signal, startError, output }: ShellOutcome): AttemptResult {
   if (startError !== undefined) return { ok: false, error: `cannot start: ${startError}`, mayHaveHappened: false };
   if (exitCode === 0) return { ok: true, value: { exitCode, output } };
   const how = exitCode === null ? `${DOUBT.endedBySignal}${signal ?? 'a signal'}` : `exit code ${exitCode}`;
   const last = output.trimEnd().split('\n').at(-1) ?? '';
   const reason = last === '' ? how : `${how}: ${last}`;
-  return { ok: false, error: failureText(reason, output), mayHaveHappened: true };
+  return {
+    ok: false,
+    error: failureText(reason, output),
+    mayHaveHappened: true,
+    classes: [String(exitCode ?? signal)],
+  };
 }

@@ -1,0 +1,93 @@
+import type { TaskDefinition } from '../../scheduler/index.js';
+import type { Lookout, Monitor, Properties } from '../../sim/properties/property.js';
+import type { Setup } from '../../sim/setup.js';
+import { watching } from '../watching.js';
+import { leastTrueMs } from './rates.js';
+import { tasksOf } from './users/workload.js';
+
+/** Finds the task of an execution that was submitted without a dedupe key. */
+function taskFinder(setup: Setup): (executionId: string) => TaskDefinition | undefined {
+  const tasks = tasksOf(setup);
+  return (executionId) => tasks.get(executionId.slice(0, executionId.indexOf('=')));
+}
+
+/** A failure ends its execution if it is the last attempt's or its task names it under `never`, and only then. */
+function failuresRetriedByClass(setup: Setup): Monitor {
+  const taskOf = taskFinder(setup);
+  return watching(['attempt-reported'], ({ executionId, attempt, outcome, state }) => {
+    const task = taskOf(executionId);
+    if (task === undefined || outcome !== 'failed') return undefined;
+    const { never = [], maxAttempts } = task.retry;
+    const expected = never.includes(String(task.simulate.exitCode)) || attempt === maxAttempts ? 'FAILED' : 'PENDING';
+    return state === expected ? undefined : `${executionId} is ${state} after attempt ${attempt}, not ${expected}`;
+  });
+}
+
+/**
+ * While a breaker is open, attempts are given out a pause apart. That binds the dispatcher that opened it and, once the
+ * store knows, all later ones. What a deposed dispatcher still sends the store refuses, so it is not judged.
+ */
+function openBreakersHold(setup: Setup): Monitor {
+  const taskOf = taskFinder(setup);
+  const open = new Map<string, { sinceMs: number; isStored: boolean }>();
+  const tokens = new Map<string, number>();
+  let newest = 0;
+  const types = [
+    'dispatcher-active',
+    'breaker-opened',
+    'breaker-closed',
+    'breakers-stored',
+    'paced-start-sent',
+  ] as const;
+  return watching(types, (fact, { node, atUs }) => {
+    const atMs = atUs / 1000;
+    if (fact.type === 'dispatcher-active') tokens.set(node, fact.token);
+    if (fact.type === 'breaker-closed') open.delete(fact.limitKey);
+    if ((tokens.get(node) ?? 0) < newest) return undefined;
+    if (fact.type === 'dispatcher-active') {
+      newest = fact.token;
+      for (const [key, { isStored }] of open) if (!isStored) open.delete(key);
+    }
+    if (fact.type === 'breaker-opened') open.set(fact.limitKey, { sinceMs: atMs, isStored: false });
+    if (fact.type === 'breakers-stored') for (const [key, breaker] of open) breaker.isStored = fact.open.includes(key);
+    if (fact.type !== 'paced-start-sent') return undefined;
+    const { key = '', breaker: rule } = taskOf(fact.executionId)?.limit ?? {};
+    const breaker = open.get(key);
+    if (breaker === undefined || rule === undefined) return undefined;
+    const pausedMs = atMs - breaker.sinceMs;
+    breaker.sinceMs = atMs;
+    if (pausedMs >= leastTrueMs(rule.pauseMs)) return undefined;
+    return `breaker ${key} is open, and ${node} gave out ${fact.executionId} after ${Math.floor(pausedMs)} ms of a pause of ${rule.pauseMs}`;
+  });
+}
+
+/** A breaker stays open before what never succeeds. */
+function breakersCloseBySuccess(setup: Setup): Monitor {
+  const tasks = [...tasksOf(setup).values()];
+  return watching(['breaker-closed'], ({ limitKey }, { node }) => {
+    const canSucceed = tasks.some(({ limit, simulate }) => limit?.key === limitKey && simulate.exitCode === 0);
+    return canSucceed ? undefined : `${node} closed breaker ${limitKey}, behind which every attempt fails`;
+  });
+}
+
+function breakerClosedBySuccessor(): Lookout {
+  const openers = new Map<string, string>();
+  return watching(['breaker-opened', 'breaker-closed'], ({ type, limitKey }, { node }) => {
+    if (type === 'breaker-opened') openers.set(limitKey, node);
+    return openers.get(limitKey) !== node;
+  });
+}
+
+/** What holds of the scheduler in general, and of failures besides. */
+export function withFailureProperties({ always, eventually }: Properties): Properties {
+  return {
+    always: {
+      ...always,
+      'failures-retried-by-class': failuresRetriedByClass,
+      'open-breakers-hold': openBreakersHold,
+      'breakers-close-by-success': breakersCloseBySuccess,
+    },
+    eventually,
+    sometimes: { 'breaker-closed-by-successor': breakerClosedBySuccessor },
+  };
+}

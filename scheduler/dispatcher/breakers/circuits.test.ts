@@ -1,0 +1,31 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { CIRCUITS_MAX, countFailure, countSuccess, openKeysOf, untilProbeMs, type Circuits } from './circuits.js';
+
+test('a breaker is open just while the last so many attempts have all failed, and tells each change once', () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 4 }), fc.array(fc.boolean(), { maxLength: 40 }), (failures, outcomes) => {
+      const circuits: Circuits = new Map();
+      const rule = { failures, pauseMs: 100 };
+      let wasOpen = false;
+      outcomes.forEach((succeeds, n) => {
+        const changes = succeeds ? countSuccess(circuits, 'k') : countFailure(circuits, 'k', rule, n);
+        const isOpen = n - outcomes.lastIndexOf(true, n) >= failures;
+        const change = isOpen ? 'breaker-opened' : 'breaker-closed';
+        expect(changes.map(({ type }) => type)).toEqual(isOpen === wasOpen ? [] : [change]);
+        expect(untilProbeMs(circuits.get('k'), rule, 0, n + 30)).toBe(isOpen ? 70 : 0);
+        expect(untilProbeMs(circuits.get('k'), rule, 1, n + 300)).toBe(isOpen ? Infinity : 0);
+        wasOpen = isOpen;
+      });
+    }),
+  );
+});
+
+test('of too many breakers that which failed longest ago is closed', () => {
+  const circuits: Circuits = new Map();
+  const fail = (key: number) => countFailure(circuits, `k${key}`, { failures: 1, pauseMs: 100 }, 0);
+  for (let key = 0; key < CIRCUITS_MAX; key++) fail(key);
+  fail(0);
+  expect(fail(CIRCUITS_MAX)).toContainEqual({ type: 'breaker-closed', limitKey: 'k1' });
+  expect(openKeysOf(circuits)).toHaveLength(CIRCUITS_MAX);
+});

@@ -1,0 +1,89 @@
+import { readStore, type Settled } from '../../../protocols/recipes/client/client.js';
+import type { Change } from '../../../protocols/recipes/client/mirror.js';
+import type { BreakerChanged } from '../../observations.js';
+import { findExecution, readingOf } from '../../store/finding.js';
+import { decodePlaced } from '../../store/places.js';
+import type { Execution } from '../../store/records.js';
+import { limitOf } from '../limits.js';
+import { releaseQueues } from '../queues.js';
+import type { DispatcherContext, DispatcherState } from '../state.js';
+import { countFailure, countSuccess, type Circuits } from './circuits.js';
+import { knowsBreakers, storeBreakers } from './stored.js';
+
+/*
+ * The dispatcher sees that an attempt has left its worker, but not how it ended. Of those with a breaker it reads that, and
+ * until then they count as under way.
+ */
+
+export type OutcomePurpose = {
+  readonly kind: 'read-outcome';
+  readonly executionId: string;
+  readonly attempt: number;
+  readonly limitKey: string;
+  readonly triesLeft: number;
+};
+
+/** An execution may change its place between two readings. An outcome that is not found by then is not counted. */
+const TRIES = 5;
+
+/** Takes changes of what the workers hold. */
+export function readOutcomes(context: DispatcherContext, state: DispatcherState, changes: readonly Change[]): void {
+  for (const { before, after } of changes) {
+    const entry = before ?? after;
+    const limit = entry && limitOf(entry);
+    if (limit?.breaker === undefined || !knowsBreakers(context, state, limit.key)) continue;
+    const ended = before && decodePlaced(before)?.value.execution;
+    if (ended === undefined) continue;
+    const { executionId, attempt } = ended;
+    countUnread(state, limit.key, 1);
+    const purpose: OutcomePurpose = {
+      kind: 'read-outcome',
+      executionId,
+      attempt,
+      limitKey: limit.key,
+      triesLeft: TRIES,
+    };
+    readStore(context, state.store, readingOf(executionId), purpose);
+  }
+}
+
+export function outcomeRead(
+  context: DispatcherContext,
+  state: DispatcherState,
+  purpose: OutcomePurpose,
+  settled: Settled,
+): void {
+  const { executionId, limitKey, triesLeft } = purpose;
+  const { execution, movedTo } = findExecution(settled.kind === 'failed' ? [] : settled.results);
+  if (movedTo !== undefined && triesLeft > 0) {
+    return readStore(context, state.store, readingOf(executionId, movedTo), { ...purpose, triesLeft: triesLeft - 1 });
+  }
+  const changes = execution === undefined ? [] : count(state.breakers.circuits, execution, purpose, context.nowMs());
+  for (const change of changes) context.observe(change);
+  state.breakers.hasChanged ||= changes.length > 0;
+  storeBreakers(context, state);
+  countUnread(state, limitKey, -1);
+  releaseQueues(state.queues, [limitKey]);
+}
+
+/** A lost worker, a cancellation and a failure that is never retried say nothing of what the work reaches out to. */
+function count(
+  circuits: Circuits,
+  execution: Execution,
+  { attempt, limitKey }: OutcomePurpose,
+  nowMs: number,
+): readonly BreakerChanged[] {
+  const { task, history, state } = execution;
+  const outcome = history[attempt - 1]?.outcome;
+  if (outcome === 'succeeded') return countSuccess(circuits, limitKey);
+  const rule = task.limit?.breaker;
+  const isPermanent = state === 'FAILED' && attempt === history.length && attempt < task.retry.maxAttempts;
+  const counts = outcome === 'timed-out' || (outcome === 'failed' && !isPermanent);
+  return counts && rule !== undefined ? countFailure(circuits, limitKey, rule, nowMs) : [];
+}
+
+function countUnread({ breakers: { unread } }: DispatcherState, limitKey: string, change: 1 | -1): void {
+  const left = (unread.get(limitKey) ?? 0) + change;
+  if (left > 0) unread.set(limitKey, left);
+  else unread.delete(limitKey);
+}

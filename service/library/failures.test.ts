@@ -1,0 +1,83 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { PermanentFailure, RetryLater, Scheduler } from './index.js';
+
+const HOUR_MS = 3_600_000;
+const folder = mkdtempSync(join(tmpdir(), 'orrery-failures-'));
+const logged: string[] = [];
+const scheduler = new Scheduler({
+  folder,
+  log: (_level, message, fields) => logged.push(`${message} ${String(fields?.['limit'])}`),
+});
+const idle = scheduler.handle('idle', () => null);
+beforeAll(() => scheduler.start());
+afterAll(async () => {
+  await scheduler.close();
+  rmSync(folder, { recursive: true });
+});
+
+class NoSuchCustomer extends Error {}
+const reset = Object.assign(new TypeError('reset'), { code: 'ECONNRESET' });
+
+it.each([
+  ['permanent', new PermanentFailure('no'), {}, 1],
+  ['by-class', new NoSuchCustomer('no'), { never: ['NoSuchCustomer'] }, 1],
+  ['by-another-class', new Error('no'), { never: ['NoSuchCustomer'] }, 3],
+  ['code-before-name', reset, { never: ['TypeError'], later: ['ECONNRESET'] }, 3],
+  ['at-once', reset, { atOnce: ['ECONNRESET'], initialMs: HOUR_MS, maxMs: HOUR_MS }, 3],
+  ['no-error-at-all', null, { never: ['Error'] }, 3],
+])('a failure is tried as often as its class says: %s', async (name, thrown, retry, expected) => {
+  let attempts = 0;
+  const fail = (): never => {
+    attempts++;
+    throw thrown as Error;
+  };
+  const run = await scheduler.handle(name, fail, { retry: { maxAttempts: 3, initialMs: 1, ...retry } }).submit(null);
+  await expect(run.result()).rejects.toMatchObject({ state: 'FAILED' });
+  expect(attempts).toBe(expected);
+});
+
+/** Whatever was due before has had its turn. */
+async function letOthersRun(): Promise<void> {
+  await (await idle.submit(null, { delayMs: 300 })).result();
+}
+
+it('a handler that asks for an hour is left alone', async () => {
+  let attempts = 0;
+  const busy = (): never => {
+    attempts++;
+    throw new RetryLater('busy', HOUR_MS);
+  };
+  await scheduler.handle('busy', busy, { retry: { initialMs: 1, maxMs: 1 } }).submit(null);
+  await letOthersRun();
+  expect(attempts).toBe(1);
+});
+
+it('what has failed runs again, as it was or with another input; what has not ended does not', async () => {
+  const root = scheduler.handle('root', (n: number) => {
+    if (n < 0) throw new PermanentFailure(`${n} has no root`);
+    return Math.sqrt(n);
+  });
+  const run = await root.submit(-4, { key: 'once' });
+  await expect(run.result()).rejects.toThrow('-4 has no root');
+  await expect((await run.retry()).result()).rejects.toThrow('-4 has no root');
+  expect(await (await run.retry({ input: 4 })).result()).toBe(2);
+  await expect(run.retry({ input: 'x'.repeat(500_000) })).rejects.toThrow('input: takes more than');
+  await expect((await root.submit(1, { delayMs: HOUR_MS })).retry()).rejects.toThrow('no such run that has ended');
+});
+
+it('an open breaker saves the attempts of what waits, and holds up no other key', async () => {
+  let attempts = 0;
+  const call = scheduler.handle('call', (isDown: boolean) => {
+    if (isDown) throw new Error(`down at attempt ${++attempts}`);
+    return 'up';
+  });
+  const behind = (key: string) => ({ limit: { key, atOnce: 1, breaker: { failures: 3, pauseMs: HOUR_MS } } });
+  await call.submitMany(Array<boolean>(20).fill(true), behind('down'));
+  await expect.poll(() => logged, { timeout: 60_000 }).toContain('breaker-opened down');
+  expect(await (await call.submit(false, behind('up'))).result()).toBe('up');
+  await letOthersRun();
+  expect(attempts).toBe(3);
+});
