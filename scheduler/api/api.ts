@@ -20,7 +20,7 @@ import { listSchedules, schedulesSettled, type SchedulesPurpose } from './known-
 import { retryRun, retrySettled, type RetryPurpose } from './retried-run.js';
 import { changeSchedule, changeSettled, runSchedule, type ChangePurpose } from './schedule-changes.js';
 import { finishRegistration, register, type SchedulePurpose } from './schedules.js';
-import { createOne, finishSubmission, refuseMore, refuseWorkflow } from './submissions.js';
+import { createOne, createTraced, finishSubmission, refuseMore, refuseWorkflow } from './submissions.js';
 
 /** What a request to the store was made for. Plain data. */
 export type ApiPurpose =
@@ -57,7 +57,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
   },
   on: {
     ...storeHandlers<ApiState, ApiContext>(onStore),
-    submit(context, state, { submissionId, task }) {
+    submit(context, state, { submissionId, task, trace }) {
       const reason = isSubmissionKey(submissionId)
         ? findDefinitionFault(task, context.calendar)
         : `submissionId: use ${KEY_FORM}`;
@@ -72,6 +72,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
       if (awaitsVersion(context, state, submissionId, task)) return;
       if (task.schedule.kind === 'cron') register(context, state, submissionId, task);
       else if (context.nowMs() < state.store.fullUntilMs) refuseMore(context, submissionId);
+      else if (trace !== undefined) createTraced(context, state, submissionId, task, trace);
       else createOne(context, state, submissionId, task);
     },
     'cluster-time'(_context, state, { epochMs }) {

@@ -8,6 +8,7 @@ import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { slotAnswers } from '../dispatcher/slot-messages.js';
 import type { SchedulerOptions } from '../options.js';
 import { cursorType, executionStateType, executionType, type Execution } from '../store/records.js';
+import { traceHeadersType } from '../store/trace.js';
 
 /** The actor path at which a node's scheduler takes the requests of `schedulerRequests`. */
 export const SCHEDULER_ACTOR = 'scheduler';
@@ -38,9 +39,10 @@ export type KnownSchedule = Infer<typeof knownScheduleType>;
 export const schedulerRequests = messages('scheduler-request', {
   /**
    * Runs a task, or registers its schedule. A repetition with the same `submissionId`, at whatever node, or of the same
-   * task with the same dedupe key, is one submission. Answer: `accepted`, `rejected` or `scheduler-failed`.
+   * task with the same dedupe key, is one submission. The attempts of what runs once go on with `trace`.
+   * Answer: `accepted`, `rejected` or `scheduler-failed`.
    */
-  submit: { submissionId: t.string, task: taskDefinitionType },
+  submit: { submissionId: t.string, task: taskDefinitionType, trace: t.optional(traceHeadersType) },
   /** Answer: `cancelled`, `not-cancelled` or `scheduler-failed`. */
   cancel: { executionId: t.string },
   /** Answer: `shown` or `scheduler-failed`. */

@@ -51,7 +51,7 @@ export function retrySettled(
   const purpose: SubmissionPurpose = {
     kind: 'create',
     submissionId,
-    execution,
+    execution: run.trace === undefined ? execution : { ...execution, trace: run.trace },
     triesLeft: 0,
     slotFrom: null,
     replyTo,

@@ -7,8 +7,11 @@ import { dedupedExecutionId, scheduleKey, submittedExecutionId } from '../store/
 import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
 import { decodeCursor } from '../store/records.js';
 import { endedSchedule, isEnded } from '../store/schedule.js';
+import { traceIn, type TraceHeaders } from '../store/trace.js';
+import { TRACING_VERSION } from '../upgrade/versions.js';
 import { answer, answerFailure } from './answers.js';
 import { createNow } from './at-once.js';
+import { reachedVersion } from './awaited-version.js';
 import { create } from './creating.js';
 import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
 
@@ -16,17 +19,44 @@ import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
  * A task that runs once. Its execution's id follows from the dedupe key, or else from the submission. If it was a
  * schedule until now, that ends in the same transaction, so that a late repetition ends no newer one.
  */
-export function createOne(context: ApiContext, state: ApiState, submissionId: string, task: TaskDefinition): void {
+export function createOne(
+  context: ApiContext,
+  state: ApiState,
+  submissionId: string,
+  task: TaskDefinition,
+  trace?: TraceHeaders,
+): void {
   const executionId =
     task.dedupeKey === '' ? submittedExecutionId(task.id, submissionId) : dedupedExecutionId(task.id, task.dedupeKey);
   const createdMs = clusterMs(context, state);
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : 0;
   const notBeforeMs = createdMs + delayMs;
-  const execution = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
+  const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
+  const execution = trace === undefined ? created : { ...created, trace };
   const asked = { submissionId, replyTo: context.replyTo() };
   const purpose: SubmissionPurpose = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...asked };
   if (delayMs === 0) createNow(context, state, purpose);
   else create(context, state, purpose);
+}
+
+/** A new cluster goes up within this time, and its first tasks would otherwise lose their traces. */
+const TRACE_PATIENCE_MS = 5_000;
+
+/** The same with a trace. That is left out where older nodes could not read it. */
+export function createTraced(
+  context: ApiContext,
+  state: ApiState,
+  submissionId: string,
+  task: TaskDefinition,
+  trace: TraceHeaders,
+): void {
+  const reached = reachedVersion(context, state);
+  const isUnderstood = reached !== undefined && reached >= TRACING_VERSION;
+  const isYoung = context.nowMs() - state.startedMs < TRACE_PATIENCE_MS;
+  if (reached === undefined || (isYoung && !isUnderstood)) {
+    return context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
+  }
+  createOne(context, state, submissionId, task, isUnderstood ? traceIn(trace) : undefined);
 }
 
 /** The cluster goes on with what it has: only what is new waits until something has ended. */

@@ -2,6 +2,7 @@ import { t, type Infer, type Type } from '../../runtime/schema.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../definitions/task.js';
 import { stepEndType, stepRunType } from '../workflows/steps.js';
+import { traceHeadersType } from './trace.js';
 
 /** What became of one attempt. `lost`: its worker's lease ended before it could report. */
 export const attemptOutcomeType = t.oneOf('succeeded', 'failed', 'timed-out', 'lost', 'cancelled');
@@ -73,6 +74,8 @@ export const executionType = t.object({
   canBeUndone: t.optional(t.bool),
   /** Of a run whose steps are undone, or were: how that stands, and why. */
   undo: t.optional(undoingType),
+  /** The span of its submission, or of that of its run. */
+  trace: t.optional(traceHeadersType),
 });
 export type Execution = Infer<typeof executionType>;
 

@@ -3,6 +3,7 @@ import { t, type Infer } from '../../runtime/schema.js';
 import { executorType, simulateType, type TaskDefinition } from '../definitions/task.js';
 import type { Execution } from '../store/records.js';
 import type { RetryAdvice } from '../store/retry.js';
+import { traceHeadersType } from '../store/trace.js';
 import { stepEndType } from '../workflows/steps.js';
 
 /**
@@ -35,6 +36,7 @@ export const workInputType = t.object({
   stepsBefore: t.optional(t.record(stepEndType)),
   /** Of a step that runs for each element of a list: the one that this is for. */
   element: t.optional(t.plain),
+  trace: t.optional(traceHeadersType),
 });
 export type WorkInput = Infer<typeof workInputType>;
 
@@ -42,11 +44,12 @@ export function workInput(execution: Execution, fencingToken: number): WorkInput
   const { executionId, attempt, nominalMs, task } = execution;
   const { id: taskId, timeoutMs, executor, simulate } = task;
   const input = { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate };
-  const { stepsBefore, element, idempotencyKey } = execution;
-  if (stepsBefore === undefined) return input;
+  const { stepsBefore, element, idempotencyKey, trace } = execution;
+  if (stepsBefore === undefined && trace === undefined) return input;
   return {
     ...input,
-    stepsBefore,
+    ...(trace === undefined ? {} : { trace }),
+    ...(stepsBefore === undefined ? {} : { stepsBefore }),
     ...(element === undefined ? {} : { element }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
   };

@@ -75,6 +75,7 @@ export function executionOf(run: Execution, part: Part, nowMs: number): Executio
   return {
     ...execution,
     stepsBefore: Object.fromEntries(ends),
+    ...(run.trace === undefined ? {} : { trace: run.trace }),
     ...(canBeUndone ? { canBeUndone } : {}),
     ...(element === undefined ? {} : { element }),
     ...(idempotencyKey === undefined || idempotencyKey === execution.executionId ? {} : { idempotencyKey }),

@@ -6,6 +6,7 @@ import {
   type SchedulerAnswer,
   type SchedulerRequest,
 } from '../../scheduler/api/messages.js';
+import { beginSpan, isTracing, outsideSpans } from '../tracing/spans.js';
 
 /** Longer than the scheduler tries by itself, so that its own, better answer comes first. */
 export const REQUEST_TIMEOUT_MS = 20_000;
@@ -56,7 +57,7 @@ export class SchedulerClient {
    * Always resolves, within `REQUEST_TIMEOUT_MS`. While the cluster has nobody to serve the request, it is asked again.
    */
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
-    return new Promise((reply) => this.#ask({ request, sinceMs: performance.now(), reply }));
+    return request.type === 'submit' && isTracing() ? this.#submitTraced(request) : this.#replyTo(request);
   }
 
   /** What still waits, and what is asked from now on, fails. */
@@ -64,6 +65,19 @@ export class SchedulerClient {
     this.#isClosed = true;
     this.#client.close();
     for (const questionId of [...this.#waiting.keys()]) this.#giveUp(questionId, 'the connection was closed');
+  }
+
+  async #submitTraced(request: Extract<SchedulerRequest, { type: 'submit' }>): Promise<SchedulerReply> {
+    const span = beginSpan('send', request.task.id, request.trace);
+    const reply = await outsideSpans(() => this.#replyTo({ ...request, ...span.headers }));
+    if (reply.ok && reply.result.type === 'accepted')
+      span.end(undefined, { 'messaging.message.id': reply.result.executionId });
+    else span.end(reply.ok ? 'the task was rejected' : reply.error);
+    return reply;
+  }
+
+  #replyTo(request: SchedulerRequest): Promise<SchedulerReply> {
+    return new Promise((reply) => this.#ask({ request, sinceMs: performance.now(), reply }));
   }
 
   #ask(asked: Omit<Waiting, 'timeout'>): void {

@@ -5,6 +5,7 @@ import type { NodeConfig } from '../node/config.js';
 import { coordinatorOf } from '../node/coordinators.js';
 import type { Log } from '../node/log.js';
 import type { NodePart } from '../node/part.js';
+import { exportTraces } from '../tracing/exporting.js';
 import { readDefinitionsFile } from './definitions-file.js';
 import { routerOf } from './executors/configured-executors.js';
 import type { WorkRouter } from './executors/executor.js';
@@ -23,6 +24,8 @@ export async function schedulerPart(
   const tasks = file === undefined ? [] : readDefinitionsFile(file, createCalendar());
   const { functions: module } = config.executors;
   const functions = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
+  // After the module of functions, which may set tracing up in a way of its own.
+  const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
   let router: WorkRouter | undefined;
   let client: SchedulerClient | undefined;
@@ -51,6 +54,7 @@ export async function schedulerPart(
       router?.stop();
       failures.close();
     },
+    stopped: flushSpans,
   };
 }
 

@@ -2,10 +2,11 @@ import { mkdirSync } from 'node:fs';
 import type { WorkHost } from '../../../runtime/node/index.js';
 import type { NodeConfig } from '../../node/config.js';
 import type { FailureLog } from '../failure-log.js';
-import { WorkRouter } from './executor.js';
+import { WorkRouter, type Executor } from './executor.js';
 import { FunctionExecutor, type TaskFunction } from './function-executor.js';
 import { HttpExecutor } from './http-executor.js';
 import { ShellExecutor } from './shell-executor.js';
+import { traced } from './traced-executor.js';
 
 /** Hands work to the executors that the configuration allows. */
 export function routerOf(
@@ -15,10 +16,11 @@ export function routerOf(
   failures: FailureLog,
 ): WorkRouter {
   const router = new WorkRouter(host.done, (work, reason) => failures.attemptFailed(work, reason));
+  const register = (kind: string, executor: Executor): void => router.register(kind, traced(executor, config.node));
   const sinkUrl = config.sink ?? '';
-  router.register('function', new FunctionExecutor(functions, sinkUrl, host.lamport));
+  register('function', new FunctionExecutor(functions, sinkUrl, host.lamport));
   const { allow, maxOutputBytes } = config.executors.http;
-  if (allow.length > 0) router.register('http', new HttpExecutor({ allow, maxOutputBytes }));
+  if (allow.length > 0) register('http', new HttpExecutor({ allow, maxOutputBytes }));
   const { enabled, directory = config.dataDirectory, ...shell } = config.executors.shell;
   mkdirSync(directory, { recursive: true });
   if (!enabled) return router;
@@ -34,6 +36,6 @@ export function routerOf(
     sinkUrl,
     lamport: host.lamport,
   });
-  router.register('shell', executor);
+  register('shell', executor);
   return router;
 }

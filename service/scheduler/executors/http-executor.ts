@@ -99,7 +99,11 @@ function send(
   return new Promise((resolve, reject) => {
     const request = url.protocol === 'https:' ? requestSecure : requestPlain;
     // A connection of its own: one that was kept may be closed by the other side just when the request comes.
-    request(url, { method, headers: { 'user-agent': 'orrery', ...headers, ...own }, signal, agent: false }, resolve)
+    request(
+      url,
+      { method, headers: { 'user-agent': 'orrery', ...input.trace, ...headers, ...own }, signal, agent: false },
+      resolve,
+    )
       .on('error', reject)
       .end(body);
   });

@@ -2,6 +2,7 @@ import type { Plain } from '../../../runtime/data.js';
 import { variableOf } from '../../../scheduler/definitions/step-faults.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
+import { traceVariables } from '../../tracing/variables.js';
 import type { Executor, RunningWork } from './executor.js';
 import { failureText, overdueReason } from './failure-text.js';
 import { ShellProcess, type ShellOutcome } from './shell-process.js';
@@ -53,6 +54,7 @@ export class ShellExecutor implements Executor {
       ORRERY_SINK_URL: this.options.sinkUrl,
       ORRERY_CLOCK: String(this.options.lamport()),
       ...stepVariables(input),
+      ...traceVariables(input.trace),
     };
   }
 }

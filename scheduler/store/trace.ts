@@ -1,0 +1,32 @@
+import { t, type Infer } from '../../runtime/schema.js';
+
+/** The place of an execution in a distributed trace: the headers of W3C Trace Context and W3C Baggage. */
+export const traceHeadersType = t.object({
+  traceparent: t.string,
+  tracestate: t.optional(t.string),
+  baggage: t.optional(t.string),
+});
+export type TraceHeaders = Infer<typeof traceHeadersType>;
+
+const TRACEPARENT = /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
+/** As much as the two specifications ask to be handed on. */
+const TRACESTATE = /^[\t -~]{1,512}$/;
+const BAGGAGE = /^[\t -~]{1,8192}$/;
+
+/** The trace that headers name, or undefined. What is malformed or too long is left out: no task fails for its trace. */
+export function traceIn({
+  traceparent,
+  tracestate,
+  baggage,
+}: Readonly<Record<string, unknown>>): TraceHeaders | undefined {
+  if (!hasForm(traceparent, TRACEPARENT)) return undefined;
+  return {
+    traceparent,
+    ...(hasForm(tracestate, TRACESTATE) ? { tracestate } : {}),
+    ...(hasForm(baggage, BAGGAGE) ? { baggage } : {}),
+  };
+}
+
+function hasForm(value: unknown, form: RegExp): value is string {
+  return typeof value === 'string' && form.test(value);
+}

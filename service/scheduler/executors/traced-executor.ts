@@ -1,0 +1,33 @@
+import type { AttemptResult } from '../../../scheduler/worker/work-input.js';
+import { beginSpan, isTracing, outsideSpans } from '../../tracing/spans.js';
+import type { Executor } from './executor.js';
+
+/** Makes each attempt a span, where the process traces. What the work wrote stays out of it: that may hold secrets. */
+export function traced(executor: Executor, node: string): Executor {
+  return {
+    run(input, done) {
+      if (!isTracing()) return executor.run(input, done);
+      const span = beginSpan('process', input.taskId, input.trace, {
+        'messaging.message.id': input.executionId,
+        'orrery.node': node,
+        'orrery.attempt': input.attempt,
+        'orrery.fencing_token': input.fencingToken,
+      });
+      const ended = (result: AttemptResult): void => {
+        if (result.ok) span.end(undefined);
+        else span.end('the attempt has failed', { 'error.type': result.classes?.[0] ?? '_OTHER' });
+        outsideSpans(() => done(result));
+      };
+      const work = span.within(() => executor.run({ ...input, ...span.headers }, ended));
+      const ending = (how: 'cancel' | 'kill' | 'expire', reason: string) => (): void => {
+        span.end(reason);
+        work[how]();
+      };
+      return {
+        cancel: ending('cancel', 'the attempt was given up'),
+        kill: ending('kill', 'the node has stopped'),
+        expire: ending('expire', 'the attempt took too long'),
+      };
+    },
+  };
+}

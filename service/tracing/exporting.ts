@@ -1,0 +1,34 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import type { NodeConfig } from '../node/config.js';
+import type { Log } from '../node/log.js';
+import { thrownText } from '../node/user-code.js';
+import { isTracing } from './spans.js';
+
+const INSTALL =
+  'npm install @opentelemetry/{api@1.9,context-async-hooks@2,core@2,resources@2,sdk-trace-base@2,exporter-trace-otlp-proto@0.223}';
+/** A collector that is down holds up the end of a node no longer. */
+const FLUSH_MS = 3_000;
+
+/**
+ * Sends spans to a collector where the environment names one, unless the user's own code has set OpenTelemetry up. Answers
+ * what sends the last of them. Neither rejects: a node works without its traces.
+ */
+export async function exportTraces({ cluster, node }: NodeConfig, log: Log): Promise<() => Promise<void>> {
+  const nothingLeft = (): Promise<void> => Promise.resolve();
+  if (!namesCollector(process.env) || isTracing()) return nothingLeft;
+  try {
+    const { exportByOtlp } = await import('./otlp.js');
+    const flush = exportByOtlp(cluster, node, (error) => log('warn', 'spans-lost', { reason: thrownText(error) }));
+    log('info', 'tracing');
+    return () => Promise.race([flush(), wait(FLUSH_MS, undefined, { ref: false })]);
+  } catch (error) {
+    log('warn', 'not-tracing', { reason: thrownText(error), remedy: INSTALL });
+    return nothingLeft;
+  }
+}
+
+function namesCollector(variables: NodeJS.ProcessEnv): boolean {
+  if (variables['OTEL_SDK_DISABLED']?.toLowerCase() === 'true' || variables['OTEL_TRACES_EXPORTER'] === 'none')
+    return false;
+  return Boolean(variables['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT'] || variables['OTEL_EXPORTER_OTLP_ENDPOINT']);
+}

@@ -1,0 +1,73 @@
+import { createRequire } from 'node:module';
+import type * as Api from '@opentelemetry/api';
+import { traceIn, type TraceHeaders } from '../../scheduler/store/trace.js';
+
+/** Undefined where the package is not installed: then traces are handed on as they came. */
+const api = loadApi();
+
+function loadApi(): typeof Api | undefined {
+  try {
+    return createRequire(import.meta.url)('@opentelemetry/api') as typeof Api;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether this process has set OpenTelemetry up, which makes it name the headers that carry a trace. */
+export function isTracing(): boolean {
+  return api !== undefined && api.propagation.fields().length > 0;
+}
+
+type Attributes = Readonly<Record<string, string | number>>;
+
+export interface OpenSpan {
+  /** What makes others go on below this span. */
+  readonly headers: { readonly trace?: TraceHeaders };
+  /** Calls code whose own spans are to be below this one. */
+  within<T>(code: () => T): T;
+  end(failure: string | undefined, attributes?: Attributes): void;
+}
+
+/**
+ * Begins a span by OpenTelemetry's conventions for messaging, where `isTracing`. Without a `parent`, a submission goes on
+ * with the span of its caller, and an attempt begins a trace.
+ */
+export function beginSpan(
+  operation: 'send' | 'process',
+  taskId: string,
+  parent: TraceHeaders | undefined,
+  attributes: Attributes = {},
+): OpenSpan {
+  const { context, propagation, trace, ROOT_CONTEXT, SpanKind, SpanStatusCode } = api!;
+  const isSent = operation === 'send';
+  const around = parent === undefined && isSent ? context.active() : propagation.extract(ROOT_CONTEXT, parent ?? {});
+  const conventional = {
+    'messaging.system': 'orrery',
+    'messaging.operation.name': operation,
+    'messaging.operation.type': operation,
+    'messaging.destination.name': taskId,
+  };
+  const options = {
+    kind: isSent ? SpanKind.PRODUCER : SpanKind.CONSUMER,
+    attributes: { ...conventional, ...attributes },
+  };
+  const span = trace.getTracer('orrery').startSpan(`${operation} ${taskId}`, options, around);
+  const inside = trace.setSpan(around, span);
+  const carrier = {};
+  propagation.inject(inside, carrier);
+  const own = traceIn(carrier);
+  return {
+    headers: own === undefined ? {} : { trace: own },
+    within: (code) => context.with(inside, code),
+    end(failure, more = {}) {
+      if (!span.isRecording()) return;
+      if (failure !== undefined) span.setStatus({ code: SpanStatusCode.ERROR, message: failure });
+      span.setAttributes(more).end();
+    },
+  };
+}
+
+/** Calls code of the node from within a span: the timers that it sets belong to no trace. */
+export function outsideSpans<T>(code: () => T): T {
+  return api!.context.with(api!.ROOT_CONTEXT, code);
+}

@@ -1,0 +1,69 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { context, propagation, SpanStatusCode, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { W3CTraceContextPropagator } from '@opentelemetry/core';
+import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { expect, it, onTestFinished } from 'vitest';
+import { traceIn } from '../../scheduler/store/trace.js';
+import { Scheduler } from '../library/index.js';
+
+const traceId = '0123456789abcdef0123456789abcdef';
+const traceparent = `00-${traceId}-00000000000000aa-01`;
+
+it('in a program, every attempt of every step and what it does stand below the span that submitted', async () => {
+  const exporter = new InMemorySpanExporter();
+  trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+  const tracer = trace.getTracer('shop');
+  const folder = mkdtempSync(join(tmpdir(), 'orrery-tracing-'));
+  const scheduler = new Scheduler({ folder, log: () => undefined });
+  onTestFinished(() => scheduler.close().then(() => rmSync(folder, { recursive: true })));
+  let tries = 0;
+  const order = scheduler
+    .workflow('order')
+    .step('pay', [], () => (++tries === 1 ? Promise.reject(new RangeError('card 4711')) : null))
+    .step('ship', ['pay'], () => tracer.startSpan('insert').end());
+  // This one is taken only once the cluster has gone up, however slow the machine.
+  const unrelated = scheduler.handle('unrelated', () => null, { retry: { never: [] } });
+  await scheduler.start();
+  await (await unrelated.submit(null)).result();
+  exporter.reset();
+  const run = await tracer.startActiveSpan('checkout', (span) => order.submit(null).finally(() => span.end()));
+  await run.result();
+  await (await unrelated.submit(null)).result();
+
+  const spans = exporter.getFinishedSpans();
+  const names = new Map(spans.map((span) => [span.spanContext().spanId, span.name]));
+  expect(
+    spans.map(({ name, parentSpanContext }) => `${names.get(parentSpanContext?.spanId ?? '') ?? ''} > ${name}`).sort(),
+  ).toEqual([
+    ' > checkout',
+    ' > send unrelated',
+    'checkout > send order',
+    'process order+ship > insert',
+    'send order > process order+pay',
+    'send order > process order+pay',
+    'send order > process order+ship',
+    'send unrelated > process unrelated',
+  ]);
+  const failed = spans.filter(({ status }) => status.code === SpanStatusCode.ERROR);
+  expect(failed).toMatchObject([
+    { status: { message: 'the attempt has failed' }, attributes: { 'error.type': 'RangeError', 'orrery.attempt': 1 } },
+  ]);
+});
+
+it.each([
+  [
+    { traceparent, tracestate: 'a=1', baggage: 'b=2', cookie: 'c' },
+    { traceparent, tracestate: 'a=1', baggage: 'b=2' },
+  ],
+  [{ traceparent, tracestate: 'a=1\r\nhost: x', baggage: 'b'.repeat(8193) }, { traceparent }],
+  [{ traceparent: `${traceparent}\n` }, undefined],
+  [{ traceparent: traceparent.replace(traceId, '0'.repeat(32)), baggage: 'b=2' }, undefined],
+  [{}, undefined],
+])('of headers only what is well-formed is kept: %#', (headers, expected) => {
+  expect(traceIn(headers)).toEqual(expected);
+});

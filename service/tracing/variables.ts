@@ -1,0 +1,7 @@
+import type { TraceHeaders } from '../../scheduler/store/trace.js';
+
+/* From process to process a trace goes in the environment, under the names of its headers in capitals. */
+
+export function traceVariables(trace: TraceHeaders | undefined): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(trace ?? {}).map(([name, value]) => [name.toUpperCase(), value]));
+}
