@@ -1,5 +1,5 @@
 import { Writable } from 'node:stream';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { lineLog } from './log.js';
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -39,4 +39,17 @@ it('a line on a terminal stays one, whatever the text of a user holds', () => {
   const stream = Object.assign(new Writable(), { write, isTTY: true });
   lineLog('n1', stream as unknown as NodeJS.WriteStream)('warn', 'attempt-failed', { reason: 'a\nb \u001b[2Jc\u009b' });
   expect(lines).toEqual([expect.stringMatching(/^\S+ warn {2}n1 attempt-failed reason=a\\nb \\u001b\[2Jc\\u009b\n$/)]);
+});
+
+it('counts warnings that come by the thousand, and lets all else pass', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const lines: unknown[] = [];
+  const stream = { on: () => undefined, write: (line: string) => lines.push(JSON.parse(line)) };
+  const log = lineLog('n1', stream as unknown as NodeJS.WriteStream);
+  for (let line = 0; line < 1_000; line++) log('warn', 'hot');
+  log('warn', 'rare');
+  vi.advanceTimersByTime(10_000);
+  log('warn', 'hot');
+  expect(lines.slice(50)).toMatchObject([{ message: 'rare' }, { warning: 'hot', count: 950 }, { message: 'hot' }]);
 });

@@ -1,3 +1,5 @@
+import { LogSampler } from './log-sampler.js';
+
 export type LogLevel = 'info' | 'warn' | 'error';
 /** What a line says besides; what every line has is not to be hidden by it. */
 export type LogFields = Readonly<Record<string, unknown>> & {
@@ -11,6 +13,8 @@ export interface Log {
 
 /** So much may wait for a reader that does not read; lines beyond it are counted, not kept. */
 const WAITING_BYTES_MAX = 1024 * 1024;
+/** Of one kind. Warnings are what others can cause by the thousand. */
+const WARNINGS_IN_10_S = 50;
 
 /**
  * One line each: plain words on a terminal, JSON otherwise. A reader that went away, or a full disk, costs lines and never the node;
@@ -28,7 +32,11 @@ export function lineLog(node: string, stream: NodeJS.WriteStream = process.stder
       if (error !== null && error !== undefined) lostLines += lines;
     });
   };
-  return (level, message, fields = {}) => {
+  const sampler = new LogSampler(WARNINGS_IN_10_S, (warning, count) =>
+    log('warn', 'warnings-left-out', { warning, count }),
+  );
+  const log: Log = (level, message, fields = {}) => {
+    if (level === 'warn' && !sampler.passes(message)) return;
     if (stream.writableLength > WAITING_BYTES_MAX) {
       lostLines++;
       return;
@@ -40,6 +48,7 @@ export function lineLog(node: string, stream: NodeJS.WriteStream = process.stder
     }
     write(level, message, fields);
   };
+  return log;
 }
 
 function plain(time: string, level: LogLevel, node: string, message: string, fields: LogFields): string {

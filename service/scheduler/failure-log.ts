@@ -1,28 +1,22 @@
 import type { WorkInput } from '../../scheduler/worker/work-input.js';
+import { LogSampler } from '../node/log-sampler.js';
 import type { Log } from '../node/log.js';
 
 /** The first line names the error, and the end has what was written last: `orrery task show` has more of it. */
 const FIRST_LINE_LENGTH = 300;
 const REASON_LENGTH = 1_000;
-/** So many in a span are told one by one, and the others counted: a log is no place for thousands of them. */
-const TOLD_PER_SPAN = 10;
-const SPAN_MS = 10_000;
+const TOLD_IN_10_S = 10;
 
 /** Tells of attempts that failed on this node. */
 export class FailureLog {
-  #told = 0;
-  #untold = 0;
-  #span: NodeJS.Timeout | undefined;
+  readonly #sampler = new LogSampler(TOLD_IN_10_S, (_kind, count) =>
+    this.log('warn', 'more-attempts-failed', { count, remedy: 'orrery task list --state failed' }),
+  );
 
   constructor(private readonly log: Log) {}
 
   attemptFailed({ taskId, executionId, attempt }: WorkInput, reason: string): void {
-    this.#span ??= setTimeout(() => this.#endSpan(), SPAN_MS).unref();
-    if (this.#told === TOLD_PER_SPAN) {
-      this.#untold++;
-      return;
-    }
-    this.#told++;
+    if (!this.#sampler.passes('attempt-failed')) return;
     this.log('warn', 'attempt-failed', {
       task: taskId,
       execution: executionId,
@@ -33,17 +27,7 @@ export class FailureLog {
 
   /** Tells what is left. */
   close(): void {
-    clearTimeout(this.#span);
-    this.#endSpan();
-  }
-
-  #endSpan(): void {
-    if (this.#untold > 0) {
-      this.log('warn', 'more-attempts-failed', { count: this.#untold, remedy: 'orrery task list --state failed' });
-    }
-    this.#span = undefined;
-    this.#told = 0;
-    this.#untold = 0;
+    this.#sampler.flush();
   }
 }
 

@@ -1,0 +1,27 @@
+const SPAN_MS = 10_000;
+
+/** Lets so many lines of each kind pass in 10 s, and counts the others: a log is no place for thousands that are alike. */
+export class LogSampler {
+  readonly #counts = new Map<string, number>();
+  #span: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly most: number,
+    private readonly leftOut: (kind: string, count: number) => void,
+  ) {}
+
+  passes(kind: string): boolean {
+    this.#span ??= setTimeout(() => this.flush(), SPAN_MS).unref();
+    const count = (this.#counts.get(kind) ?? 0) + 1;
+    this.#counts.set(kind, count);
+    return count <= this.most;
+  }
+
+  /** Tells what was left out, and begins anew. */
+  flush(): void {
+    clearTimeout(this.#span);
+    this.#span = undefined;
+    for (const [kind, count] of this.#counts) if (count > this.most) this.leftOut(kind, count - this.most);
+    this.#counts.clear();
+  }
+}
