@@ -109,3 +109,13 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="OrreryCertificateEnds"}', value: 1 }
+  - name: attempts fail behind an open breaker
+    interval: 1m
+    input_series:
+      - { series: 'orrery_attempts_total{job="orrery",instance="n1",outcome="failed"}', values: 0+2x20 }
+      - { series: 'orrery_breakers_open{job="orrery",instance="n1"}', values: 1x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="OrreryBreakerOpen"}', value: 1 }

@@ -1,5 +1,5 @@
 # Rules for Prometheus. Each cluster is one job, whose name begins with "orrery". While a whole cluster is down, the rules
-# on its nodes and its dispatcher keep quiet.
+# on its nodes and its dispatcher keep quiet; so does that on failing attempts while a circuit breaker is open.
 groups:
   - name: orrery
     rules:
@@ -49,10 +49,18 @@ groups:
         expr: >-
           sum by (job) (rate(orrery_attempts_total{outcome=~"failed|timed-out|lost"}[5m]))
           > 0.1 * sum by (job) (rate(orrery_attempts_total[5m]))
+          unless max by (job) (orrery_breakers_open) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: More than a tenth of the attempts fail. The logs have each as "attempt-failed".
+      - alert: OrreryBreakerOpen
+        expr: >-
+          max by (job) (orrery_breakers_open) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Tasks wait behind a circuit breaker, since what they reach keeps failing. "orrery status" names it.
       - alert: OrreryLeaderFlaps
         expr: >-
           sum by (job) (increase(orrery_raft_elections_won_total[15m])) > 3

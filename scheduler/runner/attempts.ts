@@ -14,6 +14,7 @@ import type { Execution } from '../store/records.js';
 import type { RetryAdvice } from '../store/retry.js';
 import { executionIn } from '../store/stored-execution.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from '../worker/work-input.js';
+import { countDelays } from './figures.js';
 import { WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 
 export type ReportPurpose = {
@@ -54,6 +55,7 @@ function begin(context: RunnerContext, state: RunnerState, given: StoredPlaced):
     token,
   });
   context.observe(observed.attemptStarted(executionId, number, token));
+  countDelays(context, state, execution);
   state.ttlMs = Math.min(state.ttlMs, task.leaseMs);
 }
 

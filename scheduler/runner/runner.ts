@@ -16,6 +16,7 @@ import {
   workEnded,
   type ReportPurpose,
 } from './attempts.js';
+import { tellFigures } from './figures.js';
 import {
   announcementSettled,
   keepSession,
@@ -23,6 +24,7 @@ import {
   leaseDue,
   leaseRefused,
   leave,
+  offerSlots,
   takeNoMore,
   type AnnouncePurpose,
 } from './session.js';
@@ -68,6 +70,11 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
       if (attempt !== undefined) attemptOverdue(context, state, attempt);
     },
     'review-attempts': giveUpUnconfirmed,
+    'tell-figures': tellFigures,
+    'offer-slots'(context, state, { slots }) {
+      if (!state.isDraining && slots !== state.slots) offerSlots(context, state, slots);
+      tellFigures(context, state);
+    },
     drain(context, state) {
       const isClosed = takeNoMore(context, state);
       const left = [...state.attempts.values()].filter(({ phase }) => phase !== 'over');

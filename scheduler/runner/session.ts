@@ -39,9 +39,10 @@ export function announcementSettled(
   { leaseId, slots }: AnnouncePurpose,
   settled: Settled,
 ): void {
-  if (slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
+  if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (state.announcedUnder !== leaseId) return;
-  if (settled.kind === 'done') return endOtherLeases(context, state, leaseId);
+  // One with fewer or more slots may have overtaken this one, and is then made again.
+  if (settled.kind === 'done' && slots === state.slots) return endOtherLeases(context, state, leaseId);
   state.announcedUnder = '';
   if (settled.kind === 'failed' && settled.error === 'lease-not-found') dropLease(state, leaseId);
   keepSession(context, state);
@@ -80,19 +81,22 @@ function afterLease(context: RunnerContext, state: RunnerState): void {
   giveUpUnconfirmed(context, state);
 }
 
+export function offerSlots(context: RunnerContext, state: RunnerState, slots: number): void {
+  state.slots = slots;
+  if (!state.store.mirrors.has(WORK_MIRROR)) return;
+  state.announcedUnder = '';
+  keepSession(context, state);
+}
+
 /**
  * This node is to end: the dispatcher gives it nothing more. Answers whether that holds already, and all has arrived that
  * was given before; to be called until then.
  */
 export function takeNoMore(context: RunnerContext, state: RunnerState): boolean {
-  const hadSlots = state.slots > 0;
-  state.slots = 0;
+  if (!state.isDraining) offerSlots(context, state, 0);
+  state.isDraining = true;
   const work = state.store.mirrors.get(WORK_MIRROR);
   if (work === undefined) return true;
-  if (hadSlots) {
-    state.announcedUnder = '';
-    keepSession(context, state);
-  }
   if (state.closedRevision === 0) return false;
   if (work.revision >= state.closedRevision) return true;
   // A watch does not say that nothing has happened.

@@ -1,7 +1,7 @@
 import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import type { Context } from '../../runtime/context.js';
-import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
+import { combineMessages, messages, t, type Infer, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { DEFAULT_LEASE_MS } from '../definitions/task.js';
 import type { SchedulerOptions } from '../options.js';
@@ -9,10 +9,25 @@ import type { StoredPlaced } from '../store/places.js';
 import type { Execution } from '../store/records.js';
 import { leaseTimers, type HoldsLeases } from '../worker/leases.js';
 
-/** What may be asked of a node's runner, at the actor path `runner`. */
+/** The actor path of a node's runner. */
+export const RUNNER_ACTOR = 'runner';
+
+/** What may be asked of it. */
 export const runnerRequests = messages('runner-request', {
   /** Takes no more work from now on. To ask again changes nothing. Answer: `attempts-left`. */
   drain: {},
+  /** Takes so many attempts at once from now on, unless it drains; what runs goes on. Answer: `runner-figures`. */
+  'offer-slots': { slots: t.int },
+  /** Answer: `runner-figures`. */
+  'tell-figures': {},
+});
+
+/** Sums over all attempts that this life of a worker has begun, in the time of the cluster. */
+const delaysType = t.object({
+  /** From when each was due. */
+  sinceDueMs: t.int,
+  /** From when each was given out until the watch of its worker showed it. */
+  sinceGivenMs: t.int,
 });
 
 export const runnerAnswers = messages('runner-answer', {
@@ -21,7 +36,9 @@ export const runnerAnswers = messages('runner-answer', {
     count: t.int,
     /** The store knows that it takes no more, and what was given before has arrived. */ isClosed: t.bool,
   },
+  'runner-figures': { slots: t.int, leaseLeftMs: t.int, delays: delaysType },
 });
+export type RunnerAnswer<Type> = Extract<MessageOf<typeof runnerAnswers>, { type: Type }>;
 
 const runnerTimers = messages('runner', {
   'attempt-overdue': { executionId: t.string, token: t.int },
@@ -63,15 +80,17 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   readonly store: StoreClient;
   /** Unique for this life of the worker. */
   session: string;
-  /** How many attempts it takes at once: as configured, until it is to end. */
+  /** How many attempts it takes at once. */
   slots: number;
+  isDraining: boolean;
+  delays: Infer<typeof delaysType>;
   /** The time to live of its lease: the shortest that a task has asked for. */
   ttlMs: number;
   /** Monotonic time at which a renewal was asked for that was granted, under whichever lease. */
   confirmedMs: number;
   /** The lease under which this worker is announced; '' for none. */
   announcedUnder: string;
-  /** The revision at which it was announced without slots; 0 until then. */
+  /** The revision at which it was announced without slots as it drains; 0 until then. */
   closedRevision: number;
   readonly attempts: Map<string, AssignedAttempt>;
 }
@@ -84,6 +103,8 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     leases: new Map(),
     session: '',
     slots: options.slots,
+    isDraining: false,
+    delays: { sinceDueMs: 0, sinceGivenMs: 0 },
     ttlMs: DEFAULT_LEASE_MS,
     confirmedMs: 0,
     announcedUnder: '',

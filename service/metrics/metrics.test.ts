@@ -1,14 +1,19 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import * as prometheus from 'prom-client';
 import { expect, it } from 'vitest';
+import { recordOf } from '../../props/scheduler/told.fixture.js';
 import { freePort } from '../node/free-port.fixture.js';
 import { singleNodeConfig } from '../node/config.js';
 import { startConfiguredNode } from '../node/configured-node.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../../scheduler/index.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { schedulerMetrics } from './scheduler-metrics.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'orrery-metrics-'));
+
+const isPositive: unknown = expect.toSatisfy((value: number) => value > 0);
 
 /** Samples by their names with labels. */
 function samplesOf(text: string): ReadonlyMap<string, number> {
@@ -56,6 +61,10 @@ it('a node tells Prometheus what it has done, and how many tasks wait in the clu
         orrery_dispatcher: 1,
         orrery_serving: 1,
         orrery_peers: 0,
+        orrery_breakers_open: 0,
+        orrery_worker_slots: 4,
+        orrery_worker_lease_left_seconds: isPositive,
+        orrery_raft_apply_duration_seconds_sum: isPositive,
       });
     const samples = await read();
     expect(samples.get('orrery_raft_commit_index')).toBe(samples.get('orrery_raft_last_index'));
@@ -64,4 +73,21 @@ it('a node tells Prometheus what it has done, and how many tasks wait in the clu
     await node.stop();
     rmSync(folder, { recursive: true, force: true });
   }
+});
+
+it('an attempt ends once, also where its report is refused or follows its pre-emption', async () => {
+  const register = new prometheus.Registry();
+  const observe = schedulerMetrics(prometheus, register);
+  const told = {
+    a: ['attempt-started', 'report-refused'],
+    b: ['attempt-started', 'attempt-preempted', 'attempt-reported'],
+  };
+  for (const [executionId, types] of Object.entries(told)) {
+    for (const type of types) observe(recordOf(['n1', 0, type, { executionId, attempt: 1, outcome: 'lost' }]));
+  }
+  expect(Object.fromEntries(samplesOf(await register.metrics()))).toMatchObject({
+    orrery_attempts_running: 0,
+    'orrery_attempts_total{outcome="preempted"}': 2,
+    'orrery_attempts_total{outcome="lost"}': 0,
+  });
 });

@@ -1,31 +1,45 @@
 import type { Registry } from 'prom-client';
+import type { RaftObservation } from '../../protocols/raft/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import type { Prometheus } from './prometheus.js';
+import { ScrapedMetrics } from './scraped-metrics.js';
+
+const APPLY_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];
 
 /** What the node is to its Raft group, where it is in one. */
-export function raftMetrics({ Counter, Gauge }: Prometheus, register: Registry): (record: ObservedRecord) => void {
-  const registers = [register];
-  const leader = new Gauge({
-    name: 'orrery_raft_leader',
-    help: '1 where this member leads its Raft group.',
-    registers,
+export function raftMetrics(library: Prometheus, register: Registry): (record: ObservedRecord) => void {
+  const metrics = new ScrapedMetrics(library, register);
+  let isLeader = false;
+  let lastIndex = 0;
+  let commitIndex = 0;
+  let timed: { readonly index: number; readonly sinceUs: number } | undefined;
+  metrics.gauge('orrery_raft_leader', '1 where this member leads its Raft group.', () => Number(isLeader));
+  metrics.gauge('orrery_raft_last_index', 'The last entry of the log here.', () => lastIndex);
+  metrics.gauge(
+    'orrery_raft_commit_index',
+    'The last entry that is known to be committed here; far behind the last one, the group does not agree.',
+    () => commitIndex,
+  );
+  const elections = metrics.tally('orrery_raft_elections_won_total', 'How often this member has become the leader.');
+  const applying = new library.Histogram({
+    name: 'orrery_raft_apply_duration_seconds',
+    help: 'From when an entry came into the log here until it was applied; one entry is timed at a time.',
+    buckets: APPLY_SECONDS,
+    registers: [register],
   });
-  const elections = new Counter({
-    name: 'orrery_raft_elections_won_total',
-    help: 'How often this member has become the leader.',
-    registers,
-  });
-  const lastIndex = new Gauge({ name: 'orrery_raft_last_index', help: 'The last entry of the log here.', registers });
-  const commitIndex = new Gauge({
-    name: 'orrery_raft_commit_index',
-    help: 'The last entry that is known to be committed here; far behind the last one, the group does not agree.',
-    registers,
-  });
-  return ({ observation }) => {
-    const { type, index, fromIndex, terms } = observation;
-    if (type === 'raft-became-leader') elections.inc();
-    if (type === 'raft-committed') commitIndex.set(index as number);
-    else if (type === 'raft-appended') lastIndex.set((fromIndex as number) + (terms as readonly number[]).length - 1);
-    else if (type.startsWith('raft-became-')) leader.set(type === 'raft-became-leader' ? 1 : 0);
+  return ({ observation, atUs }) => {
+    const told = observation as RaftObservation;
+    if (told.type === 'raft-committed') commitIndex = told.index;
+    else if (told.type === 'raft-appended') {
+      lastIndex = told.fromIndex + told.terms.length - 1;
+      // The entry that was being timed may have been overwritten.
+      if (timed === undefined || timed.index >= told.fromIndex) timed = { index: lastIndex, sinceUs: atUs };
+    } else if (told.type === 'raft-applied' && timed !== undefined && told.index >= timed.index) {
+      applying.observe((atUs - timed.sinceUs) / 1e6);
+      timed = undefined;
+    } else if (told.type.startsWith('raft-became-')) {
+      isLeader = told.type === 'raft-became-leader';
+      elections.count += Number(isLeader);
+    }
   };
 }

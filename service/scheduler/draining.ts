@@ -1,10 +1,8 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Message } from '../../runtime/data.js';
 import type { RunningNode } from '../../runtime/node/index.js';
-import type { MessageOf } from '../../runtime/schema.js';
-import { runnerAnswers } from '../../scheduler/runner/state.js';
+import { RUNNER_ACTOR, runnerAnswers, type RunnerAnswer } from '../../scheduler/runner/state.js';
 
-const RUNNER_ACTOR = 'runner';
 const LOOK_MS = 20;
 /** An idle node waits no longer for a cluster that does not answer, as when all its nodes are ended together. */
 const UNHEARD_MS = 500;
@@ -24,7 +22,7 @@ export async function drainRunner(
   let isDrained = false;
   const client = node.connect((_questionId, message: Message) => {
     const hasRunner = runnerAnswers.check(message) === undefined;
-    const { count, isClosed } = message as MessageOf<typeof runnerAnswers>;
+    const { count, isClosed } = message as RunnerAnswer<'attempts-left'>;
     isDrained = !hasRunner || (count === 0 && (isClosed || performance.now() - sinceMs > UNHEARD_MS));
   });
   while (!isDrained && !isHalted() && performance.now() - sinceMs < graceMs) {

@@ -1,26 +1,26 @@
 import { COORDINATOR_ACTOR, type Operation, type OperationResult } from '../../protocols/coordinator/index.js';
-import type { Message } from '../../runtime/data.js';
 import type { RunningNode } from '../../runtime/node/index.js';
-
-/** Whoever asks for figures has little patience. */
-const PATIENCE_MS = 2_000;
+import { KEYS } from '../../scheduler/store/keys.js';
+import { foundIn } from '../../scheduler/store/operations.js';
+import { decode, openBreakersType } from '../../scheduler/store/records.js';
+import { askActor } from './ask-actor.js';
 
 /** Reads what the cluster has agreed on. Resolves with an empty list where the coordinator does not answer, or cannot read so. */
-export function readCoordinator(
+export async function readCoordinator(
   node: RunningNode,
   operations: readonly Operation[],
 ): Promise<readonly OperationResult[]> {
-  return new Promise((resolve) => {
-    const client = node.connect((_questionId, answer: Message) => end(answer));
-    const patience = setTimeout(() => end(undefined), PATIENCE_MS);
-    const end = (answer: Message | undefined): void => {
-      clearTimeout(patience);
-      client.close();
-      const { results = [] } = (answer ?? {}) as { readonly results?: readonly OperationResult[] };
-      resolve(results);
-    };
-    client.ask(COORDINATOR_ACTOR, { type: 'read', operations });
-  });
+  const answer = await askActor(node, COORDINATOR_ACTOR, { type: 'read', operations });
+  const { results = [] } = (answer ?? {}) as { readonly results?: readonly OperationResult[] };
+  return results;
+}
+
+/** The keys of the limits whose circuit breakers are open; undefined where the coordinator does not answer. */
+export async function readOpenBreakers(node: RunningNode): Promise<readonly string[] | undefined> {
+  const [result] = await readCoordinator(node, [{ kind: 'get', key: KEYS.openBreakers }]);
+  if (result === undefined) return undefined;
+  const entry = foundIn(result);
+  return (entry && decode(openBreakersType, entry)?.value) ?? [];
 }
 
 /** Asks how many keys begin so. */
