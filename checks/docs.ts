@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connectivityPage } from './connectivity-document.js';
+import { definitionsSchema, SCHEMA_FILE } from './definitions-schema.js';
 import { EXPLORATION_PAGES, withMeasurements } from './exploration-table.js';
 import { faultReference } from './fault-reference.js';
 import { papersPages } from './papers-document.js';
@@ -119,6 +120,7 @@ function main(): void {
     ...papersDocuments(root),
     ...connectivityDocuments(root),
     promisesDocument(),
+    { path: SCHEMA_FILE, text: definitionsSchema() },
     readmeDocument(root),
     ...pictureDocuments(root),
   ]) {

@@ -58,8 +58,8 @@ export const LIMITS = Object.freeze({
   simulatedDurationMs: 86_400_000,
 });
 
-const ID = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
-const KEY = /^[A-Za-z0-9][A-Za-z0-9._:-]*$/;
+export const ID = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
+export const KEY = /^[A-Za-z0-9][A-Za-z0-9._:-]*$/;
 
 /** What may name a task. It becomes part of keys in the store, so it holds no separator of theirs. */
 export function isTaskId(text: string): boolean {

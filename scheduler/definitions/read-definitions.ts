@@ -27,8 +27,8 @@ export interface DefinitionsRead {
   readonly faults: readonly DefinitionFault[];
 }
 
-const FILE_FIELDS = ['version', 'days', 'tasks'] as const;
-const TASK_FIELDS = [
+export const FILE_FIELDS = ['version', 'days', 'tasks'] as const;
+export const TASK_FIELDS = [
   'id',
   'description',
   'schedule',
@@ -38,11 +38,11 @@ const TASK_FIELDS = [
   'priority',
   'limit',
 ] as const;
-const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
+export const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
 const RUN_FORM = '{ shell: "a command" }, { function: name } or { http: address }';
 const WORK_FORM = `${RUN_FORM}; or several of these under "steps"`;
-const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent', ...RETRY_TIMES] as const;
-const SIMULATE_FIELDS = ['duration', 'maxDuration', 'exitCode', 'failFirst', 'effect'] as const;
+export const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent', ...RETRY_TIMES] as const;
+export const SIMULATE_FIELDS = ['duration', 'maxDuration', 'exitCode', 'failFirst', 'effect'] as const;
 
 /** Reads a parsed document as task definitions. `calendar` judges cron expressions and zones. */
 export function readDefinitions(file: string, document: SourceNode, calendar: Calendar): DefinitionsRead {

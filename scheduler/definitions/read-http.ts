@@ -2,7 +2,7 @@ import { describe, type Field, type FieldReader } from './field-reader.js';
 import { findRequestFault, HTTP_METHODS, type HttpRequest } from './http-request.js';
 import { LIMITS } from './limits.js';
 
-const HTTP_FIELDS = ['method', 'url', 'headers', 'body', 'json', 'done'] as const;
+export const HTTP_FIELDS = ['method', 'url', 'headers', 'body', 'json', 'done'] as const;
 
 /** Reads `http: https://example.org/hook`, which asks by GET, or its fields. */
 export function readHttp(reader: FieldReader, field: Field): HttpRequest {

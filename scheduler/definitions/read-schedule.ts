@@ -17,7 +17,7 @@ import {
 
 /** In which ways a schedule can say when it is due. */
 const WAYS = ['delay', 'at', 'every', 'cron', 'crontab'] as const;
-const SCHEDULE_FIELDS = [
+export const SCHEDULE_FIELDS = [
   ...WAYS,
   'timeZone',
   'start',

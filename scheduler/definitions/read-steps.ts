@@ -16,7 +16,7 @@ import {
 
 /** What steps have in common with tasks. */
 export const WORK_FIELDS = ['run', 'retry', 'timeout', 'lease', 'simulate'] as const;
-const STEP_FIELDS = ['id', 'after', 'when', 'forEach', 'undo', ...WORK_FIELDS] as const;
+export const STEP_FIELDS = ['id', 'after', 'when', 'forEach', 'undo', ...WORK_FIELDS] as const;
 
 export type Work = Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>;
 type Fields = ReadonlyMap<string, Field>;

@@ -18,8 +18,8 @@ export const startLimitType = t.object({
 export type StartLimit = Infer<typeof startLimitType>;
 export type BreakerRule = NonNullable<StartLimit['breaker']>;
 
-const LIMIT_FIELDS = ['key', 'atOnce', 'starts', 'per', 'breaker'] as const;
-const BREAKER_FIELDS = ['failures', 'pause'] as const;
+export const LIMIT_FIELDS = ['key', 'atOnce', 'starts', 'per', 'breaker'] as const;
+export const BREAKER_FIELDS = ['failures', 'pause'] as const;
 const DEFAULT_BREAKER: BreakerRule = Object.freeze({ failures: 5, pauseMs: 30_000 });
 const LIMIT_FORM = '{ key: customer-7, atOnce: 3 }, { key: customer-7, starts: 100, per: 1m } or both in one';
 const RANGES = Object.freeze({

@@ -1,0 +1,170 @@
+import { z } from 'zod';
+import { FAILURE_CLASS } from '../scheduler/definitions/failure-classes.js';
+import { HTTP_METHODS } from '../scheduler/definitions/http-request.js';
+import { ID, KEY, LIMITS } from '../scheduler/definitions/limits.js';
+import type {
+  FILE_FIELDS,
+  RETRY_FIELDS,
+  RUN_FIELDS,
+  SIMULATE_FIELDS,
+  TASK_FIELDS,
+} from '../scheduler/definitions/read-definitions.js';
+import type { HTTP_FIELDS } from '../scheduler/definitions/read-http.js';
+import type { SCHEDULE_FIELDS } from '../scheduler/definitions/read-schedule.js';
+import type { STEP_FIELDS } from '../scheduler/definitions/read-steps.js';
+import type { BREAKER_FIELDS, LIMIT_FIELDS } from '../scheduler/definitions/start-limit.js';
+import {
+  MISFIRE_POLICIES,
+  OVERLAP_POLICIES,
+  REPEATED_TIMES,
+  SKIPPED_TIMES,
+  STEP_CONDITIONS,
+} from '../scheduler/definitions/task.js';
+
+/*
+ * The JSON Schema by which editors complete and check a definitions file. Each map has the very fields that its reader names,
+ * or this does not compile. What takes a calendar, or a look at several fields, is left to the reader.
+ */
+
+export const SCHEMA_FILE = 'docs/scheduler/tasks.schema.json';
+
+function fields<Names extends readonly string[]>(
+  shape: Record<Names[number], z.ZodType>,
+  ...required: Names[number][]
+): z.ZodType {
+  const entries = Object.entries<z.ZodType>(shape).map(
+    ([name, type]) => [name, required.includes(name) ? type : type.optional()] as const,
+  );
+  return z.strictObject(Object.fromEntries(entries));
+}
+
+const text = (longest: number) => z.string().max(longest);
+const count = (least: number, most: number) => z.int().min(least).max(most);
+const oneOrMore = (one: z.ZodType) => z.union([one, z.array(one)]);
+const duration = (meaning: string) =>
+  z
+    .string()
+    .regex(/^\d{1,12}(ms|s|m|h|d)$/)
+    .describe(`${meaning} Such as 250ms, 5s, 2h.`);
+const id = text(LIMITS.idLength).regex(ID);
+const key = text(LIMITS.dedupeKeyLength).regex(KEY);
+const texts = oneOrMore(text(LIMITS.expressionLength));
+const classes = (meaning: string) =>
+  oneOrMore(z.union([z.number(), z.string().regex(FAILURE_CLASS)])).describe(
+    `Exit codes, statuses (404, 4xx) or errors ${meaning}.`,
+  );
+
+const schedule = fields<typeof SCHEDULE_FIELDS>({
+  delay: duration('Once, so long after the submission.'),
+  at: texts.describe('At these times, such as 2026-12-24T18:00.'),
+  every: duration('At this interval, without drift.'),
+  cron: texts.describe('Such as "30 2 * * *" or @daily.'),
+  crontab: texts.describe('The five fields of a line, with the meaning that they have in a crontab.'),
+  timeZone: text(64).describe('An IANA name, such as Europe/Berlin. Default UTC.'),
+  start: z.string().describe('No tick is before this day or time.'),
+  end: z.string().describe('No tick is after this day or time.'),
+  jitter: duration('The work of a tick begins up to so much later.'),
+  only: texts.describe('Days with ticks: MON-FRI, 12-25, 2026-12-24..2027-01-02, or a name under "days".'),
+  except: texts.describe('Days without ticks.'),
+  skippedTimes: z.enum(SKIPPED_TIMES).describe('What becomes of times that clocks skip.'),
+  repeatedTimes: z.enum(REPEATED_TIMES).describe('When a time is due that clocks show twice.'),
+  misfire: z.enum(MISFIRE_POLICIES).describe('What becomes of ticks that were missed.'),
+  misfireGrace: duration('A tick that is later counts as missed.'),
+  misfireWindow: duration('What was missed longer ago is not run.'),
+  overlap: z.enum(OVERLAP_POLICIES).describe('What becomes of a tick while the last one is still open.'),
+});
+
+const request = fields<typeof HTTP_FIELDS>(
+  {
+    url: text(LIMITS.urlLength),
+    method: z.enum(HTTP_METHODS),
+    headers: z.record(z.string(), text(LIMITS.headerLength)),
+    body: text(LIMITS.bodyLength).describe('A text that is sent as it is.'),
+    json: z.unknown().describe('Data that is sent as JSON.'),
+    done: oneOrMore(z.union([z.number(), z.string()])).describe('Answers that count as done. Default [2xx].'),
+  },
+  'url',
+);
+
+const work = {
+  run: fields<typeof RUN_FIELDS>({
+    shell: text(LIMITS.commandLength).describe('A command.'),
+    function: text(LIMITS.functionNameLength).describe('The name of a function that the nodes have.'),
+    input: z.unknown().describe('What the function is given.'),
+    http: z.union([text(LIMITS.urlLength), request]).describe('An address to GET, or a request.'),
+  }).meta({ id: 'run' }),
+  retry: fields<typeof RETRY_FIELDS>({
+    maxAttempts: count(1, LIMITS.maxAttempts).describe('Attempts in all, the first included.'),
+    initial: duration('The delay after the first attempt.'),
+    max: duration('The longest delay.'),
+    multiplier: count(1, LIMITS.multiplier).describe('Each delay is so many times the last.'),
+    jitterPercent: count(0, 100).describe('A delay is shortened by up to so much.'),
+    never: classes('that end the execution'),
+    later: classes('that are tried again after the delay'),
+    atOnce: classes('that are tried again without a delay'),
+  }).meta({ id: 'retry' }),
+  timeout: duration('What takes longer is ended, and has failed.'),
+  lease: duration('A worker that is silent for so long has lost the task.'),
+  simulate: fields<typeof SIMULATE_FIELDS>({
+    duration: duration('How long the work takes at least.'),
+    maxDuration: duration('How long it takes at most.'),
+    exitCode: count(0, LIMITS.exitCode),
+    failFirst: count(0, LIMITS.maxAttempts).describe('So many first attempts fail.'),
+    effect: z.boolean(),
+  }).meta({ id: 'simulate', description: 'How the work behaves in the simulator.' }),
+};
+
+const elements = z.union([id, z.array(z.unknown())]);
+const step = fields<typeof STEP_FIELDS>(
+  {
+    id,
+    after: oneOrMore(id).describe('The steps that must have ended before.'),
+    when: z.enum(STEP_CONDITIONS).describe('How they must have ended.'),
+    forEach: z
+      .union([elements, fields({ of: elements, atOnce: count(1, LIMITS.elementsAtOnce) }, 'of')])
+      .describe('A list, or a step that answers one.'),
+    undo: fields(work, 'run').describe('What undoes the step where its run does not succeed.'),
+    ...work,
+  },
+  'id',
+  'run',
+);
+
+const limit = fields<typeof LIMIT_FIELDS>({
+  key: key.describe('Tasks with the same key share the limit. Default: the id of the task.'),
+  atOnce: count(1, LIMITS.atOnce).describe('So many run at once in the whole cluster.'),
+  starts: count(1, LIMITS.starts).describe('So many begin in a period.'),
+  per: duration('That period.'),
+  breaker: fields<typeof BREAKER_FIELDS>({
+    failures: count(1, LIMITS.breakerFailures).describe('So many in a row open the circuit breaker.'),
+    pause: duration('Between two attempts while it is open.'),
+  }),
+});
+
+const task = fields<typeof TASK_FIELDS>(
+  {
+    id,
+    description: text(LIMITS.descriptionLength),
+    schedule: z.union([z.literal('now'), schedule]),
+    steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, in place of "run".'),
+    ...work,
+    dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
+    priority: count(1, LIMITS.priority).describe('Of what is due the highest goes first.'),
+    limit,
+  },
+  'id',
+  'schedule',
+);
+
+const file = fields<typeof FILE_FIELDS>(
+  {
+    version: z.literal(1),
+    days: z.record(z.string(), texts).describe('Days under names, for "only" and "except".'),
+    tasks: z.array(task).min(1).max(LIMITS.tasksPerFile),
+  },
+  'tasks',
+);
+
+export function definitionsSchema(): string {
+  return `${JSON.stringify(z.toJSONSchema(file.meta({ title: 'Tasks of Orrery' }), { target: 'draft-7' }), null, 2)}\n`;
+}
