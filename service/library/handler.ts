@@ -34,7 +34,7 @@ export function taskFunctionOf<Input, Result>(handler: Handler<Input, Result>): 
 
 /** What the node's executor tells, as handlers know it. */
 export function taskContextOf(context: FunctionContext): TaskContext {
-  const { executionId: idempotencyKey, fencingToken, attempt, nominalMs } = context;
+  const { idempotencyKey, fencingToken, attempt, nominalMs } = context;
   return {
     // It is made for those that ask for it.
     get signal() {

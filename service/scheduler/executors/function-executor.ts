@@ -13,6 +13,8 @@ import { adviceOfError } from './retry-advice.js';
 export interface FunctionContext {
   readonly taskId: string;
   readonly executionId: string;
+  /** The same in all attempts of an execution. */
+  readonly idempotencyKey: string;
   readonly attempt: number;
   /** Goes with every effect: whoever guards it refuses lower tokens. */
   readonly fencingToken: number;
@@ -65,6 +67,7 @@ export class FunctionExecutor implements Executor {
       found(copyPlain(given), {
         taskId,
         executionId,
+        idempotencyKey: input.idempotencyKey ?? executionId,
         attempt: number,
         fencingToken,
         nominalMs,

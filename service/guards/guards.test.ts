@@ -1,0 +1,133 @@
+import { execFile } from 'node:child_process';
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+import fc from 'fast-check';
+import sqlite from 'node-sqlite3-wasm';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { taskOf } from '../../scheduler/lonely-node.fixture.js';
+import { NEWEST_VERSION } from '../../scheduler/upgrade/versions.js';
+import { NodeProcesses } from '../node/node-processes.fixture.js';
+import { attemptOfRequest, RedisGuard, SQL_GUARD_TABLES, SqlGuard, type SqlQuery } from './index.js';
+import { hasServer, startPostgresql, startRedis, type OwnServer } from './servers.fixture.js';
+
+const WAIT = { timeout: 120_000, interval: 200 };
+const attempts = fc.array(
+  fc.record({
+    idempotencyKey: fc.constantFrom('a=1', 'a=2', "'); DROP TABLE orrery_effects; --", '$1 ?'),
+    fencingToken: fc.constantFrom(0, 9, 10, 2 ** 32, Number.MAX_SAFE_INTEGER - 1, Number.MAX_SAFE_INTEGER),
+    commits: fc.boolean(),
+  }),
+);
+
+async function judgesAsWhatWasCommitted(dialect: 'postgresql' | 'sqlite', query: SqlQuery): Promise<void> {
+  const guard = new SqlGuard(dialect, query);
+  const property = fc.asyncProperty(attempts, async (drawn) => {
+    for (const table of ['orrery_effects', 'orrery_fences']) await query(`DELETE FROM ${table}`, []);
+    for (const [n, attempt] of drawn.entries()) {
+      const before = drawn.slice(0, n).filter(({ commits }) => commits);
+      await query('BEGIN', []);
+      const verdicts = [await guard.isFirst(attempt), await guard.isNewest('r', attempt)];
+      await query(attempt.commits ? 'COMMIT' : 'ROLLBACK', []);
+      expect(verdicts).toEqual([
+        before.every(({ idempotencyKey }) => idempotencyKey !== attempt.idempotencyKey),
+        before.every(({ fencingToken }) => fencingToken <= attempt.fencingToken),
+      ]);
+    }
+  });
+  await fc.assert(property, { numRuns: 40 });
+}
+
+it('in SQLite a guard judges by what was committed', async () => {
+  const database = new sqlite.Database();
+  onTestFinished(() => database.close());
+  database.exec(SQL_GUARD_TABLES);
+  await judgesAsWhatWasCommitted('sqlite', (text, values) => database.all(text, values));
+});
+
+describe.skipIf(!hasServer('postgresql'))('in PostgreSQL', () => {
+  let server: OwnServer;
+  beforeAll(async () => void (server = await startPostgresql()));
+  afterAll(() => server.close());
+
+  async function connect(): Promise<SqlQuery> {
+    const client = new pg.Client({ host: server.folder, port: 5432, user: 'postgres', database: 'postgres' });
+    await client.connect();
+    onTestFinished(() => client.end());
+    await client.query(SQL_GUARD_TABLES);
+    return async (text, values) => (await client.query<object>(text, values)).rows;
+  }
+
+  it('a guard judges by what was committed', async () => judgesAsWhatWasCommitted('postgresql', await connect()));
+
+  it.each(['COMMIT', 'ROLLBACK'])('a rival waits for the first attempt to %s', async (end) => {
+    const [first, rival] = [await connect(), await connect()];
+    await first('BEGIN', []);
+    expect(await new SqlGuard('postgresql', first).isFirst({ idempotencyKey: end })).toBe(true);
+    const verdict = new SqlGuard('postgresql', rival).isFirst({ idempotencyKey: end });
+    await expect.poll(() => first('SELECT 1 FROM pg_locks WHERE NOT granted', []), WAIT).toHaveLength(1);
+    await first(end, []);
+    expect(await verdict).toBe(end === 'ROLLBACK');
+  });
+
+  it('the late write of a worker that stood still past its lease is refused', async () => {
+    const query = await connect();
+    await query('CREATE TABLE tries (call int, is_first boolean, is_newest boolean)', []);
+    await query('CREATE SEQUENCE calls', []);
+    const names = ['n1', 'n2', 'n3'];
+    const nodes = new NodeProcesses();
+    onTestFinished(() => nodes.remove());
+    await nodes.configure('zombie', names, {
+      executors: { functions: resolve('dist/service/guards/zombie-work.fixture.js') },
+    });
+    nodes.start(...names);
+    await expect.poll(() => nodes.ask('n1', { verb: 'status' }), WAIT).toMatchObject({ version: NEWEST_VERSION });
+    const executor = { kind: 'function', name: 'pay', input: server.folder } as const;
+    // The node that is asked may be the one that stops.
+    const task = { ...taskOf('pay'), executor, timeoutMs: 60_000, leaseMs: 3_000 };
+    const submitted = nodes.ask('n1', { verb: 'submit', submissionId: '1', task });
+    await expect.poll(() => query('SELECT 1 FROM tries WHERE is_first AND call > 1', []), WAIT).toHaveLength(1);
+    const afterWaking = (): unknown => {
+      for (const name of names) nodes.signal(name, 'SIGCONT');
+      return query('SELECT is_first, is_newest FROM tries WHERE call = 1', []);
+    };
+    await expect.poll(afterWaking, WAIT).toEqual([{ is_first: false, is_newest: false }]);
+    await submitted;
+  });
+});
+
+it.skipIf(!hasServer('redis-server'))('in Redis a repeated write and an overtaken one are left out', async () => {
+  const server = await startRedis();
+  onTestFinished(() => server.close());
+  const send = async (words: string[]): Promise<string> =>
+    (await promisify(execFile)('redis-cli', ['-e', '-s', 'socket', ...words], { cwd: server.folder })).stdout.trim();
+  const guard = new RedisGuard(send);
+  const add = (idempotencyKey: string, amount: string) => guard.ifFirst({ idempotencyKey }, ['INCRBY', 'sum', amount]);
+  const set = (fencingToken: number, value: string) => guard.ifNewest({ fencingToken }, ['SET', 'last', value]);
+  await expect(add('a', 'five')).rejects.toThrow('not an integer');
+  expect([await add('a', '5'), await add('a', '5'), await add('b', '2')]).toEqual([true, false, true]);
+  expect([await set(9, 'x'), await set(10, 'y'), await set(10, 'z'), await set(9, 'late')]).toEqual([
+    true,
+    true,
+    true,
+    false,
+  ]);
+  expect(await send(['MGET', 'sum', 'last'])).toBe('7\nz');
+});
+
+it('a request names its attempt, or none', () => {
+  const headers = { 'idempotency-key': 'pay=1', 'orrery-fencing-token': '128' };
+  for (const given of [headers, new Headers(headers), { ...headers, get: 'a header' }]) {
+    expect(attemptOfRequest(given)).toEqual({ idempotencyKey: 'pay=1', fencingToken: 128 });
+  }
+  for (const token of ['', '-1', '1e3', '9'.repeat(17), undefined]) {
+    expect(attemptOfRequest({ ...headers, 'orrery-fencing-token': token })).toBeUndefined();
+  }
+});
+
+it('a guard that is used wrongly says so, and drops no effect', async () => {
+  const guard = new SqlGuard('postgresql', () => ({ rows: [1] }) as never);
+  await expect(guard.isFirst({ idempotencyKey: 'a' })).rejects.toThrow('must answer the list of rows');
+  await expect(guard.isFirst({} as never)).rejects.toThrow('idempotencyKey: is no text');
+  await expect(guard.isNewest('r', {} as never)).rejects.toThrow('fencingToken: is no whole number');
+});

@@ -1,0 +1,69 @@
+import { execFileSync, spawn, spawnSync, type SpawnOptions } from 'node:child_process';
+import { once } from 'node:events';
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+
+/** A server that listens at a socket in a folder of its own, and at no port. */
+export interface OwnServer {
+  readonly folder: string;
+  close(): Promise<void>;
+}
+
+/** Debian keeps the server off the path, in a folder for each version. */
+const POSTGRESQL = '/usr/lib/postgresql';
+const NOBODY = 65_534;
+
+function findPostgresql(): string | undefined {
+  const folders = (existsSync(POSTGRESQL) ? readdirSync(POSTGRESQL) : []).map((version) =>
+    join(POSTGRESQL, version, 'bin'),
+  );
+  return folders.find((folder) => existsSync(join(folder, 'initdb')));
+}
+
+/** Says on stderr what is left out where the server is not installed. */
+export function hasServer(name: 'postgresql' | 'redis-server'): boolean {
+  const isThere = name === 'postgresql' ? findPostgresql() !== undefined : spawnSync('which', [name]).status === 0;
+  if (!isThere) process.stderr.write(`skipped: guards on a real server; on Debian: apt-get install ${name}\n`);
+  return isThere;
+}
+
+export function startPostgresql(): Promise<OwnServer> {
+  const program = (name: string): string => join(findPostgresql()!, name);
+  const folder = mkdtempSync(join(tmpdir(), 'orrery-sql-'));
+  // It refuses to run as root.
+  const isRoot = process.getuid?.() === 0;
+  if (isRoot) chownSync(folder, NOBODY, NOBODY);
+  const options = { cwd: folder, env: { LC_ALL: 'C' }, ...(isRoot ? { uid: NOBODY, gid: NOBODY } : {}) };
+  execFileSync(program('initdb'), ['--no-sync', '--auth=trust', '--username=postgres', 'data'], options);
+  const isReady = (): boolean => spawnSync(program('pg_isready'), ['-h', folder], options).status === 0;
+  return start(program('postgres'), ['-D', 'data', '-F', '-h', '', '-k', folder], options, isReady);
+}
+
+export function startRedis(): Promise<OwnServer> {
+  const cwd = mkdtempSync(join(tmpdir(), 'orrery-redis-'));
+  const isReady = (): boolean => spawnSync('redis-cli', ['-s', 'socket', 'PING'], { cwd }).status === 0;
+  return start('redis-server', ['--port', '0', '--unixsocket', 'socket', '--save', ''], { cwd }, isReady);
+}
+
+async function start(
+  program: string,
+  flags: readonly string[],
+  options: SpawnOptions & { readonly cwd: string },
+  isReady: () => boolean,
+): Promise<OwnServer> {
+  const server = spawn(program, flags, { ...options, stdio: 'ignore' });
+  const ended = once(server, 'exit');
+  const close = async (): Promise<void> => {
+    server.kill('SIGINT');
+    await ended;
+    rmSync(options.cwd, { recursive: true });
+  };
+  for (let looks = 0; looks < 600; looks++) {
+    if (isReady()) return { folder: options.cwd, close };
+    await wait(100);
+  }
+  await close();
+  throw new Error(`${program} has not started`);
+}

@@ -1,0 +1,17 @@
+import pg from 'pg';
+import { SqlGuard, type GuardedAttempt } from './index.js';
+
+/** Its first call stops the whole node just before it writes, and writes regardless when somebody wakes that. */
+export async function pay(host: string, context: GuardedAttempt): Promise<void> {
+  const database = new pg.Client({ host, port: 5432, user: 'postgres', database: 'postgres' });
+  await database.connect();
+  const { rows } = await database.query<{ call: number }>("SELECT nextval('calls')::int AS call");
+  const call = rows[0]?.call;
+  if (call === 1) process.kill(process.pid, 'SIGSTOP');
+  const guard = new SqlGuard('postgresql', async (text, values) => (await database.query<object>(text, values)).rows);
+  await database.query('BEGIN');
+  const verdicts = [await guard.isFirst(context), await guard.isNewest('account', context)];
+  await database.query('INSERT INTO tries VALUES ($1, $2, $3)', [call, ...verdicts]);
+  await database.query('COMMIT');
+  await database.end();
+}
