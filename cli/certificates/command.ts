@@ -8,7 +8,7 @@ import { UsageError } from '../usage-error.js';
 const EXAMPLES = `
 Examples:
   orrery certificates n1=10.0.0.1 n2=10.0.0.2 n3=n3.example.org   for a first cluster
-  orrery certificates n1=10.0.0.1                                 a new one for n1: its pages take it up at once, links between nodes at its next start
+  orrery certificates n1=10.0.0.1                                 a new one for n1: the node takes it up within 10 s
 
 Give each node its own files and ca.pem; ca.key stays with you: whoever has it can make members of your cluster.
 Needs openssl. Ends with 0 once all files are there, 2 where they cannot be made.`;

@@ -19,7 +19,7 @@ Examples:
   orrery node --config examples/cluster/n1.yaml
   orrery task list --config examples/cluster/n1.yaml    ask the node what it does
 
-SIGHUP makes the node look at its certificates, which it does by itself every 10 s.
+SIGHUP makes the node read its configuration and certificates again; its log names what needs a restart.
 SIGTERM and SIGINT end the node in good order: it takes no more work, waits up to drainSeconds (5) for what runs,
 ends the rest, resigns from office and lets its leases go.
 Ends with 0 after that, 1 where the node could not go on, 2 where the configuration cannot be used.`;

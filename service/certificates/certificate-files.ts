@@ -23,14 +23,19 @@ export class CertificateFiles<Files extends Certificate = Certificate> {
   /** `field` names the files in the configuration. Throws NodeSetupError where they cannot be used. */
   constructor(
     readonly field: string,
-    private readonly files: Files,
+    private files: Files,
     private readonly log: Log,
   ) {
     try {
-      this.#current = this.#read();
+      this.#current = this.read(files);
     } catch (error) {
       throw new NodeSetupError(`${(error as Error).message}; "orrery certificates" makes some`);
     }
+  }
+
+  /** Whether these are the files that it follows. */
+  follows(files: Files): boolean {
+    return isDeepStrictEqual(files, this.files);
   }
 
   get current(): Files {
@@ -52,8 +57,9 @@ export class CertificateFiles<Files extends Certificate = Certificate> {
     clearInterval(this.#looks);
   }
 
-  /** Takes up what stands in the files now. */
-  look(): void {
+  /** Takes up what stands in the files now. Where other files are named, it follows those from now on. */
+  look(files: Files = this.files): void {
+    this.files = files;
     try {
       this.#takeChanged();
       this.#refused = '';
@@ -68,7 +74,7 @@ export class CertificateFiles<Files extends Certificate = Certificate> {
   }
 
   #takeChanged(): void {
-    const found = this.#read();
+    const found = this.read(this.files);
     if (isDeepStrictEqual(found, this.#current)) return;
     this.#take(found);
     this.#current = found;
@@ -85,13 +91,14 @@ export class CertificateFiles<Files extends Certificate = Certificate> {
     this.log('warn', 'certificate-ends', { file: this.files.cert, daysLeft, remedy });
   }
 
-  #read(): Files {
-    const texts = Object.entries(this.files).map(([name, file]) => [name, this.#readOne(name, file)]);
+  /** What stands in some files. Throws an Error that names them where they cannot be used. */
+  read(files: Files): Files {
+    const texts = Object.entries(files).map(([name, file]) => [name, this.#readOne(name, file)]);
     const found = Object.fromEntries(texts) as Files;
     try {
       createSecureContext(found);
     } catch (cause) {
-      const { cert, key } = this.files;
+      const { cert, key } = files;
       throw new Error(`${this.field}: these cannot be used together: ${cert}, ${key}: ${(cause as Error).message}`, {
         cause,
       });

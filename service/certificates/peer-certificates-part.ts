@@ -8,12 +8,20 @@ export function peerCertificatesPart(files: CertificateFiles<TlsOptions>): NodeP
   return {
     started(node) {
       files.follow((tls) => {
-        const problem = findPeerProblem(tls, node.node);
-        if (problem !== undefined) throw new Error(`tls.cert: ${problem}`);
+        requireUsable(tls, node.node);
         node.renewTls(tls);
       });
     },
-    reload: () => files.look(),
+    reloadedFields: ['tls.ca', 'tls.cert', 'tls.key'],
+    checkReload({ tls, node }) {
+      if (tls !== undefined && !files.follows(tls)) requireUsable(files.read(tls), node);
+    },
+    reload: ({ tls }) => files.look(tls),
     close: async () => files.close(),
   };
+}
+
+function requireUsable(tls: TlsOptions, node: string): void {
+  const problem = findPeerProblem(tls, node);
+  if (problem !== undefined) throw new Error(`tls.cert: ${problem}`);
 }

@@ -8,6 +8,7 @@ import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startNode, type RunningNode } from '../../runtime/node/index.js';
 import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
+import type { NodeConfig } from '../node/config.js';
 import { freePort } from '../node/free-port.fixture.js';
 import { CertificateFiles } from './certificate-files.js';
 import { findPeerProblem, validityOf } from './chain.js';
@@ -61,7 +62,7 @@ async function start(id: string, port: number, peer: string, peerPort: number): 
   });
   const give: Renewed['give'] = (...given) => {
     write(...given);
-    part.reload?.();
+    part.reload?.({} as NodeConfig);
   };
   return { node, said, give };
 }

@@ -48,7 +48,7 @@ describe('the configuration of a node', () => {
       listen: { host: '127.0.0.1', port: 7101 },
       peers: { n3: { host: '::1', port: 7103 } },
       dataDirectory: join(directory, 'data/n1'),
-      executors: { shell: { enabled: true, directory: join(directory, 'data/n1'), killGraceMs: 1000 } },
+      executors: { shell: { enabled: true, directory, killGraceMs: 1000 } },
       allowPlaintext: false,
     });
     expect(membersOf(config)).toEqual(['n1', 'n2', 'n3']);
@@ -63,6 +63,28 @@ describe('the configuration of a node', () => {
     ['<<: { allowPlaintext: true }', 'n1.yaml:5:1: fields are not merged here'],
   ])('is refused where YAML would take %s for something else', (line, message) => {
     expect(faultsOf(SOUND.replace(/dataDirectory.*/, line))).toContain(message);
+  });
+
+  it.each([
+    ['raft', 'limits: { handshakMs: 5 }', 'did you mean "handshakeMs"?'],
+    ['raft', 'coordinatorOptions: { heartbeatMS: 50 }', 'did you mean "heartbeatMs"?'],
+    ['raft', 'coordinatorOptions: { preVote: "false" }', 'preVote: expected true or false, found a text'],
+    ['raft', 'coordinatorOptions: { electionTimeoutMs: 500 }', 'electionTimeoutMs: expected a map of fields'],
+    ['lease', 'coordinatorOptions: { store: { raft: { prevote: true } } }', 'did you mean "preVote"?'],
+    ['etcd', 'coordinatorOptions: { member: { sessionTtlMs: -1 } }', 'found a negative number'],
+    ['gossip', 'coordinatorOptions: { heartbeatMs: 50 }', 'unknown field "heartbeatMs"'],
+  ])('of %s is refused with %s', (coordinator, line, message) => {
+    const faults = faultsOf(SOUND.replace('raft', coordinator) + line).split('\n');
+    expect(faults.find((fault) => fault.includes(message))).toMatch(/^n1.yaml:13:/);
+  });
+
+  it('may name any member in priorities, and switch lease reads off', () => {
+    expect(faultsOf(`${SOUND}coordinatorOptions: { priorities: { n2: -1 }, leaseReads: null }`)).toBe('');
+  });
+
+  it('lets the stores run the scheduler where there is no other node', () => {
+    const config = readConfig(write(`${SOUND.replace('raft', 'lease')}stores: [n1, n2, n3]`));
+    expect(membersOf(config)).toEqual(['n1', 'n2', 'n3']);
   });
 
   it('runs no shell commands unless told to', () => {

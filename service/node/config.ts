@@ -8,10 +8,13 @@ import type { SourceNode } from '../../scheduler/definitions/source.js';
 import { issueMessage, unknownFieldMessage } from '../files/issue-message.js';
 import { nodeAt, positionOf, readSource, valueOf, type Path } from '../files/source-text.js';
 import { FileFaultsError } from '../files/yaml-text.js';
+import { findOptionFaults, type ConfigFault } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint-text.js';
 import { PAGES_FIELDS, pagesSchema, withAbsolutePages } from './pages-config.js';
 
 const MAX_CONFIG_BYTES = 256 * 1024;
+/** In the data directory of a Raft member: with whom its group began, and who belonged to it last. */
+export const MEMBERS_FILE = 'members.json';
 
 const nodeId = z.string().refine(isNodeId, {
   error: ({ input }) =>
@@ -233,16 +236,11 @@ function faultAt({ file, root }: Source, path: Path, message: string): FileFault
   return { file, ...positionOf(root, path), field: field.replace(/^\./, ''), message };
 }
 
-interface Fault {
-  readonly path: Path;
-  readonly message: string;
-}
-
 /**
  * Addresses beyond this machine without protection: the transport refuses them too, but cannot tell where they were
  * written.
  */
-function findExposure({ listen, http, peers, tls, etcd, allowPlaintext }: NodeConfig): Fault[] {
+function findExposure({ listen, http, peers, tls, etcd, allowPlaintext }: NodeConfig): ConfigFault[] {
   const places: [Path, string, boolean][] = [[['listen'], listen.host, tls !== undefined]];
   for (const [id, { host }] of Object.entries(peers)) places.push([['peers', id], host, tls !== undefined]);
   etcd?.endpoints.forEach(({ host }, n) => places.push([['etcd', 'endpoints', n], host, etcd.tls !== undefined]));
@@ -257,7 +255,7 @@ function findExposure({ listen, http, peers, tls, etcd, allowPlaintext }: NodeCo
 }
 
 /** A data directory may be missing, but nothing in its place or above it may be a file. */
-function findNoDirectory({ dataDirectory }: NodeConfig): Fault[] {
+function findNoDirectory({ dataDirectory }: NodeConfig): ConfigFault[] {
   for (let place = dataDirectory; ; place = dirname(place)) {
     const found = statOrNothing(place);
     if (found?.isDirectory() === true || place === dirname(place)) return [];
@@ -275,13 +273,14 @@ function statOrNothing(path: string): Stats | undefined {
   }
 }
 
-function findContradictions(config: NodeConfig): Fault[] {
+function findContradictions(config: NodeConfig): ConfigFault[] {
   const { node, coordinator, stores } = config;
   const members = membersOf(config);
   const known = new Set([node, ...Object.keys(config.peers)]);
-  const found: Fault[] = [];
+  const found: ConfigFault[] = [];
   const notPlain = findNotPlain(config.coordinatorOptions ?? null, 'it');
   if (notPlain !== undefined) found.push({ path: ['coordinatorOptions'], message: notPlain });
+  else found.push(...findOptionFaults(coordinator, config.coordinatorOptions));
   if (config.peers[node] !== undefined) {
     found.push({
       path: ['peers', node],
@@ -289,6 +288,7 @@ function findContradictions(config: NodeConfig): Fault[] {
     });
   }
   for (const list of ['members', 'stores'] as const) {
+    if (list === 'members' && mayFoundersBeGone(config)) continue;
     config[list]?.forEach((id, i) => {
       if (!known.has(id)) found.push({ path: [list, i], message: `${id} is neither this node nor under "peers"` });
     });
@@ -316,6 +316,13 @@ function findContradictions(config: NodeConfig): Fault[] {
   return found;
 }
 
+/** Once a Raft group has begun, its founders may leave it, and then they need no address. */
+function mayFoundersBeGone(config: NodeConfig): boolean {
+  const { coordinator, node, dataDirectory } = config;
+  const hasRun = statOrNothing(resolve(dataDirectory, MEMBERS_FILE)) !== undefined;
+  return coordinator === 'raft' && (hasRun || !membersOf(config).includes(node));
+}
+
 /** Whether the node runs the scheduler. */
 export function isMember(config: NodeConfig): boolean {
   return config.coordinator === 'raft' || membersOf(config).includes(config.node);
@@ -324,7 +331,10 @@ export function isMember(config: NodeConfig): boolean {
 /** The nodes that run the scheduler; with `raft` those with whom the cluster began. */
 export function membersOf({ node, peers, members, stores }: NodeConfig): readonly string[] {
   if (members !== undefined) return members;
-  return [...new Set([node, ...Object.keys(peers)])].filter((id) => !stores.includes(id)).sort();
+  const all = [...new Set([node, ...Object.keys(peers)])].sort();
+  const noStores = all.filter((id) => !stores.includes(id));
+  // A cluster of nothing but stores would answer nobody.
+  return noStores.length > 0 ? noStores : all;
 }
 
 function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig {
@@ -339,7 +349,7 @@ function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig {
     ...(etcd === undefined ? {} : { etcd: withAbsoluteFiles(etcd, absolute) }),
     ...(http === undefined ? {} : { http: withAbsolutePages(http, absolute) }),
     executors: {
-      shell: { ...executors.shell, directory: absolute(executors.shell.directory ?? dataDirectory) },
+      shell: { ...executors.shell, directory: absolute(executors.shell.directory ?? base) },
       http: executors.http,
       ...(executors.functions === undefined ? {} : { functions: absolute(executors.functions) }),
     },

@@ -16,6 +16,7 @@ import { Membership } from './membership.js';
 import { StatusPart } from './node-status.js';
 import type { NodePart } from './part.js';
 import { quorumPart } from './quorum-part.js';
+import { peersPart, Reloader, type ConfigChanges } from './reloading.js';
 import { ROUTINE_OBSERVATIONS } from './routine-observations.js';
 import { newestVersionOf, upgradePart } from './upgrade-part.js';
 
@@ -33,8 +34,8 @@ export interface ConfiguredNodeOptions {
 /** A node as a process runs it. */
 export interface ConfiguredNode {
   readonly node: RunningNode;
-  /** Takes up what was changed in files that may change while the node runs: certificates. */
-  reload(): void;
+  /** Takes up a changed configuration as far as a running node can. Where it throws the reason, nothing has changed. */
+  reload(config: NodeConfig): ConfigChanges;
   /** Ends the work, takes leave of the others, resigns from office, closes everything. */
   stop(): Promise<void>;
 }
@@ -56,6 +57,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const tls = config.tls && new CertificateFiles('tls', config.tls, log);
   const parts: readonly NodePart[] = [
     status,
+    peersPart(config),
     ...(tls === undefined ? [] : [peerCertificatesPart(tls)]),
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership),
@@ -85,7 +87,10 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       for (const part of parts) part.observed?.(record);
       options.observed?.(record);
     },
-    event: (event) => logEvent(log, event),
+    event(event) {
+      logEvent(log, event);
+      membership?.noticed(event);
+    },
     halted,
   });
   try {
@@ -95,11 +100,10 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     await close(node, parts);
     throw error;
   }
+  const reloader = new Reloader(config, parts);
   return {
     node,
-    reload() {
-      for (const part of parts) part.reload?.();
-    },
+    reload: (changed) => reloader.reload(changed),
     async stop() {
       endWork(parts);
       // What rests on another part leaves before it.

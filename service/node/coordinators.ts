@@ -14,6 +14,6 @@ const COORDINATORS: Readonly<Record<NodeConfig['coordinator'], Coordinator>> = {
 };
 
 /** Several store nodes hold one store, which Raft replicates among them. */
-export function coordinatorOf({ coordinator, stores }: NodeConfig): Coordinator {
+export function coordinatorOf({ coordinator, stores }: Pick<NodeConfig, 'coordinator' | 'stores'>): Coordinator {
   return coordinator === 'lease' && stores.length > 1 ? replicatedLeaseCoordinator : COORDINATORS[coordinator];
 }

@@ -4,7 +4,12 @@ import type { Message } from '../../runtime/data.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 
 /** Who comes, who goes, or who takes whose place. */
-export type MemberChange = { readonly add?: string | undefined; readonly remove?: string | undefined };
+export type MemberChange = {
+  readonly add?: string | undefined;
+  readonly remove?: string | undefined;
+  /** The one who comes gets the data and no vote, until it is added again without this. */
+  readonly asLearner?: boolean | undefined;
+};
 
 /** Nobody has said whether the change has taken place, or will. */
 export class UnsettledChange extends Error {}
@@ -24,7 +29,8 @@ type Changes = RaftMessageOf<'change-configuration'>['changes'];
 export async function changeMembers(
   node: Pick<RunningNode, 'node' | 'connect' | 'isConnectedTo'>,
   members: readonly string[],
-  { add, remove }: MemberChange,
+  { add, remove, asLearner = false }: MemberChange,
+  learners: readonly string[] = [],
 ): Promise<readonly string[]> {
   if (remove !== undefined && !members.includes(remove)) {
     throw new Error(`${remove} is no member; these are: ${members.join(', ')}`);
@@ -34,17 +40,32 @@ export async function changeMembers(
   }
   if (add !== undefined && add !== node.node && !node.isConnectedTo(add)) {
     throw new Error(
-      `${node.node} does not reach ${add}; start it, and see that "peers" names it at each node (that counts from the next start)`,
+      `${node.node} does not reach ${add}; start it, and see that "peers" names it at each node (SIGHUP makes a node read that)`,
     );
   }
-  const after = new Set([...members, ...(add === undefined ? [] : [add])]);
+  const after = new Set(members.filter((member) => !learners.includes(member)));
+  if (add !== undefined && asLearner && after.has(add)) throw new Error(`${add} votes already; name a new node`);
+  if (add !== undefined && !asLearner) after.add(add);
   if (remove !== undefined) after.delete(remove);
   requireMajority(node, [...after]);
   const patience = { untilMs: performance.now() + PATIENCE_MS };
   const goes: Changes = remove === undefined ? [] : [{ change: 'remove', node: remove }];
   if (add === undefined) return change(node, goes, patience);
+  if (asLearner) return change(node, [{ change: 'add-learner', node: add }, ...goes], patience);
   if (!members.includes(add)) await change(node, [{ change: 'add-learner', node: add }], patience);
   return change(node, [{ change: 'add-voter', node: add }, ...goes], patience);
+}
+
+/**
+ * Has the node, which must lead, hand its leadership to a voter: by default to the one that is most up to date. Resolves with the new leader. Rejects with
+ * an UnsettledChange where that one may still be elected, and with an Error where it was not.
+ */
+export async function handOverLeadership(node: Pick<RunningNode, 'connect'>, to = ''): Promise<string> {
+  const answer = await ask(node, { type: 'transfer-leadership', to });
+  if (answer?.type === 'leadership-transferred') return answer.to;
+  if (answer?.type !== 'transfer-failed') throw new UnsettledChange('the cluster does not answer');
+  if (answer.error === 'unknown') throw new UnsettledChange(answer.detail);
+  throw new Error(answer.error === 'invalid' ? answer.detail : `${answer.detail}. Try again at the node that leads`);
 }
 
 /** The new members are in force at once: without a majority of them nothing would be agreed on any more, not even the way back. */
@@ -86,7 +107,7 @@ function newRequestId(node: string): string {
 /** Resolves with undefined where no answer comes. */
 function ask(
   node: Pick<RunningNode, 'connect'>,
-  question: RaftMessageOf<'change-configuration'>,
+  question: RaftMessageOf<'change-configuration' | 'transfer-leadership'>,
 ): Promise<RaftAnswer | undefined> {
   return new Promise((resolve) => {
     const client = node.connect((_questionId, answer: Message) => end(answer as RaftAnswer));

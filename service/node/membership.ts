@@ -1,14 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../../runtime/node/durable-file.js';
-import { NodeSetupError } from '../../runtime/node/index.js';
+import { NodeSetupError, type NodeEvent, type RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
-import { membersOf, type NodeConfig } from './config.js';
+import { MEMBERS_FILE, membersOf, type NodeConfig } from './config.js';
 import type { Log } from './log.js';
 import type { NodePart } from './part.js';
-
-/** Beside the node's log: with whom its group began, and who belonged to it last. */
-const RECORD_FILE = 'members.json';
 
 type Recorded = { readonly founders: readonly string[]; readonly members: readonly string[] };
 
@@ -21,6 +18,8 @@ export class Membership implements NodePart {
   readonly #membersAtStart: readonly string[];
   #voters: readonly string[];
   #members: readonly string[];
+  #learners: readonly string[] = [];
+  #node: RunningNode | undefined;
   /** Why the others do not count this node. */
   #disowned: 'disk-lost' | 'not-restored' | undefined;
 
@@ -49,12 +48,38 @@ export class Membership implements NodePart {
     return this.#members;
   }
 
+  get learners(): readonly string[] {
+    return this.#learners;
+  }
+
+  started(node: RunningNode): void {
+    this.#node = node;
+  }
+
+  checkReload(config: NodeConfig): void {
+    checkFounders(this.#founders, membersOf(config));
+    const dropped = Object.keys(this.#node?.peers ?? {}).filter((peer) => !Object.hasOwn(config.peers, peer));
+    const member = dropped.find((peer) => this.#members.includes(peer));
+    if (member === undefined) return;
+    throw new NodeSetupError(`peers: ${member} is still a member; say "orrery member remove ${member}" first`);
+  }
+
   observed({ observation }: ObservedRecord): void {
     if (observation.type === 'raft-configured') this.#configured(observation as unknown as Configured);
     if (observation.type !== 'raft-disk-disowned') return;
     // Founders that do not begin with the same state know each other under no disk.
     this.#disowned = observation['knownDisk'] === '' ? 'not-restored' : 'disk-lost';
     this.log('error', this.#disowned, { reason: this.outage(), knownBy: observation['by'] });
+  }
+
+  /**
+   * A node with an empty disk counts its lives from 1 again. Peers that have met a later life turn it away before
+   * Raft can tell it about its disk.
+   */
+  noticed(event: NodeEvent): void {
+    if (event.type !== 'refused-by-peer' || event.code !== 'stale-incarnation' || this.#disowned !== undefined) return;
+    this.#disowned = 'disk-lost';
+    this.log('error', this.#disowned, { reason: this.outage(), knownBy: event.peer });
   }
 
   outage(): string | undefined {
@@ -71,9 +96,10 @@ export class Membership implements NodePart {
 
   #configured({ index, voters, outgoing, learners }: Configured): void {
     this.#voters = voters;
+    this.#learners = learners;
     this.#members = [...new Set([...voters, ...outgoing, ...learners])].sort();
     const record: Recorded = { founders: this.#founders, members: this.#members };
-    replaceFile(join(this.config.dataDirectory, RECORD_FILE), `${JSON.stringify(record)}\n`);
+    replaceFile(join(this.config.dataDirectory, MEMBERS_FILE), `${JSON.stringify(record)}\n`);
     if (index > 0) this.log('info', 'members-changed', { voters, learners });
   }
 }
@@ -82,10 +108,12 @@ type Configured = Readonly<Record<'voters' | 'outgoing' | 'learners', readonly s
 
 function readRecord(dataDirectory: string): Recorded | undefined {
   try {
-    return JSON.parse(readFileSync(join(dataDirectory, RECORD_FILE), 'utf8')) as Recorded;
+    return JSON.parse(readFileSync(join(dataDirectory, MEMBERS_FILE), 'utf8')) as Recorded;
   } catch (error) {
     if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
-    throw new NodeSetupError(`cannot read ${join(dataDirectory, RECORD_FILE)}: ${(error as Error).message}; remove it`);
+    throw new NodeSetupError(
+      `cannot read ${join(dataDirectory, MEMBERS_FILE)}: ${(error as Error).message}; remove it`,
+    );
   }
 }
 

@@ -20,6 +20,8 @@ export interface NodeStatus {
   readonly connectedTo: readonly string[];
   /** Who belongs to its Raft group, as far as it knows; absent where there is none. */
   readonly members?: readonly string[];
+  /** Those of the members that hold the data and do not vote; absent where there is none. */
+  readonly learners?: readonly string[];
   /** What keeps it from serving; absent where nothing does. */
   readonly outage?: string;
 }
@@ -51,8 +53,9 @@ export class StatusPart implements NodePart {
   status(): NodeStatus {
     const node = this.#node;
     assert(node !== undefined, 'whoever asks for the status was started after it');
-    const { coordinator, peers } = this.config;
+    const { coordinator } = this.config;
     const outage = this.findOutage();
+    const learners = this.membership?.learners ?? [];
     return {
       node: this.config.node,
       incarnation: node.incarnation,
@@ -60,8 +63,9 @@ export class StatusPart implements NodePart {
       coordinator,
       plannerToken: this.#plannerToken,
       role: this.#role,
-      connectedTo: Object.keys(peers).filter((peer) => node.isConnectedTo(peer)),
+      connectedTo: Object.keys(node.peers).filter((peer) => node.isConnectedTo(peer)),
       ...(this.membership === undefined ? {} : { members: this.membership.members }),
+      ...(learners.length === 0 ? {} : { learners }),
       ...(outage === undefined ? {} : { outage }),
     };
   }

@@ -3,6 +3,7 @@ import type { ActorSpec } from '../../runtime/actor.js';
 import type { RunningNode, WorkHost } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import type { WorkPort } from '../../runtime/ports.js';
+import type { NodeConfig } from './config.js';
 
 /** One of the things that a process hosts side by side: a store, a member, the scheduler, the control socket. */
 export interface NodePart {
@@ -12,8 +13,12 @@ export interface NodePart {
   observed?(record: ObservedRecord): void;
   /** The node runs now. */
   started?(node: RunningNode): void | Promise<void>;
-  /** Somebody has changed files that it was configured with, and wants them to count. */
-  reload?(): void;
+  /** Fields of the configuration that `reload` puts in force, such as `peers` or `tls.ca`. Others need a restart. */
+  readonly reloadedFields?: readonly string[];
+  /** Refuses a changed configuration by throwing the reason, before any part has taken it. */
+  checkReload?(config: NodeConfig): void;
+  /** Takes up the configuration as it is written now, and the files that it names. It must not throw. */
+  reload?(config: NodeConfig): void;
   /** What keeps this node from serving, and has for a while: said at once to whoever asks the scheduler for something. */
   outage?(): string | undefined;
   /** The process is about to end: nothing new begins, and what runs is ended. */

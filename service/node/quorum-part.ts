@@ -28,7 +28,7 @@ export function quorumPart(config: NodeConfig, membership?: Pick<Membership, 'vo
   };
   return {
     started(node) {
-      if (Object.keys(config.peers).length > 0) looks = setInterval(look, LOOK_EVERY_MS, node).unref();
+      looks = setInterval(look, LOOK_EVERY_MS, node).unref();
     },
     outage() {
       if (isEnough() || performance.now() - reachedMs < OUTAGE_AFTER_MS) return undefined;

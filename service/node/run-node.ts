@@ -1,8 +1,8 @@
 import { drainRunner } from '../scheduler/draining.js';
-import { isMember, readConfig } from './config.js';
+import { isMember, readConfig, type NodeConfig } from './config.js';
 import { lineLog, type Log } from './log.js';
 import { OrphanCollector } from './orphans.js';
-import { startConfiguredNode } from './configured-node.js';
+import { startConfiguredNode, type ConfiguredNode } from './configured-node.js';
 import { surviveUserErrors } from './stray-errors.js';
 import { hasTerminal } from './terminal.js';
 
@@ -10,27 +10,30 @@ import { hasTerminal } from './terminal.js';
 const SHUTDOWN_MS = 10_000;
 
 /**
- * Runs a node until it is told to end (SIGTERM, SIGINT; a second one ends it at once) or cannot go on. SIGHUP makes it take up changed certificates. Answers
+ * Runs a node until it is told to end (SIGTERM, SIGINT; a second one ends it at once) or cannot go on. SIGHUP makes it read its configuration again. Answers
  * the exit code: 0 after a shutdown that was asked for, 1 otherwise. Rejects where the configuration cannot be used.
  */
 export async function runNode(configFile: string): Promise<number> {
-  const config = readConfig(configFile);
+  let config = readConfig(configFile);
   const log = lineLog(config.node);
   outliveReaders();
   const exit = process.exit.bind(process);
   surviveUserErrors({ log, stopAtOnce: () => exit(1) });
   new OrphanCollector(log).start();
   // Only those have a runner to whom a dispatcher gives work.
-  const drainMs = isMember(config) && config.coordinator !== 'gossip' ? 1000 * config.drainSeconds : 0;
+  const hasRunner = isMember(config) && config.coordinator !== 'gossip';
+  const drainMs = (): number => (hasRunner ? 1000 * config.drainSeconds : 0);
   const halt = new AbortController();
   let resolveEnded = (): void => undefined;
   const ended = new Promise<void>((resolve) => (resolveEnded = resolve));
   const end = (): void => {
     resolveEnded();
-    setTimeout(() => exit(1), SHUTDOWN_MS + (halt.signal.aborted ? 0 : drainMs)).unref();
+    setTimeout(() => exit(1), SHUTDOWN_MS + (halt.signal.aborted ? 0 : drainMs())).unref();
   };
   // Before a module of functions can have listeners of its own.
   endOnSignals(log, { end, endAtOnce: () => exit(130) });
+  const onHangUp = holdHangUps();
+  const beganInTerminal = hasTerminal();
   const running = await startConfiguredNode(config, {
     log,
     halted(reason) {
@@ -44,19 +47,44 @@ export async function runNode(configFile: string): Promise<number> {
     listen: `${config.listen.host}:${running.node.port}`,
     coordinator: config.coordinator,
   });
-  const beganInTerminal = hasTerminal();
-  process.on('SIGHUP', () => {
+  onHangUp(() => {
     // A terminal that is closed says the same as somebody who wants changed files to count.
     if (beganInTerminal && !hasTerminal()) return end();
     log('info', 'reloading', { signal: 'SIGHUP' });
-    running.reload();
+    config = reload(running, configFile, log) ?? config;
   });
   await ended;
-  await drainRunner(running.node, drainMs, halt.signal);
+  await drainRunner(running.node, drainMs(), halt.signal);
   const code = halt.signal.aborted ? 1 : 0;
   await running.stop();
   log('info', 'stopped');
   return code;
+}
+
+/** Answers the configuration that the node has taken up, or undefined where it has refused the file. */
+function reload(running: ConfiguredNode, file: string, log: Log): NodeConfig | undefined {
+  try {
+    const config = readConfig(file);
+    const { taken, needRestart } = running.reload(config);
+    if (needRestart.length > 0) log('warn', 'restart-needed', { fields: needRestart });
+    log('info', 'configuration-taken', { fields: taken });
+    return config;
+  } catch (error) {
+    const remedy = 'nothing has changed; correct the file, and send SIGHUP again';
+    log('error', 'configuration-not-taken', { reason: (error as Error).message, remedy });
+    return undefined;
+  }
+}
+
+/** A SIGHUP would end a node that is still starting. It is kept for the listener that is named later. */
+function holdHangUps(): (listener: () => void) => void {
+  let isHeld = false;
+  const hold = (): void => void (isHeld = true);
+  process.on('SIGHUP', hold);
+  return (listener) => {
+    process.on('SIGHUP', listener).off('SIGHUP', hold);
+    if (isHeld) listener();
+  };
 }
 
 /** What functions print is no result of the node: it goes on where nobody reads it any more. */

@@ -50,6 +50,8 @@ export type RefusalCode =
   | 'damaged-frame'
   | 'spoofed-sender'
   | 'silent'
+  /** Nothing is wrong: the dialler is about to connect again. */
+  | 'renewing'
   | 'stopping';
 
 /** What this node says of itself and expects of others. */

@@ -28,6 +28,7 @@ export class IncomingConnection {
   peer: NodeId | undefined;
   #peerIncarnation = 0;
   #peerSchema = 0;
+  #isRenewed = false;
   readonly #connection: Connection;
 
   constructor(
@@ -112,6 +113,7 @@ export class IncomingConnection {
 
   #refusedByPeer(body: Uint8Array): void {
     const said = decodeRefusal(this.setting.codec, body);
+    this.#isRenewed = said.ok && said.value.code === 'renewing';
     this.#connection.destroy(said.ok ? `${said.value.code}: ${said.value.reason}` : 'refused');
   }
 
@@ -122,7 +124,7 @@ export class IncomingConnection {
   }
 
   #closed(reason: string): void {
-    if (this.peer !== undefined) {
+    if (this.peer !== undefined && !this.#isRenewed) {
       this.setting.event({ type: 'connection-lost', peer: this.peer, remote: this.remote, reason });
     }
     this.rules.closed(this);

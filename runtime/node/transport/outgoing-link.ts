@@ -39,8 +39,6 @@ export interface TransportSetting {
 
 /** Written to the socket ahead of what it has taken; more waits in the queue, where it is bounded. */
 const HIGH_WATER_BYTES = 256 * 1024;
-/** How long a peer may take to read what was sent before a connection is renewed. */
-const RENEWAL_LINGER_MS = 1000;
 
 /**
  * The way to one peer: dials it, again and again where need be, and sends what waits, in order, each message at most once.
@@ -65,7 +63,7 @@ export class OutgoingLink {
   constructor(
     private readonly setting: TransportSetting,
     readonly peer: NodeId,
-    private readonly endpoint: Endpoint,
+    readonly endpoint: Endpoint,
   ) {
     const { limits } = setting;
     this.#queue = new SendQueue(limits.maxQueuedMessages, limits.maxQueuedBytes);
@@ -129,11 +127,12 @@ export class OutgoingLink {
     if (this.#isOpen && findOutdated(this.setting.identity, this.#peerSchema) !== undefined) this.renew();
   }
 
-  /** Lets what was sent go out, and dials again. */
+  /** Lets what was sent go out, and dials again. Neither end reports a loss, unless the peer cannot be reached then. */
   renew(): void {
     this.#dialling?.destroy(new Error('the connection is made anew'));
     this.#flush();
-    this.#connection?.end(RENEWAL_LINGER_MS);
+    this.#isOpen = false;
+    this.#connection?.refuse(refusal('renewing', 'the connection is made anew'));
   }
 
   #openSocket(): Socket {

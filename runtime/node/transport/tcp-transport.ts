@@ -54,10 +54,7 @@ export class TcpTransport implements Network, AcceptorRules {
 
   /** Throws where the addresses would be served without protection. */
   constructor(private readonly options: TcpTransportOptions) {
-    const { listen, peers, tls } = options;
-    const hosts = [listen.host, ...Object.values(peers).map((peer) => peer.host)];
-    const insecurity = findInsecurity(hosts, tls, options.allowPlaintext ?? false);
-    if (insecurity !== undefined) throw new NodeSetupError(insecurity);
+    const { peers, tls } = options;
     this.#setting = {
       identity: options.identity,
       limits: { ...DEFAULT_LIMITS, ...options.limits },
@@ -67,8 +64,35 @@ export class TcpTransport implements Network, AcceptorRules {
       random: options.random,
       event: (event) => options.event?.(event),
     };
-    for (const [peer, endpoint] of Object.entries(peers)) {
-      if (peer !== options.identity.node) this.#links.set(peer, new OutgoingLink(this.#setting, peer, endpoint));
+    this.setPeers(peers);
+  }
+
+  get peers(): Readonly<Record<NodeId, Endpoint>> {
+    return Object.fromEntries([...this.#links].map(([peer, { endpoint }]) => [peer, endpoint]));
+  }
+
+  /**
+   * Speaks with these nodes from now on, and with no others. Connections to those whose address is the same stay open.
+   * Throws NodeSetupError, and changes nothing, where an address would be used without protection.
+   */
+  setPeers(peers: Readonly<Record<NodeId, Endpoint>>): void {
+    const { identity, listen, tls, allowPlaintext = false } = this.options;
+    const wanted = new Map(Object.entries(peers));
+    const hosts = [listen, ...wanted.values()].map(({ host }) => host);
+    const insecurity = findInsecurity(hosts, tls, allowPlaintext);
+    if (insecurity !== undefined) throw new NodeSetupError(insecurity);
+    for (const [peer, link] of this.#links) {
+      const endpoint = wanted.get(peer);
+      if (endpoint?.host === link.endpoint.host && endpoint.port === link.endpoint.port) continue;
+      link.close(0);
+      this.#links.delete(peer);
+      if (endpoint === undefined) this.#admitted.get(peer)?.connection.end(0);
+    }
+    for (const [peer, endpoint] of wanted) {
+      if (peer === identity.node || this.#links.has(peer)) continue;
+      const link = new OutgoingLink(this.#setting, peer, endpoint);
+      this.#links.set(peer, link);
+      if (this.#server?.listening === true) link.dial();
     }
   }
 

@@ -1,0 +1,56 @@
+import { defaultChangeOptions } from '../../protocols/etcd/state.js';
+import { DEFAULT_GOSSIP_OPTIONS } from '../../protocols/gossip/options.js';
+import { defaultMemberOptions } from '../../protocols/lease/member/options.js';
+import { defaultServerOptions } from '../../protocols/lease/server/state.js';
+import { RAFT_DEFAULTS } from '../../protocols/raft/parameters.js';
+import { CHECKPOINT_EVERY_MS } from '../../protocols/store/index.js';
+import { defaultStoreLimits } from '../../protocols/store/limits.js';
+import { unknownFieldMessage } from '../files/issue-message.js';
+import type { Path } from '../files/source-text.js';
+
+const RAFT = Object.freeze({ ...RAFT_DEFAULTS, leaseReads: { maxDriftPpm: 0 } });
+const LEASE_STORE = Object.freeze({ ...defaultServerOptions, limits: defaultStoreLimits });
+const REPLICA = Object.freeze({ extendMs: 0, raftTimeoutMs: 0, raft: RAFT });
+
+/** Every option of each coordinator, with a value of its type. In an empty map, the user chooses the names. */
+const SAMPLES = Object.freeze({
+  raft: { ...RAFT, checkpointEveryMs: CHECKPOINT_EVERY_MS },
+  lease: { member: defaultMemberOptions, store: { ...REPLICA, ...LEASE_STORE } },
+  etcd: { member: defaultMemberOptions, changes: defaultChangeOptions },
+  gossip: DEFAULT_GOSSIP_OPTIONS,
+});
+
+/** For these, null means the same as leaving them out. */
+const NULLABLE: ReadonlySet<unknown> = new Set(['coordinatorOptions', 'leaseReads', 'member', 'store', 'changes']);
+const MAP = 'a map of fields';
+
+export interface ConfigFault {
+  readonly path: Path;
+  readonly message: string;
+}
+
+/** Options that the coordinator does not have, or of the wrong type. It checks their ranges itself when it starts. */
+export function findOptionFaults(coordinator: keyof typeof SAMPLES, options: unknown): readonly ConfigFault[] {
+  return findFaults(SAMPLES[coordinator], options ?? null, ['coordinatorOptions']);
+}
+
+function findFaults(sample: unknown, given: unknown, path: Path): readonly ConfigFault[] {
+  if (given === null && NULLABLE.has(path.at(-1))) return [];
+  const kind = kindOf(sample);
+  if (kind !== kindOf(given)) return [{ path, message: `expected ${kind}, found ${kindOf(given)}` }];
+  const known = new Map(kind === MAP ? Object.entries(sample as object) : []);
+  if (known.size === 0) return [];
+  return Object.entries(given as object).flatMap(([name, value]) =>
+    known.has(name)
+      ? findFaults(known.get(name), value, [...path, name])
+      : [{ path: [...path, name], message: unknownFieldMessage(name, [...known.keys()]) }],
+  );
+}
+
+function kindOf(value: unknown): string {
+  if (value === null) return 'nothing';
+  if (typeof value === 'number') return value < 0 ? 'a negative number' : 'a number from 0 up';
+  if (typeof value === 'boolean') return 'true or false';
+  if (typeof value === 'string') return 'a text';
+  return Array.isArray(value) ? 'a list' : MAP;
+}
