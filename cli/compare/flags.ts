@@ -9,6 +9,8 @@ export interface CompareFlags {
   readonly workers?: number;
   readonly threadSeeds: number;
   readonly report?: string;
+  readonly real?: true;
+  readonly runs?: number;
   readonly out: string;
   readonly json?: string;
 }

@@ -1,0 +1,14 @@
+export const LOAD_MODES = Object.freeze(['http', 'inside'] as const);
+export type LoadMode = (typeof LOAD_MODES)[number];
+
+/** What `orrery load` was given, as commander hands it over. */
+export interface LoadFlags {
+  readonly modes: readonly LoadMode[];
+  readonly rate: number;
+  /** Milliseconds. */
+  readonly for: number;
+  readonly nodes: number;
+  readonly leaderChanges: number;
+  readonly report?: string;
+  readonly json?: string;
+}

@@ -1,0 +1,55 @@
+/**
+ * A trial loads this into each of its nodes before anything else (`node --import`). It puts faults beneath Node's own
+ * functions for files and time, so that they need no privileges, and the node has no code that only trials run.
+ */
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import type { MachineFaults, ToNode } from './messages.js';
+
+type Call = (...args: unknown[]) => unknown;
+
+const LAST_STANDARD_STREAM = 2;
+let faults: MachineFaults = {};
+
+/** A proxy keeps the properties by which `util.promisify` knows what a function answers. */
+function intercept(
+  name: keyof typeof fs,
+  instead: (proceed: () => unknown, args: readonly unknown[]) => unknown,
+): void {
+  const apply = (original: Call, _this: unknown, args: unknown[]): unknown => instead(() => original(...args), args);
+  Object.assign(fs, { [name]: new Proxy(fs[name] as Call, { apply }) });
+}
+
+/** The log of the process is not on the disk that is full. */
+function findNoSpace(file: unknown): Error | undefined {
+  if (faults.isDiskFull !== true || (typeof file === 'number' && file <= LAST_STANDARD_STREAM)) return undefined;
+  return Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' });
+}
+
+for (const name of ['fsync', 'fdatasync'] as const) {
+  intercept(name, (proceed) =>
+    faults.syncDelayMs === undefined ? proceed() : setTimeout(proceed, faults.syncDelayMs),
+  );
+}
+for (const name of ['writeSync', 'writeFileSync'] as const) {
+  intercept(name, (proceed, [file]) => {
+    const error = findNoSpace(file);
+    if (error !== undefined) throw error;
+    return proceed();
+  });
+}
+intercept('write', (proceed, args) => {
+  const error = findNoSpace(args[0]);
+  return error === undefined ? proceed() : setImmediate(args.at(-1) as Call, error);
+});
+syncBuiltinESMExports();
+
+const trueNow = Date.now;
+Date.now = (): number => trueNow() + (faults.clockOffsetMs ?? 0);
+
+process.on('message', (message: ToNode) => {
+  if (message.type === 'machine-faults') faults = message.faults;
+});
+// A trial that is killed leaves no nodes behind.
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+process.channel?.unref();

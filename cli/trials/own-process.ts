@@ -1,0 +1,24 @@
+import type { ChildProcess } from 'node:child_process';
+
+/** A process that this one started, and nothing else. */
+export class OwnProcess {
+  readonly exited: Promise<number>;
+  isRunning = true;
+
+  constructor(readonly child: ChildProcess) {
+    this.exited = new Promise((done) => {
+      child.once('exit', (code) => {
+        this.isRunning = false;
+        done(code ?? 128);
+      });
+    });
+  }
+
+  get pid(): number {
+    return this.child.pid ?? 0;
+  }
+
+  kill(signal: NodeJS.Signals): void {
+    if (this.isRunning) this.child.kill(signal);
+  }
+}
