@@ -1,12 +1,16 @@
-import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
+import { OwnProcess } from '../../cli/trials/own-process.js';
+import { until } from '../../cli/trials/waiting.js';
 import { ControlClient } from '../../service/scheduler/control/control-client.js';
 import type { ControlQuestion, ControlResult } from '../../service/scheduler/control/control-protocol.js';
 import type { NodeStatus } from '../../service/node/node-status.js';
 import { freePort } from './free-port.js';
+
+export { until };
 
 const here = dirname(fileURLToPath(import.meta.url));
 /** Where `tsc -b` put the build, and the top of the repository. */
@@ -15,30 +19,6 @@ export const top = dirname(dist);
 
 export const HOST = '127.0.0.1';
 export const NODES = ['n1', 'n2', 'n3'];
-const POLL_MS = 50;
-
-/** A process that this demonstration started, and nothing else. */
-class OwnProcess {
-  readonly exited: Promise<number>;
-  isRunning = true;
-
-  constructor(readonly child: ChildProcess) {
-    this.exited = new Promise((done) => {
-      child.once('exit', (code) => {
-        this.isRunning = false;
-        done(code ?? 128);
-      });
-    });
-  }
-
-  get pid(): number {
-    return this.child.pid ?? 0;
-  }
-
-  kill(signal: NodeJS.Signals): void {
-    if (this.isRunning) this.child.kill(signal);
-  }
-}
 
 /** The sink and the nodes, each a process of its own, with everything that they write under one directory. */
 export class Processes {
@@ -204,19 +184,4 @@ function processTable(): readonly { readonly pid: number; readonly parent: numbe
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
     .map(([pid, parent, state = '']) => ({ pid: Number(pid), parent: Number(parent), state }));
-}
-
-/** Waits until `look` finds something; throws, saying what did not happen, after `limitMs`. */
-export async function until<T>(
-  what: string,
-  limitMs: number,
-  look: () => T | undefined | Promise<T | undefined>,
-): Promise<T> {
-  const untilMs = performance.now() + limitMs;
-  for (;;) {
-    const found = await look();
-    if (found !== undefined) return found;
-    if (performance.now() > untilMs) throw new Error(`within ${limitMs / 1000} s it did not happen that ${what}`);
-    await new Promise((done) => setTimeout(done, POLL_MS));
-  }
 }

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { createCalendar } from '../../runtime/node/index.js';
-import { isTerminal, type Execution } from '../../scheduler/index.js';
+import { isTerminal } from '../../scheduler/index.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { Account, attemptsIn, describeEvent, effectsIn, nowUs } from './account.js';
 import { gather, judge, type CoordinatorName, type Death, type Submitted } from './judge.js';
+import { listAll } from './listing.js';
 import { NODES, Processes, top, until } from './processes.js';
 
 export const TASKS = join(top, 'examples/tasks.yaml');
@@ -15,16 +16,6 @@ export const LIMIT_MS = 90_000;
 /** For what was submitted to end: on a slow machine the effects alone take a second each. */
 const ALL_ENDED_LIMIT_MS = 180_000;
 export const definitions = readDefinitionsFile(TASKS, createCalendar());
-
-interface Listed {
-  readonly open: readonly Execution[];
-  readonly done: readonly Execution[];
-  /** Where the next page begins; absent on the last one. */
-  readonly next?: { readonly atMs: number; readonly executionId: string };
-}
-
-/** A thousand executions each. */
-const PAGES_MAX = 100;
 
 /** Three nodes and a sink at work: what any of the demonstrations does to them, this tells of and judges. */
 export class Trial {
@@ -76,7 +67,7 @@ export class Trial {
   async allEnded(asked: string, revived: string): Promise<void> {
     const ids = new Set(this.submitted.map(({ executionId }) => executionId).filter((id) => id !== ''));
     const done = await until('every task ends', ALL_ENDED_LIMIT_MS, async () => {
-      const listed = await this.#list(asked);
+      const listed = await listAll((question) => this.processes.ask(asked, question));
       const ended = listed.done.filter(({ executionId, state }) => ids.has(executionId) && isTerminal(state));
       const isBack = await this.isConnected(revived);
       return ended.length === ids.size && listed.open.length === 0 && isBack ? listed.done : undefined;
@@ -129,22 +120,6 @@ export class Trial {
     if (violations.length === 0) this.account.line('all hold');
     this.account.line(`among what happened: ${seen.join(', ')}`);
     return violations.length === 0 && isOnce;
-  }
-
-  /** All of it, page by page. */
-  async #list(node: string): Promise<Listed> {
-    const open: Execution[] = [];
-    const done: Execution[] = [];
-    let before: Listed['next'];
-    for (let page = 0; page < PAGES_MAX; page++) {
-      const asked = { verb: 'list', limit: 1000, ...(before === undefined ? {} : { before }) } as const;
-      const listed = (await this.processes.ask(node, asked)) as unknown as Listed;
-      open.push(...listed.open);
-      done.push(...listed.done);
-      before = listed.next;
-      if (before === undefined) break;
-    }
-    return { open, done };
   }
 
   #tellEffects(records: readonly ObservedRecord[]): boolean {

@@ -5,6 +5,8 @@ import { createCalendar } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { parseSource } from '../files/source-text.js';
 import { readDefinitions } from '../../scheduler/index.js';
+import { singleNodeConfig } from './config.js';
+import { Membership } from './membership.js';
 import { NodeProcesses } from './node-processes.fixture.js';
 
 let nodes: NodeProcesses;
@@ -90,3 +92,14 @@ it('a cluster whose founders the configuration changes does not start', async ()
   const { code, stderr } = await nodes.orrery('node', '--config', 'n1.json');
   expect([code, stderr]).toEqual([2, expect.stringContaining('write "members: [n1]", and change who belongs to it')]);
 }, 60_000);
+
+it('a member that is turned away because a later life of it is known says that it has lost its disk', () => {
+  const logged: string[] = [];
+  const membership = new Membership(singleNodeConfig(nodes.folder, 1), (_level, message) => logged.push(message));
+  membership.noticed({ type: 'refused-by-peer', peer: 'n2', code: 'unknown-peer', reason: '' });
+  expect(membership.outage()).toBeUndefined();
+  membership.noticed({ type: 'refused-by-peer', peer: 'n2', code: 'stale-incarnation', reason: '' });
+  expect([logged, membership.outage()]).toEqual([['disk-lost'], expect.stringContaining('member replace n1 NEW')]);
+  membership.noticed({ type: 'peer-connected', peer: 'n2', peerIncarnation: 2, remote: '' });
+  expect(membership.outage()).toBeUndefined();
+});

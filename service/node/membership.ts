@@ -22,6 +22,8 @@ export class Membership implements NodePart {
   #node: RunningNode | undefined;
   /** Why the others do not count this node. */
   #disowned: 'disk-lost' | 'not-restored' | undefined;
+  /** A peer that turns this node away because it has met a later life of it. */
+  #outlivedAt: string | undefined;
 
   /** Throws NodeSetupError where the configuration names others as founders than it did at the first start. */
   constructor(
@@ -77,9 +79,11 @@ export class Membership implements NodePart {
    * Raft can tell it about its disk.
    */
   noticed(event: NodeEvent): void {
-    if (event.type !== 'refused-by-peer' || event.code !== 'stale-incarnation' || this.#disowned !== undefined) return;
-    this.#disowned = 'disk-lost';
-    this.log('error', this.#disowned, { reason: this.outage(), knownBy: event.peer });
+    if (event.type === 'peer-connected' && event.peer === this.#outlivedAt) this.#outlivedAt = undefined;
+    if (event.type !== 'refused-by-peer' || event.code !== 'stale-incarnation' || this.#outlivedAt !== undefined)
+      return;
+    this.#outlivedAt = event.peer;
+    this.log('error', 'disk-lost', { reason: this.outage(), knownBy: event.peer });
   }
 
   outage(): string | undefined {
@@ -87,7 +91,7 @@ export class Membership implements NodePart {
     if (this.#disowned === 'not-restored') {
       return `${node} does not begin with the same backup as the others; stop whoever began with another one or with none, move its data directory away, and say "orrery restore" with the same file here`;
     }
-    if (this.#disowned === 'disk-lost') {
+    if (this.#disowned === 'disk-lost' || this.#outlivedAt !== undefined) {
       return `${node} has lost what was on its disk, and with it what it had promised to the others, who go on without it; start this machine as a new node, and put that in its place: orrery member replace ${node} NEW`;
     }
     if (this.#members.includes(node)) return undefined;

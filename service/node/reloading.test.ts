@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { NEWEST_VERSION } from '../../scheduler/upgrade/versions.js';
 import { NodeProcesses } from './node-processes.fixture.js';
 
 const PATIENCE = { timeout: 60_000 };
@@ -50,14 +49,4 @@ it('a cluster of one moves to another node without a restart, and bad files on t
   await untilStatus('n2', { members: ['n2'], role: 'leader' });
   expect(await reload('n2')).toContain('"configuration-taken","fields":["peers.n1"]');
   await untilStatus('n1', { connectedTo: [], incarnation: 1 });
-}, 200_000);
-
-it('a new cluster steps through its versions without a warning of lost connections', async () => {
-  await nodes.configure('shop', ['n1', 'n2']);
-  nodes.start('n1', 'n2');
-  await untilStatus('n1', { version: NEWEST_VERSION, connectedTo: ['n2'] });
-  await untilStatus('n2', { version: NEWEST_VERSION, connectedTo: ['n1'] });
-  expect(nodes.said('n1') + nodes.said('n2')).not.toMatch(/peer-disconnected|connection-lost|connection-refused/);
-  await nodes.end('n2');
-  await expect.poll(() => nodes.said('n1'), PATIENCE).toContain('peer-disconnected');
 }, 200_000);

@@ -1,0 +1,129 @@
+/**
+ * `npm run demo:drill`: a cluster of three with TLS goes through all that docs/operating/cluster.md describes, while
+ * tasks come at a fixed rate. No task may be lost, and none may be done again once its end was recorded.
+ */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Command, InvalidArgumentError } from 'commander';
+import { EXIT } from '../../../cli/exit-code.js';
+import { interruptible } from '../../../cli/interruptible.js';
+import { durationMs, wholeNumber } from '../../../cli/option-values.js';
+import { processOutput } from '../../../cli/output.js';
+import type { Cluster } from '../../../cli/trials/cluster.js';
+import { LiveJudge } from '../../../cli/trials/live-judge.js';
+import { reportVerdicts } from '../../../cli/trials/report.js';
+import { trialTask } from '../../../cli/trials/tasks.js';
+import { Trial } from '../../../cli/trials/trial.js';
+import { nowMs, PATIENCE_MS, until } from '../../../cli/trials/waiting.js';
+import { factOf } from '../../../props/scheduler/index.js';
+import { listAll } from '../listing.js';
+import { Operator } from './operator.js';
+import { addMember, changeAuthority, KEEP_ALL, removeLeader, replaceLostDisk, restore, upgrade } from './procedures.js';
+import { Stages } from './stages.js';
+
+const quick = trialTask('quick', 20);
+/** One task in ten waits for its time, so that every stage and the backup meet open work. */
+const tasks = [trialTask('later', 20, { delay: '2s' }), ...Array.from({ length: 9 }, () => quick)];
+const BACKUP = 'drill.backup';
+const output = processOutput();
+
+const flags = new Command('npm run demo:drill --')
+  .description('Upgrade, new certificates, a lost disk, changes of members and a restore, all under load.')
+  .option('--from <clone>', 'a built clone of the release to upgrade from; without it, there is no upgrade', mainOf)
+  .option('--rate <n>', 'tasks a second', wholeNumber(1, 1000), 100)
+  .option('--rest <time>', 'how long the load goes on after each stage', durationMs, 8000)
+  .option('--small', 'with fewer processes: no fourth member, and the backup is restored to one node')
+  .allowExcessArguments(false)
+  .showHelpAfterError()
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.fine : EXIT.wrongUse))
+  .parse()
+  .opts<{ readonly from?: string; readonly rate: number; readonly rest: number; readonly small?: true }>();
+
+function mainOf(clone: string): string {
+  const main = resolve(clone, 'dist/cli/main.js');
+  if (existsSync(main)) return main;
+  throw new InvalidArgumentError(`There is no ${main}; run "npm ci" in that clone.`);
+}
+
+/** The operator of a new cluster, which is judged while it runs. */
+function judgedOperator(trial: Trial, founders: readonly string[]): Operator {
+  const cluster = trial.newCluster();
+  const judge = new LiveJudge({ coordinator: 'raft', members: founders, tasks }, (reason) => trial.fail(reason));
+  cluster.observations.listen((record) => judge.observe(record));
+  return new Operator(cluster, founders);
+}
+
+async function drill(trial: Trial): Promise<void> {
+  const first = judgedOperator(trial, ['n1', 'n2', 'n3']);
+  const second = judgedOperator(trial, flags.small ? ['m1'] : ['m1', 'm2', 'm3']);
+  let backupMs = Infinity;
+  const doubled = watchForDoubles(first.cluster, second.cluster, () => backupMs);
+  await first.prepare(first.founders, flags.from === undefined ? KEEP_ALL : {});
+  for (const node of first.founders) first.cluster.start(node, flags.from);
+  await first.cluster.untilServing();
+  let serving = first.cluster;
+  const load = trial.startLoad({ perSecond: flags.rate, tasks, submit: (submission) => serving.submit(submission) });
+  const stages = new Stages(trial, flags.rest);
+  await stages.run('undisturbed');
+  if (flags.from !== undefined) await stages.run('rolling upgrade', () => upgrade(first));
+  await stages.run('certificates changed', () => changeAuthority(first));
+  await stages.run('disk lost and replaced', () => replaceLostDisk(first, 'n4'));
+  if (!flags.small) await stages.run('member added', () => addMember(first, 'n5'));
+  await stages.run('member removed', () => removeLeader(first));
+  await stages.run('restored elsewhere', async () => {
+    await second.prepare(second.founders, { ...KEEP_ALL, cluster: 'restored' });
+    backupMs = nowMs();
+    await first.orrery(`backup ${BACKUP} --config ${first.cluster.members[0]}.yaml`);
+    serving = second.cluster;
+    await Promise.all(first.cluster.members.map((node) => first.stop(node)));
+    // A backup promises nothing of what was accepted after it began, so clients submit that again.
+    const late = trial.ledger.submissions.filter(({ acceptedMs = 0 }) => acceptedMs >= backupMs);
+    console.log(`  ${late.length} tasks were accepted after the backup began, and are submitted again`);
+    await restore(second, BACKUP);
+    for (const submission of late) void load.send(submission);
+  });
+  await trial.settle();
+  const lost = await findLost(trial, second.cluster);
+  output.print(`\n${stages.table(output)}`);
+  const sent = `${trial.ledger.submissions.length} tasks at ${flags.rate} a second (${load.unsentCount} more were not sent in time)`;
+  output.print(`${sent}: ${lost.length} lost, ${doubled.size} doubled`);
+  if (lost.length > 0) trial.fail(`${lost[0]} has not succeeded in the restored cluster`);
+  if (doubled.size > 0) trial.fail(`${[...doubled][0]} has succeeded twice`);
+}
+
+/** Collects executions that succeed twice. A success after the backup began may be unknown to the restored cluster. */
+function watchForDoubles(original: Cluster, restored: Cluster, backupMs: () => number): ReadonlySet<string> {
+  const successes = new Map<string, { readonly token: number; readonly cluster: Cluster; readonly atMs: number }>();
+  const doubled = new Set<string>();
+  for (const cluster of [original, restored]) {
+    cluster.observations.listen((record) => {
+      const report = factOf(record, 'attempt-reported');
+      if (report?.state !== 'SUCCEEDED') return;
+      const { executionId, token } = report;
+      const earlier = successes.get(executionId);
+      const isKnown = earlier !== undefined && (earlier.cluster === cluster || earlier.atMs < backupMs());
+      if (isKnown && earlier.token !== token) doubled.add(executionId);
+      successes.set(executionId, { token, cluster, atMs: record.atUs / 1000 });
+    });
+  }
+  return doubled;
+}
+
+/** Submissions of the whole drill that had no effect, or that the last cluster does not list as succeeded. */
+async function findLost({ ledger }: Trial, cluster: Cluster): Promise<readonly string[]> {
+  const member = cluster.nextMember();
+  await until('no execution is open', PATIENCE_MS, async () => {
+    const page = await cluster.ask(member, { verb: 'list', limit: 1 }).catch(() => undefined);
+    return (page?.type === 'listed' && page.open.length === 0) || undefined;
+  });
+  const { done } = await listAll((question) => cluster.ask(member, question));
+  const states = new Map(done.map(({ executionId, state }) => [executionId, state]));
+  return ledger.submissions
+    .filter(({ executionId, effectMs }) => effectMs === undefined || states.get(executionId) !== 'SUCCEEDED')
+    .map(({ executionId }) => executionId);
+}
+
+await interruptible(async (signal) => {
+  process.exitCode = reportVerdicts(output, [await Trial.run(signal, drill)], signal.aborted);
+  if (process.exitCode === EXIT.fine) output.print('PASSED');
+});

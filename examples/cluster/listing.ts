@@ -1,0 +1,28 @@
+import type { Execution } from '../../scheduler/index.js';
+import type { ControlQuestion, ControlResult } from '../../service/scheduler/control/control-protocol.js';
+
+interface Listed {
+  readonly open: readonly Execution[];
+  readonly done: readonly Execution[];
+  /** Where the next page begins; absent on the last one. */
+  readonly next?: { readonly atMs: number; readonly executionId: string };
+}
+
+/** A thousand executions each. */
+const PAGES_MAX = 1000;
+
+/** All executions that a node knows, page by page. */
+export async function listAll(ask: (question: ControlQuestion) => Promise<ControlResult>): Promise<Listed> {
+  const open: Execution[] = [];
+  const done: Execution[] = [];
+  let before: Listed['next'];
+  for (let page = 0; page < PAGES_MAX; page++) {
+    const asked = { verb: 'list', limit: 1000, ...(before === undefined ? {} : { before }) } as const;
+    const listed = (await ask(asked)) as unknown as Listed;
+    open.push(...listed.open);
+    done.push(...listed.done);
+    before = listed.next;
+    if (before === undefined) break;
+  }
+  return { open, done };
+}
