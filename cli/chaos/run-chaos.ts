@@ -9,8 +9,8 @@ import { UsageError } from '../usage-error.js';
 import type { ChaosFlags } from './flags.js';
 import { runRound, type RoundFigures } from './round.js';
 
-/** Properties remember every task of their run, which is why a long run has rounds. */
-const ROUND_TASKS_MAX = 100_000;
+/** Properties remember every task of a round, and hear of them from auditors, which pause at 20,000 records. */
+const ROUND_TASKS_MAX = 15_000;
 
 type Round = Verdict & Partial<RoundFigures> & { readonly seed: number };
 
@@ -19,7 +19,8 @@ export async function runChaos(flags: ChaosFlags): Promise<number> {
   checkOutputFile('--json', flags.json);
   const roundCount = Math.ceil(flags.for / flags.round);
   const roundMs = Math.ceil(flags.for / roundCount);
-  if ((roundMs / 1000) * flags.rate > ROUND_TASKS_MAX) {
+  // The schedule adds about a record a second.
+  if ((roundMs / 1000) * (flags.rate + 1) > ROUND_TASKS_MAX) {
     throw new UsageError(
       `a round has up to ${formatNumber(ROUND_TASKS_MAX)} tasks; give a shorter --round or a lower --rate`,
     );

@@ -81,6 +81,8 @@ async function drill(trial: Trial): Promise<void> {
     console.log(`  ${late.length} tasks were accepted after the backup began, and are submitted again`);
     await restore(second, BACKUP);
     for (const submission of late) void load.send(submission);
+    // What is still unsent after this is counted below.
+    await until('the clients catch up', PATIENCE_MS, () => load.unsentCount <= 1 || undefined).catch(() => undefined);
   });
   await trial.settle();
   const lost = await findLost(trial, second.cluster);
