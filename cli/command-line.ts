@@ -47,6 +47,16 @@ const COMMANDS: readonly CommandSource[] = [
     register: async (program) => (await import('./compare/command.js')).registerCompareCommand(program),
   },
   {
+    name: 'chaos',
+    summary: 'strike a cluster of real processes with faults, and judge it while it runs',
+    register: async (program) => (await import('./chaos/command.js')).registerChaosCommand(program),
+  },
+  {
+    name: 'load',
+    summary: 'measure latency and changes of the leader on a cluster of real processes',
+    register: async (program) => (await import('./load/command.js')).registerLoadCommand(program),
+  },
+  {
     name: 'check',
     summary: 'judge recorded histories: is there an order that explains every answer?',
     register: async (program) => (await import('./check/command.js')).registerCheckCommand(program),

@@ -112,6 +112,10 @@ export interface RunningNode {
   readonly version: number;
   /** What the network has sent, received and dropped since the start. */
   readonly transport: TransportCounters;
+  /** The other nodes that it speaks with now. */
+  readonly peers: NodeOptions['peers'];
+  /** Replaces `peers` while it runs. Throws NodeSetupError, and changes nothing, where an address lacks protection. */
+  setPeers(peers: NodeOptions['peers']): void;
   /** Whether messages to that node go out at once, rather than wait for a connection. */
   isConnectedTo(peer: NodeId): boolean;
   /** A copy of the state of an actor, or undefined if there is none. */
@@ -285,6 +289,14 @@ class NodeHost implements RunningNode {
     this.#throwIfHalted();
     await this.#transport.open();
     this.#throwIfHalted();
+  }
+
+  get peers(): NodeOptions['peers'] {
+    return this.#transport.peers;
+  }
+
+  setPeers(peers: NodeOptions['peers']): void {
+    this.#transport.setPeers(peers);
   }
 
   isConnectedTo(peer: NodeId): boolean {

@@ -29,7 +29,7 @@ export function configuredPages(
   const { listen, tokenFile, changes, tls } = config.http;
   const certificates = tls === undefined ? undefined : new CertificateFiles('http.tls', tls, log);
   const inUse = [peerCertificates, certificates].filter((files) => files !== undefined);
-  const metrics = metricsPart(Object.keys(config.peers), findOutage, inUse);
+  const metrics = metricsPart(findOutage, inUse);
   const scheduler = schedulerAccess(findOutage);
   const mayChange = changes || tokenFile !== undefined;
   const overview = async (): Promise<NodeOverview & { readonly mayChange: boolean }> => ({

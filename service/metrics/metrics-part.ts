@@ -10,7 +10,6 @@ const NO_LIBRARY = 'metrics need the library prom-client, which is not installed
 
 /** Metrics in the form of Prometheus, and the page that has them, or says that their library is absent. */
 export function metricsPart(
-  peers: readonly string[],
   findOutage: () => string | undefined,
   certificates: readonly CertificateInUse[] = [],
 ): { readonly part: NodePart; readonly route: Route } {
@@ -28,7 +27,7 @@ export function metricsPart(
         scheduler(record);
         raft(record);
       },
-      started: (node) => nodeMetrics(library, register, node, peers, findOutage),
+      started: (node) => nodeMetrics(library, register, node, findOutage),
     },
     route: {
       ...page,

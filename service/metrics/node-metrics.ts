@@ -11,17 +11,16 @@ export function nodeMetrics(
   library: Prometheus,
   register: Registry,
   node: RunningNode,
-  peers: readonly string[],
   findOutage: () => string | undefined,
 ): void {
   const registers = [register];
   const metrics = new ScrapedMetrics(library, register);
   const { transport } = node;
   const isServing = (): number => (findOutage() === undefined ? 1 : 0);
-  const reached = (): number => peers.filter((peer) => node.isConnectedTo(peer)).length;
+  const reached = (): number => Object.keys(node.peers).filter((peer) => node.isConnectedTo(peer)).length;
   const dropped = (): number => Object.values(transport.dropped).reduce((sum, count) => sum + count, 0);
   metrics.gauge('orrery_serving', '1 where the node serves; 0 where something keeps it from that.', isServing);
-  metrics.gauge('orrery_peers', 'Other nodes of the cluster.', () => peers.length);
+  metrics.gauge('orrery_peers', 'Other nodes of the cluster.', () => Object.keys(node.peers).length);
   metrics.gauge('orrery_peers_connected', 'Those of them that this node reaches.', reached);
   metrics.counter('orrery_messages_sent_total', 'Messages to other nodes.', () => transport.sent);
   metrics.counter('orrery_messages_received_total', 'Messages from other nodes.', () => transport.received);

@@ -65,6 +65,28 @@ describe('the configuration of a node', () => {
     expect(faultsOf(SOUND.replace(/dataDirectory.*/, line))).toContain(message);
   });
 
+  it.each([
+    ['raft', 'limits: { handshakMs: 5 }', 'did you mean "handshakeMs"?'],
+    ['raft', 'coordinatorOptions: { heartbeatMS: 50 }', 'did you mean "heartbeatMs"?'],
+    ['raft', 'coordinatorOptions: { preVote: "false" }', 'preVote: expected true or false, found a text'],
+    ['raft', 'coordinatorOptions: { electionTimeoutMs: 500 }', 'electionTimeoutMs: expected a map of fields'],
+    ['lease', 'coordinatorOptions: { store: { raft: { prevote: true } } }', 'did you mean "preVote"?'],
+    ['etcd', 'coordinatorOptions: { member: { sessionTtlMs: -1 } }', 'found a negative number'],
+    ['gossip', 'coordinatorOptions: { heartbeatMs: 50 }', 'unknown field "heartbeatMs"'],
+  ])('of %s is refused with %s', (coordinator, line, message) => {
+    const faults = faultsOf(SOUND.replace('raft', coordinator) + line).split('\n');
+    expect(faults.find((fault) => fault.includes(message))).toMatch(/^n1.yaml:13:/);
+  });
+
+  it('may name any member in priorities, and switch lease reads off', () => {
+    expect(faultsOf(`${SOUND}coordinatorOptions: { priorities: { n2: -1 }, leaseReads: null }`)).toBe('');
+  });
+
+  it('lets the stores run the scheduler where there is no other node', () => {
+    const config = readConfig(write(`${SOUND.replace('raft', 'lease')}stores: [n1, n2, n3]`));
+    expect(membersOf(config)).toEqual(['n1', 'n2', 'n3']);
+  });
+
   it('runs no shell commands unless told to', () => {
     expect(readConfig(write(SOUND.replace(/executors:[^]*/, ''))).executors.shell.enabled).toBe(false);
   });

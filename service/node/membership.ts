@@ -1,14 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile } from '../../runtime/node/durable-file.js';
-import { NodeSetupError } from '../../runtime/node/index.js';
+import { NodeSetupError, type NodeEvent, type RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
-import { membersOf, type NodeConfig } from './config.js';
+import { MEMBERS_FILE, membersOf, type NodeConfig } from './config.js';
 import type { Log } from './log.js';
 import type { NodePart } from './part.js';
-
-/** Beside the node's log: with whom its group began, and who belonged to it last. */
-const RECORD_FILE = 'members.json';
 
 type Recorded = { readonly founders: readonly string[]; readonly members: readonly string[] };
 
@@ -21,8 +18,12 @@ export class Membership implements NodePart {
   readonly #membersAtStart: readonly string[];
   #voters: readonly string[];
   #members: readonly string[];
+  #learners: readonly string[] = [];
+  #node: RunningNode | undefined;
   /** Why the others do not count this node. */
   #disowned: 'disk-lost' | 'not-restored' | undefined;
+  /** A peer that turns this node away because it has met a later life of it. */
+  #outlivedAt: string | undefined;
 
   /** Throws NodeSetupError where the configuration names others as founders than it did at the first start. */
   constructor(
@@ -49,6 +50,22 @@ export class Membership implements NodePart {
     return this.#members;
   }
 
+  get learners(): readonly string[] {
+    return this.#learners;
+  }
+
+  started(node: RunningNode): void {
+    this.#node = node;
+  }
+
+  checkReload(config: NodeConfig): void {
+    checkFounders(this.#founders, membersOf(config));
+    const dropped = Object.keys(this.#node?.peers ?? {}).filter((peer) => !Object.hasOwn(config.peers, peer));
+    const member = dropped.find((peer) => this.#members.includes(peer));
+    if (member === undefined) return;
+    throw new NodeSetupError(`peers: ${member} is still a member; say "orrery member remove ${member}" first`);
+  }
+
   observed({ observation }: ObservedRecord): void {
     if (observation.type === 'raft-configured') this.#configured(observation as unknown as Configured);
     if (observation.type !== 'raft-disk-disowned') return;
@@ -57,12 +74,24 @@ export class Membership implements NodePart {
     this.log('error', this.#disowned, { reason: this.outage(), knownBy: observation['by'] });
   }
 
+  /**
+   * A node with an empty disk counts its lives from 1 again. Peers that have met a later life turn it away before
+   * Raft can tell it about its disk.
+   */
+  noticed(event: NodeEvent): void {
+    if (event.type === 'peer-connected' && event.peer === this.#outlivedAt) this.#outlivedAt = undefined;
+    if (event.type !== 'refused-by-peer' || event.code !== 'stale-incarnation' || this.#outlivedAt !== undefined)
+      return;
+    this.#outlivedAt = event.peer;
+    this.log('error', 'disk-lost', { reason: this.outage(), knownBy: event.peer });
+  }
+
   outage(): string | undefined {
     const { node } = this.config;
     if (this.#disowned === 'not-restored') {
       return `${node} does not begin with the same backup as the others; stop whoever began with another one or with none, move its data directory away, and say "orrery restore" with the same file here`;
     }
-    if (this.#disowned === 'disk-lost') {
+    if (this.#disowned === 'disk-lost' || this.#outlivedAt !== undefined) {
       return `${node} has lost what was on its disk, and with it what it had promised to the others, who go on without it; start this machine as a new node, and put that in its place: orrery member replace ${node} NEW`;
     }
     if (this.#members.includes(node)) return undefined;
@@ -71,9 +100,10 @@ export class Membership implements NodePart {
 
   #configured({ index, voters, outgoing, learners }: Configured): void {
     this.#voters = voters;
+    this.#learners = learners;
     this.#members = [...new Set([...voters, ...outgoing, ...learners])].sort();
     const record: Recorded = { founders: this.#founders, members: this.#members };
-    replaceFile(join(this.config.dataDirectory, RECORD_FILE), `${JSON.stringify(record)}\n`);
+    replaceFile(join(this.config.dataDirectory, MEMBERS_FILE), `${JSON.stringify(record)}\n`);
     if (index > 0) this.log('info', 'members-changed', { voters, learners });
   }
 }
@@ -82,10 +112,12 @@ type Configured = Readonly<Record<'voters' | 'outgoing' | 'learners', readonly s
 
 function readRecord(dataDirectory: string): Recorded | undefined {
   try {
-    return JSON.parse(readFileSync(join(dataDirectory, RECORD_FILE), 'utf8')) as Recorded;
+    return JSON.parse(readFileSync(join(dataDirectory, MEMBERS_FILE), 'utf8')) as Recorded;
   } catch (error) {
     if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
-    throw new NodeSetupError(`cannot read ${join(dataDirectory, RECORD_FILE)}: ${(error as Error).message}; remove it`);
+    throw new NodeSetupError(
+      `cannot read ${join(dataDirectory, MEMBERS_FILE)}: ${(error as Error).message}; remove it`,
+    );
   }
 }
 

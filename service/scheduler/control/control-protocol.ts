@@ -58,7 +58,14 @@ export const controlRequest = z.discriminatedUnion('verb', [
     task: task.optional(),
   }),
   z.strictObject({ id, verb: z.literal('status') }),
-  z.strictObject({ id, verb: z.literal('change-members'), add: nodeName.optional(), remove: nodeName.optional() }),
+  z.strictObject({
+    id,
+    verb: z.literal('change-members'),
+    add: nodeName.optional(),
+    remove: nodeName.optional(),
+    asLearner: z.boolean().optional(),
+  }),
+  z.strictObject({ id, verb: z.literal('hand-over'), to: nodeName.optional() }),
   z.strictObject({
     id,
     verb: z.literal('backup'),
@@ -78,6 +85,7 @@ export type ControlResult =
   | SchedulerAnswer
   | ({ readonly type: 'status' } & NodeStatus)
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
+  | { readonly type: 'handed-over'; readonly leader: string }
   | { readonly type: 'backed-up'; readonly file: string };
 
 export type ControlAnswer = { readonly id: number | string | null } & (

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { NodeSetupError, type RunningNode } from '../../../runtime/node/index.js';
 import type { SchedulerRequest } from '../../../scheduler/api/messages.js';
 import { issueMessage } from '../../files/issue-message.js';
-import { changeMembers, UnsettledChange } from '../../node/member-changes.js';
+import { changeMembers, handOverLeadership, UnsettledChange } from '../../node/member-changes.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { NodePart } from '../../node/part.js';
 import { takeBackup } from '../../backup/take-backup.js';
@@ -101,7 +101,7 @@ export function controlPath(directory: string): string {
   );
 }
 
-type Operation = Extract<ControlQuestion, { verb: 'backup' | 'change-members' }>;
+type Operation = Extract<ControlQuestion, { verb: 'backup' | 'change-members' | 'hand-over' }>;
 
 /** One connection of the command line. */
 class ControlSession {
@@ -136,7 +136,7 @@ class ControlSession {
     if (type === 'status') {
       return this.#write({ id, ok: true, result: { type: 'status', ...this.status() } });
     }
-    if (type === 'backup' || type === 'change-members') return this.#operate(id, request);
+    if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(id, request);
     if (this.#scheduler.waitingCount >= MAX_REQUESTS_UNDER_WAY) {
       return this.#refuse(id, `${MAX_REQUESTS_UNDER_WAY} requests wait already; wait for their answers`);
     }
@@ -159,9 +159,12 @@ class ControlSession {
       await takeBackup(this.node, question.file);
       return { type: 'backed-up', file: question.file };
     }
-    const { members } = this.status();
+    const { members, learners } = this.status();
     if (members === undefined) throw new Error('only a cluster that is coordinated by raft changes its members so');
-    return { type: 'members-changed', voters: await changeMembers(this.node, members, question) };
+    if (question.verb === 'hand-over') {
+      return { type: 'handed-over', leader: await handOverLeadership(this.node, question.to) };
+    }
+    return { type: 'members-changed', voters: await changeMembers(this.node, members, question, learners) };
   }
 
   #refuse(id: number | string | null, error: string, mayHaveHappened = false): void {
