@@ -12,7 +12,7 @@ A configuration, with everything that it needs (see examples/cluster/n1.yaml):
   peers: { n2: 127.0.0.1:7102, n3: 127.0.0.1:7103 }
   coordinator: raft               or lease, gossip
   dataDirectory: data/n1
-  executors: { shell: { enabled: true } }
+  executors: { shell: { enabled: true, directory: work } }
 
 Examples:
   orrery node --shell                                   begin: makes orrery.yaml here, and runs a cluster of one node
@@ -22,7 +22,8 @@ Examples:
 SIGHUP makes the node read its configuration and certificates again; its log names what needs a restart.
 SIGTERM and SIGINT end the node in good order: it takes no more work, waits up to drainSeconds (5) for what runs,
 ends the rest, resigns from office and lets its leases go.
-Ends with 0 after that, 1 where the node could not go on, 2 where the configuration cannot be used.`;
+Ends with 0 after that, 1 where the node could not go on, 2 where the configuration cannot be used,
+75 where a rule under "healing" wants it started again.`;
 
 export function registerNodeCommand(program: Command): void {
   program

@@ -8,6 +8,7 @@ import type { SourceNode } from '../../scheduler/definitions/source.js';
 import { issueMessage, unknownFieldMessage } from '../files/issue-message.js';
 import { nodeAt, positionOf, readSource, valueOf, type Path } from '../files/source-text.js';
 import { FileFaultsError } from '../files/yaml-text.js';
+import { healingSchema, RULE_FIELDS } from '../healing/rules.js';
 import { findOptionFaults, type ConfigFault } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint-text.js';
 import { PAGES_FIELDS, pagesSchema, withAbsolutePages } from './pages-config.js';
@@ -148,6 +149,7 @@ const configSchema = z.strictObject({
   slots: z.int().min(1).max(1024).default(8),
   /** So long attempts that run may take to end after SIGTERM. */
   drainSeconds: z.number().min(0).max(86_400).default(5),
+  healing: healingSchema.default([]),
   history: historySchema.prefault({}),
   limits: limitsSchema.prefault({}),
 });
@@ -164,6 +166,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   executors: Object.keys(executorsSchema.shape),
   'executors.shell': Object.keys(shellSchema.shape),
   'executors.http': Object.keys(httpSchema.shape),
+  healing: RULE_FIELDS,
   history: Object.keys(historySchema.shape),
   limits: Object.keys(limitsSchema.shape),
   tasks: ['file', 'prune'],
@@ -181,6 +184,7 @@ const FORMS: Readonly<Record<string, string>> = {
   tasks: 'the path of a definitions file, or { file: PATH, prune: true }',
   peers: 'names of nodes and their addresses, such as { n2: 127.0.0.1:7102 }',
   dataDirectory: 'the folder where this node keeps its data, such as data/n1',
+  healing: 'a list of rules such as { when: heapPercent, above: 90, do: restart }',
   sink: 'an address such as http://127.0.0.1:8080',
   'etcd.endpoints': 'the addresses of its members, such as [127.0.0.1:2379]',
   'tls.ca': 'the path of a PEM file with the certificates of those who sign',
@@ -221,7 +225,7 @@ interface Source {
 
 function faultsOf(source: Source, issue: z.core.$ZodIssue): ReturnType<typeof faultAt>[] {
   const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
-  const field = path.join('.');
+  const field = path.join('.').replace(/^healing\.\d+$/, 'healing');
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map((key) => faultAt(source, [...path, key], unknownFieldMessage(key, FIELDS[field] ?? [])));
   }
@@ -321,6 +325,11 @@ function mayFoundersBeGone(config: NodeConfig): boolean {
   const { coordinator, node, dataDirectory } = config;
   const hasRun = statOrNothing(resolve(dataDirectory, MEMBERS_FILE)) !== undefined;
   return coordinator === 'raft' && (hasRun || !membersOf(config).includes(node));
+}
+
+/** Whether a dispatcher gives the node work. */
+export function hasRunner(config: NodeConfig): boolean {
+  return isMember(config) && config.coordinator !== 'gossip';
 }
 
 /** Whether the node runs the scheduler. */

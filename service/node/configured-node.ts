@@ -3,8 +3,10 @@ import type { ObservedRecord } from '../../runtime/observation.js';
 import { CertificateFiles } from '../certificates/certificate-files.js';
 import { peerCertificatesPart } from '../certificates/peer-certificates-part.js';
 import { etcdPart } from '../etcd/etcd-part.js';
+import { HealingPart } from '../healing/healing-part.js';
 import { configuredPages } from '../http/configured-pages.js';
 import { ControlServer } from '../scheduler/control/control-server.js';
+import { definitionsPart } from '../scheduler/definitions-part.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { schedulerPart } from '../scheduler/scheduler-part.js';
 import { isMember, type NodeConfig } from './config.js';
@@ -24,6 +26,8 @@ export interface ConfiguredNodeOptions {
   readonly log: Log;
   /** The node cannot go on; the process should end. */
   halted(reason: string): void;
+  /** A rule under `healing` wants the process ended and started again. Without this, such rules are refused. */
+  readonly restart?: () => void;
   observed?(record: ObservedRecord): void;
   /** Functions that tasks may run, besides those of the configured module. More may be added while the node runs. */
   readonly functions?: ReadonlyMap<string, TaskFunction>;
@@ -50,6 +54,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     parts.map((part) => part.outage?.()).find((reason) => reason !== undefined);
   const membership = config.coordinator === 'raft' ? new Membership(config, log) : undefined;
   const status = new StatusPart(config, findOutage, membership);
+  const healing = new HealingPart(config, { ...options, recoveries: status.recoveries });
   // Throws where the path is too long: before anything has been made or opened.
   const isControlled = options.isControlled ?? true;
   const control = isControlled ? [new ControlServer(config.dataDirectory, () => status.status(), findOutage)] : [];
@@ -64,6 +69,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...configuredPages(config, () => status.status(), findOutage, log, tls),
     ...(await clusterPartsOf(config, options)),
     upgradePart(config, log, membership),
+    healing,
     ...control,
   ];
   const work = parts.find((part) => part.work !== undefined)?.work;
@@ -89,7 +95,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     },
     event(event) {
       logEvent(log, event);
-      membership?.noticed(event);
+      for (const part of parts) part.noticed?.(event);
     },
     halted,
   });
@@ -122,7 +128,7 @@ async function clusterPartsOf(
   if (config.stores.includes(config.node)) parts.push(storePart(config));
   if (config.etcd !== undefined) parts.push(etcdPart(config, config.etcd, log));
   if (isMember(config)) {
-    parts.push(memberPart(config, log), await schedulerPart(config, functions, log));
+    parts.push(memberPart(config, log), definitionsPart(config, log), await schedulerPart(config, functions, log));
   }
   return parts;
 }

@@ -1,7 +1,8 @@
 import { assert } from '../../runtime/assert.js';
-import type { RunningNode } from '../../runtime/node/index.js';
+import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { schedulerObservation } from '../../scheduler/index.js';
+import { Recoveries, type Recovery } from '../healing/recoveries.js';
 import type { NodeConfig } from './config.js';
 import type { Membership } from './membership.js';
 import type { NodePart } from './part.js';
@@ -22,12 +23,15 @@ export interface NodeStatus {
   readonly members?: readonly string[];
   /** Those of the members that hold the data and do not vote; absent where there is none. */
   readonly learners?: readonly string[];
+  /** What it has done by itself about faults since its start; absent where there were none. */
+  readonly recoveries?: readonly Recovery[];
   /** What keeps it from serving; absent where nothing does. */
   readonly outage?: string;
 }
 
 /** Knows what the node is, by its own observations. */
 export class StatusPart implements NodePart {
+  readonly recoveries = new Recoveries();
   #plannerToken: number | null = null;
   #role = '';
   #node: RunningNode | undefined;
@@ -39,10 +43,15 @@ export class StatusPart implements NodePart {
   ) {}
 
   observed(record: ObservedRecord): void {
+    this.recoveries.observed(record);
     const planning = schedulerObservation(record, 'planner-active', 'planner-inactive');
     if (planning !== undefined) this.#plannerToken = planning.type === 'planner-active' ? planning.token : null;
     const { type } = record.observation;
     if (type.startsWith('raft-became-')) this.#role = type.slice('raft-became-'.length);
+  }
+
+  noticed(event: NodeEvent): void {
+    this.recoveries.noticed(event);
   }
 
   started(node: RunningNode): void {
@@ -56,6 +65,7 @@ export class StatusPart implements NodePart {
     const { coordinator } = this.config;
     const outage = this.findOutage();
     const learners = this.membership?.learners ?? [];
+    const recoveries = this.recoveries.rows;
     return {
       node: this.config.node,
       incarnation: node.incarnation,
@@ -66,6 +76,7 @@ export class StatusPart implements NodePart {
       connectedTo: Object.keys(node.peers).filter((peer) => node.isConnectedTo(peer)),
       ...(this.membership === undefined ? {} : { members: this.membership.members }),
       ...(learners.length === 0 ? {} : { learners }),
+      ...(recoveries.length === 0 ? {} : { recoveries }),
       ...(outage === undefined ? {} : { outage }),
     };
   }

@@ -1,6 +1,6 @@
 import type { Farewell } from '../../protocols/coordinator/index.js';
 import type { ActorSpec } from '../../runtime/actor.js';
-import type { RunningNode, WorkHost } from '../../runtime/node/index.js';
+import type { NodeEvent, RunningNode, WorkHost } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import type { WorkPort } from '../../runtime/ports.js';
 import type { NodeConfig } from './config.js';
@@ -11,6 +11,7 @@ export interface NodePart {
   /** Makes what does the work that actors start. One part of a node has it at most. */
   readonly work?: (host: WorkHost) => WorkPort;
   observed?(record: ObservedRecord): void;
+  noticed?(event: NodeEvent): void;
   /** The node runs now. */
   started?(node: RunningNode): void | Promise<void>;
   /** Fields of the configuration that `reload` puts in force, such as `peers` or `tls.ca`. Others need a restart. */

@@ -1,5 +1,5 @@
 import { drainRunner } from '../scheduler/draining.js';
-import { isMember, readConfig, type NodeConfig } from './config.js';
+import { hasRunner, readConfig, type NodeConfig } from './config.js';
 import { lineLog, type Log } from './log.js';
 import { OrphanCollector } from './orphans.js';
 import { startConfiguredNode, type ConfiguredNode } from './configured-node.js';
@@ -8,10 +8,12 @@ import { hasTerminal } from './terminal.js';
 
 /** How long a shutdown may take, besides the draining, before the process ends regardless. */
 const SHUTDOWN_MS = 10_000;
+/** EX_TEMPFAIL of sysexits.h. */
+const RESTART_WANTED = 75;
 
 /**
  * Runs a node until it is told to end (SIGTERM, SIGINT; a second one ends it at once) or cannot go on. SIGHUP makes it read its configuration again. Answers
- * the exit code: 0 after a shutdown that was asked for, 1 otherwise. Rejects where the configuration cannot be used.
+ * the exit code: 0 after a shutdown that was asked for, 75 after one by a rule of `healing`, 1 otherwise. Rejects where the configuration cannot be used.
  */
 export async function runNode(configFile: string): Promise<number> {
   let config = readConfig(configFile);
@@ -20,9 +22,9 @@ export async function runNode(configFile: string): Promise<number> {
   const exit = process.exit.bind(process);
   surviveUserErrors({ log, stopAtOnce: () => exit(1) });
   new OrphanCollector(log).start();
-  // Only those have a runner to whom a dispatcher gives work.
-  const hasRunner = isMember(config) && config.coordinator !== 'gossip';
-  const drainMs = (): number => (hasRunner ? 1000 * config.drainSeconds : 0);
+  const drains = hasRunner(config);
+  let code = 0;
+  const drainMs = (): number => (drains ? 1000 * config.drainSeconds : 0);
   const halt = new AbortController();
   let resolveEnded = (): void => undefined;
   const ended = new Promise<void>((resolve) => (resolveEnded = resolve));
@@ -36,6 +38,10 @@ export async function runNode(configFile: string): Promise<number> {
   const beganInTerminal = hasTerminal();
   const running = await startConfiguredNode(config, {
     log,
+    restart() {
+      code = RESTART_WANTED;
+      end();
+    },
     halted(reason) {
       log('error', 'halted', { reason });
       halt.abort();
@@ -55,7 +61,7 @@ export async function runNode(configFile: string): Promise<number> {
   });
   await ended;
   await drainRunner(running.node, drainMs(), halt.signal);
-  const code = halt.signal.aborted ? 1 : 0;
+  if (halt.signal.aborted) code = 1;
   await running.stop();
   log('info', 'stopped');
   return code;

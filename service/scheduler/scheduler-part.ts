@@ -1,4 +1,3 @@
-import { createCalendar, type RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { schedulerActors, schedulerObservation } from '../../scheduler/index.js';
 import type { NodeConfig } from '../node/config.js';
@@ -6,29 +5,23 @@ import { coordinatorOf } from '../node/coordinators.js';
 import type { Log } from '../node/log.js';
 import type { NodePart } from '../node/part.js';
 import { exportTraces } from '../tracing/exporting.js';
-import { readDefinitionsFile } from './definitions-file.js';
 import { routerOf } from './executors/configured-executors.js';
 import type { WorkRouter } from './executors/executor.js';
 import { loadFunctions, type TaskFunction } from './executors/function-executor.js';
 import { FailureLog } from './failure-log.js';
-import { SchedulerClient } from './scheduler-client.js';
-import { declareDefinitions } from './submit-definitions.js';
 
-/** The scheduler of a member: its actors, the executors of their work, and the tasks of its file. */
+/** The scheduler of a member: its actors, and the executors of their work. */
 export async function schedulerPart(
   config: NodeConfig,
   given: ReadonlyMap<string, TaskFunction>,
   log: Log,
 ): Promise<NodePart> {
-  const { file, prune } = config.tasks ?? {};
-  const tasks = file === undefined ? [] : readDefinitionsFile(file, createCalendar());
   const { functions: module } = config.executors;
   const functions = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
   // After the module of functions, which may set tracing up in a way of its own.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
   let router: WorkRouter | undefined;
-  let client: SchedulerClient | undefined;
   return {
     actors: schedulerActors(coordinatorOf(config).guarantees, {
       slots: config.slots,
@@ -44,13 +37,8 @@ export async function schedulerPart(
       logNotUnderstood(log, record);
       logBreaker(log, record);
     },
-    started(node: RunningNode) {
-      if (file === undefined) return;
-      client = new SchedulerClient(node);
-      void declareDefinitions(client, tasks, log, prune === true);
-    },
+    started: () => warnOfShellDirectory(config, log),
     endWork() {
-      client?.close();
       router?.stop();
       failures.close();
     },
@@ -71,4 +59,10 @@ function logBreaker(log: Log, record: ObservedRecord): void {
   const change = schedulerObservation(record, 'breaker-opened', 'breaker-closed');
   if (change !== undefined)
     log(change.type === 'breaker-opened' ? 'warn' : 'info', change.type, { limit: change.limitKey });
+}
+
+/** Configurations of 0.1.0 rely on this default, so it stays. */
+function warnOfShellDirectory({ executors: { shell }, dataDirectory }: NodeConfig, log: Log): void {
+  if (!shell.enabled || shell.directory !== dataDirectory) return;
+  log('warn', 'commands-start-in-data-directory', { remedy: 'name another folder as executors.shell.directory' });
 }

@@ -1,0 +1,38 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { Healer } from './healer.js';
+import type { HealingRule } from './rules.js';
+
+const ruleTo = (action: HealingRule['do'], forSeconds = 2): HealingRule => ({
+  when: 'cpuPercent',
+  above: 80,
+  forSeconds,
+  do: action,
+});
+
+/** The slots after each second; `#` is one above the mark. */
+function slotsOver(healer: Healer, seconds: string): readonly number[] {
+  return [...seconds].map((second) => {
+    healer.judge(new Map([['cpuPercent', second === '#' ? 81 : 80]]));
+    return healer.slots;
+  });
+}
+
+it.each([
+  ['degrade', '##########........', '844221111112244888'],
+  ['degrade', '#.#.#.##.#.#..', '88888884444448'],
+  ['migrate', '######..', '80000008'],
+] as const)('a rule to %s makes of %s the slots %s', (action, seconds, slots) => {
+  expect(slotsOver(new Healer([ruleTo(action)], 8), seconds).join('')).toBe(slots);
+});
+
+it('a degraded node keeps a slot, and has all again after ten calm periods', () => {
+  const seconds = fc.string({ unit: fc.constantFrom('#', '#', '#', '.'), maxLength: 200, size: 'max' });
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 1024 }), seconds, (full, drawn) => {
+      const slots = slotsOver(new Healer([ruleTo('degrade', 1), ruleTo('degrade', 3)], full), drawn + '.'.repeat(30));
+      expect(slots.filter((count) => count < 1 || count > full)).toEqual([]);
+      expect(slots.at(-1)).toBe(full);
+    }),
+  );
+});

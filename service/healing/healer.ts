@@ -1,0 +1,59 @@
+import type { HealingRule, Signal } from './rules.js';
+
+/** A rule has acted, or has taken a step of that back. */
+export interface HealingStep {
+  readonly rule: HealingRule;
+  readonly value: number;
+  readonly isRelief: boolean;
+}
+
+interface Watched {
+  readonly rule: HealingRule;
+  isAbove: boolean;
+  /** How long the signal has been on that side, since the last step. */
+  seconds: number;
+  /** Steps taken and not taken back. */
+  steps: number;
+}
+
+/** Applies rules to readings. A rule takes a step when its signal has been above for its time, and takes one back after as long below. */
+export class Healer {
+  readonly #watched: readonly Watched[];
+
+  constructor(
+    rules: readonly HealingRule[],
+    private readonly fullSlots: number,
+  ) {
+    this.#watched = rules.map((rule) => ({ rule, isAbove: false, seconds: 0, steps: 0 }));
+  }
+
+  /** How many attempts the node is to take at once. */
+  get slots(): number {
+    return Math.min(this.fullSlots, ...this.#watched.map((watched) => this.#slotsBy(watched)));
+  }
+
+  /** Takes the readings of one second. A rule whose signal could not be read stays as it is. */
+  judge(readings: ReadonlyMap<Signal, number>): readonly HealingStep[] {
+    return this.#watched.flatMap((watched) => {
+      const { rule } = watched;
+      const value = readings.get(rule.when);
+      if (value === undefined) return [];
+      const isAbove = value > rule.above;
+      watched.seconds = (isAbove === watched.isAbove ? watched.seconds : 0) + 1;
+      watched.isAbove = isAbove;
+      if (watched.seconds < rule.forSeconds || !this.#hasStepLeft(watched)) return [];
+      watched.seconds = 0;
+      watched.steps += isAbove ? 1 : -1;
+      return [{ rule, value, isRelief: !isAbove }];
+    });
+  }
+
+  #hasStepLeft(watched: Watched): boolean {
+    if (!watched.isAbove) return watched.steps > 0;
+    return watched.rule.do === 'degrade' ? this.#slotsBy(watched) > 1 : watched.steps === 0;
+  }
+
+  #slotsBy({ rule, steps }: Watched): number {
+    return rule.do === 'degrade' || steps === 0 ? this.fullSlots >> steps : 0;
+  }
+}

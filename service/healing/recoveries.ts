@@ -1,0 +1,39 @@
+import type { NodeEvent } from '../../runtime/node/index.js';
+import type { ObservedRecord } from '../../runtime/observation.js';
+import type { SchedulerObservation } from '../../scheduler/index.js';
+
+/** Something that went wrong, and what this node did about it by itself. */
+export type Recovery = {
+  readonly cause: string;
+  readonly action: string;
+  readonly count: number;
+  /** Since 1970. */
+  readonly lastMs: number;
+};
+
+/** The recovery table of a node, since its start. */
+export class Recoveries {
+  readonly #rows = new Map<string, Recovery>();
+
+  get rows(): readonly Recovery[] {
+    return [...this.#rows.values()];
+  }
+
+  count(cause: string, action: string): void {
+    const key = `${cause}: ${action}`;
+    this.#rows.set(key, { cause, action, count: (this.#rows.get(key)?.count ?? 0) + 1, lastMs: Date.now() });
+  }
+
+  observed({ observation }: ObservedRecord): void {
+    const told = observation as SchedulerObservation;
+    if (told.type === 'attempt-reported' && told.state === 'PENDING') this.count('an attempt failed', 'retry');
+    else if (told.type === 'breaker-opened') this.count('attempts kept failing', 'break the circuit');
+    else if (told.type === 'execution-taken-back' || told.type === 'execution-reaped')
+      this.count('a worker was lost at work', 'migrate');
+  }
+
+  noticed({ type }: NodeEvent): void {
+    if (type === 'connection-lost') this.count('a connection was lost', 'reconnect');
+    else if (type === 'actor-failed') this.count('an actor crashed', 'restart');
+  }
+}

@@ -1,0 +1,63 @@
+import { statfs } from 'node:fs/promises';
+import { cpus, totalmem } from 'node:os';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { getHeapStatistics } from 'node:v8';
+import type { Signal } from './rules.js';
+
+const RESOLUTION_MS = 20;
+
+/** Reads how this process and its machine are. Delay and processor are of the time since their last reading. */
+export class Signals {
+  readonly #delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  #times = processorTimes();
+
+  constructor(private readonly dataDirectory: string) {
+    this.#delays.enable();
+  }
+
+  /** What cannot be read here is left out. */
+  async read(signals: ReadonlySet<Signal>): Promise<ReadonlyMap<Signal, number>> {
+    const readings = await Promise.all(
+      [...signals].map(async (signal) => [signal, await this.#valueOf(signal)] as const),
+    );
+    return new Map(readings.filter(([, value]) => Number.isFinite(value)));
+  }
+
+  close(): void {
+    this.#delays.disable();
+  }
+
+  #valueOf(signal: Signal): number | Promise<number> {
+    switch (signal) {
+      case 'eventLoopDelayMs': {
+        // A loop that was blocked from one reading to the next has taken no sample.
+        const { count, max } = this.#delays;
+        if (count === 0) return NaN;
+        this.#delays.reset();
+        return Math.max(0, max / 1e6 - RESOLUTION_MS);
+      }
+      case 'heapPercent': {
+        const heap = getHeapStatistics();
+        return (100 * heap.used_heap_size) / heap.heap_size_limit;
+      }
+      case 'memoryPercent':
+        return 100 - (100 * process.availableMemory()) / Math.min(totalmem(), process.constrainedMemory() || Infinity);
+      case 'cpuPercent': {
+        const before = this.#times;
+        this.#times = processorTimes();
+        return (100 * (this.#times.busyMs - before.busyMs)) / (this.#times.allMs - before.allMs);
+      }
+      case 'diskPercent':
+        return statfs(this.dataDirectory).then(
+          ({ blocks, bfree, bavail }) => (100 * (blocks - bfree)) / (blocks - bfree + bavail),
+          () => NaN,
+        );
+    }
+  }
+}
+
+function processorTimes(): { readonly busyMs: number; readonly allMs: number } {
+  const times = cpus().map((cpu) => cpu.times);
+  const busyMs = times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, 0);
+  return { busyMs, allMs: times.reduce((sum, { idle }) => sum + idle, busyMs) };
+}

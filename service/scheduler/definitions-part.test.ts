@@ -1,0 +1,30 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { NodeProcesses } from '../node/node-processes.fixture.js';
+
+const WAIT = { timeout: 120_000, interval: 200 };
+
+it('SIGHUP puts a changed file of tasks in force, and one with a mistake changes nothing', async () => {
+  const nodes = new NodeProcesses();
+  onTestFinished(() => nodes.remove());
+  const write = (id: string, cron: string): void =>
+    writeFileSync(
+      join(nodes.folder, 'tasks.json'),
+      JSON.stringify({ tasks: [{ id, schedule: { cron }, run: { shell: 'true' } }] }),
+    );
+  const inForce = () => nodes.ask('n1', { verb: 'schedules', limit: 10 });
+  await nodes.configure('declared', ['n1'], { tasks: { file: 'tasks.json', prune: true } });
+  write('old', '0 0 1 1 *');
+  nodes.start('n1');
+  await expect.poll(inForce, WAIT).toMatchObject({ schedules: [{ task: { id: 'old' } }] });
+
+  write('new', 'sometimes');
+  nodes.signal('n1', 'SIGHUP');
+  await expect.poll(() => nodes.said('n1'), WAIT).toMatch(/configuration-not-taken.*tasks\[0\]\.schedule\.cron/);
+  expect(await inForce()).toMatchObject({ schedules: [{ task: { id: 'old' } }] });
+
+  write('new', '0 0 2 1 *');
+  nodes.signal('n1', 'SIGHUP');
+  await expect.poll(inForce, WAIT).toMatchObject({ schedules: [{ task: { id: 'new' } }] });
+});
