@@ -33,11 +33,12 @@ export class ActiveRule {
   /** By receiver: when all that is queued has left. */
   readonly busyUntilUs = new Map<number, number>();
   private readonly typeHash: number | undefined;
+  private readonly occurrence: number | undefined;
   private readonly mostPerLink: number;
   private readonly struck = new Map<number, number>();
 
   constructor(
-    { name, effect, type, mostPerLink = Infinity }: LinkRule,
+    { name, effect, type, occurrence, mostPerLink = Infinity }: LinkRule,
     seedHash: number,
     readonly sinceUs: number,
     /** 1 for each receiver that it concerns; shared by all senders. */
@@ -47,12 +48,18 @@ export class ActiveRule {
     this.effect = effect;
     this.key = foldWord(seedHash, hashText(name));
     this.typeHash = type === undefined ? undefined : hashText(type);
+    this.occurrence = occurrence;
     this.mostPerLink = mostPerLink;
   }
 
   /** Whether it is after messages of this type. */
   isAfter(typeHash: number): boolean {
     return this.typeHash === undefined || this.typeHash === typeHash;
+  }
+
+  /** Whether it singles out another message than the one that follows so many of its type on its link. */
+  passesOver(sentBefore: number): boolean {
+    return this.occurrence !== undefined && this.occurrence !== sentBefore + 1;
   }
 
   /** Counts a message that it would strike; false where it is not after such messages, or has struck enough of that link. */

@@ -9,6 +9,8 @@ export interface LinkRule {
   readonly to: readonly number[];
   /** It concerns messages of this type only. */
   readonly type?: string;
+  /** It concerns only the nth message of a type on each link, counted from 1 over the whole run. */
+  readonly occurrence?: number;
   /** It strikes at most so many messages of each link, the first that it would. */
   readonly mostPerLink?: number;
 }

@@ -20,9 +20,10 @@ type Effect<K extends LinkEffect['kind']> = Extract<LinkEffect, { kind: K }>;
 /** What one rule does to a message; `leastUs` is the least latency of any link. */
 export function strike(rule: ActiveRule, passage: Passage, leastUs: number): void {
   const { effect } = rule;
+  if (rule.passesOver(passage.occurrence)) return;
   switch (effect.kind) {
     case 'slow':
-      passage.extraUs += effect.extraUs;
+      if (rule.isAfter(passage.typeHash)) passage.extraUs += effect.extraUs;
       return;
     case 'latency':
       passage.extraUs += drawOnTop(rule, effect, passage);

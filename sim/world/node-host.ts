@@ -239,6 +239,8 @@ export class NodeHost {
     if (life !== event.ANY_LIFE && life !== this.life) return;
     if (kind === event.EVENT_EFFECTS) return this.sendEffects(payload as OpenWork);
     const { actorNode } = this;
+    if (kind === event.EVENT_MESSAGE)
+      this.world.hooks.onArrival?.(payload as Envelope, sentAtUs, this.clock.nowUs, this.isUp);
     if (actorNode === undefined) {
       if (kind === event.EVENT_MESSAGE) this.deadLetters.add({ reason: 'not-up', ...(payload as Envelope) });
       return;

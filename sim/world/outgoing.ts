@@ -29,13 +29,16 @@ export class Outgoing {
     if (world.frameLimit.isExceededBy(envelope)) return this.deadLetters.add({ reason: 'too-large', ...envelope });
     const occurrence = this.countSent(type.id, to);
     world.watches?.message('sent', index, to, type.hash, clock.nowUs);
-    world.hooks.onSend?.({
-      from: names.nodes[index]!,
-      to: names.nodes[to]!,
-      type: envelope.message.type,
-      occurrence: occurrence + 1,
-      sentAtUs: clock.nowUs,
-    });
+    world.hooks.onSend?.(
+      {
+        from: names.nodes[index]!,
+        to: names.nodes[to]!,
+        type: envelope.message.type,
+        occurrence: occurrence + 1,
+        sentAtUs: clock.nowUs,
+      },
+      envelope,
+    );
     links.decide(index, to, type.hash, occurrence, clock, envelope);
     const { latencyUs, copyCount } = links;
     chains.word(index, latencyUs);

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../runtime/address.js';
+import type { Envelope } from '../../runtime/envelope.js';
 import type { Calendar } from '../../runtime/ports.js';
 import type { TurnGuard } from '../../runtime/turn-guard.js';
 import type { SentMessage } from '../network/arrival-plan.js';
@@ -24,7 +25,9 @@ export interface RunHooks {
   /** Decides when messages arrive, in place of the scenario's latencies. */
   readonly arrivals?: ArrivalStrategy | undefined;
   /** Told of every message that goes out on a link, in the order of sending of each node. */
-  readonly onSend?: ((sent: SentMessage) => void) | undefined;
+  readonly onSend?: ((sent: SentMessage, envelope: Envelope) => void) | undefined;
+  /** Told of every message that comes to a node, before it is handled. Times are virtual. A node that is down loses it. */
+  readonly onArrival?: ((envelope: Envelope, sentAtUs: number, atUs: number, isUp: boolean) => void) | undefined;
   readonly tamper?: Tamper | undefined;
   /** Told what each node does, in the order of doing, for holding two runs against each other. */
   readonly effects?: EffectListener | undefined;

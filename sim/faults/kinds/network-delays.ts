@@ -2,17 +2,22 @@ import { t } from '../../../runtime/schema.js';
 import type { Latency } from '../../network/latency.js';
 import { pickOne } from '../draws.js';
 import type { FaultEntry, FaultParams } from '../fault-entry.js';
-import { drawType, linkFault, OF_TYPE, onDrawnLinks } from './network-template.js';
+import { drawType, linkFault, OCCURRENCE, OF_TYPE, onDrawnLinks } from './network-template.js';
 import { milliseconds, numberOf, share, wholeNumber } from './template.js';
 
 const bytesPerSecond = wholeNumber('bytes a second, a whole number from 1', 1, 1_000_000_000_000);
 const bytes = wholeNumber('bytes, a whole number from 1', 1, 1_000_000_000_000);
 
 const slowLink: FaultEntry = {
-  ...linkFault('slow-link', 'every message takes extraMs longer', { extraMs: milliseconds }, (params) => ({
-    kind: 'slow',
-    extraUs: usOf(params, 'extraMs'),
-  })),
+  ...linkFault(
+    'slow-link',
+    'every message takes extraMs longer',
+    { extraMs: milliseconds, ...OF_TYPE, ...OCCURRENCE },
+    (params) => ({
+      kind: 'slow',
+      extraUs: usOf(params, 'extraMs'),
+    }),
+  ),
   draw: (random, context) => onDrawnLinks(random, context, { extraMs: pickOne(random, [5, 20, 100, 400]) }),
 };
 

@@ -17,6 +17,12 @@ const ONLY = Object.freeze({
     wholeNumber('messages of each link that it strikes, the first ones, a number from 1', 1, 1e9),
   ),
 });
+/** With a type, this singles out one message of each link. */
+export const OCCURRENCE = Object.freeze({
+  occurrence: t.optional(
+    wholeNumber('only the nth message of a type on each link, counted from 1 over the whole run', 1, 1e9),
+  ),
+});
 
 /** A fault that acts on links for as long as it lasts. */
 export function linkFault(
@@ -50,9 +56,10 @@ export function shareFault(
   return linkFault(name, describes, { ppm: share, ...parameters, ...ONLY }, effectOf);
 }
 
-function onlyOf({ type, mostPerLink }: FaultParams): Pick<LinkRule, 'type' | 'mostPerLink'> {
+function onlyOf({ type, occurrence, mostPerLink }: FaultParams): Pick<LinkRule, 'type' | 'occurrence' | 'mostPerLink'> {
   return {
     ...(typeof type === 'string' ? { type } : {}),
+    ...(typeof occurrence === 'number' ? { occurrence } : {}),
     ...(typeof mostPerLink === 'number' ? { mostPerLink } : {}),
   };
 }

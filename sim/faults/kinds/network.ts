@@ -1,11 +1,11 @@
 import { drawLinks, pickOne } from '../draws.js';
 import type { FaultEntry } from '../fault-entry.js';
 import { connectionFaults } from './network-connections.js';
-import { drawMost, drawType, onDrawnLinks, onLinks, shareFault } from './network-template.js';
+import { drawMost, drawType, OCCURRENCE, onDrawnLinks, onLinks, shareFault } from './network-template.js';
 import { milliseconds, numberOf } from './template.js';
 
 const drop: FaultEntry = {
-  ...shareFault('drop', 'a share of the messages is lost', {}, (params) => ({
+  ...shareFault('drop', 'a share of the messages is lost', OCCURRENCE, (params) => ({
     kind: 'drop',
     ppm: numberOf(params, 'ppm'),
   })),
