@@ -1,0 +1,9 @@
+/** What `orrery ui` was given, as commander hands it over. */
+export interface UiFlags {
+  readonly seed?: number;
+  readonly model?: string;
+  readonly initial?: string;
+  readonly independent?: true;
+  readonly html?: string;
+  readonly port?: number;
+}

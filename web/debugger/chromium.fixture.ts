@@ -1,0 +1,36 @@
+import { execFileSync } from 'node:child_process';
+import { pathToFileURL } from 'node:url';
+import { chromium, type Browser, type Page } from 'playwright-core';
+import { findBrowser } from '../dashboard/browser.fixture.js';
+
+/** Far above what anything takes, also on a busy machine. */
+const PATIENCE_MS = 300_000;
+
+/** The installed Chromium under Playwright. It reaches this machine and nothing else. */
+export async function launchChromium(): Promise<Browser> {
+  const name = findBrowser();
+  if (name === undefined) throw new Error('there is no chromium here; install it, or name one in CHROMIUM');
+  return chromium.launch({
+    executablePath: execFileSync('which', [name], { encoding: 'utf8' }).trim(),
+    args: ['--disable-gpu', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
+  });
+}
+
+export async function newPage(browser: Browser): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 1400, height: 900 } });
+  page.setDefaultTimeout(PATIENCE_MS);
+  return page;
+}
+
+/** Opens a file of the debugger anew, and waits until the selected step is shown. */
+export async function openFile(page: Page, file: string, link = ''): Promise<void> {
+  await page.goto('about:blank');
+  await page.goto(pathToFileURL(file).href + link);
+  await settled(page);
+}
+
+/** Waits until no changed plan is being simulated and the selected step is shown. */
+export async function settled(page: Page): Promise<void> {
+  const isIdle = ':not(:has(.notice:not([hidden]) progress:not([hidden])))';
+  await page.waitForSelector(`body${isIdle} #details[aria-busy=false]`, { state: 'attached' });
+}

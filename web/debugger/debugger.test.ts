@@ -1,0 +1,153 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { runHere } from '../../cli/command-line.fixture.js';
+import { UserProject } from '../../cli/user-project.fixture.js';
+import { readArtifact } from '../../sim/artifact/artifact.js';
+import { findBrowser } from '../dashboard/browser.fixture.js';
+import { launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
+import { writeTransfersPage } from './transfers-page.fixture.js';
+
+const program = findBrowser();
+if (program === undefined) console.warn('the debugger is not tried: there is no chromium here; CHROMIUM may name one');
+
+describe.skipIf(program === undefined)('the debugger, opened from disk', () => {
+  const project = new UserProject();
+  const complaints: string[] = [];
+  let browser: Browser;
+  let page: Page;
+  let failure: Awaited<ReturnType<typeof writeTransfersPage>>;
+
+  beforeAll(async () => {
+    failure = await writeTransfersPage(project.folder);
+    browser = await launchChromium();
+    page = await newPage(browser);
+    page.on('pageerror', ({ message }) => complaints.push(message));
+    page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()));
+  });
+  afterEach(() => expect(complaints.splice(0)).toEqual([]));
+  afterAll(async () => {
+    await browser?.close();
+    project.remove();
+  });
+
+  async function textOf(selector: string): Promise<string> {
+    await settled(page);
+    return (await page.locator(selector).allTextContents()).join('\n');
+  }
+
+  async function openRun(...args: string[]): Promise<string> {
+    const { code, stderr } = await runHere(project.folder, 'ui', ...args, '--html', 'run.html');
+    expect(code, stderr).toBe(0);
+    await openFile(page, join(project.folder, 'run.html'));
+    return stderr;
+  }
+
+  /** Exports the plan and runs the command that the page shows, which must come to the page's fingerprint and verdict. */
+  async function replayExported() {
+    await settled(page);
+    await page.click('[role=tab]:text("Compare")');
+    const [download] = await Promise.all([page.waitForEvent('download'), page.keyboard.press('e')]);
+    await download.saveAs(join(project.folder, download.suggestedFilename()));
+    const { stdout } = await runHere(project.folder, ...(await textOf('#command')).split(' ').slice(2), '--json', '-');
+    const replayed = JSON.parse(stdout);
+    expect(replayed.fingerprint).toBe(await textOf('#fingerprint'));
+    expect(await page.getAttribute('.changed .pill', 'class')).toContain(replayed.verdict);
+    return replayed;
+  }
+
+  it('reaches the fingerprint of the artifact, and steps back from the violation with states and source', async () => {
+    await openFile(page, failure.file);
+    expect(statSync(failure.file).size).toBeLessThan(2_000_000);
+    expect(await textOf('#status code')).toBe(readArtifact(failure.artifact).fingerprint);
+    expect(await textOf('[aria-label=Changes]')).toMatch(/decided\.t\d+: nothing → done/);
+    expect(await textOf('[aria-label=Effects]')).toContain('storage.put balance');
+    expect(await textOf('.ran')).toContain("context.observe({ type: 'moved'");
+    const atViolation = await textOf('[aria-label=Step]');
+    await page.keyboard.press('ArrowLeft');
+    expect(await textOf('[aria-label=Step]')).not.toBe(atViolation);
+    await page.keyboard.press('ArrowRight');
+    expect(await textOf('[aria-label=Step]')).toBe(atViolation);
+    await page.fill('[type=search]', 'node-started after node-crashed of the same node');
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('[role=search] :text("1 of 1")');
+    expect(await textOf('[aria-label^="What the restart"]')).toMatch(/decided\.t\d+: done → nothing/);
+    await page.setViewportSize({ width: 400, height: 800 });
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
+    await page.setViewportSize({ width: 1400, height: 900 });
+  });
+
+  it('exports an edited fault as a plan that replay confirms, and links to that run', async () => {
+    await openFile(page, failure.file);
+    await page.keyboard.press('4');
+    const crash = page.locator('form[aria-label^=crash]');
+    await crash.getByLabel('loss').fill('memory');
+    await page.keyboard.press('Enter');
+    expect(await textOf('.notice')).toMatch(/params\.loss/);
+    await crash.getByLabel('loss').fill('power');
+    await crash.getByLabel('at (ms)').fill('10');
+    await page.keyboard.press('Enter');
+    const { verdict, fingerprint } = await replayExported();
+    expect(verdict).toBe('passed');
+    expect(await textOf('.changed')).toContain('Parts at 10 ms');
+    await page.waitForURL(/plan=/);
+    await openFile(page, failure.file, new URL(page.url()).hash);
+    await page.keyboard.press('5');
+    expect(await textOf('#fingerprint')).toBe(fingerprint);
+  });
+
+  it('drops a message, undoes that, and moves a fault that is dragged', async () => {
+    await openFile(page, failure.file, '#step=bob:1');
+    await page.click('text=Drop it');
+    expect((await replayExported()).trace.filter(({ kind }: { kind: string }) => kind === 'lost')).toHaveLength(1);
+    await page.keyboard.press('u');
+    const { x, y } = (await page.locator('.chart').boundingBox())!;
+    await page.mouse.move(x + 200, y + 9);
+    await page.mouse.down();
+    await page.mouse.move(x + 260, y + 9);
+    const [, name, ms = ''] = /(\S+) at (\S+) ms/.exec(await textOf('.tooltip'))!;
+    await page.mouse.up();
+    const moved = readArtifact(failure.artifact).plan.faults.map((fault) =>
+      fault.name === name ? { ...fault, at: { ms: Number(ms.replace(',', '')) } } : fault,
+    );
+    expect((await replayExported()).plan.faults).toEqual(moved);
+  });
+
+  it('keeps markup as text, and steps over what is filtered out', async () => {
+    const name = '</script></title></pre><i>slanted</i>';
+    await openRun(project.scenario('markup', `context.observe({ type: '${name}' });`, { name }), '--seed', '1');
+    await page.keyboard.press('3');
+    await page.getByLabel(/^go/).uncheck();
+    await page.keyboard.press('ArrowRight');
+    expect(await textOf('.headline')).toBe(`n1/a observes ${name}`);
+    expect(await page.locator('i').count()).toBe(0);
+  });
+
+  it.each([
+    ["import { platform } from 'node:os'; const host = platform();", /Not reproduced.*has no node:os/],
+    ['const host = await typeof process;', /Not reproduced.*its fingerprint is/],
+  ])('shows events but no states where the browser does not repeat the run: %s', async (top, status) => {
+    await openRun(project.scenario('bound', "context.observe({ type: 'ran', host });", { top }), '--seed', '1');
+    await page.keyboard.press('End');
+    expect(await textOf('#status')).toMatch(status);
+    expect(await textOf('.headline')).toBe('n1/a observes ran');
+    expect(await textOf('[aria-label=State]')).toBe('');
+  });
+
+  it('opens a history at the answer that no order explains', async () => {
+    const events = [
+      '0 :type :invoke :f :write :value 1',
+      '0 :type :ok :f :write :value 1',
+      '1 :type :invoke :f :read :value nil',
+      '1 :type :ok :f :read :value 2',
+    ];
+    await openRun(
+      project.write('history.edn', events.map((event) => `{:process ${event}}\n`).join('')),
+      '--model',
+      'cas-register',
+    );
+    expect(await textOf('.summary')).toBe('The history is not linearizable.');
+    expect(await textOf('[aria-label=Step]')).toMatch(/process 1: read.*result: 2/);
+  });
+});

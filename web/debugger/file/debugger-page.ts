@@ -1,0 +1,42 @@
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { build } from 'esbuild';
+import { escapeText } from '../../report/markup.js';
+import { PACKAGE_ROOT } from './package-root.js';
+import { packPageData, type PageData } from './page-data.js';
+import { STYLE } from './style.js';
+
+/** The debugger as one HTML file. Its policy forbids every request, also by the scenario's code. */
+export async function debuggerPage(data: PageData): Promise<string> {
+  const { outputFiles } = await build({
+    entryPoints: [join(PACKAGE_ROOT, 'dist/web/debugger/page/main.js')],
+    bundle: true,
+    minify: true,
+    write: false,
+    target: 'es2023',
+  });
+  const script = outputFiles[0]!.text;
+  const hash = createHash('sha256').update(script).digest('base64');
+  const policy = `default-src 'none'; script-src 'sha256-${hash}'; worker-src blob:; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'`;
+  return `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="${policy}">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>${escapeText(data.title)} · Orrery</title>
+<link rel="icon" href="data:,">
+<style>${STYLE}</style>
+<body>
+<pre id="preview">${escapeText(previewOf(data))}</pre>
+<script id="data" type="application/octet-stream">${gzipSync(packPageData(data)).toString('base64')}</script>
+<script>${script}</script>
+</html>
+`;
+}
+
+/** The story as text, for a viewer that runs no scripts, as that of a mail program. */
+function previewOf({ title, run }: PageData): string {
+  const story = run.story.map(({ lines }, index) => `${index + 1}. ${lines.join('\n     ')}`);
+  return [title, run.summary, '', ...story].join('\n');
+}

@@ -1,0 +1,88 @@
+import { Packr } from 'msgpackr';
+import type { Timing } from '../../../sim/world/timing.js';
+import type { RunOrder } from '../replay/recorded-run.js';
+import type { ShownRun } from '../timeline/shown-run.js';
+import type { Timeline } from '../timeline/timeline.js';
+
+/** All that a page holds. Only the script in the same file reads it, so it needs no version. */
+export interface PageData {
+  readonly title: string;
+  /** `order`: times only count calls and answers, as in a history. */
+  readonly axis: 'time' | 'order';
+  readonly run: ShownRun;
+  /** Absent for what real processes recorded. */
+  readonly simulation?: Simulation;
+}
+
+export interface Simulation {
+  readonly order: RunOrder;
+  readonly timing: Timing;
+  readonly bundle: SimulatorBundle;
+  /** The command line that replays the run. */
+  readonly replayCommand: string;
+}
+
+/** The simulator and the scenario as the script of a worker. */
+export interface SimulatorBundle {
+  readonly code: string;
+  /** The files of the scenario and its actors, without the simulator, the runtime and libraries. */
+  readonly sources: readonly { readonly name: string; readonly text: string }[];
+  /** For each line of the code: the index of its source, or -1; and its line there. Lines count from 0. */
+  readonly sourceOfLine: readonly number[];
+  readonly originalLine: readonly number[];
+}
+
+type Column = 'seriesIndex' | 'atUs' | 'sinceUs' | 'step' | 'causeStep';
+/** Times and steps as differences from the ones before, which are small and compress well. */
+type PackedTimeline = Omit<Timeline, Column> & Record<Column, number[]>;
+type PackedData = Omit<PageData, 'run'> & { run: Omit<ShownRun, 'timeline'> & { timeline: PackedTimeline } };
+
+const codec = new Packr({ useRecords: false, useToJSON: false, variableMapSize: true, copyBuffers: true });
+
+export function packPageData(data: PageData): Uint8Array {
+  return codec.pack({ ...data, run: { ...data.run, timeline: packTimeline(data.run.timeline) } } satisfies PackedData);
+}
+
+export function unpackPageData(bytes: Uint8Array): PageData {
+  const data = codec.unpack(bytes) as PackedData;
+  return { ...data, run: { ...data.run, timeline: unpackTimeline(data.run.timeline) } };
+}
+
+function packTimeline(timeline: Timeline): PackedTimeline {
+  const { series, seriesIndex, atUs, sinceUs, step, causeStep } = timeline;
+  const packed: PackedTimeline = {
+    ...timeline,
+    seriesIndex: [...seriesIndex],
+    atUs: [],
+    sinceUs: [],
+    step: [],
+    causeStep: [],
+  };
+  const lastStep = timeline.lanes.map(() => 0);
+  seriesIndex.forEach((index, event) => {
+    const { lane, fromLane } = series[index]!;
+    packed.atUs.push(atUs[event]! - (atUs[event - 1] ?? 0));
+    packed.sinceUs.push(atUs[event]! - sinceUs[event]!);
+    packed.causeStep.push(causeStep[event]! - (fromLane < 0 ? 0 : lastStep[fromLane]!));
+    packed.step.push(step[event]! - lastStep[lane]!);
+    lastStep[lane] = step[event]!;
+  });
+  return packed;
+}
+
+function unpackTimeline(packed: PackedTimeline): Timeline {
+  const seriesIndex = new Uint32Array(packed.seriesIndex);
+  const { length } = seriesIndex;
+  const [atUs, sinceUs] = [new Float64Array(length), new Float64Array(length)];
+  const [step, causeStep] = [new Uint32Array(length), new Uint32Array(length)];
+  const lastStep = packed.lanes.map(() => 0);
+  let nowUs = 0;
+  for (let event = 0; event < length; event++) {
+    const { lane, fromLane } = packed.series[seriesIndex[event]!]!;
+    atUs[event] = nowUs += packed.atUs[event]!;
+    sinceUs[event] = nowUs - packed.sinceUs[event]!;
+    causeStep[event] = packed.causeStep[event]! + (fromLane < 0 ? 0 : lastStep[fromLane]!);
+    step[event] = lastStep[lane]! += packed.step[event]!;
+  }
+  return { ...packed, seriesIndex, atUs, sinceUs, step, causeStep };
+}

@@ -1,0 +1,115 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { createRequire, isBuiltin, SourceMap, type SourceMapPayload } from 'node:module';
+import { dirname, join, relative, resolve, sep } from 'node:path';
+import { build, type Plugin } from 'esbuild';
+import { BadInputError } from '../../../sim/artifact/bad-input.js';
+import { PACKAGE_ROOT } from './package-root.js';
+import type { SimulatorBundle } from './page-data.js';
+
+const require = createRequire(import.meta.url);
+
+/**
+ * Bundles the simulator with a scenario for a browser. `nodeModules` names the modules of Node that were imported: their functions throw there.
+ * @throws BadInputError where the scenario cannot be bundled.
+ */
+export async function bundleSimulator(
+  file: string,
+  exportName: string,
+): Promise<{ readonly bundle: SimulatorBundle; readonly nodeModules: readonly string[] }> {
+  const folder = dirname(file);
+  const nodeModules = new Set<string>();
+  const contents = `import { ${JSON.stringify(exportName)} as scenario } from ${JSON.stringify(file)};
+    import { serve } from ${JSON.stringify(join(PACKAGE_ROOT, 'dist/web/debugger/replay/worker.js'))};
+    serve(scenario, self);`;
+  const { outputFiles } = await build({
+    stdin: { contents, resolveDir: folder },
+    absWorkingDir: folder,
+    outfile: 'simulator.js',
+    bundle: true,
+    write: false,
+    sourcemap: 'external',
+    platform: 'browser',
+    target: 'es2023',
+    logLevel: 'silent',
+    // A page from disk may not start a worker that is a module, and a scenario may await at its top level.
+    format: 'esm',
+    banner: { js: '(async () => { "use strict";' },
+    footer: { js: '})().catch((error) => postMessage({ error: String(error) }));' },
+    // The environment may hold secrets, so none of it goes into a file that is mailed.
+    define: { 'process.versions': '{}', 'process.env': '{}', 'import.meta': '{}' },
+    plugins: [ownPackage, withoutNode(nodeModules)],
+  }).catch((error: Error) => {
+    throw new BadInputError(
+      `${file}: cannot be bundled for a browser; \`orrery explain\` needs none. ${error.message}`,
+    );
+  });
+  const textOf = (ending: string): string => outputFiles.find(({ path }) => path.endsWith(ending))!.text;
+  return {
+    bundle: withSources(textOf('.js'), JSON.parse(textOf('.map')) as SourceMapPayload, folder),
+    nodeModules: [...nodeModules],
+  };
+}
+
+/** `orrery` is the package that runs. Where it is installed without its TypeScript, its JavaScript is shown as the source. */
+const ownPackage: Plugin = {
+  name: 'own-package',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^orrery(\/|$)/ }, ({ path }) => ({ path: require.resolve(path) }));
+    if (existsSync(join(PACKAGE_ROOT, 'sim/index.ts'))) return;
+    bundler.onLoad({ filter: /\.js$/, namespace: 'file' }, ({ path }) =>
+      path.startsWith(join(PACKAGE_ROOT, 'dist'))
+        ? { contents: readFileSync(path, 'utf8').replace(/^\/\/# sourceMappingURL=.*$/m, '') }
+        : undefined,
+    );
+  },
+};
+
+/** A file often imports Node for what only production does, so the import succeeds and only a call fails. */
+function withoutNode(imported: Set<string>): Plugin {
+  return {
+    name: 'without-node',
+    setup(bundler) {
+      bundler.onResolve({ filter: /^[^./]/ }, ({ path }) =>
+        isBuiltin(path) ? { path, namespace: 'absent' } : undefined,
+      );
+      bundler.onLoad({ filter: /.*/, namespace: 'absent' }, ({ path }) => {
+        imported.add(path);
+        const contents = `function absent() { throw new Error(${JSON.stringify(`a browser has no ${path}`)}); }
+          for (const name of ${JSON.stringify(Object.keys(require(path) as object))}) absent[name] = absent;
+          module.exports = absent;`;
+        return { contents };
+      });
+    },
+  };
+}
+
+/** The code is not minified, so one place of the source for each of its lines is enough. */
+function withSources(code: string, payload: SourceMapPayload, folder: string): SimulatorBundle {
+  const sources: { name: string; text: string }[] = [];
+  const indexes = new Map<string, number>();
+  payload.sources.forEach((source, place) => {
+    const [name, text] = [shownName(source, folder), payload.sourcesContent[place]];
+    if (name !== undefined && typeof text === 'string') indexes.set(source, sources.push({ name, text }) - 1);
+  });
+  const map = new SourceMap(payload);
+  const places = code.split('\n').map((text, line) => {
+    const entry = map.findEntry(line, Math.max(0, text.search(/\S/)));
+    const isShown = 'originalSource' in entry && indexes.has(entry.originalSource);
+    return isShown ? { source: indexes.get(entry.originalSource)!, line: entry.originalLine } : { source: -1, line: 0 };
+  });
+  return {
+    code,
+    sources,
+    sourceOfLine: places.map(({ source }) => source),
+    originalLine: places.map(({ line }) => line),
+  };
+}
+
+/** Undefined for libraries, and for the code that runs the actors. */
+function shownName(source: string, folder: string): string | undefined {
+  const own = relative(PACKAGE_ROOT, resolve(folder, source))
+    .replaceAll(sep, '/')
+    .replace(/^dist\//, '');
+  if (/^(protocols|scheduler|props|examples)\//.test(own) && !source.includes('<')) return `orrery/${own}`;
+  return /^(sim|runtime|web)\//.test(own) || /^(<|absent:)|node_modules\//.test(source) ? undefined : source;
+}

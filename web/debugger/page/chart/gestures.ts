@@ -1,0 +1,149 @@
+import { replaceFault } from '../../replay/plan-edits.js';
+import { addressOf, NO_EVENT } from '../../timeline/timeline.js';
+import type { WhatIf } from '../what-if.js';
+import { eventText, numberText, timeText } from '../wording.js';
+import type { Chart } from './chart.js';
+import { FAULT_ROW_PX, type FaultBar, type Point } from './layout.js';
+
+/** A pointer that moves less has clicked. */
+const CLICK_PX = 4;
+const HANDLE_PX = 6;
+
+/** What dragging from some point does. */
+interface Drag {
+  readonly cursor: string;
+  /** Returns what the tooltip says. */
+  move(x: number): string;
+  drop?(): void;
+}
+
+/** Lets the pointer select, pan, zoom, and drag faults and messages. */
+export function listenToPointer(chart: Chart, whatIf: WhatIf | undefined, tooltip: HTMLElement): void {
+  const {
+    session,
+    run,
+    surface: { canvas },
+  } = chart;
+  let held: { readonly from: Point; readonly drag: Drag; hasMoved: boolean } | undefined;
+  const release = (): void => {
+    held = chart.preview = undefined;
+    tooltip.hidden = true;
+    session.tell('view');
+  };
+  canvas.onpointerdown = ({ offsetX: x, offsetY: y, pointerId, button, isPrimary }) => {
+    if (button !== 0 || !isPrimary) return;
+    canvas.setPointerCapture(pointerId);
+    held = { from: { x, y }, drag: dragFrom(chart, whatIf, { x, y }), hasMoved: false };
+  };
+  canvas.onpointermove = (event) => {
+    const point = { x: event.offsetX, y: event.offsetY };
+    if (held === undefined) {
+      canvas.style.cursor = dragFrom(chart, whatIf, point).cursor;
+      return showTooltip(tooltip, event, describe(chart, point));
+    }
+    held.hasMoved ||= Math.abs(point.x - held.from.x) > CLICK_PX;
+    if (held.hasMoved && event.isPrimary) showTooltip(tooltip, event, held.drag.move(point.x));
+    session.tell('view');
+  };
+  canvas.onpointerup = () => {
+    if (held?.hasMoved === true) held.drag.drop?.();
+    else if (held !== undefined) {
+      const [fault, event] = [chart.faultAt(held.from), chart.eventAt(held.from)];
+      if (fault === undefined && event !== NO_EVENT) session.select(event, run);
+      else if (run !== session.active) session.switchTo(run);
+      if (fault !== undefined) session.pointAt(fault.name);
+    }
+    release();
+  };
+  canvas.onpointercancel = canvas.onpointerleave = release;
+  canvas.onwheel = (event) => {
+    const { deltaX, deltaY, offsetX } = event;
+    // Over the names, the wheel scrolls through the lanes.
+    if (offsetX < chart.layout.gutter) return;
+    event.preventDefault();
+    if (Math.abs(deltaX) > Math.abs(deltaY)) session.viewport.pan(deltaX / chart.layout.width);
+    else session.viewport.zoom(Math.exp(deltaY / 300), chart.layout.shareAt(offsetX));
+  };
+}
+
+function showTooltip(tooltip: HTMLElement, { clientX, clientY }: PointerEvent, text: string): void {
+  tooltip.hidden = text === '';
+  if (text === '') return;
+  tooltip.textContent = text;
+  tooltip.style.translate = `${Math.min(clientX + 12, innerWidth - tooltip.offsetWidth - 8)}px ${clientY + 18}px`;
+}
+
+function describe(chart: Chart, point: Point): string {
+  const [{ data }, { timeline }] = [chart.session, chart.run];
+  const fault = chart.faultAt(point);
+  if (fault !== undefined)
+    return `${fault.name}: ${timeText(data, fault.fromUs)} to ${timeText(data, fault.toUs)}\nDrag to move it, click to edit it.`;
+  const event = chart.eventAt(point);
+  return event === NO_EVENT
+    ? ''
+    : `${addressOf(timeline, event)} at ${timeText(data, timeline.atUs[event]!)}\n${eventText(timeline, event)}`;
+}
+
+function dragFrom(chart: Chart, whatIf: WhatIf | undefined, from: Point): Drag {
+  const { session, layout } = chart;
+  const [fault, event] = [chart.faultAt(from), chart.eventAt(from)];
+  if (whatIf !== undefined && fault !== undefined) return faultDrag(chart, whatIf, fault, from.x);
+  const isSelected = chart.run === session.active && event === session.event;
+  if (isSelected && typeof whatIf?.selectedMessage === 'object') return messageDrag(chart, whatIf, from.x);
+  let lastX = from.x;
+  return {
+    cursor: event === NO_EVENT ? 'grab' : 'pointer',
+    move(x) {
+      session.viewport.pan(layout.shareAt(lastX) - layout.shareAt(x));
+      lastX = x;
+      return '';
+    },
+  };
+}
+
+function faultDrag(chart: Chart, whatIf: WhatIf, bar: FaultBar, fromX: number): Drag {
+  const { layout, surface } = chart;
+  const plan = chart.run.plan!;
+  const planned = plan.faults.find(({ name }) => name === bar.name)!;
+  const { left, right, top } = layout.boxOf(bar);
+  const isResized = right - left > 3 * HANDLE_PX && fromX > right - HANDLE_PX && planned.outlastsHealing !== true;
+  let edited = planned;
+  return {
+    cursor: isResized ? 'col-resize' : 'move',
+    move(x) {
+      const atMs = Math.max(0, Math.round(layout.timeAtUs((isResized ? right : left) + x - fromX) / 1000));
+      const forMs = Math.max(1, Math.round(atMs - bar.fromUs / 1000));
+      edited = isResized ? { ...planned, forMs } : { ...planned, at: { ms: atMs } };
+      const fromUs = isResized ? bar.fromUs : atMs * 1000;
+      const moved = layout.boxOf({
+        ...bar,
+        fromUs,
+        toUs: edited.forMs === undefined ? bar.toUs : fromUs + edited.forMs * 1000,
+      });
+      chart.preview = () =>
+        surface.use('text', 1, 2).strokeRect(moved.left, top, moved.right - moved.left, FAULT_ROW_PX - 2);
+      return `${bar.name} ${isResized ? `for ${numberText(forMs)}` : `at ${numberText(atMs)}`} ms`;
+    },
+    drop: () => void whatIf.run(replaceFault(plan, bar.name, edited)),
+  };
+}
+
+function messageDrag(chart: Chart, whatIf: WhatIf, fromX: number): Drag {
+  const { layout, surface, session } = chart;
+  const [origin, arrival] = [layout.originOf(session.event)!, layout.pointOf(session.event)];
+  let delayMs = 0;
+  return {
+    cursor: 'e-resize',
+    move(x) {
+      delayMs = Math.max(0, Math.round((layout.timeAtUs(arrival.x + x - fromX) - session.nowUs) / 1000));
+      chart.preview = () => {
+        surface.use('fault', 1, 2);
+        surface.line(origin.x, origin.y, layout.xOf(session.nowUs + delayMs * 1000), arrival.y);
+      };
+      return `${numberText(delayMs)} ms later`;
+    },
+    drop() {
+      if (delayMs > 0) whatIf.strikeMessage(delayMs);
+    },
+  };
+}

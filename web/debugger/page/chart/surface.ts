@@ -1,0 +1,88 @@
+const COLOURS = ['text', 'muted', 'noise', 'line', 'panel', 'band', 'story', 'fault', 'good', 'bad', 'match'] as const;
+export type Colour = (typeof COLOURS)[number];
+export type Shape = 'dot' | 'diamond' | 'cross';
+
+/** A canvas that is drawn on in CSS pixels and in the colours of the theme. */
+export class Surface {
+  readonly canvas = document.createElement('canvas');
+  readonly pen = this.canvas.getContext('2d', { alpha: false })!;
+  width = 0;
+  private colours = new Map<Colour, string>();
+
+  /** Begins a picture. */
+  clear(height: number): void {
+    const { canvas, pen } = this;
+    canvas.style.height = `${height}px`;
+    this.width = canvas.clientWidth;
+    const size = { width: Math.round(this.width * devicePixelRatio), height: Math.round(height * devicePixelRatio) };
+    if (canvas.width !== size.width || canvas.height !== size.height) Object.assign(canvas, size);
+    const style = getComputedStyle(canvas);
+    this.colours = new Map(COLOURS.map((name) => [name, style.getPropertyValue(`--${name}`)]));
+    pen.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0);
+    pen.font = '11px system-ui, sans-serif';
+    pen.textBaseline = 'middle';
+    this.use('panel').fillRect(0, 0, this.width, height);
+  }
+
+  use(colour: Colour, opacity = 1, lineWidth = 1): CanvasRenderingContext2D {
+    const { pen } = this;
+    pen.fillStyle = pen.strokeStyle = this.colours.get(colour)!;
+    pen.globalAlpha = opacity;
+    pen.lineWidth = lineWidth;
+    return pen;
+  }
+
+  /** A band between two places, which may lie far outside. */
+  band(fromX: number, toX: number, y: number, height: number): void {
+    const [left, right] = [Math.max(0, fromX), Math.min(this.width, toX)];
+    if (right > left) this.pen.fillRect(left, y, right - left, height);
+  }
+
+  centredText(text: string, x: number, y: number): void {
+    this.pen.fillText(text, x - this.pen.measureText(text).width / 2, y);
+  }
+
+  /** A line from left to right. It is cut to the canvas first: at a deep zoom its ends lie millions of pixels away. */
+  line(fromX: number, fromY: number, toX: number, toY: number): void {
+    const [left, right] = [Math.max(0, fromX), Math.min(this.width, toX)];
+    if (left > right) return;
+    const slope = toX === fromX ? 0 : (toY - fromY) / (toX - fromX);
+    this.pen.beginPath();
+    this.pen.moveTo(left, fromY + (left - fromX) * slope);
+    this.pen.lineTo(right, toY - (toX - right) * slope);
+    this.pen.stroke();
+  }
+
+  /** The head of an arrow, whose tip stays `gap` short of the point. */
+  arrowhead(x: number, y: number, angle: number, gap: number, size: number): void {
+    const [tipX, tipY] = [x - gap * Math.cos(angle), y - gap * Math.sin(angle)];
+    this.pen.beginPath();
+    this.pen.moveTo(tipX, tipY);
+    for (const side of [angle - 0.42, angle + 0.42])
+      this.pen.lineTo(tipX - size * Math.cos(side), tipY - size * Math.sin(side));
+    this.pen.fill();
+  }
+
+  mark(shape: Shape, x: number, y: number, radius: number): void {
+    const { pen } = this;
+    if (shape === 'cross') {
+      for (const rise of [radius, -radius]) this.line(x - radius, y - rise, x + radius, y + rise);
+      return;
+    }
+    pen.beginPath();
+    if (shape === 'dot') pen.arc(x, y, radius, 0, 2 * Math.PI);
+    else {
+      pen.moveTo(x - radius, y);
+      pen.lineTo(x, y - radius);
+      pen.lineTo(x + radius, y);
+      pen.lineTo(x, y + radius);
+    }
+    pen.fill();
+  }
+
+  ring(x: number, y: number, radius: number): void {
+    this.pen.beginPath();
+    this.pen.arc(x, y, radius, 0, 2 * Math.PI);
+    this.pen.stroke();
+  }
+}

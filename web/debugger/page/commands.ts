@@ -1,0 +1,86 @@
+import { NO_EVENT, seriesOf } from '../timeline/timeline.js';
+import type { Session } from './session.js';
+import type { WhatIf } from './what-if.js';
+
+/** Something that a key does. Those with a label also have a button in the toolbar. */
+export interface Command {
+  readonly key: string;
+  readonly does: string;
+  readonly label?: string;
+  run(): unknown;
+}
+
+const ARROWS: Readonly<Record<string, string>> = { ArrowLeft: '←', ArrowRight: '→' };
+
+export function listenToKeys(commands: readonly Command[]): void {
+  addEventListener('keydown', (event) => {
+    const target = event.target as HTMLElement;
+    if (event.ctrlKey || event.metaKey || event.altKey) return;
+    if (target.matches('input:not([type=checkbox]), textarea, select')) {
+      if (event.key === 'Escape') target.blur();
+      return;
+    }
+    const arrow = ARROWS[event.key];
+    const pressed = arrow === undefined ? event.key : `${event.shiftKey ? 'Shift ' : ''}${arrow}`;
+    const command = commands.find(({ key }) => key === pressed);
+    if (command === undefined) return;
+    event.preventDefault();
+    command.run();
+  });
+}
+
+export function steppingCommands(session: Session): readonly Command[] {
+  const inStory = (direction: 1 | -1): void => {
+    const events = session.active.story.map(({ event }) => event).filter((event) => event !== NO_EVENT);
+    session.stepAmong(
+      events.sort((a, b) => a - b),
+      direction,
+    );
+  };
+  const inActor = (direction: 1 | -1): void => {
+    const own = seriesOf(session.active.timeline, session.event);
+    session.step(direction, ({ kind, lane, actor }) => kind === own.kind && lane === own.lane && actor === own.actor);
+  };
+  return [
+    { key: 'k', label: '« Story', does: 'Previous event of the story', run: () => inStory(-1) },
+    { key: '←', label: '‹ Back', does: 'Step back', run: () => session.step(-1) },
+    { key: '→', label: 'Next ›', does: 'Step forwards', run: () => session.step(1) },
+    { key: 'j', label: 'Story »', does: 'Next event of the story', run: () => inStory(1) },
+    { key: 'Shift ←', does: 'Previous step of this actor', run: () => inActor(-1) },
+    { key: 'Shift →', does: 'Next step of this actor', run: () => inActor(1) },
+    { key: 'Home', does: 'First event', run: () => session.step(1, undefined, -1) },
+    { key: 'End', does: 'Last event', run: () => session.step(-1, undefined, session.active.timeline.atUs.length) },
+  ];
+}
+
+export function viewCommands(session: Session): readonly Command[] {
+  const { viewport } = session;
+  const zoom = (factor: number): void => {
+    const share = viewport.shareOf(session.nowUs);
+    viewport.zoom(factor, share >= 0 && share <= 1 ? share : 0.5);
+  };
+  return [
+    { key: 's', label: '−', does: 'Zoom out', run: () => zoom(2) },
+    { key: 'w', label: '+', does: 'Zoom in', run: () => zoom(0.5) },
+    { key: '0', label: 'Fit', does: 'Show the whole run', run: () => viewport.showAll() },
+    { key: 'a', does: 'Pan left', run: () => viewport.pan(-0.2) },
+    { key: 'd', does: 'Pan right', run: () => viewport.pan(0.2) },
+    { key: 'x', does: 'Stretch time around the story, or not', run: () => session.stretch(!viewport.isStretched) },
+  ];
+}
+
+export function simulationCommands(session: Session, whatIf: WhatIf): readonly Command[] {
+  const toCause = async (): Promise<void> => {
+    const { active, event } = session;
+    const cause = await active.simulator!.ask('cause', event).catch(() => NO_EVENT);
+    if (active === session.active) session.select(cause);
+  };
+  const toOther = (): void => session.switchTo(session.runs.find((run) => run !== session.active) ?? session.active);
+  return [
+    { key: 'c', label: 'Cause', does: 'Go to the step that caused this one', run: toCause },
+    { key: 'o', does: 'Go to the other run', run: toOther },
+    { key: 'p', does: 'Go to where the runs part', run: () => session.select(session.parting) },
+    { key: 'u', does: 'Undo the last change of the plan', run: () => whatIf.undo() },
+    { key: 'e', does: 'Export the changed plan', run: () => whatIf.download() },
+  ];
+}

@@ -1,0 +1,65 @@
+import { unpackPageData, type PageData } from '../file/page-data.js';
+import { charts } from './chart/charts.js';
+import { box, element, fill, span } from './elements.js';
+import { followLinks } from './links.js';
+import { sourcePanel } from './panels/source-panel.js';
+import { stepPanel } from './panels/step-panel.js';
+import { tabs } from './panels/tabs.js';
+import { Session, type OpenRun } from './session.js';
+import { SimulatorClient } from './simulator-client.js';
+import { toolbar } from './toolbar.js';
+import { WhatIf } from './what-if.js';
+
+async function readData(): Promise<PageData> {
+  const text = atob(document.getElementById('data')!.textContent);
+  const bytes = new Uint8Array(text.length);
+  for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index);
+  const unzipped = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('gzip'));
+  return unpackPageData(new Uint8Array(await new Response(unzipped).arrayBuffer()));
+}
+
+/** The events came with the file and show at once. The simulator carries the run out again meanwhile, for states and messages. */
+function openOriginal({ run, simulation }: PageData, status: HTMLElement): OpenRun {
+  if (simulation === undefined) return run;
+  const progress = element('progress', { value: 0 });
+  fill(status, 'Simulating ', progress);
+  const simulator = new SimulatorClient(simulation.bundle.code, (share) => (progress.value = share));
+  simulator
+    .ask('record', simulation.order, run.timeline)
+    .then((fingerprint) => {
+      if (fingerprint !== run.fingerprint)
+        throw new Error(`its fingerprint is ${fingerprint}, and was ${run.fingerprint} in Node`);
+      fill(status, span('good', '✓ Reproduced in this browser'), ' fingerprint ', element('code', {}, fingerprint));
+    })
+    .catch((error: Error) => {
+      // States of another run would mislead.
+      simulator.end('States and messages are not shown, because this browser did not reproduce the run.');
+      fill(status, span('bad', `✕ Not reproduced in this browser: ${error.message}`));
+    });
+  return { ...run, plan: simulation.order.runCase.plan, simulator };
+}
+
+function show(data: PageData): void {
+  const { title, run, simulation } = data;
+  const status = element('div', { id: 'status', role: 'status' });
+  const session = new Session(data, openOriginal(data, status));
+  const whatIf = simulation && new WhatIf(session, simulation);
+  const lists = tabs(session, whatIf);
+  const source = simulation && sourcePanel(session, simulation.bundle);
+  fill(
+    document.body,
+    element('header', {}, span('brand', 'Orrery'), element('h1', {}, title), status),
+    toolbar(session, whatIf, lists.commands),
+    charts(session, whatIf),
+    element('main', {}, lists.panel, stepPanel(session, whatIf, source), source?.panel),
+  );
+  session.tell('runs', 'active');
+  session.select(Math.max(0, run.story.findLast(({ isViolation }) => isViolation)?.event ?? 0));
+  followLinks(session, whatIf);
+}
+
+readData()
+  .then(show)
+  .catch((error: unknown) =>
+    document.body.prepend(box('notice bad', `This page cannot be opened; the file may be damaged. ${String(error)}`)),
+  );

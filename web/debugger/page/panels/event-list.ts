@@ -1,0 +1,84 @@
+import { addressOf, countBelow, findEvent, NO_EVENT, seriesOf } from '../../timeline/timeline.js';
+import { box, element, note, span, type Child } from '../elements.js';
+import type { OpenRun, Session } from '../session.js';
+import type { WhatIf } from '../what-if.js';
+import { eventText, timeText } from '../wording.js';
+
+/** So many events are listed on each side of the selected one. */
+const AROUND = 25;
+const SHARED_ROWS = 2;
+
+/** The events around the selected one; during a search, the matches. */
+export function eventList(session: Session): readonly Child[] {
+  const { active, event, matches } = session;
+  if (event === NO_EVENT) return [note('Nothing happened in this run.')];
+  if (matches === undefined || matches instanceof Error) {
+    const events = [
+      ...neighbours(session, active, event, -1).reverse(),
+      event,
+      ...neighbours(session, active, event, 1),
+    ];
+    return events.map((one) => eventRow(session, active, one));
+  }
+  const place = countBelow(matches, event);
+  const shown = matches.slice(Math.max(0, place - AROUND), place + AROUND);
+  return [
+    note('Only matches are listed. Clear the search for all events.'),
+    ...shown.map((one) => eventRow(session, active, one)),
+  ];
+}
+
+/** Both runs side by side around their parting, and how to carry out the changed one in a terminal. */
+export function comparison(session: Session, whatIf: WhatIf): readonly Child[] {
+  const { changed, original, parting, runs } = session;
+  if (changed === undefined)
+    return [note('Change a fault, or drop or delay a message. Both runs then stand here side by side.')];
+  const replay = box(
+    'replay',
+    'With the exported plan, ',
+    element('code', { id: 'command' }, whatIf.command),
+    ' reaches fingerprint ',
+    element('code', { id: 'fingerprint' }, changed.fingerprint),
+  );
+  if (parting === NO_EVENT) return [replay, note('Both runs have the same events.')];
+  const shared = neighbours(session, original, parting, -1).slice(0, SHARED_ROWS).reverse();
+  const columns = runs.map((run) =>
+    box(
+      '',
+      element('h3', {}, run === original ? 'Then, in the original' : 'Then, with the change'),
+      parting >= run.timeline.atUs.length && note('The run ends.'),
+      ...neighbours(session, run, parting - 1, 1).map((event) => eventRow(session, run, event)),
+    ),
+  );
+  return [
+    replay,
+    element('h3', {}, 'In both'),
+    ...shared.map((event) => eventRow(session, session.active, event)),
+    box('columns', ...columns),
+  ];
+}
+
+function neighbours({ isShown }: Session, { timeline }: OpenRun, of: number, direction: 1 | -1): number[] {
+  const found: number[] = [];
+  while (found.length < AROUND) {
+    const next = findEvent(timeline, (found.at(-1) ?? of) + direction, direction, isShown);
+    if (next === NO_EVENT) break;
+    found.push(next);
+  }
+  return found;
+}
+
+function eventRow(session: Session, run: OpenRun, event: number): HTMLElement {
+  const { timeline } = run;
+  return element(
+    'button',
+    {
+      className: `row ${seriesOf(timeline, event).kind}`,
+      ariaCurrent: String(run === session.active && event === session.event),
+      onclick: () => session.select(event, run),
+    },
+    span('when', timeText(session.data, timeline.atUs[event]!)),
+    span('when', addressOf(timeline, event)),
+    span('what', eventText(timeline, event)),
+  );
+}

@@ -1,0 +1,90 @@
+import { shortValue } from '../../../../sim/explanation/short-value.js';
+import type { FaultPlan, PlannedFault } from '../../../../sim/faults/plan.js';
+import { describeTarget } from '../../../../sim/trace/trace-lines.js';
+import { replaceFault } from '../../replay/plan-edits.js';
+import { box, button, element, note, span, type Child } from '../elements.js';
+import type { Session } from '../session.js';
+import type { WhatIf } from '../what-if.js';
+import { timeText } from '../wording.js';
+
+/** The plan of the active run as forms. The simulator checks what is entered, and its refusal names the place. */
+export function faultList(session: Session, whatIf: WhatIf): readonly Child[] {
+  const plan = session.active.plan!;
+  const text = element('textarea', {
+    value: JSON.stringify(plan, null, 2),
+    rows: 14,
+    spellcheck: false,
+    ariaLabel: 'Plan',
+  });
+  return [
+    note(
+      `A change runs the same seed again. Faults begin only before ${timeText(session.data, whatIf.simulation.timing.faultUs)}, when healing starts.`,
+    ),
+    ...plan.faults.map((fault) => faultForm(session, whatIf, plan, fault)),
+    element(
+      'details',
+      { className: 'card' },
+      element('summary', {}, 'The whole plan, to add faults or change targets'),
+      text,
+      button('Run this plan', () => runEntered(whatIf, () => JSON.parse(text.value) as FaultPlan)),
+    ),
+  ];
+}
+
+function runEntered(whatIf: WhatIf, read: () => FaultPlan): void {
+  try {
+    void whatIf.run(read());
+  } catch (error) {
+    whatIf.cancel(`This is not JSON: ${(error as Error).message}`);
+  }
+}
+
+function faultForm(session: Session, whatIf: WhatIf, plan: FaultPlan, fault: PlannedFault): HTMLElement {
+  const { forMs, ...lasting } = fault;
+  const { name, at } = fault;
+  const start = numberField('ms' in at ? at.ms : at.occurrence, { required: true });
+  const length = numberField(forMs, { placeholder: 'no end' });
+  const params = Object.entries(fault.params).map(([key, value]) => {
+    const isText = typeof value === 'string';
+    return { key, isText, input: element('input', { value: isText ? value : JSON.stringify(value) }) };
+  });
+  const entered = (): PlannedFault => ({
+    ...lasting,
+    at: 'ms' in at ? { ms: start.valueAsNumber } : { ...at, occurrence: start.valueAsNumber },
+    ...(length.value === '' ? {} : { forMs: length.valueAsNumber }),
+    params: Object.fromEntries(
+      params.map(({ key, isText, input }) => [key, isText ? input.value : JSON.parse(input.value)]),
+    ),
+  });
+  const onsubmit = (event: Event): void => {
+    event.preventDefault();
+    runEntered(whatIf, () => replaceFault(plan, name, entered()));
+  };
+  const hasBegun = session.active.timeline.faults.some((begun) => begun.name === name);
+  return element(
+    'form',
+    { className: 'card', ariaLabel: name, ariaCurrent: String(name === session.fault), onsubmit },
+    box(
+      '',
+      element('b', {}, name),
+      ` ${fault.fault} of ${describeTarget(fault)} `,
+      !('ms' in at) && shortValue(at),
+      !hasBegun && span('note', ' (did not take place)'),
+    ),
+    box(
+      'fields',
+      element('label', {}, 'ms' in at ? 'at (ms)' : 'at occurrence', start),
+      element('label', {}, 'for (ms)', length),
+      ...params.map(({ key, input }) => element('label', {}, key, input)),
+      box(
+        'group',
+        element('button', { ariaLabel: `Apply ${name}` }, 'Apply'),
+        button('Remove', () => whatIf.run(replaceFault(plan, name)), { ariaLabel: `Remove ${name}` }),
+      ),
+    ),
+  );
+}
+
+function numberField(value: number | undefined, more: Partial<HTMLInputElement>): HTMLInputElement {
+  return element('input', { type: 'number', min: '0', step: 'any', value: String(value ?? ''), ...more });
+}

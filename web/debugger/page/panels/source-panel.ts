@@ -1,0 +1,102 @@
+import type { SimulatorBundle } from '../../file/page-data.js';
+import { box, button, element, fill, note, scrollTo, span, type Child } from '../elements.js';
+import type { Session } from '../session.js';
+
+/** A line of a source, both as indexes. */
+interface Place {
+  readonly source: number;
+  readonly line: number;
+}
+
+export interface SourcePanel {
+  readonly panel: HTMLElement;
+  /** A link to the innermost line of a stack that is an actor's own. */
+  linkTo(stack: string): Child;
+}
+
+/** A comment, a string or a keyword, as far as one line shows it. */
+const TOKEN =
+  /(\/\/.*|\/\*.*?(?:\*\/|$)|^\s*\*.*)|('[^']*'|"[^"]*"|`[^`]*`)|\b(const|let|function|return|if|else|for|while|switch|case|new|throw|import|export|class|interface)\b/;
+const TOKEN_CLASSES = ['', 'note', 'good', 'story'];
+
+/** The source of the selected turn. Its handler and the lines that led to its effects are marked. */
+export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePanel {
+  const options = bundle.sources
+    .map(({ name }, index) => new Option(name, String(index)))
+    .sort((a, b) => a.text.localeCompare(b.text));
+  const choice = element(
+    'select',
+    { ariaLabel: 'File', onchange: () => show({ source: Number(choice.value), line: 0 }) },
+    ...options,
+  );
+  const path = box('path');
+  const pane = element('div', { className: 'pane code', tabIndex: 0 }, note('Select a turn to see its handler.'));
+  let shown = -1;
+  let marked: readonly Place[] = [];
+  choice.value = '';
+  function show(place: Place | undefined): void {
+    for (const line of pane.querySelectorAll('.ran')) line.classList.remove('ran');
+    if (place === undefined) return;
+    if (place.source !== shown)
+      pane.replaceChildren(...bundle.sources[place.source]!.text.split('\n').map(highlighted));
+    shown = place.source;
+    choice.value = String(shown);
+    for (const { source, line } of marked) if (source === shown) pane.children[line]?.classList.add('ran');
+    scrollTo(pane, pane.children[place.line]);
+  }
+  const link = (place: Place, onclick: () => void): HTMLElement =>
+    button(`${bundle.sources[place.source]!.name.split('/').at(-1)}:${place.line + 1}`, onclick, { className: 'link' });
+  const showStack = (places: readonly Place[]): void => {
+    fill(path, ...places.toReversed().map((place) => link(place, () => show(place))));
+    show(places[0]);
+  };
+  session.on(['inspection'], () => {
+    const turn = session.inspection instanceof Error ? undefined : session.inspection?.turn;
+    const handler = turn === undefined ? [] : placesOfText(bundle, turn.handler);
+    const calls = turn?.calls ?? [];
+    const telling = calls.findLast(({ name }) => name === 'throws' || name === 'observe') ?? calls[0];
+    marked = [...handler, ...calls.flatMap(({ stack }) => placesOfStack(bundle, stack))];
+    showStack(telling === undefined ? handler : placesOfStack(bundle, telling.stack));
+  });
+  return {
+    panel: element(
+      'section',
+      { className: 'panel', ariaLabel: 'Source' },
+      box('head', element('h2', {}, 'Source'), choice),
+      path,
+      pane,
+    ),
+    linkTo(stack) {
+      const places = placesOfStack(bundle, stack);
+      return places[0] && link(places[0], () => showStack(places));
+    },
+  };
+}
+
+function highlighted(line: string): HTMLElement {
+  const pieces: readonly (string | undefined)[] = line.split(TOKEN);
+  return box(
+    '',
+    ...pieces.map((piece, index) => {
+      const className = TOKEN_CLASSES[index % TOKEN_CLASSES.length];
+      return piece && className ? span(className, piece) : piece;
+    }),
+  );
+}
+
+function placesOfLine({ sourceOfLine, originalLine }: SimulatorBundle, line: number): readonly Place[] {
+  const source = sourceOfLine[line] ?? -1;
+  return source < 0 ? [] : [{ source, line: originalLine[line]! }];
+}
+
+/** The innermost first. */
+function placesOfStack(bundle: SimulatorBundle, stack: string): readonly Place[] {
+  return [...stack.matchAll(/blob:\S+:(\d+):\d+/g)].flatMap(([, line]) => placesOfLine(bundle, Number(line) - 1));
+}
+
+/** None where two functions have the same text: the wrong one would mislead. */
+function placesOfText(bundle: SimulatorBundle, text: string): readonly Place[] {
+  const at = bundle.code.indexOf(text);
+  if (at < 0 || bundle.code.includes(text, at + 1)) return [];
+  return placesOfLine(bundle, bundle.code.slice(0, at).split('\n').length - 1);
+}

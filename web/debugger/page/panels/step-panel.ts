@@ -1,0 +1,155 @@
+import { shortValue } from '../../../../sim/explanation/short-value.js';
+import type { StateChange } from '../../../../sim/explanation/state-changes.js';
+import type { Inspection } from '../../replay/recorded-run.js';
+import type { ContextCall } from '../../replay/turn-details.js';
+import { addressOf, causeOf, findStep, seriesOf } from '../../timeline/timeline.js';
+import { box, button, element, fill, note, span, type Child } from '../elements.js';
+import type { Session } from '../session.js';
+import type { WhatIf } from '../what-if.js';
+import { eventHeadline, timeText } from '../wording.js';
+import type { SourcePanel } from './source-panel.js';
+import { inBatches, ValueTree } from './value-tree.js';
+
+/** The selected event: its contents, what its turn did and changed, and the state after it. */
+export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: SourcePanel | undefined): HTMLElement {
+  const [head, headline] = [box('head'), element('div', { className: 'headline', ariaLive: 'polite' })];
+  const details = element('div', { id: 'details' });
+  const [contents, effects, state] = [new ValueTree(), new ValueTree(), new ValueTree()];
+  let hasAnswered = false;
+  const withoutSimulator = (why: string): void => {
+    const fields = session.active.timeline.fields[session.event] ?? null;
+    fill(details, fields !== null && contents.show(fields), why !== '' && note(why));
+  };
+  session.on(['selection'], () => {
+    const { active, event, data, nowUs } = session;
+    fill(
+      head,
+      element('h2', {}, `Step ${addressOf(active.timeline, event)}`),
+      span('when', active === session.changed && 'what if · ', timeText(data, nowUs)),
+    );
+    fill(headline, eventHeadline(active.timeline, event), sending(session));
+    details.ariaBusy = String(active.simulator !== undefined);
+    // An answer takes milliseconds, so the last one stays until then and the panel does not flicker.
+    if (!hasAnswered)
+      withoutSimulator(
+        active.simulator
+          ? 'States and messages follow when the simulator has carried out the run.'
+          : active.story.length > 0
+            ? ''
+            : active.remark,
+      );
+  });
+  session.on(['inspection'], () => {
+    const inspection = session.inspection!;
+    hasAnswered = true;
+    details.ariaBusy = 'false';
+    if (inspection instanceof Error) return withoutSimulator(inspection.message);
+    const { turn } = inspection;
+    fill(
+      details,
+      inspection.contents !== undefined && contents.show(inspection.contents),
+      whatIf && messageActions(whatIf),
+      ...inspection.restarts.map(({ actor, changes }) =>
+        section(`What the restart changed in ${actor}`, inBatches(changes, changeRow)),
+      ),
+      turn && section('Changes', inBatches(turn.changes, changeRow)),
+      turn &&
+        section(
+          'Effects',
+          inBatches(turn.calls, (call) => callRow(call, effects, source)),
+        ),
+      stateSection(session, inspection, state),
+    );
+  });
+  return element('section', { className: 'panel', ariaLabel: 'Step' }, head, box('pane', headline, details));
+}
+
+function sending(session: Session): Child {
+  const {
+    active: { timeline },
+    event,
+    data,
+    nowUs,
+  } = session;
+  const cause = causeOf(timeline, event);
+  const link = button(cause, () => session.select(findStep(timeline, cause)), { className: 'link' });
+  return (
+    cause !== '' &&
+    box('note', 'sent by step ', link, `, ${timeText(data, nowUs - timeline.sinceUs[event]!)} on its way`)
+  );
+}
+
+function section(heading: string, rows: readonly HTMLElement[]): HTMLElement {
+  return element(
+    'section',
+    { ariaLabel: heading },
+    element('h3', {}, heading),
+    ...(rows.length === 0 ? [note('None.')] : rows),
+  );
+}
+
+function messageActions(whatIf: WhatIf): Child {
+  const message = whatIf.selectedMessage;
+  if (typeof message !== 'object') return message && note(message);
+  const delay = element('input', { type: 'number', min: '1', value: '5', required: true, ariaLabel: 'Delay in ms' });
+  const onsubmit = (event: Event): void => {
+    event.preventDefault();
+    whatIf.strikeMessage(delay.valueAsNumber);
+  };
+  return element(
+    'form',
+    { className: 'actions', onsubmit },
+    span('note', 'What if'),
+    button('Drop it', () => whatIf.strikeMessage()),
+    element('button', {}, 'Delay it by'),
+    delay,
+    'ms',
+  );
+}
+
+function changeRow({ path, before, after }: StateChange): HTMLElement {
+  const side = (tag: 'del' | 'ins', value: unknown): HTMLElement =>
+    value === undefined ? span('note', 'nothing') : element(tag, {}, shortValue(value, 300));
+  return box('tree', span('key', `${path}: `), side('del', before), ' → ', side('ins', after));
+}
+
+function callRow({ name, args, stack }: ContextCall, tree: ValueTree, source: SourcePanel | undefined): HTMLElement {
+  const words = args.filter((arg) => typeof arg !== 'object' || arg === null).map(String);
+  const values = args.filter((arg) => typeof arg === 'object' && arg !== null);
+  return box(
+    'tree call',
+    source?.linkTo(stack),
+    element('b', {}, name),
+    ` ${words.join(' ')}`,
+    ...values.map((value, index) => tree.row(['', value], `${name} ${index}`)),
+  );
+}
+
+function stateSection(session: Session, { held, turn }: Inspection, tree: ValueTree): HTMLElement {
+  const { timeline } = session.active;
+  const actors = new Set(
+    timeline.series.filter(({ kind }) => kind === 'turn').map(({ lane, actor }) => `${timeline.lanes[lane]}/${actor}`),
+  );
+  const own = seriesOf(timeline, session.event).kind === 'lost' ? 'the sender' : 'this actor';
+  const choice = element(
+    'select',
+    { ariaLabel: 'Actor' },
+    new Option(own, ''),
+    ...[...actors].sort().map((actor) => new Option(actor)),
+  );
+  choice.value = session.watched ?? '';
+  choice.onchange = () => {
+    session.watched = choice.value || undefined;
+    session.select(session.event);
+  };
+  const isOwn = held?.step === addressOf(timeline, session.event);
+  return element(
+    'section',
+    { ariaLabel: 'State' },
+    element('h3', {}, 'State of', choice, held && `after ${held.step}`),
+    held?.isLost === true && note('Its node has gone down since, and this state with it.'),
+    held === undefined
+      ? note('Choose an actor that has handled something by now.')
+      : tree.show(held.state, isOwn ? turn?.changes.map(({ path }) => path) : []),
+  );
+}

@@ -1,0 +1,45 @@
+import type { Command } from '../commands.js';
+import { box, button, element, fill, scrollTo, type Child } from '../elements.js';
+import type { Session } from '../session.js';
+import type { WhatIf } from '../what-if.js';
+import { comparison, eventList } from './event-list.js';
+import { faultList } from './fault-list.js';
+import { filterList } from './filter-list.js';
+import { storyList } from './story-list.js';
+
+/** The panel of lists, and the keys that choose among them. */
+export function tabs(
+  session: Session,
+  whatIf: WhatIf | undefined,
+): { readonly panel: HTMLElement; readonly commands: readonly Command[] } {
+  const lists: Readonly<Record<string, () => readonly Child[]>> = {
+    Story: () => storyList(session),
+    Events: () => eventList(session),
+    Filters: () => filterList(session),
+    ...(whatIf && { Faults: () => faultList(session, whatIf), Compare: () => comparison(session, whatIf) }),
+  };
+  const names = Object.keys(lists);
+  const pane = element('div', { className: 'pane', role: 'tabpanel' });
+  const buttons = names.map((name) => button(name, () => show(name), { role: 'tab' }));
+  let current = session.active.story.length > 0 ? 'Story' : 'Events';
+  function show(name: string): void {
+    if (name !== current) pane.scrollTop = 0;
+    current = name;
+    for (const tab of buttons) tab.ariaSelected = String(tab.textContent === name);
+    fill(pane, ...lists[name]!());
+    scrollTo(pane, pane.querySelector('[aria-current=true]'));
+  }
+  session.on(['runs', 'active'], () => show(current));
+  // The other lists are forms, which must keep what is being typed.
+  session.on(['selection'], () => ['Story', 'Events', 'Compare'].includes(current) && show(current));
+  session.on(['matches'], () => (current === 'Events' || Array.isArray(session.matches)) && show('Events'));
+  session.on(['fault'], () => show('Faults'));
+  return {
+    panel: box('panel lists', element('div', { className: 'head', role: 'tablist' }, ...buttons), pane),
+    commands: names.map((name, index) => ({
+      key: String(index + 1),
+      does: `Tab ${name}`,
+      run: () => (show(name), buttons[index]!.focus()),
+    })),
+  };
+}

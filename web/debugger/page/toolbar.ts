@@ -1,0 +1,103 @@
+import { countBelow } from '../timeline/timeline.js';
+import { listenToKeys, simulationCommands, steppingCommands, viewCommands, type Command } from './commands.js';
+import { box, button, element, fill, note, span } from './elements.js';
+import type { Session } from './session.js';
+import type { WhatIf } from './what-if.js';
+import { numberText } from './wording.js';
+
+/** The buttons and the search, and all keys with their help. */
+export function toolbar(session: Session, whatIf: WhatIf | undefined, tabCommands: readonly Command[]): HTMLElement {
+  const help = element('dialog', { ariaLabel: 'Help' });
+  const search = searchBox(session);
+  const moves = [steppingCommands(session), whatIf ? simulationCommands(session, whatIf) : [], viewCommands(session)];
+  const general: readonly Command[] = [
+    { key: 't', label: 'Theme', does: 'Light or dark', run: followTheme(session) },
+    { key: '?', label: '?', does: 'Help', run: () => help.showModal() },
+  ];
+  const commands = [...moves.flat(), ...search.commands, ...tabCommands, ...general];
+  listenToKeys(commands);
+  fill(
+    help,
+    element('h2', {}, 'Keys'),
+    box('keys', ...commands.map(({ key, does }) => box('', element('kbd', {}, key), does))),
+    note(
+      'Drag the chart to pan, and turn the wheel to zoom. Drag a fault to move it, its right end to change its length, or the selected message to delay it.',
+    ),
+    note(
+      'Search for a type, node, actor, step or value, for field=value, or for an order: took after expired of the same job.',
+    ),
+    button('Close', () => help.close()),
+  );
+  const stretched = element('input', { type: 'checkbox', onchange: () => session.stretch(stretched.checked) });
+  const stretch = element(
+    'label',
+    { title: 'Give each event of the story the same room (x)' },
+    stretched,
+    'Stretch time',
+  );
+  session.on(['view', 'runs'], () => {
+    stretched.checked = session.viewport.isStretched;
+    stretch.hidden = session.runs.every(({ story }) => story.length === 0);
+  });
+  return element('nav', {}, ...moves.map(buttonGroup), stretch, search.form, buttonGroup(general), help);
+}
+
+function buttonGroup(commands: readonly Command[]): HTMLElement {
+  return box(
+    'group',
+    ...commands.map(
+      ({ key, label, does, run }) => label && button(label, run, { title: `${does} (${key})`, ariaLabel: does }),
+    ),
+  );
+}
+
+/** Follows the theme of the system; returns what changes it. */
+function followTheme(session: Session): () => void {
+  const system = matchMedia('(prefers-color-scheme: dark)');
+  const set = (isDark?: boolean): void => {
+    document.documentElement.classList.toggle('dark', isDark);
+    session.tell('view');
+  };
+  system.onchange = () => set(system.matches);
+  set(system.matches);
+  return () => set();
+}
+
+function searchBox(session: Session): { readonly form: HTMLElement; readonly commands: readonly Command[] } {
+  const input = element('input', {
+    type: 'search',
+    ariaLabel: 'Search',
+    placeholder: 'Search: took after expired of the same job',
+  });
+  const count = span('note');
+  const next = (direction: 1 | -1): void =>
+    session.stepAmong(Array.isArray(session.matches) ? session.matches : [], direction);
+  input.oninput = () => void session.find('');
+  const onsubmit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    if (session.matches === undefined && input.value.trim() !== '') {
+      const found = session.find(input.value);
+      fill(count, 'searching…');
+      await found;
+    }
+    next(1);
+  };
+  session.on(['matches', 'selection'], () => {
+    const { matches, event } = session;
+    if (matches === undefined || matches instanceof Error) return fill(count, matches?.message);
+    fill(
+      count,
+      matches.length === 0
+        ? 'nothing found'
+        : `${numberText(countBelow(matches, event + 1))} of ${numberText(matches.length)}`,
+    );
+  });
+  return {
+    form: element('form', { role: 'search', onsubmit }, input, count),
+    commands: [
+      { key: '/', does: 'Search; Esc leaves the field', run: () => input.select() },
+      { key: 'n', does: 'Next match', run: () => next(1) },
+      { key: 'N', does: 'Previous match', run: () => next(-1) },
+    ],
+  };
+}

@@ -1,0 +1,108 @@
+import type { FaultPlan } from '../../../sim/faults/plan.js';
+import type { SentMessage } from '../../../sim/network/arrival-plan.js';
+import type { Simulation } from '../file/page-data.js';
+import { addFault, messageFault } from '../replay/plan-edits.js';
+import { NO_EVENT, seriesOf } from '../timeline/timeline.js';
+import type { Session } from './session.js';
+import { SimulatorClient } from './simulator-client.js';
+
+export const PLAN_FILE = 'what-if-plan.json';
+
+/** Runs the same seed and workload under other plans. */
+export class WhatIf {
+  /** The run that is under way, and the share of it that is done. */
+  pending: SimulatorClient | undefined;
+  progress = 0;
+  /** Why the last plan gave no run, or ''. */
+  refusal = '';
+  private plans: readonly FaultPlan[] = [];
+
+  constructor(
+    private readonly session: Session,
+    readonly simulation: Simulation,
+  ) {}
+
+  /** The command line that carries out the changed run, given the exported plan. */
+  get command(): string {
+    const { replayCommand, order } = this.simulation;
+    return `${replayCommand} --plan ${PLAN_FILE}${order.runCase.cutAtMs === undefined ? '' : ' --uncut'}`;
+  }
+
+  /** The selected message between two nodes, or why no fault can strike it; undefined where none is selected. */
+  get selectedMessage(): SentMessage | string | undefined {
+    const {
+      active: { timeline },
+      event,
+      inspection,
+    } = this.session;
+    if (event === NO_EVENT || inspection === undefined || inspection instanceof Error) return undefined;
+    const { kind, lane, fromLane, type } = seriesOf(timeline, event);
+    if (kind !== 'turn' || fromLane < 0 || inspection.turn === undefined) return undefined;
+    const [{ occurrence }, sentAtUs] = [inspection, timeline.sinceUs[event]!];
+    if (occurrence === 0) return 'This is a copy that a fault made; change that fault to be rid of it.';
+    if (sentAtUs >= this.simulation.timing.faultUs)
+      return 'It was sent after the phase of faults, so it cannot be dropped or delayed.';
+    return { from: timeline.lanes[fromLane]!, to: timeline.lanes[lane]!, type, occurrence, sentAtUs };
+  }
+
+  /** Delays the selected message, or drops it where no delay is given. */
+  strikeMessage(delayMs?: number): void {
+    const message = this.selectedMessage;
+    if (typeof message !== 'object') return;
+    void this.run(
+      addFault(this.session.active.plan!, messageFault(message, this.simulation.timing.lookAheadUs, delayMs)),
+    );
+  }
+
+  /** @param earlier the plans that undoing leads back to. */
+  async run(plan: FaultPlan, earlier = this.plans): Promise<void> {
+    const { order, bundle } = this.simulation;
+    // A run that was made small ends at its violation. With that end, a violation that only comes later would look mended.
+    const { cutAtMs: _cut, ...uncut } = order.runCase;
+    this.cancel();
+    const simulator = new SimulatorClient(bundle.code, (share) => this.tellProgress(share));
+    this.pending = simulator;
+    this.tellProgress(0);
+    try {
+      await simulator.ask('record', { ...order, runCase: { ...uncut, plan } });
+      const shown = await simulator.ask('show');
+      this.plans = [...earlier, plan];
+      this.pending = undefined;
+      this.session.compareWith({ ...shown, plan, simulator });
+      this.session.tell('what-if');
+    } catch (error) {
+      if (this.pending === simulator) this.cancel((error as Error).message);
+    }
+  }
+
+  cancel(refusal = ''): void {
+    this.pending?.end();
+    this.pending = undefined;
+    this.refusal = refusal;
+    this.session.tell('what-if');
+  }
+
+  undo(): void {
+    const before = this.plans.at(-2);
+    if (before === undefined) this.discard();
+    else void this.run(before, this.plans.slice(0, -2));
+  }
+
+  discard(): void {
+    this.cancel();
+    this.plans = [];
+    this.session.compareWith(undefined);
+  }
+
+  download(): void {
+    const plan = this.plans.at(-1);
+    if (plan === undefined) return;
+    const href = `data:application/json,${encodeURIComponent(`${JSON.stringify(plan, null, 2)}\n`)}`;
+    Object.assign(document.createElement('a'), { href, download: PLAN_FILE }).click();
+  }
+
+  private tellProgress(share: number): void {
+    this.progress = share;
+    this.session.tell('what-if');
+  }
+}

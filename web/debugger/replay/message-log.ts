@@ -1,0 +1,55 @@
+import { nodeOf } from '../../../runtime/address.js';
+import type { Message } from '../../../runtime/data.js';
+import type { Envelope } from '../../../runtime/envelope.js';
+import type { SentMessage } from '../../../sim/network/arrival-plan.js';
+
+/** Knows which message on a link each turn handled, and keeps the messages that no turn did. */
+export class MessageLog {
+  private readonly unhandled = new Map<Envelope, SentMessage>();
+  /** By node, then by step. */
+  private readonly occurrences = new Map<string, number[]>();
+  private arrived: Envelope | undefined;
+  private byOrigin: Map<string, Message[]> | undefined;
+
+  sent(sent: SentMessage, envelope: Envelope): void {
+    this.unhandled.set(envelope, sent);
+    this.byOrigin = undefined;
+  }
+
+  arrives(envelope: Envelope): void {
+    this.arrived = envelope;
+  }
+
+  /** A node handles a message in the turn that follows its arrival, if at all. */
+  turnTaken(node: string, step: number, input: unknown): void {
+    const { arrived } = this;
+    this.arrived = undefined;
+    if (
+      arrived === undefined ||
+      nodeOf(arrived.to) !== node ||
+      arrived.message.type !== (input as Message | undefined)?.type
+    )
+      return;
+    if (!this.occurrences.has(node)) this.occurrences.set(node, []);
+    this.occurrences.get(node)![step] = this.unhandled.get(arrived)?.occurrence ?? 0;
+    this.unhandled.delete(arrived);
+    this.byOrigin = undefined;
+  }
+
+  /** The number of the message among those of its type on its link, from 1; 0 where no node sent it, as for a copy that a fault made. */
+  occurrenceAt(node: string, step: number): number {
+    return this.occurrences.get(node)?.[step] ?? 0;
+  }
+
+  /** The messages of a type that a step (`node:step`) sent to an actor, and that were not handled. */
+  lost(step: string, to: string, type: string): readonly Message[] {
+    if (this.byOrigin === undefined) {
+      this.byOrigin = new Map();
+      for (const [envelope, sent] of this.unhandled) {
+        const key = `${sent.from}:${envelope.causeStep} ${envelope.to} ${sent.type}`;
+        this.byOrigin.set(key, [...(this.byOrigin.get(key) ?? []), envelope.message]);
+      }
+    }
+    return this.byOrigin.get(`${step} ${to} ${type}`) ?? [];
+  }
+}

@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+import { triedSeeds } from '../../../checks/tried-seeds.fixture.js';
+import { BUILT_IN_NAMES, builtInReference } from '../../../cli/built-in-scenarios.js';
+import { actor, messages, t } from '../../../runtime/index.js';
+import { createCalendar } from '../../../runtime/node/calendar.js';
+import { Witness } from '../../../sim/explanation/index.js';
+import { runInline, scenario, type RunSpec, type Scenario } from '../../../sim/index.js';
+import { loadScenario } from '../../../sim/loading/load-scenario.js';
+import { prepareRun } from '../../../sim/world/prepared-run.js';
+import { packPageData, unpackPageData } from '../file/page-data.js';
+import { findParting } from '../timeline/parting.js';
+import { addressOf, findStep, NO_EVENT } from '../timeline/timeline.js';
+import { addFault, messageFault } from './plan-edits.js';
+import { RecordedRun } from './recorded-run.js';
+
+function record(given: Scenario, spec: RunSpec = { seed: 1 }) {
+  const { setup, plan } = prepareRun(given, spec);
+  const run = new RecordedRun(given, { runCase: { ...spec, setup, plan }, maxSteps: undefined, property: undefined });
+  run.carryOut();
+  return { run, ...run.show() };
+}
+
+/** Node a sends b the numbers 1 to 4 in one turn; b keeps what `keep` makes of each, in a list that it reaches by two paths. */
+function burst(keep = (n: number) => n): Scenario {
+  const definition = actor(messages('burst', { go: {}, fire: {}, number: { n: t.int } }), {
+    init() {
+      const got: number[] = [];
+      return { got, alias: got };
+    },
+    on: {
+      go: (context) => context.setTimer('fire', 0.5, { type: 'fire' }),
+      fire: (context) => [1, 2, 3, 4].forEach((n) => context.send('b/x', { type: 'number', n })),
+      number: (_context, state, { n }) => void state.alias.push(keep(n)),
+    },
+  });
+  return scenario({
+    name: 'burst',
+    programs: { node: () => [{ name: 'x', definition, params: null }] },
+    setup: () => ({
+      nodes: ['a', 'b'].map((id) => ({ id, program: 'node', params: null, role: 'server' })),
+      workload: [{ atMs: 100, to: 'a/x', message: { type: 'go' } }],
+    }),
+    faultMs: 200,
+    healMs: 100,
+    faults: 'none',
+    properties: {},
+  });
+}
+
+// With ORRERY_SEEDS, every built-in scenario is tried, to its end.
+const isThorough = process.env['ORRERY_SEEDS'] !== undefined;
+
+describe.each(isThorough ? BUILT_IN_NAMES : ['runtime', 'scheduler-raft'])('a recorded run of %s', (name) => {
+  it.each(triedSeeds(1))(
+    'is the same run, and has the states that a witness saw, going backwards: seed %i',
+    async (seed) => {
+      const given = await loadScenario(builtInReference(name)!);
+      const spec = isThorough ? { seed } : { seed, cutAtMs: 3000 };
+      const { run, ...shown } = record(given, spec);
+      const turns = run.search('turn').filter((_, index, all) => index % Math.ceil(all.length / 40) === 0);
+      const witness = new Witness(new Set(turns.map((event) => addressOf(shown.timeline, event))));
+      expect(shown.fingerprint).toBe(
+        runInline(given, spec, { calendar: createCalendar(), ...witness.hooks(given) }).fingerprint,
+      );
+      const seen = [...witness.states].filter(([, { after }]) => after !== undefined).reverse();
+      expect(seen.length).toBeGreaterThan(10);
+      for (const [step, { after }] of seen)
+        expect(run.inspect(findStep(shown.timeline, step)).held?.state, step).toEqual(after);
+      const unpacked = unpackPageData(new Uint8Array(packPageData({ title: name, axis: 'time', run: shown })));
+      expect(unpacked.run).toEqual(shown);
+    },
+  );
+});
+
+describe('a burst of messages', () => {
+  const original = record(burst());
+  const arrivalsUs = ({ run, timeline }: typeof original) =>
+    [1, 2, 3, 4].map((n) => timeline.atUs[run.search(`turn n=${n}`)[0]!]);
+  const struck = (n: number, delayMs?: number) => {
+    const event = original.run.search(`n=${n}`)[0]!;
+    const { occurrence } = original.run.inspect(event);
+    const message = { from: 'a', to: 'b', type: 'number', occurrence, sentAtUs: original.timeline.sinceUs[event]! };
+    return {
+      event,
+      ...record(burst(), { seed: 1, plan: addFault({ faults: [] }, messageFault(message, 1000, delayMs)) }),
+    };
+  };
+
+  it.each([1, 2, 3, 4])('loses only number %i where that is dropped, and still knows its contents', (n) => {
+    const changed = struck(n);
+    expect(arrivalsUs(changed)).toEqual(arrivalsUs(original).with(n - 1, undefined));
+    expect(changed.run.search('lost').map((event) => changed.run.inspect(event).contents)).toEqual([
+      { type: 'number', n },
+    ]);
+  });
+
+  it.each([1, 2, 3, 4])('has only number %i come 5 ms later where that is delayed, and parts there', (n) => {
+    const changed = struck(n, 5);
+    expect(arrivalsUs(changed)).toEqual(arrivalsUs(original).with(n - 1, arrivalsUs(original)[n - 1]! + 5000));
+    expect(findParting(original.timeline, changed.timeline)).toBe(changed.event);
+  });
+
+  it('does not part from itself', () => {
+    expect(findParting(original.timeline, record(burst()).timeline)).toBe(NO_EVENT);
+  });
+
+  it('leads back through the timer to the request', () => {
+    const { run, timeline } = original;
+    expect(addressOf(timeline, run.cause(run.cause(findStep(timeline, 'b:4'))))).toBe('a:1');
+  });
+
+  it('shows an object that is reached by two paths changed in both', () => {
+    const { turn } = original.run.inspect(findStep(original.timeline, 'b:2'));
+    expect(turn?.changes.map(({ path }) => path)).toEqual(['got.1', 'alias.1']);
+  });
+
+  it('shows what a turn threw', () => {
+    const { run, timeline } = record(
+      burst(() => {
+        throw new RangeError('too many');
+      }),
+    );
+    expect(run.inspect(findStep(timeline, 'b:1')).turn?.calls).toMatchObject([
+      { name: 'throws', args: ['RangeError: too many'] },
+    ]);
+  });
+
+  it('shows no state rather than a wrong one where a handler counts outside its state', () => {
+    let count = 0;
+    const { run, timeline } = record(burst(() => ++count));
+    expect(() => run.inspect(findStep(timeline, 'b:1'))).toThrow(/outside its state/);
+  });
+});

@@ -1,0 +1,190 @@
+import { createCalendar } from '../../../runtime/node/calendar.js';
+import { Witness, type StateChange } from '../../../sim/explanation/index.js';
+import type { RunCase } from '../../../sim/minimise/index.js';
+import type { Scenario } from '../../../sim/scenario.js';
+import { RunInProgress } from '../../../sim/world/run-in-progress.js';
+import { runInline } from '../../../sim/world/run-inline.js';
+import { search } from '../timeline/search.js';
+import type { ShownRun } from '../timeline/shown-run.js';
+import { showSimulatedRun, WITNESSED_STEPS_MAX } from '../timeline/simulated-run.js';
+import {
+  addressOf,
+  causeOf,
+  endsLife,
+  findEvent,
+  findStep,
+  NO_EVENT,
+  seriesOf,
+  type Timeline,
+} from '../timeline/timeline.js';
+import { TraceTimeline } from '../timeline/trace-timeline.js';
+import { MessageLog } from './message-log.js';
+import { detailsOf, restartChanges, type TurnDetails } from './turn-details.js';
+import { TurnRecorder, type RecordedTurn } from './turn-recorder.js';
+
+/** A run that is to be recorded. */
+export interface RunOrder {
+  readonly runCase: RunCase;
+  readonly maxSteps: number | undefined;
+  /** The property to tell of where several fail. */
+  readonly property: string | undefined;
+}
+
+/** What the simulator knows of an event. */
+export interface Inspection {
+  /** The turn of the event; for a lost message, the one that sent it. Undefined where no handler ran. */
+  readonly turn: TurnDetails | undefined;
+  /** The message or the fields of the event itself. */
+  readonly contents: unknown;
+  /** Where a node starts again, and in an actor's first turn after a restart: what each actor lost or got back differently. */
+  readonly restarts: readonly { readonly actor: string; readonly changes: readonly StateChange[] }[];
+  /** As `MessageLog.occurrenceAt` gives it. */
+  readonly occurrence: number;
+  /** The state of the actor that was asked for, and the step that left it so; undefined where it has handled nothing yet. */
+  readonly held: { readonly state: unknown; readonly step: string; readonly isLost: boolean } | undefined;
+}
+
+/** A simulated run whose events can be inspected in any order once it has ended. */
+export class RecordedRun {
+  private readonly calendar = createCalendar();
+  private readonly recorder = new TurnRecorder();
+  private readonly messages = new MessageLog();
+  private readonly trace = new TraceTimeline();
+  private readonly run: RunInProgress;
+  private witness: Witness | undefined;
+
+  /**
+   * @param known the timeline, where Node has made it already.
+   * @throws InvalidRun or InvalidPlan.
+   */
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly order: RunOrder,
+    private known?: Timeline,
+  ) {
+    const { recorder, messages, trace, calendar } = this;
+    const settings = { keepTrace: known === undefined, maxSteps: order.maxSteps };
+    let [node, step] = ['', 0];
+    this.run = RunInProgress.begin(recorder.recorded(scenario), order.runCase, settings, {
+      calendar,
+      guard: {
+        enter(atNode, actor, atStep) {
+          [node, step] = [atNode, atStep];
+          recorder.enter(node, actor, step);
+        },
+        leave() {
+          recorder.leave();
+          messages.turnTaken(node, step, recorder.turnAt(node, step)?.inputs[0]);
+        },
+      },
+      onSend: (sent, envelope) => messages.sent(sent, envelope),
+      onArrival(envelope, sentAtUs, atUs, isUp) {
+        if (isUp) messages.arrives(envelope);
+        trace.onArrival(envelope, sentAtUs, atUs, isUp);
+      },
+    });
+  }
+
+  /** Carries the run out and returns its fingerprint. `onProgress` is told the share of virtual time that is done. */
+  carryOut(onProgress?: (share: number) => void): string {
+    const endMs = this.known === undefined ? this.scenario.faultMs + this.scenario.healMs : this.known.endUs / 1000;
+    for (let percent = 1; percent < 100; percent++) {
+      this.run.advance({ atMs: (endMs * percent) / 100 });
+      onProgress?.(percent / 100);
+    }
+    return this.run.result().fingerprint;
+  }
+
+  show(): ShownRun {
+    const { scenario, timeline, calendar, order } = this;
+    return showSimulatedRun({ ...order, scenario, timeline, result: this.run.result() }, (runCase, options) =>
+      runInline(scenario, runCase, { maxSteps: order.maxSteps, ...options, calendar }),
+    );
+  }
+
+  /** @param actor the address of the actor whose state is wanted; default: that of the event's turn. */
+  inspect(event: number, actor?: string): Inspection {
+    const { timeline, recorder } = this;
+    const { kind, lane, actor: own } = seriesOf(timeline, event);
+    const turnEvent = kind === 'turn' ? event : own === '' ? NO_EVENT : findStep(timeline, addressOf(timeline, event));
+    const recorded = turnEvent === NO_EVENT ? undefined : this.turnOf(turnEvent);
+    const turn = recorded && detailsOf(recorder, recorded);
+    return {
+      turn,
+      contents: this.contentsOf(event),
+      restarts: this.restartsAt(event),
+      occurrence: kind === 'turn' ? this.messages.occurrenceAt(timeline.lanes[lane]!, timeline.step[event]!) : 0,
+      held:
+        actor === undefined && turn !== undefined
+          ? { state: turn.state, step: addressOf(timeline, event), isLost: false }
+          : this.heldBy(actor ?? `${timeline.lanes[lane]}/${own}`, event),
+    };
+  }
+
+  /** The turn that sent the message, set the timer or made the observation; `NO_EVENT` where none is known. */
+  cause(event: number): number {
+    const { timeline, scenario, order, calendar } = this;
+    const { kind, actor, from } = seriesOf(timeline, event);
+    if (from !== '') return findStep(timeline, causeOf(timeline, event));
+    if (kind !== 'turn') return actor === '' ? NO_EVENT : findStep(timeline, addressOf(timeline, event));
+    if (this.witness === undefined && this.run.result().steps <= WITNESSED_STEPS_MAX) {
+      this.witness = new Witness();
+      runInline(scenario, order.runCase, { ...this.witness.hooks(scenario), maxSteps: order.maxSteps, calendar });
+    }
+    return findStep(timeline, this.witness?.turns.get(addressOf(timeline, event))?.cause ?? '');
+  }
+
+  search(query: string): number[] {
+    return search(this.timeline, query, (event) => this.contentsOf(event));
+  }
+
+  private get timeline(): Timeline {
+    return (this.known ??= this.trace.finish(this.run.result()));
+  }
+
+  private turnOf(event: number): RecordedTurn | undefined {
+    const { timeline } = this;
+    return this.recorder.turnAt(timeline.lanes[seriesOf(timeline, event).lane]!, timeline.step[event]!);
+  }
+
+  private contentsOf(event: number): unknown {
+    const { timeline } = this;
+    const { kind, lane, actor, type } = seriesOf(timeline, event);
+    if (kind === 'observation') return timeline.fields[event];
+    const values =
+      kind === 'lost'
+        ? this.messages.lost(causeOf(timeline, event), `${timeline.lanes[lane]}/${actor}`, type)
+        : (this.turnOf(event)?.inputs ?? []);
+    return values.length > 1 ? values : values[0];
+  }
+
+  private restartsAt(event: number): Inspection['restarts'] {
+    const { kind, type, actor, lane } = seriesOf(this.timeline, event);
+    const firstTurns = new Map(kind === 'turn' ? [[actor, event]] : []);
+    if (actor === '' && type === 'node-started') {
+      findEvent(this.timeline, event, 1, (series, later) => {
+        if (series.lane === lane && series.kind === 'turn' && !firstTurns.has(series.actor))
+          firstTurns.set(series.actor, later);
+        return series.lane === lane && endsLife(series);
+      });
+    }
+    return [...firstTurns].flatMap(([actor, first]) => {
+      const changes = restartChanges(this.recorder, this.turnOf(first));
+      return changes === undefined ? [] : { actor, changes };
+    });
+  }
+
+  private heldBy(address: string, event: number): Inspection['held'] {
+    const { timeline } = this;
+    const lane = timeline.lanes.findIndex((node) => address.startsWith(`${node}/`));
+    const path = address.slice(address.indexOf('/') + 1);
+    let isLost = false;
+    const last = findEvent(timeline, event, -1, (series, earlier) => {
+      if (series.lane !== lane) return false;
+      isLost ||= endsLife(series);
+      return series.kind === 'turn' && series.actor === path && this.turnOf(earlier) !== undefined;
+    });
+    if (last === NO_EVENT) return undefined;
+    return { state: this.recorder.replay(this.turnOf(last)!).after, step: addressOf(timeline, last), isLost };
+  }
+}

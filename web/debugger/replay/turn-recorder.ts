@@ -1,0 +1,171 @@
+import type { AnyActorDefinition } from '../../../runtime/actor.js';
+import type { TurnGuard } from '../../../runtime/turn-guard.js';
+import { changesBetween } from '../../../sim/explanation/state-changes.js';
+import type { Scenario } from '../../../sim/scenario.js';
+import { ContextTape, type CallListener } from './context-tape.js';
+import { snapshotOf } from './snapshot.js';
+
+type Handler = (context: object, state: unknown, ...inputs: unknown[]) => void;
+
+/** A snapshot is taken after so many turns of an actor. A large state waits longer, so that memory grows only with the turns. */
+const SNAPSHOT_TURNS_LEAST = 200;
+const SNAPSHOT_OBJECTS_PER_TURN = 4;
+const NOT_REPEATABLE =
+  'This actor cannot be stepped through: it depends on something outside its state, such as a variable of its module.';
+
+/** Consecutive turns of one actor, and its state before the first of them. */
+interface Segment {
+  readonly context: object;
+  /** The runtime's own object: an actor that has another one has been restarted. */
+  readonly liveState: unknown;
+  readonly snapshot: unknown;
+  /** What the run itself made of that: the next snapshot, or else the runtime's object. */
+  outcome: unknown;
+  /** Whether its turns, taken again, come to the same outcome; undefined until that was tried. */
+  isRepeatable?: boolean;
+  readonly turnsMax: number;
+  readonly turns: RecordedTurn[];
+  /** The last turn of the life before, where the segment begins a life. */
+  readonly beforeRestart: RecordedTurn | undefined;
+}
+
+export interface RecordedTurn {
+  readonly segment: Segment;
+  readonly handler: Handler;
+  readonly owner: object;
+  /** What the handler was given besides context and state. */
+  readonly inputs: readonly unknown[];
+  readonly tapeFrom: number;
+  tapeTo: number;
+}
+
+export interface ReplayedTurn {
+  readonly before: unknown;
+  readonly after: unknown;
+  readonly thrown: { readonly error: unknown } | undefined;
+}
+
+/**
+ * Records a run so that any turn can be taken again without the run: a handler depends only on its actor's state, its message and the answers
+ * of its context. It is the guard of the run, which tells it the steps.
+ */
+export class TurnRecorder implements TurnGuard {
+  private readonly tape = new ContextTape((definition) => this.definition(definition as AnyActorDefinition));
+  private readonly definitions = new WeakMap<AnyActorDefinition, AnyActorDefinition>();
+  /** By node: its turns by step, and the newest segment of each actor. */
+  private readonly nodes = new Map<string, { turns: RecordedTurn[]; segments: Map<string, Segment> }>();
+  private place: { readonly node: string; readonly actor: string; readonly step: number } | undefined;
+
+  /** The same scenario, with actors whose turns are recorded. Its runs are the same. */
+  recorded(scenario: Scenario): Scenario {
+    const programs = { ...scenario.programs };
+    for (const [name, program] of Object.entries(programs)) {
+      programs[name] = (...args) =>
+        program(...args).map((spec) => ({ ...spec, definition: this.definition(spec.definition) }));
+    }
+    return { ...scenario, programs };
+  }
+
+  enter(node: string, actor: string, step: number): void {
+    if (!this.nodes.has(node)) this.nodes.set(node, { turns: [], segments: new Map() });
+    this.place = { node, actor, step };
+  }
+
+  leave(): void {
+    this.place = undefined;
+  }
+
+  /** Undefined where the step has not been taken, or called no handler. */
+  turnAt(node: string, step: number): RecordedTurn | undefined {
+    return this.nodes.get(node)?.turns[step];
+  }
+
+  /** Takes a turn again, on a copy. Throws where the actor does not do what it did in the run. */
+  replay(turn: RecordedTurn, listener?: CallListener): ReplayedTurn {
+    const { segment } = turn;
+    const { snapshot, turns } = segment;
+    segment.isRepeatable ??= this.repeats(segment);
+    if (!segment.isRepeatable) throw new Error(NOT_REPEATABLE);
+    const state = snapshotOf(snapshot);
+    for (const earlier of turns.slice(0, turns.indexOf(turn))) this.take(earlier, state);
+    const before = snapshotOf(state);
+    return { before, thrown: this.take(turn, state, listener), after: state };
+  }
+
+  private repeats({ snapshot, turns, outcome }: Segment): boolean {
+    const state = snapshotOf(snapshot);
+    for (const turn of turns) this.take(turn, state);
+    return changesBetween(state, outcome).every(
+      ({ before, after }) => ArrayBuffer.isView(before) && String(before) === String(after),
+    );
+  }
+
+  private take(turn: RecordedTurn, state: unknown, listener?: CallListener): ReplayedTurn['thrown'] {
+    let thrown: ReplayedTurn['thrown'];
+    const call = (): void => {
+      try {
+        turn.handler.call(turn.owner, turn.segment.context, state, ...snapshotOf(turn.inputs));
+      } catch (error) {
+        thrown = { error };
+      }
+    };
+    if (this.tape.play(turn.tapeFrom, call, listener) === turn.tapeTo) return thrown;
+    throw new Error(NOT_REPEATABLE);
+  }
+
+  private definition(original: AnyActorDefinition): AnyActorDefinition {
+    if (!this.definitions.has(original)) {
+      const { on, signals = {}, start } = original;
+      const handlers = {
+        on: this.handlers(on),
+        signals: this.handlers(signals),
+        ...this.handlers({ start }, original),
+      };
+      this.definitions.set(original, { ...original, ...handlers });
+    }
+    return this.definitions.get(original)!;
+  }
+
+  private handlers(table: object, owner = table): Record<string, Handler> {
+    const recording: Record<string, Handler> = {};
+    for (const name in table) {
+      const handler = Reflect.get(table, name) as Handler | undefined;
+      if (handler !== undefined)
+        recording[name] = (context, state, ...inputs) => this.record(handler, owner, context, state, inputs);
+    }
+    return recording;
+  }
+
+  private record(handler: Handler, owner: object, context: object, state: unknown, inputs: unknown[]): void {
+    const { node, actor, step } = this.place!;
+    const { turns, segments } = this.nodes.get(node)!;
+    const segment = segmentFor(segments.get(actor), this.tape.taped(context), state);
+    const turn = { segment, handler, owner, inputs: snapshotOf(inputs), tapeFrom: this.tape.length, tapeTo: 0 };
+    segments.set(actor, segment);
+    segment.turns.push(turn);
+    turns[step] = turn;
+    try {
+      handler.call(owner, segment.context, state, ...inputs);
+    } finally {
+      turn.tapeTo = this.tape.length;
+    }
+  }
+}
+
+function segmentFor(last: Segment | undefined, context: object, liveState: unknown): Segment {
+  const isSameLife = last?.context === context && last.liveState === liveState;
+  if (isSameLife && last.turns.length < last.turnsMax) return last;
+  const copies = new Map<object, unknown>();
+  const snapshot = snapshotOf(liveState, copies);
+  const turnsMax = Math.max(SNAPSHOT_TURNS_LEAST, copies.size / SNAPSHOT_OBJECTS_PER_TURN);
+  if (isSameLife) last.outcome = snapshot;
+  return {
+    context,
+    liveState,
+    snapshot,
+    outcome: liveState,
+    turnsMax,
+    turns: [],
+    beforeRestart: isSameLife ? undefined : last?.turns.at(-1),
+  };
+}

@@ -1,0 +1,74 @@
+import type { Operation } from '../../../props/histories/index.js';
+import { describeOperation, type CheckResult, type Counterexample } from '../../../props/linearizability/index.js';
+import type { ShownRun, StoryEntry } from './shown-run.js';
+import { buildTimeline, type NewEvent } from './timeline-builder.js';
+import { findStep, type Timeline } from './timeline.js';
+
+const PREFIX_TOLD_MAX = 10;
+const VERDICTS = Object.freeze({
+  legal: { verdict: 'passed', summary: 'The history is linearizable.' },
+  illegal: { verdict: 'failed', summary: 'The history is not linearizable.' },
+  unknown: { verdict: 'unjudged', summary: 'The history was not decided in time.' },
+} as const);
+
+/** A history with a lane for each process. Its times are places in the order of calls and answers; an operation's step counts the calls. */
+export function showHistory(operations: readonly Operation[], { verdict, counterexample }: CheckResult): ShownRun {
+  const end =
+    operations.reduce(
+      (last, { calledAt, returnedAt }) => Math.max(last, returnedAt === Infinity ? calledAt : returnedAt),
+      0,
+    ) + 1;
+  const events = operations.map(
+    ({ process, f, key, argument, result, calledAt, returnedAt, line }, index): NewEvent => ({
+      kind: 'operation',
+      node: String(process),
+      actor: '',
+      type: f,
+      step: index + 1,
+      sinceUs: calledAt,
+      atUs: Math.min(returnedAt, end),
+      fields: {
+        ...(key === null ? {} : { key }),
+        ...(argument === null ? {} : { argument }),
+        ...(result === undefined ? {} : { result }),
+        ...(returnedAt === Infinity ? { outcome: 'unknown' } : {}),
+        line,
+      },
+    }),
+  );
+  const timeline = buildTimeline([...new Set(events.map(({ node }) => node))], events);
+  const story = counterexample === undefined ? [] : storyOf(timeline, operations, counterexample);
+  const order =
+    counterexample?.isArgued === true ? 'What the answer contradicts' : 'The end of the longest legal order';
+  return {
+    timeline,
+    ...VERDICTS[verdict],
+    story,
+    remark: story.length === 0 ? '' : `${order}, then the answer that no order explains.`,
+  };
+}
+
+function storyOf(
+  timeline: Timeline,
+  operations: readonly Operation[],
+  { prefix, prefixStates, culprit, refusals }: Counterexample,
+): StoryEntry[] {
+  const entryOf = (operation: Operation, lines: readonly string[]): StoryEntry => {
+    const index = operations.findIndex(
+      ({ process, calledAt }) => process === operation.process && calledAt === operation.calledAt,
+    );
+    const event = findStep(timeline, `${operation.process}:${index + 1}`);
+    const what = `process ${operation.process}: ${describeOperation(operation)}`;
+    return { atUs: timeline.atUs[event] ?? 0, event, isViolation: operation === culprit, lines: [what, ...lines] };
+  };
+  const states = prefixStates.slice(-PREFIX_TOLD_MAX);
+  return [
+    ...prefix
+      .slice(-PREFIX_TOLD_MAX)
+      .map((operation, index) => entryOf(operation, states[index] ? [`leaves ${states[index]}`] : [])),
+    entryOf(
+      culprit,
+      refusals.map(({ reason }) => reason),
+    ),
+  ];
+}

@@ -1,0 +1,44 @@
+import { expect, it } from 'vitest';
+import { search } from './search.js';
+import { buildTimeline } from './timeline-builder.js';
+
+const OBSERVED = [
+  ['n1', 'took', 'j1'],
+  ['n1', 'expired', 'j1'],
+  ['n2', 'took', 'j2'],
+  ['n2', 'took', 'j1'],
+  ['n2', 'expired', 'j2'],
+] as const;
+const timeline = buildTimeline(
+  ['n1', 'n2'],
+  OBSERVED.map(([node, type, job], step) => ({
+    kind: 'observation',
+    node,
+    actor: 'queue',
+    type,
+    step,
+    atUs: step,
+    fields: { lease: { job } },
+  })),
+);
+const found = (query: string): number[] => search(timeline, query, (event) => timeline.fields[event]);
+
+it.each([
+  ['took', [0, 2, 3]],
+  ['took n2/queue', [2, 3]],
+  ['j2', [2, 4]],
+  ['expired job=j1', [1]],
+  ['n2:3', [3]],
+  ['took after expired', [2, 3]],
+  ['`took` after `expired` of the same job', [3]],
+  ['took after took same job', [3]],
+  ['took after expired of the same job and node', []],
+  ['took after expired of the same colour', []],
+])('finds %s', (query, events) => expect(found(query)).toEqual(events));
+
+it.each(['took after', 'after took', 'took of the same job', 'a after b after c', 'x'.repeat(501)])(
+  'refuses query %#',
+  (query) => {
+    expect(() => found(query)).toThrow(SyntaxError);
+  },
+);

@@ -1,0 +1,71 @@
+import { storyLines, tellRun, type CarryOut, type StoryEvent } from '../../../sim/explanation/index.js';
+import type { RunCase } from '../../../sim/minimise/index.js';
+import type { Violation } from '../../../sim/properties/property.js';
+import type { RunResult } from '../../../sim/run.js';
+import type { Scenario } from '../../../sim/scenario.js';
+import type { ShownRun, StoryEntry } from './shown-run.js';
+import { addressOf, countBelow, findEvent, findStep, NO_EVENT, type Timeline } from './timeline.js';
+
+/** A witness keeps every turn with all that it sent, which longer runs have no memory for. */
+export const WITNESSED_STEPS_MAX = 100_000;
+
+export interface FinishedRun {
+  readonly scenario: Scenario;
+  readonly runCase: RunCase;
+  readonly result: RunResult;
+  readonly timeline: Timeline;
+  /** The property to tell of where several fail; default: the first. */
+  readonly property: string | undefined;
+}
+
+/** A run with its verdict and, where it fails, its story, for which `carryOut` runs it again. */
+export function showSimulatedRun(run: FinishedRun, carryOut: CarryOut): ShownRun {
+  const { timeline, result } = run;
+  const { violations, fingerprint, progressNotOwed } = result;
+  const violation = violations.find(({ property }) => property === run.property) ?? violations[0];
+  if (violation === undefined) {
+    const remark = progressNotOwed === undefined ? '' : `Progress was not judged: ${progressNotOwed}.`;
+    return { timeline, fingerprint, verdict: 'passed', summary: 'No property fails.', story: [], remark };
+  }
+  const summary = `${violation.property}: ${violation.message}`;
+  const isTooLong = result.steps > WITNESSED_STEPS_MAX;
+  const story = isTooLong ? [] : storyOf(run, violation, carryOut);
+  if (!story.some(({ isViolation }) => isViolation)) {
+    const event = findStep(timeline, violation.step);
+    story.push({ atUs: timeline.atUs[event] ?? timeline.endUs, event, isViolation: true, lines: [summary] });
+  }
+  const remark = isTooLong ? 'This run is too long for a story; orrery minimise makes it shorter.' : '';
+  return { timeline, fingerprint, verdict: 'failed', summary, story, remark };
+}
+
+function storyOf({ scenario, runCase, timeline }: FinishedRun, violation: Violation, carryOut: CarryOut): StoryEntry[] {
+  const story = tellRun(scenario, runCase, violation, carryOut)?.story;
+  if (story === undefined) return [];
+  return storyLines(story).map(({ kind, lines, step }, index) => {
+    const told = story.events[index]!;
+    const entry = { atUs: told.atUs, isViolation: kind === 'violation', lines };
+    return told.kind === 'fault'
+      ? { ...entry, event: NO_EVENT, fault: told.name }
+      : { ...entry, event: placeOf(timeline, told, step) };
+  });
+}
+
+function placeOf(timeline: Timeline, told: StoryEvent, step: string): number {
+  const from = countBelow(timeline.atUs, told.atUs);
+  if (told.kind === 'node') {
+    return findEvent(
+      timeline,
+      from,
+      1,
+      ({ type }, event) => type === told.observation.type && addressOf(timeline, event) === step,
+    );
+  }
+  if (told.kind !== 'loss') return findStep(timeline, step);
+  return findEvent(
+    timeline,
+    from,
+    1,
+    ({ kind, type, from, lane, actor }) =>
+      kind === 'lost' && type === told.type && from === told.from && `${timeline.lanes[lane]}/${actor}` === told.to,
+  );
+}

@@ -1,0 +1,95 @@
+import { nodeOf } from '../../../runtime/address.js';
+import type { RunResult, TraceRecord } from '../../../sim/run.js';
+import type { RunHooks } from '../../../sim/world/run-hooks.js';
+import { buildTimeline, observationEvent, type NewEvent } from './timeline-builder.js';
+import { endsLife, type FaultSpan, type Timeline } from './timeline.js';
+
+type Delivery = TraceRecord & { readonly kind: 'delivery' };
+type Carried = Pick<Delivery, 'from' | 'to' | 'type' | 'atUs' | 'sentAtUs' | 'causeStep'>;
+
+/** Makes the timeline of a simulated run. The run must keep its trace and call `onArrival`. */
+export class TraceTimeline {
+  /** The trace has no record of a message that comes to a node that is down. */
+  private readonly missed: NewEvent[] = [];
+
+  readonly onArrival: NonNullable<RunHooks['onArrival']> = ({ from, to, message, causeStep }, sentAtUs, atUs, isUp) => {
+    if (!isUp)
+      this.missed.push(lossOf({ from, to, type: message.type, atUs, sentAtUs, causeStep }, 'the node was down'));
+  };
+
+  finish({ trace = [], setup, simulatedMs, deadLetters = [] }: RunResult): Timeline {
+    const started = new Set<string>();
+    // Dead letters are only counted, so one message can have any of the reasons of its type and receiver.
+    const whyUnhandled = ({ node, to, type }: Delivery): string => {
+      if (!started.has(node)) return 'the node was still starting';
+      const letters = deadLetters.filter(
+        (letter) => letter.to === to && letter.type === type && letter.reason !== 'not-up',
+      );
+      return letters.map(({ reason }) => reason).join(' or ') || 'no actor took it';
+    };
+    const events = trace.flatMap((record, index) => {
+      if (record.kind === 'delivery')
+        return isHandledBy(record, trace[index + 1]) ? [] : lossOf(record, whyUnhandled(record));
+      if (record.kind === 'fault') return [];
+      const event = eventOf(record, trace[index - 1]);
+      if (event.type === 'node-started') started.add(event.node);
+      else if (endsLife(event)) started.delete(event.node);
+      return event;
+    });
+    const endUs = Math.round(simulatedMs * 1000);
+    const lanes = setup.nodes.map(({ id }) => id);
+    return buildTimeline(lanes, events.concat(this.missed), faultSpans(trace, endUs), endUs);
+  }
+}
+
+/** A delivery and the turn that handles it are one event. */
+function eventOf(record: Exclude<TraceRecord, { kind: 'delivery' | 'fault' }>, before?: TraceRecord): NewEvent {
+  switch (record.kind) {
+    case 'observation':
+      return observationEvent(record.record);
+    case 'lost':
+      return lossOf(record, record.by);
+    case 'step': {
+      const { node, step, atUs, what } = record;
+      const colon = what.indexOf(': ');
+      const [actor, type] = [what.slice(0, colon), what.slice(colon + 2)];
+      if (before?.kind !== 'delivery' || !isHandledBy(before, record))
+        return { kind: 'turn', node, actor, type, atUs, step };
+      const { from, sentAtUs, causeStep } = before;
+      return { kind: 'turn', node, actor, type, atUs, step, from, sinceUs: sentAtUs, causeStep };
+    }
+  }
+}
+
+function isHandledBy({ node, atUs, to, type }: Delivery, next: TraceRecord | undefined): boolean {
+  return (
+    next?.kind === 'step' &&
+    next.node === node &&
+    next.atUs === atUs &&
+    next.what === `${to.slice(node.length + 1)}: ${type}`
+  );
+}
+
+function lossOf({ from, to, type, atUs, sentAtUs, causeStep }: Carried, reason: string): NewEvent {
+  const node = nodeOf(to);
+  return {
+    kind: 'lost',
+    node,
+    actor: to.slice(node.length + 1),
+    type,
+    atUs,
+    step: 0,
+    from,
+    sinceUs: sentAtUs,
+    causeStep,
+    reason,
+  };
+}
+
+function faultSpans(trace: readonly TraceRecord[], endUs: number): readonly FaultSpan[] {
+  const spans = new Map<string, FaultSpan>();
+  for (const { name, what, atUs } of trace.filter((record) => record.kind === 'fault')) {
+    spans.set(name, { name, fromUs: spans.get(name)?.fromUs ?? atUs, toUs: what === 'undo' ? atUs : endUs });
+  }
+  return [...spans.values()];
+}

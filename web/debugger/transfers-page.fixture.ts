@@ -1,0 +1,18 @@
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { runHere } from '../../cli/command-line.fixture.js';
+import { PACKAGE_ROOT } from './file/package-root.js';
+
+/** Does in a folder what docs/debugging.md does: hunts the failure of the forgetful account, makes it small and writes its page. */
+export async function writeTransfersPage(
+  folder: string,
+): Promise<{ readonly artifact: string; readonly file: string }> {
+  cpSync(join(PACKAGE_ROOT, 'examples/02-transfers'), folder, { recursive: true });
+  const artifactOf = async (...args: string[]): Promise<string> =>
+    /artifact +(\S+)/.exec((await runHere(folder, ...args)).stdout)![1]!;
+  const found = await artifactOf('hunt', './scenario.ts#transfersForgetful', '--seeds', '1..500', '--workers', '1');
+  const artifact = await artifactOf('minimise', found);
+  const { code, stderr } = await runHere(folder, 'ui', artifact, '--html', 'failure.html');
+  if (code !== 0) throw new Error(stderr);
+  return { artifact: join(folder, artifact), file: join(folder, 'failure.html') };
+}
