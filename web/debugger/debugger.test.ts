@@ -64,6 +64,8 @@ describe.skipIf(program === undefined)('the debugger, opened from disk', () => {
     expect(await textOf('[aria-label=Changes]')).toMatch(/decided\.t\d+: nothing → done/);
     expect(await textOf('[aria-label=Effects]')).toContain('storage.put balance');
     expect(await textOf('.ran')).toContain("context.observe({ type: 'moved'");
+    await page.click('[aria-label=State] summary');
+    expect(await textOf('[aria-label=State] .parts')).toMatch(/t\d+: "done"/);
     const atViolation = await textOf('[aria-label=Step]');
     await page.keyboard.press('ArrowLeft');
     expect(await textOf('[aria-label=Step]')).not.toBe(atViolation);

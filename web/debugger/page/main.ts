@@ -1,4 +1,5 @@
 import { unpackPageData, type PageData } from '../file/page-data.js';
+import { NO_EVENT } from '../timeline/timeline.js';
 import { charts } from './chart/charts.js';
 import { box, element, fill, span } from './elements.js';
 import { followLinks } from './links.js';
@@ -54,7 +55,9 @@ function show(data: PageData): void {
     element('main', {}, lists.panel, stepPanel(session, whatIf, source), source?.panel),
   );
   session.tell('runs', 'active');
-  session.select(Math.max(0, run.story.findLast(({ isViolation }) => isViolation)?.event ?? 0));
+  const violation = run.story.findLast(({ isViolation }) => isViolation)?.event ?? 0;
+  // A violation that is no event, as one during recovery, ended the run.
+  session.select(violation === NO_EVENT ? run.timeline.atUs.length - 1 : violation);
   followLinks(session, whatIf);
 }
 

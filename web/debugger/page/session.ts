@@ -1,5 +1,6 @@
 import type { FaultPlan } from '../../../sim/faults/plan.js';
 import type { PageData } from '../file/page-data.js';
+import { PARTS_AT_ONCE, type Outline, type Unfolded } from '../replay/outline.js';
 import type { Inspection } from '../replay/recorded-run.js';
 import { findParting } from '../timeline/parting.js';
 import { search } from '../timeline/search.js';
@@ -26,13 +27,15 @@ export class Session {
   active: OpenRun;
   event = NO_EVENT;
   /** Undefined until the simulator has answered for the selected event. */
-  inspection: Inspection | Error | undefined;
+  inspection: Inspection<Outline> | Error | undefined;
   /** The actor whose state is shown at every step; default: the one whose step it is. */
   watched: string | undefined;
   /** The name of the fault that was pointed at last. */
   fault = '';
   /** Events of the active run; undefined without a query. */
   matches: readonly number[] | Error | undefined;
+  /** It stays so from step to step. */
+  unfolded: Unfolded = new Map(['state', 'contents'].map((root) => [root, PARTS_AT_ONCE]));
   readonly hiddenTypes = new Set<string>();
   readonly hiddenLanes = new Set<number>();
   private query = '';
@@ -120,6 +123,11 @@ export class Session {
     this.select(isShared ? this.event : countBelow(run.timeline.atUs, this.nowUs), run);
   }
 
+  unfold(path: string, partCount: number): void {
+    this.unfolded = new Map(this.unfolded).set(path, partCount);
+    this.select(this.event);
+  }
+
   pointAt(fault: string): void {
     this.fault = fault;
     this.tell('fault');
@@ -149,12 +157,13 @@ export class Session {
 
   /** One question is open at a time, so that a key that is held down builds no queue. */
   private async inspect(): Promise<void> {
-    const { active, event, watched } = this;
+    const { active, event, watched, unfolded } = this;
     if (this.isInspecting || active.simulator === undefined || event === NO_EVENT) return;
     this.isInspecting = true;
-    const inspection = await active.simulator.ask('inspect', event, watched).catch((error: Error) => error);
+    const inspection = await active.simulator.ask('inspect', event, watched, unfolded).catch((error: Error) => error);
     this.isInspecting = false;
-    if (active !== this.active || event !== this.event || watched !== this.watched) return this.inspect();
+    if (active !== this.active || event !== this.event || watched !== this.watched || unfolded !== this.unfolded)
+      return this.inspect();
     this.inspection = inspection;
     this.tell('inspection');
   }

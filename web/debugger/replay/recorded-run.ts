@@ -31,7 +31,7 @@ export interface RunOrder {
 }
 
 /** What the simulator knows of an event. */
-export interface Inspection {
+export interface Inspection<State = unknown> {
   /** The turn of the event; for a lost message, the one that sent it. Undefined where no handler ran. */
   readonly turn: TurnDetails | undefined;
   /** The message or the fields of the event itself. */
@@ -41,7 +41,7 @@ export interface Inspection {
   /** As `MessageLog.occurrenceAt` gives it. */
   readonly occurrence: number;
   /** The state of the actor that was asked for, and the step that left it so; undefined where it has handled nothing yet. */
-  readonly held: { readonly state: unknown; readonly step: string; readonly isLost: boolean } | undefined;
+  readonly held: { readonly state: State; readonly step: string; readonly isLost: boolean } | undefined;
 }
 
 /** A simulated run whose events can be inspected in any order once it has ended. */
@@ -108,7 +108,7 @@ export class RecordedRun {
     const { kind, lane, actor: own } = seriesOf(timeline, event);
     const turnEvent = kind === 'turn' ? event : own === '' ? NO_EVENT : findStep(timeline, addressOf(timeline, event));
     const recorded = turnEvent === NO_EVENT ? undefined : this.turnOf(turnEvent);
-    const turn = recorded && detailsOf(recorder, recorded);
+    const { turn, state } = recorded === undefined ? {} : detailsOf(recorder, recorded);
     return {
       turn,
       contents: this.contentsOf(event),
@@ -116,7 +116,7 @@ export class RecordedRun {
       occurrence: kind === 'turn' ? this.messages.occurrenceAt(timeline.lanes[lane]!, timeline.step[event]!) : 0,
       held:
         actor === undefined && turn !== undefined
-          ? { state: turn.state, step: addressOf(timeline, event), isLost: false }
+          ? { state, step: addressOf(timeline, event), isLost: false }
           : this.heldBy(actor ?? `${timeline.lanes[lane]}/${own}`, event),
     };
   }

@@ -1,4 +1,5 @@
-import { changesBetween, type StateChange } from '../../../sim/explanation/state-changes.js';
+import type { StateChange } from '../../../sim/explanation/state-changes.js';
+import { differences } from './differences.js';
 import { snapshotOf } from './snapshot.js';
 import type { RecordedTurn, TurnRecorder } from './turn-recorder.js';
 
@@ -16,7 +17,6 @@ export interface TurnDetails {
   /** The source text of the handler, by which it is found in the bundle. */
   readonly handler: string;
   readonly calls: readonly ContextCall[];
-  readonly state: unknown;
   readonly changes: readonly StateChange[];
 }
 
@@ -24,7 +24,11 @@ export interface TurnDetails {
 const WITHOUT_EFFECT =
   /^(nowMs|wallMs|random|uniqueId|calendar|replyTo|hasTimer|narrate|storage\.(lastIndex|\w+Lsn|preparedSnapshot))/;
 
-export function detailsOf(recorder: TurnRecorder, turn: RecordedTurn): TurnDetails {
+/** A turn, and the state after it. */
+export function detailsOf(
+  recorder: TurnRecorder,
+  turn: RecordedTurn,
+): { readonly turn: TurnDetails; readonly state: unknown } {
   const calls: ContextCall[] = [];
   const { before, after, thrown } = recorder.replay(turn, (name, args, result) => {
     if (WITHOUT_EFFECT.test(name) || (name === 'faultPoint' && result === false)) return;
@@ -36,12 +40,7 @@ export function detailsOf(recorder: TurnRecorder, turn: RecordedTurn): TurnDetai
     const { error } = thrown;
     calls.push({ name: 'throws', args: [String(error)], stack: error instanceof Error ? (error.stack ?? '') : '' });
   }
-  return {
-    handler: String(turn.handler),
-    calls,
-    state: after,
-    changes: changesBetween(before, after),
-  };
+  return { turn: { handler: String(turn.handler), calls, changes: differences(before, after) }, state: after };
 }
 
 /** For an actor's first turn after a restart: how the state that came back differs from the one that was lost. */
@@ -50,5 +49,5 @@ export function restartChanges(
   turn: RecordedTurn | undefined,
 ): readonly StateChange[] | undefined {
   if (turn?.segment.beforeRestart === undefined || turn.segment.turns[0] !== turn) return undefined;
-  return changesBetween(recorder.replay(turn.segment.beforeRestart).after, turn.segment.snapshot);
+  return differences(recorder.replay(turn.segment.beforeRestart).after, turn.segment.snapshot);
 }

@@ -1,15 +1,18 @@
 import type { AnyActorDefinition } from '../../../runtime/actor.js';
 import type { TurnGuard } from '../../../runtime/turn-guard.js';
-import { changesBetween } from '../../../sim/explanation/state-changes.js';
 import type { Scenario } from '../../../sim/scenario.js';
 import { ContextTape, type CallListener } from './context-tape.js';
+import { differences } from './differences.js';
 import { snapshotOf } from './snapshot.js';
 
 type Handler = (context: object, state: unknown, ...inputs: unknown[]) => void;
 
 /** A snapshot is taken after so many turns of an actor. A large state waits longer, so that memory grows only with the turns. */
 const SNAPSHOT_TURNS_LEAST = 200;
-const SNAPSHOT_OBJECTS_PER_TURN = 4;
+const SNAPSHOT_OBJECTS_PER_TURN = 8;
+/** While the reader steps, a further copy is kept at most so many turns back, for so many actors. */
+const NEARBY_TURNS = 64;
+const NEARBY_MAX = 32;
 const NOT_REPEATABLE =
   'This actor cannot be stepped through: it depends on something outside its state, such as a variable of its module.';
 
@@ -54,6 +57,7 @@ export class TurnRecorder implements TurnGuard {
   private readonly definitions = new WeakMap<AnyActorDefinition, AnyActorDefinition>();
   /** By node: its turns by step, and the newest segment of each actor. */
   private readonly nodes = new Map<string, { turns: RecordedTurn[]; segments: Map<string, Segment> }>();
+  private readonly nearby = new Map<Segment, { readonly place: number; readonly state: unknown }>();
   private place: { readonly node: string; readonly actor: string; readonly step: number } | undefined;
 
   /** The same scenario, with actors whose turns are recorded. Its runs are the same. */
@@ -83,21 +87,24 @@ export class TurnRecorder implements TurnGuard {
   /** Takes a turn again, on a copy. Throws where the actor does not do what it did in the run. */
   replay(turn: RecordedTurn, listener?: CallListener): ReplayedTurn {
     const { segment } = turn;
-    const { snapshot, turns } = segment;
-    segment.isRepeatable ??= this.repeats(segment);
+    segment.isRepeatable ??=
+      differences(this.stateAfter(segment.snapshot, segment.turns), segment.outcome).length === 0;
     if (!segment.isRepeatable) throw new Error(NOT_REPEATABLE);
-    const state = snapshotOf(snapshot);
-    for (const earlier of turns.slice(0, turns.indexOf(turn))) this.take(earlier, state);
+    const place = segment.turns.indexOf(turn);
+    const near = place - (place % NEARBY_TURNS);
+    if (this.nearby.get(segment)?.place !== near) {
+      if (this.nearby.size >= NEARBY_MAX) this.nearby.clear();
+      this.nearby.set(segment, { place: near, state: this.stateAfter(segment.snapshot, segment.turns.slice(0, near)) });
+    }
+    const state = this.stateAfter(this.nearby.get(segment)!.state, segment.turns.slice(near, place));
     const before = snapshotOf(state);
     return { before, thrown: this.take(turn, state, listener), after: state };
   }
 
-  private repeats({ snapshot, turns, outcome }: Segment): boolean {
+  private stateAfter(snapshot: unknown, turns: readonly RecordedTurn[]): unknown {
     const state = snapshotOf(snapshot);
     for (const turn of turns) this.take(turn, state);
-    return changesBetween(state, outcome).every(
-      ({ before, after }) => ArrayBuffer.isView(before) && String(before) === String(after),
-    );
+    return state;
   }
 
   private take(turn: RecordedTurn, state: unknown, listener?: CallListener): ReplayedTurn['thrown'] {

@@ -1,10 +1,12 @@
 import type { Scenario } from '../../../sim/scenario.js';
 import type { Timeline } from '../timeline/timeline.js';
-import { RecordedRun, type RunOrder } from './recorded-run.js';
+import { outlineOf, type Outline, type Unfolded } from './outline.js';
+import { RecordedRun, type Inspection, type RunOrder } from './recorded-run.js';
 
 /** What the page may ask of its worker. `record` comes first and returns the fingerprint. */
-export interface Simulator extends Pick<RecordedRun, 'show' | 'inspect' | 'cause' | 'search'> {
+export interface Simulator extends Pick<RecordedRun, 'show' | 'cause' | 'search'> {
   record(order: RunOrder, known?: Timeline): string;
+  inspect(event: number, actor: string | undefined, unfolded: Unfolded): Inspection<Outline>;
 }
 
 export interface Request {
@@ -28,13 +30,22 @@ const STACK_FRAMES = 40;
 export function serve(scenario: Scenario, scope: Scope): void {
   Error.stackTraceLimit = STACK_FRAMES;
   let run: RecordedRun;
-  const record: Simulator['record'] = (order, known) => {
-    run = new RecordedRun(scenario, order, known);
-    return run.carryOut((progress) => scope.postMessage({ progress }));
+  const simulator: Simulator = {
+    record(order, known) {
+      run = new RecordedRun(scenario, order, known);
+      return run.carryOut((progress) => scope.postMessage({ progress }));
+    },
+    inspect(event, actor, unfolded) {
+      const { held, ...inspection } = run.inspect(event, actor);
+      return { ...inspection, held: held && { ...held, state: outlineOf(held.state, 'state', unfolded) } };
+    },
+    show: () => run.show(),
+    cause: (event) => run.cause(event),
+    search: (query) => run.search(query),
   };
   scope.onmessage = ({ data: { method, args } }) => {
     try {
-      scope.postMessage({ result: Reflect.apply(method === 'record' ? record : run[method], run, args) });
+      scope.postMessage({ result: Reflect.apply(simulator[method], simulator, args) });
     } catch (error) {
       scope.postMessage({ error: error instanceof Error ? error.message : String(error) });
     }

@@ -1,11 +1,12 @@
 import { addressOf, countBelow, findEvent, NO_EVENT, seriesOf } from '../../timeline/timeline.js';
-import { box, element, note, span, type Child } from '../elements.js';
+import { box, element, note, scrollTo, span, type Child } from '../elements.js';
 import type { OpenRun, Session } from '../session.js';
 import type { WhatIf } from '../what-if.js';
 import { eventText, timeText } from '../wording.js';
 
 /** So many events are listed on each side of the selected one. */
 const AROUND = 25;
+const MARGIN_ROWS = 8;
 const SHARED_ROWS = 2;
 
 /** The events around the selected one; during a search, the matches. */
@@ -26,6 +27,16 @@ export function eventList(session: Session): readonly Child[] {
     note('Only matches are listed. Clear the search for all events.'),
     ...shown.map((one) => eventRow(session, active, one)),
   ];
+}
+
+/** Marks the selected event in a list that is shown already, which costs far less than a new list. False where it is not well inside. */
+export function moveWithinList(pane: HTMLElement, event: number): boolean {
+  const rows = [...pane.querySelectorAll('button')];
+  const row = rows.slice(MARGIN_ROWS, -MARGIN_ROWS).find(({ value }) => value === String(event));
+  if (row === undefined) return false;
+  for (const other of rows) other.ariaCurrent = String(other === row);
+  scrollTo(pane, row);
+  return true;
 }
 
 /** Both runs side by side around their parting, and how to carry out the changed one in a terminal. */
@@ -74,6 +85,7 @@ function eventRow(session: Session, run: OpenRun, event: number): HTMLElement {
     'button',
     {
       className: `row ${seriesOf(timeline, event).kind}`,
+      value: String(event),
       ariaCurrent: String(run === session.active && event === session.event),
       onclick: () => session.select(event, run),
     },

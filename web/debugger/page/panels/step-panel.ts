@@ -1,5 +1,6 @@
 import { shortValue } from '../../../../sim/explanation/short-value.js';
 import type { StateChange } from '../../../../sim/explanation/state-changes.js';
+import { outlineOf, PARTS_AT_ONCE, type Outline } from '../../replay/outline.js';
 import type { Inspection } from '../../replay/recorded-run.js';
 import type { ContextCall } from '../../replay/turn-details.js';
 import { addressOf, causeOf, findStep, seriesOf } from '../../timeline/timeline.js';
@@ -8,17 +9,17 @@ import type { Session } from '../session.js';
 import type { WhatIf } from '../what-if.js';
 import { eventHeadline, timeText } from '../wording.js';
 import type { SourcePanel } from './source-panel.js';
-import { inBatches, ValueTree } from './value-tree.js';
+import { valueRow, valueTree } from './value-tree.js';
 
 /** The selected event: its contents, what its turn did and changed, and the state after it. */
 export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: SourcePanel | undefined): HTMLElement {
   const [head, headline] = [box('head'), element('div', { className: 'headline', ariaLive: 'polite' })];
   const details = element('div', { id: 'details' });
-  const [contents, effects, state] = [new ValueTree(), new ValueTree(), new ValueTree()];
+  const contents = (value: unknown): HTMLElement => valueTree(session, outlineOf(value, 'contents', session.unfolded));
   let hasAnswered = false;
   const withoutSimulator = (why: string): void => {
     const fields = session.active.timeline.fields[session.event] ?? null;
-    fill(details, fields !== null && contents.show(fields), why !== '' && note(why));
+    fill(details, fields !== null && contents(fields), why !== '' && note(why));
   };
   session.on(['selection'], () => {
     const { active, event, data, nowUs } = session;
@@ -47,7 +48,7 @@ export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: 
     const { turn } = inspection;
     fill(
       details,
-      inspection.contents !== undefined && contents.show(inspection.contents),
+      inspection.contents !== undefined && contents(inspection.contents),
       whatIf && messageActions(whatIf),
       ...inspection.restarts.map(({ actor, changes }) =>
         section(`What the restart changed in ${actor}`, inBatches(changes, changeRow)),
@@ -56,9 +57,9 @@ export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: 
       turn &&
         section(
           'Effects',
-          inBatches(turn.calls, (call) => callRow(call, effects, source)),
+          inBatches(turn.calls, (call) => callRow(call, session, source)),
         ),
-      stateSection(session, inspection, state),
+      stateSection(session, inspection),
     );
   });
   return element('section', { className: 'panel', ariaLabel: 'Step' }, head, box('pane', headline, details));
@@ -88,6 +89,13 @@ function section(heading: string, rows: readonly HTMLElement[]): HTMLElement {
   );
 }
 
+/** The first items, and a button for the next ones. */
+function inBatches<Item>(items: readonly Item[], show: (item: Item) => HTMLElement): HTMLElement[] {
+  const rest = items.slice(PARTS_AT_ONCE);
+  const more = button(`${rest.length} more`, () => more.replaceWith(...inBatches(rest, show)), { className: 'link' });
+  return [...items.slice(0, PARTS_AT_ONCE).map(show), ...(rest.length > 0 ? [more] : [])];
+}
+
 function messageActions(whatIf: WhatIf): Child {
   const message = whatIf.selectedMessage;
   if (typeof message !== 'object') return message && note(message);
@@ -113,7 +121,7 @@ function changeRow({ path, before, after }: StateChange): HTMLElement {
   return box('tree', span('key', `${path}: `), side('del', before), ' → ', side('ins', after));
 }
 
-function callRow({ name, args, stack }: ContextCall, tree: ValueTree, source: SourcePanel | undefined): HTMLElement {
+function callRow({ name, args, stack }: ContextCall, session: Session, source: SourcePanel | undefined): HTMLElement {
   const words = args.filter((arg) => typeof arg !== 'object' || arg === null).map(String);
   const values = args.filter((arg) => typeof arg === 'object' && arg !== null);
   return box(
@@ -121,11 +129,11 @@ function callRow({ name, args, stack }: ContextCall, tree: ValueTree, source: So
     source?.linkTo(stack),
     element('b', {}, name),
     ` ${words.join(' ')}`,
-    ...values.map((value, index) => tree.row(['', value], `${name} ${index}`)),
+    ...values.map((value, index) => valueRow(session, outlineOf(value, `${name} ${index}`, session.unfolded))),
   );
 }
 
-function stateSection(session: Session, { held, turn }: Inspection, tree: ValueTree): HTMLElement {
+function stateSection(session: Session, { held, turn }: Inspection<Outline>): HTMLElement {
   const { timeline } = session.active;
   const actors = new Set(
     timeline.series.filter(({ kind }) => kind === 'turn').map(({ lane, actor }) => `${timeline.lanes[lane]}/${actor}`),
@@ -150,6 +158,6 @@ function stateSection(session: Session, { held, turn }: Inspection, tree: ValueT
     held?.isLost === true && note('Its node has gone down since, and this state with it.'),
     held === undefined
       ? note('Choose an actor that has handled something by now.')
-      : tree.show(held.state, isOwn ? turn?.changes.map(({ path }) => path) : []),
+      : valueTree(session, held.state, isOwn ? turn?.changes.map(({ path }) => `state.${path}`) : []),
   );
 }

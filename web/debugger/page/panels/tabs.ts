@@ -2,7 +2,7 @@ import type { Command } from '../commands.js';
 import { box, button, element, fill, scrollTo, type Child } from '../elements.js';
 import type { Session } from '../session.js';
 import type { WhatIf } from '../what-if.js';
-import { comparison, eventList } from './event-list.js';
+import { comparison, eventList, moveWithinList } from './event-list.js';
 import { faultList } from './fault-list.js';
 import { filterList } from './filter-list.js';
 import { storyList } from './story-list.js';
@@ -30,8 +30,11 @@ export function tabs(
     scrollTo(pane, pane.querySelector('[aria-current=true]'));
   }
   session.on(['runs', 'active'], () => show(current));
-  // The other lists are forms, which must keep what is being typed.
-  session.on(['selection'], () => ['Story', 'Events', 'Compare'].includes(current) && show(current));
+  session.on(['selection'], () => {
+    if (current === 'Events' && moveWithinList(pane, session.event)) return;
+    // The other lists are forms, which must keep what is being typed.
+    if (['Story', 'Events', 'Compare'].includes(current)) show(current);
+  });
   session.on(['matches'], () => (current === 'Events' || Array.isArray(session.matches)) && show('Events'));
   session.on(['fault'], () => show('Faults'));
   return {

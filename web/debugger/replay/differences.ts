@@ -1,0 +1,37 @@
+import { changesBetween, type StateChange } from '../../../sim/explanation/state-changes.js';
+
+/** What `changesBetween` finds, but sooner in a large state of which little changed. */
+export function differences(before: unknown, after: unknown): readonly StateChange[] {
+  return changesBetween(shared(before, after), after);
+}
+
+/** `before` with the parts of `after` in the place of equal ones, which a comparison then passes over. Neither value is changed. */
+function shared(before: unknown, after: unknown): unknown {
+  if (typeof before !== 'object' || typeof after !== 'object' || before === null || after === null) return before;
+  if (ArrayBuffer.isView(before) && ArrayBuffer.isView(after))
+    return hasSameItems(before as Uint8Array, after as Uint8Array) ? after : before;
+  if (Array.isArray(before) && Array.isArray(after)) {
+    const items = before.map((item, index) => shared(item, after[index]));
+    return hasSameItems(items, after) ? after : items;
+  }
+  if (before instanceof Map && after instanceof Map) {
+    const entries = Array.from(before, ([key, item]) => [key, shared(item, after.get(key))] as const);
+    return before.size === after.size && entries.every(([key, item]) => after.has(key) && item === after.get(key))
+      ? after
+      : new Map(entries);
+  }
+  if (Symbol.iterator in before || Symbol.iterator in after) return before;
+  const fields: Record<string, unknown> = { ...before };
+  const others = after as Record<string, unknown>;
+  let isEqual = hasSameItems(Object.keys(before), Object.keys(after));
+  for (const key in fields) {
+    fields[key] = shared(fields[key], others[key]);
+    isEqual &&= fields[key] === others[key];
+  }
+  return isEqual ? after : fields;
+}
+
+function hasSameItems(first: ArrayLike<unknown>, second: ArrayLike<unknown>): boolean {
+  for (let index = 0; index < first.length; index++) if (!Object.is(first[index], second[index])) return false;
+  return first.length === second.length;
+}
