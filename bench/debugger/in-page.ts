@@ -1,0 +1,41 @@
+// Scripts that measure inside the page, so that the way to the browser and back is not counted. They are text, since this project has no types of the DOM.
+
+/** Answers when the first chart has been painted. */
+export const OPENED = `(async () => {
+  do await new Promise(requestAnimationFrame); while (!document.querySelector('.chart'));
+  await new Promise(requestAnimationFrame);
+})()`;
+
+/** Turns the wheel sideways in every frame; answers the milliseconds that all frames took. */
+export function panning(frames: number): string {
+  return `(async () => {
+    const chart = document.querySelector('.chart');
+    const before = chart.toDataURL();
+    await new Promise(requestAnimationFrame);
+    const startMs = await new Promise(requestAnimationFrame);
+    let nowMs;
+    for (let frame = 0; frame < ${frames}; frame++) {
+      chart.dispatchEvent(new WheelEvent('wheel', { deltaX: frame < ${frames} / 2 ? 7 : -6, clientX: 700 }));
+      nowMs = await new Promise(requestAnimationFrame);
+    }
+    if (chart.toDataURL() === before) throw new Error('the chart has not moved');
+    return nowMs - startMs;
+  })()`;
+}
+
+/** Answers, for each step back, the milliseconds from the key until its state has been painted. */
+export function steppingBack(steps: number): string {
+  return `(async () => {
+    const details = document.querySelector('#details');
+    const timesMs = [];
+    for (let step = 0; step < ${steps}; step++) {
+      const startMs = performance.now();
+      document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowLeft', bubbles: true }));
+      do await new Promise(requestAnimationFrame); while (details.ariaBusy === 'true');
+      await new Promise((resume) => setTimeout(resume));
+      timesMs.push(performance.now() - startMs);
+      if (!details.querySelector('[aria-label=State]')) throw new Error(details.textContent);
+    }
+    return timesMs;
+  })()`;
+}
