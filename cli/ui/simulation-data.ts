@@ -18,6 +18,8 @@ import { formatDuration, type Output } from '../output.js';
 import { hasDied, recordedViolation } from '../replay/verdict.js';
 import { UsageError } from '../usage-error.js';
 
+const PROGRESS_EVERY_MS = 3000;
+
 interface NamedRun {
   readonly opened: OpenedScenario;
   readonly spec: RunSpec;
@@ -39,7 +41,7 @@ export async function simulationData(what: string, seed: number | undefined, out
   };
   output.note('carrying the run out');
   const trace = new TraceTimeline();
-  const result = carryOut(spec, { keepTrace: true, onArrival: trace.onArrival });
+  const result = carryOut(spec, { keepTrace: true, onArrival: trace.onArrival, onSend: progressNotes(output) });
   if (artifact !== undefined && artifact.fingerprint !== result.fingerprint) {
     output.note(
       `warning: the run differs from the recorded one, and is shown as it goes now; \`orrery replay ${what}\` tells where they part`,
@@ -47,6 +49,9 @@ export async function simulationData(what: string, seed: number | undefined, out
   }
   const runCase = { ...spec, setup: result.setup, plan: result.plan };
   const order = { runCase, maxSteps, property: artifact && recordedViolation(artifact)?.property };
+  if (artifact !== undefined && artifact.minimised === undefined && result.verdict === 'failed') {
+    output.note(`a small run is easier to read: \`orrery minimise ${quoted(what)}\` makes one`);
+  }
   output.note('making the page');
   const replayCommand = `npx orrery replay ${quoted(what)}${seed === undefined ? '' : ` --seed ${seed}`}`;
   return {
@@ -54,6 +59,16 @@ export async function simulationData(what: string, seed: number | undefined, out
     axis: 'time',
     run: showSimulatedRun({ ...order, scenario, result, timeline: trace.finish(result) }, carryOut),
     simulation: { order, timing: timingOf(scenario), bundle: await bundleOf(opened, output), replayCommand },
+  };
+}
+
+/** Tells now and then how far a long run has come. */
+function progressNotes(output: Output): InlineOptions['onSend'] {
+  let toldMs = performance.now();
+  return ({ sentAtUs }) => {
+    if (performance.now() - toldMs < PROGRESS_EVERY_MS) return;
+    toldMs = performance.now();
+    output.note(`  ${formatDuration(sentAtUs / 1000)} simulated`);
   };
 }
 

@@ -62,7 +62,9 @@ main { flex: 1; min-height: 220px; display: flex; gap: 8px; }
 .lists { flex: 4; }
 .head { flex: 0 0 36px; display: flex; align-items: center; justify-content: space-between; gap: 12px; padding: 0 12px; border-bottom: 1px solid var(--line); }
 .head select { font-size: 11.5px; }
-[role=tablist] { justify-content: start; align-items: stretch; gap: 0; padding: 0 4px; }
+[role=tablist] { display: flex; align-self: stretch; margin-left: -8px; }
+button.wide[aria-pressed=true] { font-weight: 700; }
+.wide-list ~ .panel { display: none; }
 [role=tab] { border: 0; border-radius: 0; padding: 0 11px; color: var(--muted); }
 [role=tab][aria-selected=true] { color: var(--text); box-shadow: inset 0 -2px var(--story); }
 .pane { flex: 1; overflow: auto; padding-bottom: 8px; overflow-wrap: anywhere; }
@@ -109,7 +111,9 @@ ins, mark.key { background: color-mix(in srgb, var(--story) 18%, var(--panel)); 
 @media (max-width: 900px) {
   body { height: auto; }
   main { flex-direction: column; }
-  .panel { flex: none; height: 65vh; }
+  .panel { flex: none; max-height: 75vh; contain: content; }
+  .pane { flex: auto; }
+  .wide[aria-pressed=false] { display: none; }
   .runs { max-height: none; }
   #status { margin-left: 0; }
   nav button { padding-block: 6px; }

@@ -24,8 +24,8 @@ export function showSimulatedRun(run: FinishedRun, carryOut: CarryOut): ShownRun
   const { violations, fingerprint, progressNotOwed } = result;
   const violation = violations.find(({ property }) => property === run.property) ?? violations[0];
   if (violation === undefined) {
-    const remark = progressNotOwed === undefined ? '' : `Progress was not judged: ${progressNotOwed}.`;
-    return { timeline, fingerprint, verdict: 'passed', summary: 'No property fails.', story: [], remark };
+    const caveat = progressNotOwed === undefined ? '' : ` Progress was not judged: ${progressNotOwed}.`;
+    return { timeline, fingerprint, verdict: 'passed', summary: `No property fails.${caveat}`, story: [], remark: '' };
   }
   const summary = `${violation.property}: ${violation.message}`;
   const isTooLong = result.steps > WITNESSED_STEPS_MAX;

@@ -4,6 +4,9 @@ import type { ObservedRecord } from '../../../runtime/observation.js';
 import { BadInputError } from '../../../sim/artifact/bad-input.js';
 import { EVENTS_MAX, type EventKind, type FaultSpan, type Series, type Timeline } from './timeline.js';
 
+/** More would not fit on a canvas. */
+const LANES_MAX = 500;
+
 /** One event, with the meanings that `Series` and `Timeline` give to its fields. */
 export interface NewEvent {
   readonly kind: EventKind;
@@ -26,7 +29,7 @@ export function observationEvent({ node, actor, step, atUs, observation }: Obser
 
 /**
  * Puts events into columns, by time; events of the same time keep their order.
- * @throws BadInputError beyond `EVENTS_MAX` events.
+ * @throws BadInputError beyond `EVENTS_MAX` events or `LANES_MAX` lanes.
  */
 export function buildTimeline(
   lanes: readonly string[],
@@ -37,6 +40,11 @@ export function buildTimeline(
   if (given.length > EVENTS_MAX) {
     throw new BadInputError(
       `${given.length} events are more than the ${EVENTS_MAX} that the page holds; give a shorter run`,
+    );
+  }
+  if (lanes.length > LANES_MAX) {
+    throw new BadInputError(
+      `${lanes.length} nodes or processes are more than the ${LANES_MAX} that the page holds; give a smaller run`,
     );
   }
   const events = given.toSorted((a, b) => a.atUs - b.atUs);

@@ -17,7 +17,7 @@ export class TraceTimeline {
       this.missed.push(lossOf({ from, to, type: message.type, atUs, sentAtUs, causeStep }, 'the node was down'));
   };
 
-  finish({ trace = [], setup, simulatedMs, deadLetters = [] }: RunResult): Timeline {
+  finish({ trace = [], setup, plan, simulatedMs, deadLetters = [] }: RunResult): Timeline {
     const started = new Set<string>();
     // Dead letters are only counted, so one message can have any of the reasons of its type and receiver.
     const whyUnhandled = ({ node, to, type }: Delivery): string => {
@@ -38,7 +38,7 @@ export class TraceTimeline {
     });
     const endUs = Math.round(simulatedMs * 1000);
     const lanes = setup.nodes.map(({ id }) => id);
-    return buildTimeline(lanes, events.concat(this.missed), faultSpans(trace, endUs), endUs);
+    return buildTimeline(lanes, events.concat(this.missed), faultSpans(trace, plan, endUs), endUs);
   }
 }
 
@@ -86,10 +86,16 @@ function lossOf({ from, to, type, atUs, sentAtUs, causeStep }: Carried, reason: 
   };
 }
 
-function faultSpans(trace: readonly TraceRecord[], endUs: number): readonly FaultSpan[] {
+function faultSpans(trace: readonly TraceRecord[], plan: RunResult['plan'], endUs: number): readonly FaultSpan[] {
+  // The trace has healing undo every fault of links, also one that stays.
+  const lasting = new Set(plan.faults.filter((fault) => fault.outlastsHealing).map(({ name }) => name));
   const spans = new Map<string, FaultSpan>();
   for (const { name, what, atUs } of trace.filter((record) => record.kind === 'fault')) {
-    spans.set(name, { name, fromUs: spans.get(name)?.fromUs ?? atUs, toUs: what === 'undo' ? atUs : endUs });
+    spans.set(name, {
+      name,
+      fromUs: spans.get(name)?.fromUs ?? atUs,
+      toUs: what === 'undo' && !lasting.has(name) ? atUs : endUs,
+    });
   }
   return [...spans.values()];
 }

@@ -41,6 +41,10 @@ export function charts(session: Session, whatIf: WhatIf | undefined): HTMLElemen
       );
   });
   session.on(['view', 'selection', 'matches', 'runs', 'filters'], paint);
+  session.on(['selection'], () => {
+    const chart = shown.find(({ run }) => run === session.active);
+    if (chart !== undefined && session.event !== NO_EVENT) requestAnimationFrame(() => revealLane(runs, chart));
+  });
   addEventListener('resize', paint);
   return element(
     'section',
@@ -50,6 +54,14 @@ export function charts(session: Session, whatIf: WhatIf | undefined): HTMLElemen
     legend(session),
     tooltip,
   );
+}
+
+/** Scrolls to the lane of the selected event where not all lanes fit. */
+function revealLane(runs: HTMLElement, { session, run, surface, layout }: Chart): void {
+  if (run !== session.active) return;
+  const y =
+    surface.canvas.getBoundingClientRect().top - runs.getBoundingClientRect().top + layout.pointOf(session.event).y;
+  if (y < runs.firstElementChild!.clientHeight || y > runs.clientHeight) runs.scrollTop += y - runs.clientHeight / 2;
 }
 
 function verdictBar(session: Session, run: OpenRun, whatIf: WhatIf | undefined): HTMLElement {

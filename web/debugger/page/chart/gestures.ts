@@ -77,7 +77,7 @@ function describe(chart: Chart, point: Point): string {
   const [{ data }, { timeline }] = [chart.session, chart.run];
   const fault = chart.faultAt(point);
   if (fault !== undefined)
-    return `${fault.name}: ${timeText(data, fault.fromUs)} to ${timeText(data, fault.toUs)}\nDrag to move it, click to edit it.`;
+    return `${fault.name}: ${timeText(data, fault.fromUs)} to ${timeText(data, fault.toUs)}\nDrag or click to change it.`;
   const event = chart.eventAt(point);
   return event === NO_EVENT
     ? ''
@@ -106,7 +106,9 @@ function faultDrag(chart: Chart, whatIf: WhatIf, bar: FaultBar, fromX: number): 
   const plan = chart.run.plan!;
   const planned = plan.faults.find(({ name }) => name === bar.name)!;
   const { left, right, top } = layout.boxOf(bar);
-  const isResized = right - left > 3 * HANDLE_PX && fromX > right - HANDLE_PX && planned.outlastsHealing !== true;
+  const isAtHandle = right - left > 3 * HANDLE_PX && fromX > right - HANDLE_PX && planned.outlastsHealing !== true;
+  // A fault that strikes whoever observes something has no target at any other time.
+  const isResized = isAtHandle || planned.target.kind === 'observer';
   let edited = planned;
   return {
     cursor: isResized ? 'col-resize' : 'move',

@@ -40,7 +40,7 @@ export function paintFaults(surface: Surface, layout: Layout): void {
     const next = bars.find(({ row, fromUs }) => row === bar.row && fromUs > bar.fromUs);
     const x = (right - left < 40 ? right : Math.max(left, gutter)) + 6;
     const room = Math.min(width, next === undefined ? width : layout.xOf(next.fromUs)) - x;
-    const text = [`${name}: ${planned ? describeTarget(planned) : ''}`, name].find(
+    const text = [`${name}: ${planned ? describeTarget(planned) : ''}`, name, String(number || '')].find(
       (one) => surface.pen.measureText(one).width < room,
     );
     if (text !== undefined) surface.use('text').fillText(text, x, top + FAULT_ROW_PX / 2);

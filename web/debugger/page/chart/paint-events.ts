@@ -70,7 +70,7 @@ export class EventPainter {
     });
     const most = Math.max(...counts.map((bins) => Math.max(...bins)));
     tracks.forEach(({ lane, kind }, track) => {
-      const pen = surface.use(MARKS[kind].colour);
+      const pen = surface.use(MARKS[kind].colour, layout.run.story.length > 1 ? 0.45 : 1);
       const y = Math.floor(layout.yOf(lane));
       counts[track]!.forEach((count, bin) => {
         if (count === 0) return;

@@ -1,12 +1,7 @@
 import type { SimulatorBundle } from '../../file/page-data.js';
 import { box, button, element, fill, note, scrollTo, span, type Child } from '../elements.js';
 import type { Session } from '../session.js';
-
-/** A line of a source, both as indexes. */
-interface Place {
-  readonly source: number;
-  readonly line: number;
-}
+import { SourcePlaces, type Place } from './source-places.js';
 
 export interface SourcePanel {
   readonly panel: HTMLElement;
@@ -29,6 +24,7 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
     { ariaLabel: 'File', onchange: () => show({ source: Number(choice.value), line: 0 }) },
     ...options,
   );
+  const sourceMap = new SourcePlaces(bundle);
   const path = box('path');
   const pane = element('div', { className: 'pane code', tabIndex: 0 }, note('Select a turn to see its handler.'));
   let shown = -1;
@@ -52,11 +48,12 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
   };
   session.on(['inspection'], () => {
     const turn = session.inspection instanceof Error ? undefined : session.inspection?.turn;
-    const handler = turn === undefined ? [] : placesOfText(bundle, turn.handler);
+    const handler = turn === undefined ? [] : sourceMap.ofFunction(turn.handler);
     const calls = turn?.calls ?? [];
-    const telling = calls.findLast(({ name }) => name === 'throws' || name === 'observe') ?? calls[0];
-    marked = [...handler, ...calls.flatMap(({ stack }) => placesOfStack(bundle, stack))];
-    showStack(telling === undefined ? handler : placesOfStack(bundle, telling.stack));
+    const telling =
+      calls.find(({ name }) => name === 'throws') ?? calls.find(({ name }) => name === 'observe') ?? calls[0];
+    marked = [...handler, ...calls.flatMap(({ stack }) => sourceMap.ofStack(stack))];
+    showStack(telling === undefined ? handler : sourceMap.ofStack(telling.stack));
   });
   return {
     panel: element(
@@ -67,7 +64,7 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
       pane,
     ),
     linkTo(stack) {
-      const places = placesOfStack(bundle, stack);
+      const places = sourceMap.ofStack(stack);
       return places[0] && link(places[0], () => showStack(places));
     },
   };
@@ -82,21 +79,4 @@ function highlighted(line: string): HTMLElement {
       return piece && className ? span(className, piece) : piece;
     }),
   );
-}
-
-function placesOfLine({ sourceOfLine, originalLine }: SimulatorBundle, line: number): readonly Place[] {
-  const source = sourceOfLine[line] ?? -1;
-  return source < 0 ? [] : [{ source, line: originalLine[line]! }];
-}
-
-/** The innermost first. */
-function placesOfStack(bundle: SimulatorBundle, stack: string): readonly Place[] {
-  return [...stack.matchAll(/blob:\S+:(\d+):\d+/g)].flatMap(([, line]) => placesOfLine(bundle, Number(line) - 1));
-}
-
-/** None where two functions have the same text: the wrong one would mislead. */
-function placesOfText(bundle: SimulatorBundle, text: string): readonly Place[] {
-  const at = bundle.code.indexOf(text);
-  if (at < 0 || bundle.code.includes(text, at + 1)) return [];
-  return placesOfLine(bundle, bundle.code.slice(0, at).split('\n').length - 1);
 }

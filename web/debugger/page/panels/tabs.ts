@@ -37,12 +37,20 @@ export function tabs(
   });
   session.on(['matches'], () => (current === 'Events' || Array.isArray(session.matches)) && show('Events'));
   session.on(['fault'], () => show('Faults'));
+  const widen = (): void => {
+    wide.ariaPressed = String(pane.parentElement!.classList.toggle('wide-list'));
+    show(current);
+  };
+  const wide = button('Wide', widen, { className: 'link wide', ariaPressed: 'false' });
   return {
-    panel: box('panel lists', element('div', { className: 'head', role: 'tablist' }, ...buttons), pane),
-    commands: names.map((name, index) => ({
-      key: String(index + 1),
-      does: `Tab ${name}`,
-      run: () => (show(name), buttons[index]!.focus()),
-    })),
+    panel: box('panel lists', box('head', element('div', { role: 'tablist' }, ...buttons), wide), pane),
+    commands: [
+      ...names.map((name, index) => ({
+        key: String(index + 1),
+        does: `Tab ${name}`,
+        run: () => (show(name), buttons[index]!.focus()),
+      })),
+      { key: 'f', does: 'Give the list the whole width, or not', run: widen },
+    ],
   };
 }

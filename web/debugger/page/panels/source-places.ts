@@ -1,0 +1,42 @@
+import type { SimulatorBundle } from '../../file/page-data.js';
+
+/** A line of a source, both as indexes. */
+export interface Place {
+  readonly source: number;
+  readonly line: number;
+}
+
+/** Leads from the simulator's bundle back to the sources. */
+export class SourcePlaces {
+  private readonly lines: readonly string[];
+  private readonly functions = new Map<string, readonly Place[]>();
+
+  constructor(private readonly bundle: SimulatorBundle) {
+    this.lines = bundle.code.split('\n');
+  }
+
+  /** The innermost first. A function of one line only passes a call on, so its caller stands for it. */
+  ofStack(stack: string): readonly Place[] {
+    const lines = Array.from(stack.matchAll(/blob:\S+:(\d+):\d+/g), ([, line]) => Number(line) - 1).filter(
+      (line) => this.ofLine(line).length > 0,
+    );
+    const [innermost = 0] = lines;
+    const onlyPassesOn =
+      lines.length > 1 && this.lines[innermost - 1]!.startsWith('function ') && this.lines[innermost + 1] === '}';
+    return lines.slice(onlyPassesOn ? 1 : 0).flatMap((line) => this.ofLine(line));
+  }
+
+  /** Finds a function by its text. None where two have the same: the wrong one would mislead. */
+  ofFunction(text: string): readonly Place[] {
+    if (!this.functions.has(text)) {
+      const [before = '', ...after] = this.bundle.code.split(text);
+      this.functions.set(text, after.length === 1 ? this.ofLine(before.split('\n').length - 1) : []);
+    }
+    return this.functions.get(text)!;
+  }
+
+  private ofLine(line: number): readonly Place[] {
+    const source = this.bundle.sourceOfLine[line] ?? -1;
+    return source < 0 ? [] : [{ source, line: this.bundle.originalLine[line]! }];
+  }
+}
