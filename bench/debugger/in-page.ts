@@ -31,7 +31,8 @@ export function steppingBack(steps: number): string {
     for (let step = 0; step < ${steps}; step++) {
       const startMs = performance.now();
       document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowLeft', bubbles: true }));
-      do await new Promise(requestAnimationFrame); while (details.ariaBusy === 'true');
+      await new Promise((resume) => new MutationObserver((_, observer) => resume(observer.disconnect())).observe(details, { childList: true }));
+      await new Promise(requestAnimationFrame);
       await new Promise((resume) => setTimeout(resume));
       timesMs.push(performance.now() - startMs);
       if (!details.querySelector('[aria-label=State]')) throw new Error(details.textContent);

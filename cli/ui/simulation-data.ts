@@ -11,13 +11,14 @@ import { bundleSimulator } from '../../web/debugger/file/simulator-bundle.js';
 import { showSimulatedRun } from '../../web/debugger/timeline/simulated-run.js';
 import { EVENTS_MAX } from '../../web/debugger/timeline/timeline.js';
 import { TraceTimeline } from '../../web/debugger/timeline/trace-timeline.js';
-import { FAILING_RUN_MS } from '../explain/failing-run.js';
 import { openOrigin, openScenario, type OpenedScenario } from '../open-scenario.js';
 import { quoted } from '../orrery-command.js';
 import { formatDuration, type Output } from '../output.js';
 import { hasDied, recordedViolation } from '../replay/verdict.js';
 import { UsageError } from '../usage-error.js';
 
+/** Enough for the longest run that the page holds, also on a busy machine. */
+const RUN_MAX_MS = 600_000;
 const PROGRESS_EVERY_MS = 3000;
 
 interface NamedRun {
@@ -33,10 +34,10 @@ export async function simulationData(what: string, seed: number | undefined, out
   const calendar = createCalendar();
   const maxSteps = Math.min(artifact?.limits?.maxSteps ?? Infinity, EVENTS_MAX);
   const carryOut = (run: RunSpec, options: Partial<InlineOptions>): RunResult => {
-    const came = within(() => runInline(scenario, run, { maxSteps, ...options, calendar }), FAILING_RUN_MS, false);
+    const came = within(() => runInline(scenario, run, { maxSteps, ...options, calendar }), RUN_MAX_MS, false);
     if (typeof came === 'object') return came.ended;
     throw new UsageError(
-      `${what}: the run did not end in ${formatDuration(FAILING_RUN_MS)}; \`orrery replay\` shows where it is caught`,
+      `${what}: the run did not end in ${formatDuration(RUN_MAX_MS)}; \`orrery replay\` shows where it is caught`,
     );
   };
   output.note('carrying the run out');

@@ -76,9 +76,9 @@ button.wide[aria-pressed=true] { font-weight: 700; }
 .injected .badge { border-radius: 3px; background: var(--fault); color: #17202b; }
 .lines { flex: 1; display: flex; flex-direction: column; }
 .lines.when { flex: none; text-align: right; }
-.row { align-items: baseline; }
+.row { align-items: baseline; contain: content; }
 .row .when { flex: none; min-width: 60px; }
-.row .when:first-child { min-width: 84px; }
+.row .when:first-child { min-width: 102px; }
 .observation .what::before { content: '◆ '; color: var(--good); }
 .lost .what::before { content: '✕ '; color: var(--fault); }
 .columns { display: grid; grid-template-columns: 1fr 1fr; margin-top: 6px; border-top: 2px solid var(--match); }
@@ -104,9 +104,9 @@ del { background: color-mix(in srgb, var(--bad) 16%, var(--panel)); }
 ins, mark.key { background: color-mix(in srgb, var(--story) 18%, var(--panel)); color: var(--text); font-weight: 600; }
 .path { column-gap: 5px; font-size: 11px; border-bottom: 1px solid var(--line); }
 .path .link + .link::before { content: '› '; color: var(--muted); }
-.code { counter-reset: line; }
-.code > div { padding-left: 86px; text-indent: -86px; white-space: pre-wrap; counter-increment: line; }
-.code > div::before { content: counter(line); display: inline-block; width: 34px; text-indent: 0; margin-right: 10px; color: var(--muted); text-align: right; }
+.away { content-visibility: hidden; }
+.code > div { padding-left: 86px; text-indent: -86px; white-space: pre-wrap; contain: content; }
+.code > div::before { content: attr(data-line); display: inline-block; width: 34px; text-indent: 0; margin-right: 10px; color: var(--muted); text-align: right; }
 
 @media (max-width: 900px) {
   body { height: auto; }

@@ -4,7 +4,7 @@ import type { Session } from './session.js';
 import type { WhatIf } from './what-if.js';
 
 /** Browsers refuse a page that changes its address many times a second. */
-const SETTLE_MS = 150;
+const SETTLE_MS = 400;
 
 /** Keeps the selected event and the changed plan in the address, and goes where an address leads: `#step=n1:17`. */
 export function followLinks(session: Session, whatIf: WhatIf | undefined): void {

@@ -7,7 +7,7 @@ import { EventPainter } from './paint-events.js';
 import { Surface } from './surface.js';
 
 /** More events than these are painted as histograms. */
-const EVENTS_PAINTED_MAX = 450;
+const EVENTS_PAINTED_MAX = 350;
 const REACH_PX = 11;
 
 /** The space-time diagram of one run. */

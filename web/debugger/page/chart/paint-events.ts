@@ -68,16 +68,15 @@ export class EventPainter {
       const before = edgesUs.map((edgeUs) => countBelow(atUs, edgeUs));
       return before.slice(1).map((count, bin) => count - before[bin]!);
     });
-    const most = Math.max(...counts.map((bins) => Math.max(...bins)));
+    const most = Math.max(1, ...counts.map((bins) => Math.max(...bins)));
     tracks.forEach(({ lane, kind }, track) => {
-      const pen = surface.use(MARKS[kind].colour, layout.run.story.length > 1 ? 0.45 : 1);
+      surface.use(MARKS[kind].colour, layout.run.story.length > 1 ? 0.45 : 1);
       const y = Math.floor(layout.yOf(lane));
-      counts[track]!.forEach((count, bin) => {
-        if (count === 0) return;
-        const height = kind === 'lost' ? 3 : Math.ceil(Math.sqrt(count / most) * (laneHeight / 2 - 3));
-        const top = kind === 'lost' ? y - 1 : kind === 'observation' ? y + 2 : y - 1 - height;
-        pen.fillRect(left + bin * BIN_PX, top, BIN_PX - 1, height);
+      const heights = counts[track]!.map((count) => {
+        const height = Math.ceil(Math.sqrt(count / most) * (laneHeight / 2 - 3));
+        return kind === 'lost' ? 3 * Math.sign(count) : kind === 'observation' ? -height : height;
       });
+      surface.histogram(left, kind === 'lost' || kind === 'observation' ? y + 2 : y - 1, BIN_PX, heights);
     });
   }
 

@@ -65,10 +65,9 @@ export class Ruler {
       countBelow(active.timeline.atUs, axis.shareAt(gutter + bin * BIN_PX) * endUs);
     const counts = Array.from({ length: (width - gutter) / BIN_PX }, (_, bin) => before(bin + 1) - before(bin));
     const most = Math.max(1, ...counts);
-    const pen = surface.use('noise', 0.6);
-    counts.forEach((count, bin) =>
-      pen.fillRect(gutter + bin * BIN_PX, OVERVIEW_PX, BIN_PX, -Math.ceil((count / most) * (OVERVIEW_PX - 3))),
-    );
+    surface.use('noise', 0.6);
+    const heights = counts.map((count) => Math.ceil((count / most) * (OVERVIEW_PX - 3)));
+    surface.histogram(gutter, OVERVIEW_PX, BIN_PX, heights);
     const [left, right] = [xOf(viewport.timeAtUs(0)), xOf(viewport.timeAtUs(1)) + 2];
     surface.use('story', right - left < 8 ? 1 : 0.14);
     surface.band(left, right, 0, OVERVIEW_PX);

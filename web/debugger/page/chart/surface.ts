@@ -38,6 +38,16 @@ export class Surface {
     if (right > left) this.pen.fillRect(left, y, right - left, height);
   }
 
+  /** Bars that rise from `y`, or hang from it where their height is negative. Equal neighbours are painted as one. */
+  histogram(left: number, y: number, binWidth: number, heights: readonly number[]): void {
+    let first = 0;
+    heights.forEach((height, bin) => {
+      if (heights[bin + 1] === height) return;
+      if (height !== 0) this.pen.fillRect(left + first * binWidth, y, (bin + 1 - first) * binWidth, -height);
+      first = bin + 1;
+    });
+  }
+
   centredText(text: string, x: number, y: number): void {
     this.pen.fillText(text, x - this.pen.measureText(text).width / 2, y);
   }
@@ -46,7 +56,10 @@ export class Surface {
   line(fromX: number, fromY: number, toX: number, toY: number): void {
     const [left, right] = [Math.max(0, fromX), Math.min(this.width, toX)];
     if (left > right) return;
-    const slope = toX === fromX ? 0 : (toY - fromY) / (toX - fromX);
+    // Most messages stand upright from afar, and a rectangle costs a fraction of a smoothed line.
+    if (toX - fromX < 2)
+      return this.pen.fillRect(Math.round(left), Math.round(fromY), this.pen.lineWidth, Math.round(toY - fromY));
+    const slope = (toY - fromY) / (toX - fromX);
     this.pen.beginPath();
     this.pen.moveTo(left, fromY + (left - fromX) * slope);
     this.pen.lineTo(right, toY - (toX - right) * slope);

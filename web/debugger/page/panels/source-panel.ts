@@ -26,19 +26,26 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
   );
   const sourceMap = new SourcePlaces(bundle);
   const path = box('path');
-  const pane = element('div', { className: 'pane code', tabIndex: 0 }, note('Select a turn to see its handler.'));
-  let shown = -1;
+  const pane = element('div', { className: 'pane', tabIndex: 0 }, note('Select a turn to see its handler.'));
+  // A file that was shown keeps its layout, since stepping goes to and fro between a few of them.
+  const files = new Map<number, HTMLElement>();
   let marked: readonly Place[] = [];
   choice.value = '';
   function show(place: Place | undefined): void {
     for (const line of pane.querySelectorAll('.ran')) line.classList.remove('ran');
     if (place === undefined) return;
-    if (place.source !== shown)
-      pane.replaceChildren(...bundle.sources[place.source]!.text.split('\n').map(highlighted));
-    shown = place.source;
-    choice.value = String(shown);
-    for (const { source, line } of marked) if (source === shown) pane.children[line]?.classList.add('ran');
-    scrollTo(pane, pane.children[place.line]);
+    if (!files.has(place.source)) {
+      if (files.size === 0) pane.replaceChildren();
+      files.set(
+        place.source,
+        pane.appendChild(box('code', ...bundle.sources[place.source]!.text.split('\n').map(highlighted))),
+      );
+    }
+    for (const [source, file] of files) file.classList.toggle('away', source !== place.source);
+    const lines = files.get(place.source)!.children;
+    choice.value = String(place.source);
+    for (const { source, line } of marked) if (source === place.source) lines[line]?.classList.add('ran');
+    scrollTo(pane, lines[place.line]);
   }
   const link = (place: Place, onclick: () => void): HTMLElement =>
     button(`${bundle.sources[place.source]!.name.split('/').at(-1)}:${place.line + 1}`, onclick, { className: 'link' });
@@ -70,13 +77,15 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
   };
 }
 
-function highlighted(line: string): HTMLElement {
+function highlighted(line: string, place: number): HTMLElement {
   const pieces: readonly (string | undefined)[] = line.split(TOKEN);
-  return box(
+  const row = box(
     '',
     ...pieces.map((piece, index) => {
       const className = TOKEN_CLASSES[index % TOKEN_CLASSES.length];
       return piece && className ? span(className, piece) : piece;
     }),
   );
+  row.dataset['line'] = String(place + 1);
+  return row;
 }
