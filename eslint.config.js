@@ -140,7 +140,8 @@ export default defineConfig(
     },
   },
   ...[
-    { files: edge, ignores: tests, project: './tsconfig.edge.json' },
+    { files: edge, ignores: [...tests, 'web/debugger/page/**'], project: './tsconfig.edge.json' },
+    { files: ['web/debugger/page/**/*.ts'], ignores: [], project: './web/debugger/page/tsconfig.json' },
     { files: tests, ignores: [], project: './tsconfig.test.json' },
   ].map(({ files, ignores, project }) => ({
     files,

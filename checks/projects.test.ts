@@ -14,9 +14,10 @@ function filesOf(project: string): readonly string[] {
 }
 
 // Layers, lint and the order of tests take from the two projects which folders may meet the machine.
-it('every source is either pure or of the edge', () => {
+it('every source is pure, of the edge or of the page of the debugger', () => {
   const all = ts.sys.readDirectory(repository, ['.ts'], OUTPUTS);
-  const projects = [...filesOf('tsconfig.pure.json'), ...filesOf('tsconfig.edge.json')];
+  const page = ts.sys.readDirectory(resolve(repository, 'web/debugger/page'), ['.ts']);
+  const projects = [...page, ...filesOf('tsconfig.pure.json'), ...filesOf('tsconfig.edge.json')];
   const names = (files: readonly string[]): string[] => files.map((file) => relative(repository, file)).sort();
   expect(names(projects)).toEqual(names(all));
 });

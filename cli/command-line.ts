@@ -27,6 +27,11 @@ const COMMANDS: readonly CommandSource[] = [
     register: async (program) => (await import('./explain/command.js')).registerExplainCommand(program),
   },
   {
+    name: 'ui',
+    summary: 'step through a run in a browser, forwards and backwards, and change its faults',
+    register: async (program) => (await import('./ui/command.js')).registerUiCommand(program),
+  },
+  {
     name: 'minimise',
     summary: 'make the failing run of an artifact small',
     register: async (program) => (await import('./minimise/command.js')).registerMinimiseCommand(program),

@@ -31,6 +31,7 @@ export function registerReplayCommand(program: Command): void {
     .option('-s, --seed <N>', 'the seed, where a scenario is given', seedNumber)
     .option('--original', 'of an artifact that was made small: the run that it was made of')
     .option('--plan <file>', 'faults in place of those that the seed draws')
+    .option('--uncut', 'with --plan: go on to the end of the scenario where the artifact ends earlier')
     .option('--until <node:step>', 'stop after this step')
     .option('--break <node:step>', 'wait for a debugger, and stop in it just before this step')
     .option('--state <node/actor>', 'show what this actor holds, in place of the run')

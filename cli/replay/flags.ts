@@ -4,6 +4,7 @@ export interface ReplayFlags {
   /** Of a run that was made small: the one that it was made of. */
   readonly original?: true;
   readonly plan?: string;
+  readonly uncut?: true;
   readonly until?: string;
   readonly break?: string;
   /** The address of an actor whose state is asked for. */

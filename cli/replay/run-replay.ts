@@ -128,6 +128,7 @@ function checkFlags(flags: ReplayFlags): void {
   if (flags.state === undefined && (flags.at !== undefined || flags.diff !== undefined)) {
     throw new UsageError('--at and --diff say what to show of an actor; give --state NODE/ACTOR as well');
   }
+  if (flags.uncut === true && flags.plan === undefined) throw new UsageError('--uncut: give --plan FILE as well');
   checkOutputFile('--json', json);
   checkOutputFile('--picture', picture);
   if (flags.export !== undefined) checkOutputFile('--export etcd-raft', fileOfExport(flags.export));
@@ -154,7 +155,8 @@ async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
     const spec = runSpecOf(artifact);
     if (flags.plan === undefined) return { scenario, spec, artifact };
     // With another plan it is another run: there is nothing to compare it with.
-    return { scenario, spec: { ...spec, plan: readPlan(flags.plan) } };
+    const { cutAtMs: _cut, ...uncut } = spec;
+    return { scenario, spec: { ...(flags.uncut === true ? uncut : spec), plan: readPlan(flags.plan) } };
   }
   if (flags.original === true) throw new UsageError('--original: only an artifact that was made small has one');
   if (flags.seed === undefined) {

@@ -6,7 +6,7 @@ import { readLimited } from './limited-file.js';
 import { fromJson } from './plain-json.js';
 
 // Whether it fits the cluster shows when a run begins: the seed draws the cluster.
-const outline = t.object({ faults: t.array(t.plain), maxDown: t.optional(t.int) });
+const outline = t.object({ faults: t.array(t.plain), maxDown: t.optional(t.int), maxDiskLost: t.optional(t.int) });
 const BYTES_MAX = 64 * 1024 * 1024;
 
 /**

@@ -1,0 +1,91 @@
+import type { SimulatorBundle } from '../../file/page-data.js';
+import { box, button, element, fill, note, scrollTo, span, type Child } from '../elements.js';
+import type { Session } from '../session.js';
+import { SourcePlaces, type Place } from './source-places.js';
+
+export interface SourcePanel {
+  readonly panel: HTMLElement;
+  /** A link to the innermost line of a stack that is an actor's own. */
+  linkTo(stack: string): Child;
+}
+
+/** A comment, a string or a keyword, as far as one line shows it. */
+const TOKEN =
+  /(\/\/.*|\/\*.*?(?:\*\/|$)|^\s*\*.*)|('[^']*'|"[^"]*"|`[^`]*`)|\b(const|let|function|return|if|else|for|while|switch|case|new|throw|import|export|class|interface)\b/;
+const TOKEN_CLASSES = ['', 'note', 'good', 'story'];
+
+/** The source of the selected turn. Its handler and the lines that led to its effects are marked. */
+export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePanel {
+  const options = bundle.sources
+    .map(({ name }, index) => new Option(name, String(index)))
+    .sort((a, b) => a.text.localeCompare(b.text));
+  const choice = element(
+    'select',
+    { ariaLabel: 'File', onchange: () => show({ source: Number(choice.value), line: 0 }) },
+    ...options,
+  );
+  const sourceMap = new SourcePlaces(bundle);
+  const path = box('path');
+  const pane = element('div', { className: 'pane', tabIndex: 0 }, note('Select a turn to see its handler.'));
+  // A file that was shown keeps its layout, since stepping goes to and fro between a few of them.
+  const files = new Map<number, HTMLElement>();
+  let marked: readonly Place[] = [];
+  choice.value = '';
+  function show(place: Place | undefined): void {
+    for (const line of pane.querySelectorAll('.ran')) line.classList.remove('ran');
+    if (place === undefined) return;
+    if (!files.has(place.source)) {
+      if (files.size === 0) pane.replaceChildren();
+      files.set(
+        place.source,
+        pane.appendChild(box('code', ...bundle.sources[place.source]!.text.split('\n').map(highlighted))),
+      );
+    }
+    for (const [source, file] of files) file.classList.toggle('away', source !== place.source);
+    const lines = files.get(place.source)!.children;
+    choice.value = String(place.source);
+    for (const { source, line } of marked) if (source === place.source) lines[line]?.classList.add('ran');
+    scrollTo(pane, lines[place.line]);
+  }
+  const link = (place: Place, onclick: () => void): HTMLElement =>
+    button(`${bundle.sources[place.source]!.name.split('/').at(-1)}:${place.line + 1}`, onclick, { className: 'link' });
+  const showStack = (places: readonly Place[]): void => {
+    fill(path, ...places.toReversed().map((place) => link(place, () => show(place))));
+    show(places[0]);
+  };
+  session.on(['inspection'], () => {
+    const turn = session.inspection instanceof Error ? undefined : session.inspection?.turn;
+    const handler = turn === undefined ? [] : sourceMap.ofFunction(turn.handler);
+    const calls = turn?.calls ?? [];
+    const telling =
+      calls.find(({ name }) => name === 'throws') ?? calls.find(({ name }) => name === 'observe') ?? calls[0];
+    marked = [...handler, ...calls.flatMap(({ stack }) => sourceMap.ofStack(stack))];
+    showStack(telling === undefined ? handler : sourceMap.ofStack(telling.stack));
+  });
+  return {
+    panel: element(
+      'section',
+      { className: 'panel', ariaLabel: 'Source' },
+      box('head', element('h2', {}, 'Source'), choice),
+      path,
+      pane,
+    ),
+    linkTo(stack) {
+      const places = sourceMap.ofStack(stack);
+      return places[0] && link(places[0], () => showStack(places));
+    },
+  };
+}
+
+function highlighted(line: string, place: number): HTMLElement {
+  const pieces: readonly (string | undefined)[] = line.split(TOKEN);
+  const row = box(
+    '',
+    ...pieces.map((piece, index) => {
+      const className = TOKEN_CLASSES[index % TOKEN_CLASSES.length];
+      return piece && className ? span(className, piece) : piece;
+    }),
+  );
+  row.dataset['line'] = String(place + 1);
+  return row;
+}

@@ -1,0 +1,32 @@
+import { PARTS_AT_ONCE, type Outline } from '../../replay/outline.js';
+import { box, button, element, type Child } from '../elements.js';
+import type { Session } from '../session.js';
+
+/** The parts of a value, one below the other. @param changed paths that are marked, with their parents. */
+export function valueTree(session: Session, outline: Outline, changed: readonly string[] = []): HTMLElement {
+  return box('tree', ...(outline.partCount === 0 ? [outline.text] : partRows(session, outline, changed)));
+}
+
+/** A value in one line, which unfolds where it has parts. */
+export function valueRow(session: Session, outline: Outline, changed: readonly string[] = []): HTMLElement {
+  const { name, path, text, partCount, parts } = outline;
+  const isChanged = changed.some((place) => place === path || place.startsWith(`${path}.`));
+  const label = name !== '' && element(isChanged ? 'mark' : 'span', { className: 'key' }, `${name}:`);
+  if (partCount === 0) return box('', label, ` ${text}`);
+  const open = parts.length > 0;
+  const summary = element(
+    'summary',
+    { onclick: () => session.unfold(path, open ? 0 : PARTS_AT_ONCE) },
+    label,
+    ` ${text}`,
+  );
+  return element('details', { open }, summary, open && box('parts', ...partRows(session, outline, changed)));
+}
+
+function partRows(session: Session, { path, parts, partCount }: Outline, changed: readonly string[]): readonly Child[] {
+  const left = partCount - parts.length;
+  return [
+    ...parts.map((part) => valueRow(session, part, changed)),
+    left > 0 && button(`${left} more`, () => session.unfold(path, parts.length * 4), { className: 'link' }),
+  ];
+}

@@ -1,0 +1,54 @@
+import type { Scenario } from '../../../sim/scenario.js';
+import type { Timeline } from '../timeline/timeline.js';
+import { outlineOf, type Outline, type Unfolded } from './outline.js';
+import { RecordedRun, type Inspection, type RunOrder } from './recorded-run.js';
+
+/** What the page may ask of its worker. `record` comes first and returns the fingerprint. */
+export interface Simulator extends Pick<RecordedRun, 'show' | 'cause' | 'search'> {
+  record(order: RunOrder, known?: Timeline): string;
+  inspect(event: number, actor: string | undefined, unfolded: Unfolded): Inspection<Outline>;
+}
+
+export interface Request {
+  readonly method: keyof Simulator;
+  readonly args: readonly unknown[];
+}
+
+/** Requests are answered in their order. The first result answers none: it says that the scenario has loaded. */
+export type Reply = { readonly result: unknown } | { readonly error: string } | { readonly progress: number };
+
+/** The global scope of a web worker. */
+interface Scope {
+  onmessage: (event: { readonly data: Request }) => void;
+  postMessage(reply: Reply): void;
+}
+
+/** Deep enough to reach from a call of the context up to the handler. */
+const STACK_FRAMES = 40;
+
+/** Serves one run of the scenario. The page makes a new worker for each run, so that it can end one that hangs. */
+export function serve(scenario: Scenario, scope: Scope): void {
+  Error.stackTraceLimit = STACK_FRAMES;
+  let run: RecordedRun;
+  const simulator: Simulator = {
+    record(order, known) {
+      run = new RecordedRun(scenario, order, known);
+      return run.carryOut((progress) => scope.postMessage({ progress }));
+    },
+    inspect(event, actor, unfolded) {
+      const { held, ...inspection } = run.inspect(event, actor);
+      return { ...inspection, held: held && { ...held, state: outlineOf(held.state, 'state', unfolded) } };
+    },
+    show: () => run.show(),
+    cause: (event) => run.cause(event),
+    search: (query) => run.search(query),
+  };
+  scope.onmessage = ({ data: { method, args } }) => {
+    try {
+      scope.postMessage({ result: Reflect.apply(simulator[method], simulator, args) });
+    } catch (error) {
+      scope.postMessage({ error: error instanceof Error ? error.message : String(error) });
+    }
+  };
+  scope.postMessage({ result: null });
+}
