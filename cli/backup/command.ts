@@ -14,14 +14,17 @@ Ends with 0 once the file is whole and on the disk, 1 where the cluster does not
 /** `orrery backup`. */
 export function registerBackupCommand(program: Command): void {
   speaksWithNode(program.command('backup'))
-    .argument('<file>', 'file to make, on the machine of the node')
+    .argument('<file>', 'file to make, on this machine')
     .summary('write all that a running cluster has agreed on to a file')
     .description('Writes tasks, schedules, workflows and history of a running cluster to a file, as of one moment.')
     .addHelpText('after', EXAMPLES)
     .action(async (file: string, flags: TaskFlags) => {
       const { withNode } = await import('../task/with-node.js');
+      const { downloadBackup } = await import('./download-backup.js');
       process.exitCode = await withNode(flags, async (client, output) => {
-        const result = await client.ask({ verb: 'backup', file: resolve(file) });
+        const result = { type: 'backed-up', file: resolve(file) };
+        if ('backup' in client) await downloadBackup(client, file);
+        else await client.ask({ verb: 'backup', file: result.file });
         output.print(flags.json === true ? JSON.stringify(result, null, 2) : `wrote ${file}`);
         return EXIT.fine;
       });

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../option-values.js';
-import { speaksWithNode, type TaskFlags } from '../task/flags.js';
+import { speaksWithNode, takesRemoteNode, type TaskFlags } from '../task/flags.js';
 import type { BackfillFlags } from './backfill-schedule.js';
 import type { PreviewFlags } from './preview-schedules.js';
 
 const EXAMPLES = `
-The commands speak with a node on this machine, which is named by its configuration; preview needs none for a file.
+The commands speak with a node that --config or --url names; preview needs none for a file.
 
 Examples:
   orrery schedule list --config n1.yaml                  every schedule with its next tick
@@ -42,8 +42,7 @@ export function registerScheduleCommands(program: Command): void {
     .action(async (taskId: string, flags: TaskFlags) => {
       process.exitCode = await (await import('./list-schedules.js')).showSchedule(taskId, flags);
     });
-  schedule
-    .command('preview')
+  takesRemoteNode(schedule.command('preview'))
     .summary('show the next ticks, and what a change moves')
     .description(
       'Shows the next ticks of the schedules in a file, or of those in force, and the version of the zone data.',

@@ -1,14 +1,13 @@
 import { createCalendar } from '../../runtime/node/index.js';
 import type { KnownSchedule } from '../../scheduler/api/messages.js';
 import type { CronSchedule } from '../../scheduler/index.js';
-import type { ControlClient } from '../../service/scheduler/control/control-client.js';
 import { allSchedules } from '../../service/scheduler/declared-schedules.js';
 import { EXIT } from '../exit-code.js';
 import { renderTable, type Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
 import { formatCron } from '../task/list-tasks.js';
 import { shownWork } from '../task/shown-text.js';
-import { REFUSED, withNode, type Result } from '../task/with-node.js';
+import { REFUSED, withNode, type NodeClient, type Result } from '../task/with-node.js';
 
 /** Answers the exit code. */
 export async function listSchedules(flags: TaskFlags): Promise<number> {
@@ -37,7 +36,7 @@ export function noSchedule(taskId: string): string {
   return `there is no schedule ${taskId}; "orrery schedule list" names those there are`;
 }
 
-export async function readSchedules(client: ControlClient): Promise<readonly KnownSchedule[]> {
+export async function readSchedules(client: NodeClient): Promise<readonly KnownSchedule[]> {
   const ask = async ({ type: verb, ...fields }: Parameters<Parameters<typeof allSchedules>[0]>[0]) => {
     return { ok: true, result: (await client.ask({ verb, ...fields })) as Result<'schedules'> } as const;
   };

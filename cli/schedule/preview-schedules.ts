@@ -6,15 +6,14 @@ import { readSource, valueOf } from '../../service/files/source-text.js';
 import { FileFaultsError } from '../../service/files/yaml-text.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { EXIT } from '../exit-code.js';
-import { configHere } from '../node-config.js';
 import { processOutput, type Output } from '../output.js';
+import { namesNode, withDefaultNode, type NodeFlags } from '../task/flags.js';
 import { withNode } from '../task/with-node.js';
 import { UsageError } from '../usage-error.js';
 import { readSchedules } from './list-schedules.js';
 import { compareTicks, previewOf, type Preview, type PreviewedSchedule } from './preview.js';
 
-export interface PreviewFlags {
-  readonly config?: string;
+export interface PreviewFlags extends NodeFlags {
   readonly against?: string;
   readonly task?: string;
   readonly from?: number;
@@ -40,9 +39,9 @@ const previewDocument: z.ZodType<Preview> = z.strictObject({
 
 /** Shows the next ticks of a file's schedules, or of those in force, and what is different in another version of them. */
 export async function previewSchedules(file: string | undefined, flags: PreviewFlags): Promise<number> {
-  const { against, json, count, task } = flags;
-  const config = flags.config ?? (file === undefined ? configHere() : undefined);
-  if (file === undefined && config === undefined) {
+  const { against, json, count, task, ...named } = flags;
+  const node = file === undefined ? withDefaultNode(named) : named;
+  if (file === undefined && !namesNode(node)) {
     throw new UsageError('name a file of definitions, or with --config a node whose schedules are to be shown');
   }
   const calendar = createCalendar();
@@ -50,7 +49,7 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   const earlierMs = earlier !== undefined && 'from' in earlier ? Date.parse(earlier.from) : undefined;
   const fromMs = flags.from ?? earlierMs ?? Date.now();
   const preview = (tasks: readonly TaskDefinition[]): Preview => previewOf(calendar, tasks, fromMs, count);
-  const inForce = config === undefined ? undefined : preview(await definitionsInForce(config));
+  const inForce = namesNode(node) ? preview(await definitionsInForce(node)) : undefined;
   const now = file === undefined ? inForce! : preview(readDefinitionsFile(file, calendar));
   const otherwise = earlier === undefined ? undefined : 'from' in earlier ? earlier : preview(earlier);
   const before = otherwise ?? (file === undefined ? undefined : inForce);
@@ -62,13 +61,13 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   return EXIT.fine;
 }
 
-async function definitionsInForce(config: string): Promise<readonly TaskDefinition[]> {
+async function definitionsInForce(node: NodeFlags): Promise<readonly TaskDefinition[]> {
   let tasks: readonly TaskDefinition[] | undefined;
-  await withNode({ config }, async (client) => {
+  await withNode(node, async (client) => {
     tasks = (await readSchedules(client)).map(({ task }) => task);
     return EXIT.fine;
   });
-  if (tasks === undefined) throw new UsageError(`the node of ${config} did not tell its schedules; ask again`);
+  if (tasks === undefined) throw new UsageError('the node did not tell its schedules; ask again');
   return tasks;
 }
 

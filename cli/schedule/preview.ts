@@ -1,4 +1,5 @@
 import type { Calendar } from '../../runtime/ports.js';
+import { upcomingTicks } from '../../service/scheduler/upcoming-ticks.js';
 import { formatCron } from '../task/list-tasks.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 
@@ -30,13 +31,8 @@ export function previewOf(
   const schedules = tasks.flatMap((task): readonly PreviewedSchedule[] => {
     const { schedule } = task;
     if (schedule.kind !== 'cron') return [];
-    const { expression, timeZone, rules } = schedule;
-    const ticks: string[] = [];
-    for (let atMs: number | undefined = fromMs; ticks.length < count;) {
-      atMs = calendar.nextTick(expression, timeZone, atMs, rules);
-      if (atMs === undefined) break;
-      ticks.push(new Date(atMs).toISOString());
-    }
+    const { timeZone } = schedule;
+    const ticks = upcomingTicks(calendar, schedule, fromMs, count).map((atMs) => new Date(atMs).toISOString());
     return [{ task: task.id, when: formatCron(task), timeZone, ticks }];
   });
   return { zoneData: calendar.zoneDataVersion, from: new Date(fromMs).toISOString(), count, schedules };

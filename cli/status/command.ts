@@ -5,8 +5,9 @@ const EXAMPLES = `
 Examples:
   orrery status --config n1.yaml          what the node is to its cluster, and whom it reaches
   orrery status --config n1.yaml --json   the same for programs
+  orrery status --url https://10.0.0.1:7200 --ca ca.pem --token-file my.token
 
-Ends with 0 where the node serves, 1 where it does not, 2 where no such node runs on this machine.`;
+Ends with 0 where the node serves, 1 where it does not, 2 where the node cannot be reached.`;
 
 /** `orrery status`. */
 export function registerStatusCommand(program: Command): void {

@@ -1,5 +1,8 @@
+import type { NodeOverview } from '../../service/http/api/node-overview.js';
 import { adviceOn, clusterNodes } from '../../service/node/cluster-nodes.js';
+import { readConfig } from '../../service/node/config.js';
 import type { NodeStatus } from '../../service/node/node-status.js';
+import { RemoteClient } from '../../service/scheduler/control/remote-client.js';
 import { EXIT } from '../exit-code.js';
 import { renderTable } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
@@ -7,7 +10,7 @@ import { REFUSED, withNode, type Result } from '../task/with-node.js';
 
 /** Answers the exit code. */
 export async function showStatus(flags: TaskFlags): Promise<number> {
-  return withNode(flags, async (client, output, config) => {
+  return withNode(flags, async (client, output) => {
     const { type: _type, ...status } = (await client.ask({ verb: 'status' })) as Result<'status'>;
     const code = status.outage === undefined ? EXIT.fine : REFUSED;
     if (flags.json === true) {
@@ -15,7 +18,10 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       return code;
     }
     output.print(describeStatus(status));
-    const nodes = clusterNodes(config, status.connectedTo, status.members);
+    const nodes =
+      client instanceof RemoteClient
+        ? ((await client.read('/api/v1/status')) as NodeOverview).nodes
+        : clusterNodes(readConfig(flags.config ?? ''), status.connectedTo, status.members);
     const rows = nodes.map(({ node, address, state }) => [node, address, state]);
     if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
     const advice = adviceOn(nodes, status.outage);

@@ -4,7 +4,7 @@ import { LIMITS } from '../../scheduler/definitions/limits.js';
 import { speaksWithNode, STATES, type ListFlags, type SubmitFlags, type TaskFlags } from './flags.js';
 
 const EXAMPLES = `
-Every command speaks with a node on this machine, which is named by its configuration.
+Every command speaks with a node that --config or --url names.
 
 Examples:
   orrery task submit examples/tasks.yaml --config n1.yaml            everything that the file defines

@@ -1,14 +1,13 @@
 import { toldLimit } from '../../scheduler/definitions/start-limit.js';
 import type { Execution } from '../../scheduler/index.js';
-import type { ControlClient } from '../../service/scheduler/control/control-client.js';
-import type { Result } from './with-node.js';
+import type { NodeClient, Result } from './with-node.js';
 
 /** Executions listed at once. */
 const PAGE = 1_000;
 
 /** Why executions that are due do not run, by their ids: those of which a limit lets no other one begin. */
 export async function readHeldBack(
-  client: ControlClient,
+  client: NodeClient,
   executions: readonly Execution[],
   nowMs: number,
 ): Promise<ReadonlyMap<string, string>> {
@@ -25,7 +24,7 @@ export async function readHeldBack(
   return held;
 }
 
-async function countRunning(client: ControlClient): Promise<ReadonlyMap<string, number>> {
+async function countRunning(client: NodeClient): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
   let before: Result<'listed'>['next'];
   do {

@@ -3,7 +3,6 @@ import { placeInList } from '../../scheduler/api/listing.js';
 import { isTerminal, type Execution, type ExecutionState, type TaskDefinition } from '../../scheduler/index.js';
 import { isPaused } from '../../scheduler/store/schedule.js';
 import type { PlaceInList } from '../../scheduler/api/messages.js';
-import type { ControlClient } from '../../service/scheduler/control/control-client.js';
 import { EXIT } from '../exit-code.js';
 import { durationMs } from '../option-values.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
@@ -11,7 +10,7 @@ import { UsageError } from '../usage-error.js';
 import type { ListFlags } from './flags.js';
 import { readHeldBack } from './held-back.js';
 import { shownText } from './shown-text.js';
-import { withNode, type Result } from './with-node.js';
+import { withNode, type NodeClient, type Result } from './with-node.js';
 
 /** Answers the exit code. */
 export async function listTasks(flags: ListFlags): Promise<number> {
@@ -25,7 +24,7 @@ export async function listTasks(flags: ListFlags): Promise<number> {
 
 /** Those that the flags ask for, newest first. */
 export async function askForList(
-  client: ControlClient,
+  client: NodeClient,
   { limit, state, task, before }: ListFlags,
   only: { readonly workflows?: true } = {},
 ): Promise<Result<'listed'>> {
@@ -41,7 +40,7 @@ export async function askForList(
 }
 
 /** What the user names to list what comes after it: an execution, a time, or how long ago. */
-async function placeOf(client: ControlClient, text: string): Promise<PlaceInList> {
+async function placeOf(client: NodeClient, text: string): Promise<PlaceInList> {
   if (/[=@~]/.test(text)) {
     const { execution } = (await client.ask({ verb: 'show', executionId: text })) as Result<'shown'>;
     if (execution === null) throw new UsageError(`--before: there is no execution ${text} any more; give a time`);

@@ -1,9 +1,13 @@
-import { readConfig, type NodeConfig } from '../../service/node/config.js';
+import { readConfig } from '../../service/node/config.js';
 import { ControlClient, ControlError } from '../../service/scheduler/control/control-client.js';
 import type { ControlResult } from '../../service/scheduler/control/control-protocol.js';
+import { RemoteClient } from '../../service/scheduler/control/remote-client.js';
 import { EXIT } from '../exit-code.js';
 import { processOutput, type Output } from '../output.js';
-import type { TaskFlags } from './flags.js';
+import type { NodeFlags, TaskFlags } from './flags.js';
+import { remoteNode } from './remote-node.js';
+
+export type NodeClient = ControlClient | RemoteClient;
 
 export type Result<K extends ControlResult['type']> = Extract<ControlResult, { type: K }>;
 
@@ -11,14 +15,14 @@ export const REFUSED = EXIT.propertyFailed;
 
 /** A node that cannot be reached is a mistake of the user; one that refuses or does not answer is not. */
 export async function withNode(
-  { config, json }: TaskFlags,
-  work: (client: ControlClient, output: Output, node: NodeConfig) => Promise<number>,
+  flags: TaskFlags,
+  work: (client: NodeClient, output: Output) => Promise<number>,
 ): Promise<number> {
-  const node = readConfig(config);
-  const client = await ControlClient.open(node.dataDirectory);
+  const { json } = flags;
+  const client = await connect(flags);
   const output = processOutput();
   try {
-    return await work(client, output, node);
+    return await work(client, output);
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;
     if (json === true) output.print(JSON.stringify({ error: error.message, mayHaveHappened: error.mayHaveHappened }));
@@ -27,4 +31,13 @@ export async function withNode(
   } finally {
     client.close();
   }
+}
+
+async function connect(flags: NodeFlags): Promise<NodeClient> {
+  const { config = '', url } = flags;
+  if (url === undefined) return ControlClient.open(readConfig(config).dataDirectory);
+  const client = new RemoteClient(remoteNode(url, flags));
+  // A wrong address, certificate or token shows here, before anything may have happened.
+  await client.ask({ verb: 'status' });
+  return client;
 }

@@ -4,7 +4,7 @@ import { speaksWithNode, STATES, type ListFlags, type TaskFlags } from '../task/
 import type { RetryFlags } from './retry-workflow.js';
 
 const EXAMPLES = `
-The commands speak with a node on this machine, which is named by its configuration. A workflow is submitted like any task, and "orrery task cancel" cancels
+The commands speak with a node that --config or --url names. A workflow is submitted like any task, and "orrery task cancel" cancels
 a run with all its steps.
 
 Examples:

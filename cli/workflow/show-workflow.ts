@@ -1,7 +1,7 @@
-import { isTerminal, type Execution } from '../../scheduler/index.js';
+import type { Execution } from '../../scheduler/index.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
-import { notBegun } from '../../scheduler/workflows/progress.js';
 import type { StepRun, StepState } from '../../scheduler/workflows/steps.js';
+import { stepsOf } from '../../service/scheduler/shown-steps.js';
 import { EXIT } from '../exit-code.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
@@ -35,17 +35,6 @@ export async function showWorkflow(runId: string, flags: TaskFlags): Promise<num
     const seeElse = execution === null ? '"orrery workflow list" names those there are' : 'see "orrery task show"';
     output.note(`${runId} is no run of a workflow; ${seeElse}`);
     return REFUSED;
-  });
-}
-
-/** With a run that was ended from outside its steps were cancelled, also those that it never heard of again. */
-function stepsOf({ task, state, steps }: Execution): readonly StepRun[] {
-  const definitions = task.executor.kind === 'workflow' ? task.executor.steps : [];
-  const known = steps ?? definitions.map(({ id }) => notBegun(id));
-  if (!isTerminal(state)) return known;
-  return known.map((step) => {
-    if (step.state === 'RUNNING') return { ...step, state: 'CANCELLED', reason: 'its run has ended' };
-    return step.state === 'PENDING' ? { ...step, state: 'UNREACHED', reason: 'its run has ended' } : step;
   });
 }
 

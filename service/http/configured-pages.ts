@@ -1,23 +1,34 @@
 import { assert } from '../../runtime/assert.js';
-import type { RunningNode } from '../../runtime/node/index.js';
+import { CertificateFiles } from '../certificates/certificate-files.js';
+import { grpcPart } from '../grpc/grpc-part.js';
+import { protoRoute } from '../grpc/proto-file.js';
 import type { CertificateInUse } from '../metrics/certificate-metrics.js';
 import { metricsPart } from '../metrics/metrics-part.js';
 import type { NodeConfig } from '../node/config.js';
 import type { Log } from '../node/log.js';
 import type { NodeStatus } from '../node/node-status.js';
 import type { NodePart } from '../node/part.js';
-import { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { ControlVerbs } from '../scheduler/control/control-verbs.js';
+import type { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { Gate } from './access/gate.js';
+import { Tokens } from './access/tokens.js';
 import { changingRoutes } from './api/changing-routes.js';
-import { nodeOverview, type NodeOverview } from './api/node-overview.js';
+import { backupRoute, memberRoutes } from './api/cluster-routes.js';
+import type { DescribedRoute } from './api/described-route.js';
+import { nodeOverview } from './api/node-overview.js';
 import { openApiRoute } from './api/openapi.js';
 import { readingRoutes } from './api/reading-routes.js';
-import { CertificateFiles } from '../certificates/certificate-files.js';
+import { scheduleReadingRoutes } from './api/schedule-reading-routes.js';
+import { changesPart } from './changes/changes-part.js';
+import { controlRoutes } from './control-routes.js';
+import { DefinitionsReader } from './definitions/definitions-reader.js';
 import { healthRoutes } from './health.js';
 import { httpPart } from './http-part.js';
+import type { Site } from './listener.js';
 import { pageFiles } from './page-files.js';
-import { readToken } from './token.js';
+import type { Route } from './route.js';
 
-/** What a node serves by HTTP, where its configuration wants that. Throws NodeSetupError where its token cannot be used. */
+/** What a node serves by HTTP and gRPC, where its configuration wants that. Throws NodeSetupError where its tokens or its certificate cannot be used. */
 export function configuredPages(
   config: NodeConfig,
   status: () => NodeStatus,
@@ -26,43 +37,71 @@ export function configuredPages(
   peerCertificates: CertificateInUse | undefined,
 ): readonly NodePart[] {
   if (config.http === undefined) return [];
-  const { listen, tokenFile, changes, tls } = config.http;
-  const certificates = tls === undefined ? undefined : new CertificateFiles('http.tls', tls, log);
-  const inUse = [peerCertificates, certificates].filter((files) => files !== undefined);
+  const { listen, tls, grpcPort } = config.http;
+  const gate = gateOf(config.http, log);
+  const siteAt = (port: number): Site => {
+    return { host: listen.host, port, gate, log, certificates: tls && new CertificateFiles('http.tls', tls, log) };
+  };
+  const site = siteAt(listen.port);
+  const inUse = [peerCertificates, site.certificates].filter((files) => files !== undefined);
   const metrics = metricsPart(Object.keys(config.peers), findOutage, inUse);
-  const scheduler = schedulerAccess(findOutage);
-  const mayChange = changes || tokenFile !== undefined;
-  const overview = async (): Promise<NodeOverview & { readonly mayChange: boolean }> => ({
-    ...(await nodeOverview(config, scheduler.node(), status())),
-    mayChange,
-  });
-  const api = [...readingRoutes({ client: scheduler.client, overview }), ...changingRoutes(scheduler.client)];
-  const routes = [...pageFiles(), ...healthRoutes(findOutage), metrics.route, ...api, openApiRoute(api)];
-  const rules = { host: listen.host, changes, ...(tokenFile === undefined ? {} : { token: readToken(tokenFile) }) };
-  return [metrics.part, scheduler.part, httpPart(listen.port, rules, routes, log, certificates)];
+  const { part, verbs } = verbsPart(status, findOutage);
+  const changes = changesPart(verbs);
+  const definitions = new DefinitionsReader();
+  const api = [...apiRoutes(config, verbs, definitions), changes.route];
+  const routes: readonly Route[] = [
+    ...pageFiles(),
+    ...healthRoutes(findOutage),
+    { ...metrics.route, role: 'monitor' },
+    ...api,
+    openApiRoute(api),
+    protoRoute(api),
+    ...controlRoutes(verbs),
+  ];
+  const grpc = grpcPort === undefined ? [] : [grpcPart(siteAt(grpcPort), api)];
+  // The feed and the thread for definitions end after the ports have closed, so that no late request begins another.
+  return [metrics.part, part, httpPart(site, routes), ...grpc, changes.part, definitions];
+}
+
+/** A route in this list is served by HTTP and gRPC, and stands in the OpenAPI document and the proto file. */
+function apiRoutes(
+  config: NodeConfig,
+  verbs: () => ControlVerbs,
+  definitions: DefinitionsReader,
+): readonly DescribedRoute[] {
+  const client = (): SchedulerClient => verbs().scheduler;
+  return [
+    ...readingRoutes({ client, overview: () => nodeOverview(config, verbs().node, verbs().status()) }),
+    ...scheduleReadingRoutes(verbs, definitions),
+    ...changingRoutes(client, definitions),
+    ...memberRoutes(verbs),
+    backupRoute(verbs, config.dataDirectory),
+  ];
+}
+
+function gateOf(http: NonNullable<NodeConfig['http']>, log: Log): Gate {
+  const { listen, changes, requestsPerSecond } = http;
+  const hasNamedClients = http.tokens !== undefined;
+  const tokens = hasNamedClients || http.tokenFile !== undefined ? new Tokens(http, log) : undefined;
+  return new Gate({ host: listen.host, changes, tokens, requestsPerSecond, hasNamedClients }, log);
 }
 
 /** What the pages ask, from the start of the node on. */
-function schedulerAccess(findOutage: () => string | undefined): {
-  readonly part: NodePart;
-  node(): RunningNode;
-  client(): SchedulerClient;
-} {
-  let running: { readonly node: RunningNode; readonly client: SchedulerClient } | undefined;
-  const access = (): NonNullable<typeof running> => {
-    assert(running !== undefined, 'pages are served once the node has started');
-    return running;
-  };
+function verbsPart(
+  status: () => NodeStatus,
+  findOutage: () => string | undefined,
+): { readonly part: NodePart; verbs(): ControlVerbs } {
+  let verbs: ControlVerbs | undefined;
   return {
     part: {
       started(node) {
-        running = { node, client: new SchedulerClient(node, findOutage) };
+        verbs = new ControlVerbs(node, status, findOutage);
       },
-      async close() {
-        running?.client.close();
-      },
+      close: async () => verbs?.close(),
     },
-    node: () => access().node,
-    client: () => access().client,
+    verbs() {
+      assert(verbs !== undefined, 'pages are served once the node has started');
+      return verbs;
+    },
   };
 }

@@ -1,9 +1,13 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { freePort } from '../node/free-port.fixture.js';
 import type { NodePart } from '../node/part.js';
+import { Gate } from './access/gate.js';
 import { healthRoutes } from './health.js';
 import { httpPart } from './http-part.js';
+import { MAX_CONNECTIONS, type Site } from './listener.js';
 import { MAX_BODY_BYTES } from './request-body.js';
 import { plainText, type Route } from './route.js';
 
@@ -11,6 +15,8 @@ const read = (path: string, answer: Route['answer']): Route => ({ path, purpose:
 const rules = { host: '127.0.0.1', changes: true };
 
 const logged: string[] = [];
+const log = (_level: string, message: string): void => void logged.push(message);
+const siteAt = (port: number): Site => ({ host: rules.host, port, gate: new Gate(rules, log), log });
 const waiting: (() => void)[] = [];
 let outage: string | undefined;
 let part: NodePart;
@@ -27,7 +33,7 @@ beforeEach(async () => {
     read('/broken', () => Promise.reject(new Error('no'))),
     { path: '/length', purpose: 'change', answer: ({ body }) => plainText(200, String(body.length)) },
   ];
-  part = httpPart(port, rules, routes, (_level, message) => logged.push(message));
+  part = httpPart(siteAt(port), routes);
   await part.started?.(undefined as unknown as RunningNode);
 });
 
@@ -79,9 +85,21 @@ describe('pages of a node', () => {
     await expect.poll(() => waiting.length).toBe(64);
     const refused = await fetch(`${origin}/greeting`);
     expect([refused.status, refused.headers.get('retry-after')]).toEqual([503, '1']);
+    expect((await fetch(`${origin}/health/live`)).status).toBe(200);
     for (const go of waiting.splice(0)) go();
     expect((await Promise.all(slow)).every(({ status }) => status === 200)).toBe(true);
     expect((await fetch(`${origin}/greeting`)).status).toBe(200);
+  });
+
+  it('are served while strangers hold all connections', async () => {
+    const slow = fetch(`${origin}/slow`);
+    await expect.poll(() => waiting.length).toBe(1);
+    const silent = Array.from({ length: MAX_CONNECTIONS }, () => connect(Number(new URL(origin).port), rules.host));
+    await Promise.all(silent.map((socket) => once(socket, 'connect')));
+    expect((await fetch(`${origin}/greeting`)).status).toBe(200);
+    waiting.pop()?.();
+    expect((await slow).status).toBe(200);
+    for (const socket of silent) socket.destroy();
   });
 
   it('take texts up to a limit', async () => {
@@ -103,7 +121,7 @@ describe('pages of a node', () => {
 
   it('need an address that nobody else has', async () => {
     const { port } = new URL(origin);
-    const second = httpPart(Number(port), rules, [], () => undefined);
+    const second = httpPart(siteAt(Number(port)), []);
     await expect(second.started?.(undefined as unknown as RunningNode)).rejects.toThrow('name another address');
   });
 });

@@ -1,22 +1,16 @@
-import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
-import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
-import { NodeSetupError } from '../../runtime/node/index.js';
-import type { Log } from '../node/log.js';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
+import { pipeline, Transform, type Readable } from 'node:stream';
 import type { NodePart } from '../node/part.js';
-import { refusalOf, type AccessRules } from './access.js';
-import type { CertificateFiles } from '../certificates/certificate-files.js';
+import type { Gate } from './access/gate.js';
+import { Listener, peerOf, REQUEST_MS, type Site } from './listener.js';
 import { MAX_BODY_BYTES, readBody } from './request-body.js';
-import { findRoute, plainText, type Page, type Route } from './route.js';
+import { EVENTS_TYPE, findRoute, plainText, type FoundRoute, type Page, type Route } from './route.js';
 
-const MAX_CONNECTIONS = 100;
-const MAX_UNDER_WAY = 64;
 const MAX_HEADER_BYTES = 16 * 1024;
-/** In which a request must have come whole. */
-const REQUEST_MS = 10_000;
 const LOOK_EVERY_MS = 2_000;
 const KEEP_ALIVE_MS = 60_000;
-/** In which something must move on a connection. Answers of the scheduler may take 20 s. */
+/** In which something must move on a connection, unless the node is working on an answer. */
 const SILENCE_MS = 70_000;
 
 /** Nothing but this node's own files is loaded or run, whatever stands in a page; no other site shows one in a frame. */
@@ -29,42 +23,6 @@ const HEADERS = Object.freeze({
   'x-content-type-options': 'nosniff',
 });
 
-/** Serves the routes to those who may use them. Starting rejects with a NodeSetupError where the address cannot be had. */
-export function httpPart(
-  port: number,
-  rules: AccessRules,
-  routes: readonly Route[],
-  log: Log,
-  certificates?: CertificateFiles,
-): NodePart {
-  let underWay = 0;
-  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    underWay += 1;
-    const page = await (underWay > MAX_UNDER_WAY ? busy() : pageFor(request, rules, routes, log));
-    underWay -= 1;
-    send(page, response);
-  };
-  const server = serverOf(certificates, (request, response) => void answer(request, response));
-  server.maxConnections = MAX_CONNECTIONS;
-  server.setTimeout(SILENCE_MS);
-  return {
-    async started() {
-      await listen(server, rules.host, port);
-      // A connection that cannot be accepted, for want of descriptors, concerns nobody else.
-      server.on('error', () => undefined);
-      const scheme = certificates === undefined ? 'http' : 'https';
-      log('info', 'http-listens', { scheme, address: `${rules.host}:${(server.address() as AddressInfo).port}` });
-    },
-    reload: () => certificates?.look(),
-    async close() {
-      certificates?.close();
-      const closed = new Promise((resolve) => server.close(resolve));
-      server.closeAllConnections();
-      await closed;
-    },
-  };
-}
-
 const TIMES = Object.freeze({
   maxHeaderSize: MAX_HEADER_BYTES,
   requestTimeout: REQUEST_MS,
@@ -73,59 +31,67 @@ const TIMES = Object.freeze({
   keepAliveTimeout: KEEP_ALIVE_MS,
 });
 
-/** Connections that are open keep the certificate that they began with. */
-function serverOf(certificates: CertificateFiles | undefined, answer: RequestListener): Server | SecureServer {
-  if (certificates === undefined) return createServer(TIMES, answer);
-  const server = createSecureServer({ ...TIMES, ...certificates.current, handshakeTimeout: REQUEST_MS }, answer);
-  certificates.follow((certificate) => server.setSecureContext(certificate));
-  return server;
+/** Serves the routes to those who may use them. Starting rejects with a NodeSetupError where the address cannot be had. */
+export function httpPart(site: Site, routes: readonly Route[]): NodePart {
+  const { certificates, gate } = site;
+  const answer = (request: IncomingMessage, response: ServerResponse): void => {
+    // A backup or a change of members may take longer than a connection may be silent.
+    response.on('timeout', () => void (response.headersSent && response.destroy()));
+    void pageFor(request, routes, gate, listener).then((page) => send(page, request, response));
+  };
+  const server =
+    certificates === undefined
+      ? createServer(TIMES, answer)
+      : createSecureServer({ ...TIMES, ...certificates.current, handshakeTimeout: REQUEST_MS }, answer);
+  server.setTimeout(SILENCE_MS);
+  const listener = new Listener('http', server, site);
+  return listener;
 }
 
-function listen(server: Server | SecureServer, host: string, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', ({ message }) =>
-      reject(new NodeSetupError(`http: cannot listen at ${host}:${port}: ${message}; name another address`)),
-    );
-    server.listen(port, host, resolve);
+function pageFor(request: IncomingMessage, routes: readonly Route[], gate: Gate, listener: Listener): Promise<Page> {
+  const { method = 'GET', url = '/', headers, socket } = request;
+  const [path = '/', ...query] = url.split('?');
+  const found = findRoute(routes, method, path);
+  // A stranger is not told what there would be.
+  const { route, named }: FoundRoute =
+    'status' in found ? { route: { path, purpose: 'read', role: 'monitor', answer: () => found }, named: {} } : found;
+  const peer = peerOf(socket);
+  return gate.serve(route, {
+    headers,
+    peer,
+    async read() {
+      listener.keep(peer);
+      const body = route.purpose === 'change' ? await readBody(request) : '';
+      if (body === undefined) return plainText(413, `a request may have ${MAX_BODY_BYTES} bytes; send less at a time`);
+      return { named, query: new URLSearchParams(query.join('?')), body, type: headers['content-type'] ?? '' };
+    },
   });
 }
 
-function busy(): Page {
-  return {
-    ...plainText(503, `${MAX_UNDER_WAY} requests are under way; ask again later`),
-    headers: { 'retry-after': '1' },
-  };
-}
-
-function send({ status, type, body, headers }: Page, response: ServerResponse): void {
-  const length = Buffer.byteLength(body);
+function send({ status, type, body, headers, stream }: Page, request: IncomingMessage, response: ServerResponse): void {
+  const length = stream === undefined ? { 'content-length': Buffer.byteLength(body) } : {};
   // What is left of a request that was refused is not read.
   const ending = status === 413 ? { connection: 'close' } : {};
-  response.writeHead(status, { ...HEADERS, ...headers, ...ending, 'content-type': type, 'content-length': length });
+  response.writeHead(status, { ...HEADERS, ...headers, ...ending, ...length, 'content-type': type });
+  if (stream !== undefined && request.method !== 'HEAD' && !request.socket.destroyed) {
+    return sendStream(stream, type, request, response);
+  }
+  stream?.destroy();
   response.end(body);
 }
 
-async function pageFor(
-  request: IncomingMessage,
-  rules: AccessRules,
-  routes: readonly Route[],
-  log: Log,
-): Promise<Page> {
-  const { method = 'GET', url = '/', headers } = request;
-  const [path = '/', ...query] = url.split('?');
-  const found = findRoute(routes, method, path);
-  // Who may not read is not told either what there would be.
-  if ('status' in found) return refusalOf(rules, 'read', headers) ?? found;
-  const { route, named } = found;
-  const refusal = refusalOf(rules, route.purpose, headers);
-  if (refusal !== undefined) return refusal;
-  const body = route.purpose === 'change' ? await readBody(request) : '';
-  if (body === undefined) return plainText(413, `a request may have ${MAX_BODY_BYTES} bytes; send less at a time`);
-  try {
-    const type = headers['content-type'] ?? '';
-    return await route.answer({ named, query: new URLSearchParams(query.join('?')), body, type });
-  } catch (error) {
-    log('error', 'page-failed', { path: route.path, error: String(error) });
-    return plainText(500, 'this page could not be made; the log of the node says why');
-  }
+function sendStream(stream: Readable, type: string, { socket }: IncomingMessage, response: ServerResponse): void {
+  // A response that waits behind another on its connection is not told when that closes.
+  const abandon = (): void => void stream.destroy();
+  socket.setMaxListeners(0).once('close', abandon);
+  stream.once('close', () => socket.off('close', abandon));
+  // A failure closes the connection, which is all that a reader can still be told.
+  pipeline([stream, ...(type === EVENTS_TYPE ? [serverSentEvents()] : []), response], () => undefined);
+}
+
+function serverSentEvents(): Transform {
+  return new Transform({
+    writableObjectMode: true,
+    transform: (event, _encoding, done) => done(null, `data: ${JSON.stringify(event)}\n\n`),
+  });
 }

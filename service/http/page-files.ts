@@ -12,13 +12,18 @@ const FILES = [
   'index.html',
   'icon.svg',
   'style.css',
+  'attempts.js',
+  'changes.js',
   'dashboard.js',
   'elements.js',
   'execution-row.js',
+  'graph-layout.js',
   'node-api.js',
   'node-row.js',
+  'run-view.js',
   'schedule-row.js',
   'times.js',
+  'workflow-graph.js',
 ] as const;
 
 /** The page for people, at `/`, and what it is made of. */

@@ -1,3 +1,10 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Readable } from 'node:stream';
+import type { Caller, Role } from './access/roles.js';
+
+export const BYTES_TYPE = 'application/octet-stream';
+export const EVENTS_TYPE = 'text/event-stream';
+
 /** What a request is answered with. */
 export type Page = {
   readonly status: number;
@@ -5,6 +12,10 @@ export type Page = {
   readonly type: string;
   readonly body: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Sent instead of the body: objects where the type is `EVENTS_TYPE`, else bytes. */
+  readonly stream?: Readable;
+  /** What a change concerned, for the log. It holds no secrets. */
+  readonly about?: Readonly<Record<string, string>>;
 };
 
 /** What a request may say besides its path. */
@@ -15,17 +26,33 @@ export type Asked = {
   /** '' where there is none, as its media type. */
   readonly body: string;
   readonly type: string;
+  /** By gRPC these are the metadata. */
+  readonly headers: IncomingHttpHeaders;
+  readonly caller: Caller;
 };
 
-/** `health` is for everybody, `read` and `change` are for those who may; see `access.ts`. */
+/** `health` is for everybody, `read` and `change` are for those who may; see `access/`. */
 export type Purpose = 'health' | 'read' | 'change';
 
 /** What is served under a path, such as `/api/v1/tasks/{id}`. What changes something is asked for by POST, all else by GET. */
 export type Route = {
   readonly path: string;
   readonly purpose: Purpose;
+  /** The least that a caller needs; by default `reader` to read and `operator` to change. */
+  readonly role?: Role | undefined;
+  /** Whether it answers with events for as long as the caller reads. */
+  readonly isEndless?: boolean | undefined;
   answer(asked: Asked): Page | Promise<Page>;
 };
+
+export function roleFor({ purpose, role }: Pick<Route, 'purpose' | 'role'>): Role {
+  return role ?? (purpose === 'change' ? 'operator' : 'reader');
+}
+
+/** Refuses a request that was not carried out, and may be repeated. */
+export function retryLater(status: 429 | 503, reason: string, seconds = 1): Page {
+  return { ...plainText(status, `${reason}; ask again in ${seconds} s`), headers: { 'retry-after': String(seconds) } };
+}
 
 export function plainText(status: number, text: string): Page {
   return { status, type: 'text/plain; charset=utf-8', body: `${text}\n` };

@@ -10,6 +10,7 @@ import { makeCertificates } from '../certificates/make-certificates.js';
 import { freePort } from '../node/free-port.fixture.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
 import { CertificateFiles } from '../certificates/certificate-files.js';
+import { Gate } from './access/gate.js';
 import { healthRoutes } from './health.js';
 import { httpPart } from './http-part.js';
 
@@ -43,12 +44,11 @@ describe.skipIf(!hasPrograms('pages by HTTPS', 'openssl'))('pages by HTTPS', () 
     const logged: string[] = [];
     const log = (_level: string, message: string): void => void logged.push(message);
     const certificates = new CertificateFiles('http.tls', { cert: file('n1.pem'), key: file('n1.key') }, log);
+    const host = '127.0.0.1';
+    const gate = new Gate({ host, changes: false }, log);
     const part = httpPart(
-      port,
-      { host: '127.0.0.1', changes: false },
+      { host, port, gate, log, certificates },
       healthRoutes(() => undefined),
-      log,
-      certificates,
     );
     await part.started?.(undefined as unknown as RunningNode);
     const first = await ask(port, '/health/ready');

@@ -1,12 +1,15 @@
+import { followChanges } from './changes.js';
 import { byId, say, showRows } from './elements.js';
 import { executionRow } from './execution-row.js';
 import { read } from './node-api.js';
-import { describeNode, nodeRow, nodesOf } from './node-row.js';
+import { describeMembers, describeNode, nodeRow, nodesOf } from './node-row.js';
 import { scheduleRow } from './schedule-row.js';
 
 /** @typedef {import('./execution-row.js').TaskRow} TaskRow */
 
+/** So often the page asks by itself: without the stream of changes, and with it, so that times like "5 sec. ago" go on. */
 const EVERY_MS = 3_000;
+const LIVE_EVERY_MS = 15_000;
 /** For so long the node gives the answer that it gave before. */
 const SHARED_MS = 1_100;
 
@@ -14,10 +17,11 @@ let mayChange = false;
 /** Where the list of tasks begins, and where it goes on; '' for its head and its end. */
 const place = { before: '', next: '' };
 let schedulesShown = 50;
-/** To look for failures costs the node more than all else: that is done where there is a new one, and else now and then. */
-const LOOK_FOR_FAILURES_EVERY = 10;
+/** To look for failures or workflows costs the node more than all else: that is done where there is a new one, and else now and then. */
+const SEARCH_EVERY = 10;
 let refreshes = 0;
-let isNewFailure = false;
+/** @type {Set<() => Promise<void>>} */
+const dueSearches = new Set();
 /** @type {ReadonlySet<string>} */
 let knownFailures = new Set();
 
@@ -37,7 +41,7 @@ const actions = {
     } catch (error) {
       say(told, /** @type {Error} */ (error).message);
     }
-    setTimeout(refresh, SHARED_MS);
+    refreshSoon();
   },
 };
 
@@ -48,6 +52,7 @@ async function showStatus() {
   document.title = `${overview.advice === null ? '' : '! '}${overview.cluster} · Orrery`;
   say(byId('cluster'), overview.cluster);
   say(byId('node'), describeNode(overview));
+  say(byId('members'), describeMembers(overview));
   showRows(byId('nodes'), nodesOf(overview), ({ node }) => node, nodeRow);
 }
 
@@ -72,6 +77,14 @@ async function showFailed() {
   byId('failed-none').hidden = tasks.length > 0;
 }
 
+async function showWorkflows() {
+  /** @type {{ workflows: readonly TaskRow[] }} */
+  const { workflows } = await read('workflows', { limit: '5' });
+  showRows(byId('workflows'), workflows, idOf, executionRow(actions, false));
+  byId('workflows-section').hidden = workflows.length === 0;
+  if (workflows.some(({ state }) => state === 'RUNNING')) dueSearches.add(showWorkflows);
+}
+
 /** What the reader wants to see of the tasks. */
 function wishes() {
   const form = new FormData(/** @type {HTMLFormElement} */ (byId('filter')));
@@ -90,7 +103,7 @@ async function showTasks() {
   showRows(byId('tasks'), tasks, idOf, executionRow(actions, false));
   byId('tasks-none').hidden = tasks.length > 0;
   const failed = before === '' ? tasks.find((/** @type {TaskRow} */ { state }) => state === 'FAILED') : undefined;
-  isNewFailure = failed !== undefined && !knownFailures.has(failed.executionId);
+  if (failed !== undefined && !knownFailures.has(failed.executionId)) dueSearches.add(showFailed);
   byId('older').hidden = next === null;
   byId('newest').hidden = before === '';
 }
@@ -103,15 +116,29 @@ async function showSchedules() {
 }
 
 let isAsking = false;
+let askedMs = 0;
+let tookMs = 0;
+let changedMs = 0;
+let isRefreshDue = false;
+
+/** An answer that is asked for right after a change may still be that from before, so the page asks until one cannot be. */
+function refreshSoon() {
+  changedMs = performance.now();
+  isRefreshDue = true;
+}
 
 /** Asks the node for everything, one thing after the other. */
 async function refresh() {
   if (isAsking) return;
   isAsking = true;
+  askedMs = performance.now();
+  isRefreshDue &&= askedMs < changedMs + SHARED_MS;
   try {
     await showStatus();
     await showTasks();
-    if (isNewFailure || refreshes % LOOK_FOR_FAILURES_EVERY === 0) await showFailed();
+    for (const search of [showFailed, showWorkflows]) {
+      if (dueSearches.delete(search) || refreshes % SEARCH_EVERY === 0) await search();
+    }
     await showSchedules();
     refreshes += 1;
     document.body.classList.remove('old');
@@ -122,6 +149,7 @@ async function refresh() {
     advise(isSilent ? 'This node does not answer; see that it runs. What is shown is what it said last.' : message);
   } finally {
     isAsking = false;
+    tookMs = performance.now() - askedMs;
   }
 }
 
@@ -141,7 +169,25 @@ byId('more-schedules').addEventListener('click', () => {
   void refresh();
 });
 
-// Nobody asks for a page that nobody sees.
-document.addEventListener('visibilitychange', () => void (document.hidden || refresh()));
-setInterval(() => void (document.hidden || refresh()), EVERY_MS);
+/** @param {() => Promise<void>} search */
+function searchSoon(search) {
+  setTimeout(() => dueSearches.add(search), SHARED_MS);
+}
+
+const isLive = followChanges(({ type, task = '', execution }) => {
+  if (type === 'heartbeat') return;
+  if (type === 'ready' || execution?.state === 'FAILED') searchSoon(showFailed);
+  // The task of a step is named after its workflow, with a plus.
+  if (type === 'ready' || task.includes('+')) searchSoon(showWorkflows);
+  refreshSoon();
+});
+
+setInterval(() => {
+  say(byId('live'), isLive() ? '· live' : '');
+  // A node that is slow to answer is asked less often.
+  const soonMs = Math.min(EVERY_MS, SHARED_MS + 5 * tookMs);
+  const waitMs = isRefreshDue ? soonMs : isLive() ? LIVE_EVERY_MS : EVERY_MS;
+  // Nobody asks for a page that nobody sees.
+  if (!document.hidden && performance.now() - askedMs >= waitMs) void refresh();
+}, 200);
 void refresh();

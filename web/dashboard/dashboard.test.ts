@@ -23,13 +23,18 @@ describe.skipIf(program === undefined)('the page of a node', () => {
   let node: ConfiguredNode;
   let browser: Browser;
   let origin: string;
+  let release: (result: null) => void;
+  const held = new Promise<null>((resolve) => (release = resolve));
 
   beforeAll(async () => {
     const port = await freePort();
     origin = `http://127.0.0.1:${port}`;
     const config = { ...singleNodeConfig(folder, 4), http: { listen: { host: '127.0.0.1', port }, changes: true } };
     const failing = (): Promise<never> => Promise.reject(new Error('<img src=x onerror=alert(1)>'));
-    const functions = new Map([['failing', failing]]);
+    const functions = new Map<string, () => Promise<null>>([
+      ['failing', failing],
+      ['held', () => held],
+    ]);
     node = await startConfiguredNode(config, { log: () => undefined, halted: () => undefined, functions });
     await submit(DEFINITIONS);
     await submit(BAD);
@@ -60,7 +65,7 @@ describe.skipIf(program === undefined)('the page of a node', () => {
     expect(await browser.value('document.images.length')).toBe(0);
     await shown('#tasks').toMatch(/later/);
     await shown('#schedules').toMatch(/report[^]*0 3 \* \* \* \(UTC\)/);
-    await shown('#nodes').toMatch(/this node\s+n1/);
+    await shown('#nodes').toMatch(/this node\s+n1\s+member, leader/);
   });
 
   it('fits a telephone', async () => {
@@ -100,6 +105,34 @@ describe.skipIf(program === undefined)('the page of a node', () => {
     expect(await browser.value("document.querySelector('input').validity.patternMismatch")).toBe(true);
     await type('nothing');
     await shown('#tasks-none').toBe('There are none here.');
+  });
+
+  it('shows what became of the ticks of a schedule', async () => {
+    await submit("tasks: [{ id: annual, schedule: { cron: '0 3 1 1 *' }, run: { function: held } }]");
+    const span = `fromMs=${Date.UTC(2024, 0)}&toMs=${Date.UTC(2024, 1)}`;
+    expect((await fetch(`${origin}/api/v1/schedules/annual/backfill?${span}`, { method: 'POST' })).status).toBe(200);
+    await shown('#schedules').toMatch(/annual/);
+    await browser.value("document.querySelector('#schedules [aria-expanded]').click()");
+    await shown('.ledger').toMatch(/1 Jan, 03:00 +ran/);
+  });
+
+  it('draws a workflow as a graph, which goes on while one looks', async () => {
+    await shown('#live').toBe('· live');
+    await submit(`tasks: [{ id: flow, schedule: now, steps: [
+      { id: last, after: [first, second], run: { function: held } },
+      { id: first, run: { function: held } },
+      { id: second, after: first, run: { function: failing }, retry: { maxAttempts: 1 } }] }]`);
+    await shown('#workflows').toMatch(/running\s+flow\s+0 of 3 steps/);
+    await browser.value("document.querySelector('#workflows summary').click()");
+    await shown('.graph').toMatch(/first\s+running\s+second\s+pending\s+last\s+pending/);
+    const boxes = "[...document.querySelectorAll('.step')].map((step) => step.getBoundingClientRect())";
+    expect(await browser.value(`${boxes}.every(({ top }, n, all) => n === 0 || top > all[n - 1].bottom)`)).toBe(true);
+    await browser.value("document.querySelector('.step').focus()");
+    release(null);
+    await shown('.chosen-step').toMatch(/Step second[^]*<img src=x/);
+    await browser.press('Enter');
+    await shown('.chosen-step').toMatch(/Step first[^]*succeeded/);
+    expect(await browser.value('document.documentElement.scrollWidth')).toBe(400);
   });
 
   it('has broken none of its own rules', () => {

@@ -1,15 +1,15 @@
+import { attemptsOf } from './attempts.js';
 import { button, element, say } from './elements.js';
 import { change, read } from './node-api.js';
-import { duration, fromNow } from './times.js';
+import { runView } from './run-view.js';
+import { fromNow } from './times.js';
 
 /** Of an output, before it is opened. */
 const TAIL_LINES = 5;
 
 /**
  * @typedef {{ executionId: string, task: string, state: string, attempt: number, worker: string, createdMs: number,
- *   dueMs: number | null, endedMs: number | null, reason: string, output: string, times?: number }} TaskRow as the API lists it, perhaps with how many of its task there are
- * @typedef {{ attempt: number, worker: string, startedMs: number, endedMs: number, outcome: string, detail: string }} Attempt
- * @typedef {{ state: string, history: readonly Attempt[], result: unknown }} Execution
+ *   dueMs: number | null, endedMs: number | null, reason: string, output: string, steps?: number, succeeded?: number, times?: number }} TaskRow as the API lists it, perhaps with how many of its task there are
  * @typedef {{ mayChange: () => boolean, act: (what: string, changing: () => Promise<unknown>) => void }} Actions
  */
 
@@ -28,25 +28,13 @@ export function executionRow(actions, withOutput) {
     const said = element('span', 'said');
     const time = element('time');
     summary.append(state, element('span', 'name', task), said, time);
-    const inside = element('div', 'inside');
+    const { inside, show } = insideOf(executionId, actions);
     details.append(summary, inside);
     const tail = element('pre', 'tail');
     row.append(details);
-    let shown = '';
     /** @type {TaskRow | undefined} */
     let current;
-    const open = async () => {
-      const version = `${current?.state} ${current?.attempt}`;
-      if (!details.open || shown === version) return;
-      shown = version;
-      try {
-        const execution = /** @type {Execution} */ (await read(`tasks/${encodeURIComponent(executionId)}`));
-        inside.replaceChildren(...attemptsOf(executionId, execution, actions));
-      } catch (error) {
-        shown = '';
-        inside.replaceChildren(element('p', 'said', /** @type {Error} */ (error).message));
-      }
-    };
+    const open = () => void (details.open && current !== undefined && show(current));
     details.addEventListener('toggle', open);
     const update = (/** @type {TaskRow} */ item) => {
       current = item;
@@ -60,14 +48,15 @@ export function executionRow(actions, withOutput) {
       time.title = time.dateTime;
       say(tail, item.output.trimEnd().split('\n').slice(-TAIL_LINES).join('\n'));
       if (withOutput && item.output.trim() !== '') row.append(tail);
-      void open();
+      open();
     };
     return { row, update };
   };
 }
 
 /** @param {TaskRow} row */
-function saidOf({ state, attempt, worker, reason, times = 1 }) {
+function saidOf({ state, attempt, worker, reason, steps, succeeded, times = 1 }) {
+  if (steps !== undefined) return [`${succeeded} of ${steps} steps`, reason].filter((text) => text !== '').join(' · ');
   const tries = attempt > 1 ? `attempt ${attempt}` : '';
   if (state === 'RUNNING') return `${tries} on ${worker}`.trim();
   const others = times === 1 ? '' : `failed ${times} times`;
@@ -75,36 +64,54 @@ function saidOf({ state, attempt, worker, reason, times = 1 }) {
 }
 
 /**
+ * What a row shows when it is open: attempts, or the graph of a workflow.
+ *
  * @param {string} executionId
- * @param {Execution} execution
  * @param {Actions} actions
- * @returns {readonly Node[]}
  */
-function attemptsOf(executionId, { state, history, result }, { mayChange, act }) {
+function insideOf(executionId, actions) {
+  const [inside, head, body] = [element('div', 'inside'), element('div'), element('div')];
+  inside.append(head, body);
+  let shown = '';
+  /** @type {ReturnType<typeof runView> | undefined} */
+  let run;
+  const versionOf = (/** @type {TaskRow} */ { state, attempt }) => `${state} ${attempt}`;
+  const show = async (/** @type {TaskRow} */ row) => {
+    // The steps of a run go on while its own state stays the same.
+    if (shown === versionOf(row) && !(run !== undefined && row.state === 'RUNNING')) return;
+    try {
+      const execution = await read(`tasks/${encodeURIComponent(executionId)}`);
+      const { steps } = execution.task.executor;
+      if (shown !== versionOf(execution)) {
+        head.replaceChildren(element('p', 'said', executionId), ...buttonsFor(execution, steps !== undefined, actions));
+      }
+      shown = versionOf(execution);
+      if (steps === undefined) return body.replaceChildren(...attemptsOf(execution));
+      if (run === undefined) {
+        run = runView(steps);
+        body.append(...run.parts);
+      }
+      await run.update(execution.steps);
+    } catch (error) {
+      shown = '';
+      head.replaceChildren(element('p', 'said', /** @type {Error} */ (error).message));
+    }
+  };
+  return { inside, show };
+}
+
+/**
+ * @param {{ executionId: string, state: string }} execution
+ * @param {boolean} isRun whether it is one of a workflow
+ * @param {Actions} actions
+ */
+function buttonsFor({ executionId, state }, isRun, { mayChange, act }) {
   const cancel = () => {
     if (confirm(`Cancel ${executionId}? What runs is ended, and may have had its effect.`))
       act(`cancelled ${executionId}`, () => change('tasks', executionId, 'cancel'));
   };
-  const isOpen = state === 'PENDING' || state === 'RUNNING';
-  return [
-    element('p', 'said', executionId),
-    ...(isOpen && mayChange() ? [button('Cancel', cancel)] : []),
-    ...(result === null ? [] : [element('h3', '', 'Result'), element('pre', '', JSON.stringify(result, null, 2))]),
-    ...history.toReversed().flatMap(attemptOf),
-  ];
-}
-
-/**
- * @param {Attempt} attempt
- * @returns {readonly Node[]}
- */
-function attemptOf({ attempt, worker, startedMs, endedMs, outcome, detail }) {
-  const [reason = '', ...written] = detail.split('\n');
-  const what = `Attempt ${attempt} on ${worker}: ${outcome} after ${duration(startedMs, endedMs)}`;
-  const output = written.join('\n').trimEnd();
-  return [
-    element('h3', '', what),
-    ...(reason === '' ? [] : [element('p', 'said', reason)]),
-    ...(output === '' ? [] : [element('pre', '', output)]),
-  ];
+  const retry = () => act(`${executionId} goes on as a new run`, () => change('workflows', executionId, 'retry'));
+  if (!mayChange() || state === 'SUCCEEDED') return [];
+  if (state === 'PENDING' || state === 'RUNNING') return [button('Cancel', cancel)];
+  return isRun ? [button('Retry from what failed', retry)] : [];
 }

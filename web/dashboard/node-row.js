@@ -4,19 +4,40 @@ import { element, say } from './elements.js';
  * @typedef {{ node: string, address: string, state: string }} ClusterNode
  * @typedef {{ worker: string, slots: number, given: number | null }} Worker
  * @typedef {{ node: string, cluster: string, coordinator: string, role: string, version?: number, incarnation: number, plannerToken: number | null,
- *   serves: boolean, advice: string | null, mayChange: boolean, nodes: readonly ClusterNode[], workers: readonly Worker[], waiting: number | null }} Overview
+ *   members?: readonly string[], serves: boolean, advice: string | null, mayChange: boolean, nodes: readonly ClusterNode[], workers: readonly Worker[], waiting: number | null }} Overview
  *   what the API says of a node
- * @typedef {ClusterNode & { work: Worker | undefined }} NodeRow
+ * @typedef {ClusterNode & { work: Worker | undefined, standing: string }} NodeRow
  */
 
 /**
- * The nodes with what they work on.
+ * The nodes with what they are to the cluster, and what they work on.
  *
  * @param {Overview} overview
  * @returns {readonly NodeRow[]}
  */
-export function nodesOf({ nodes, workers }) {
-  return nodes.map((node) => ({ ...node, work: workers.find(({ worker }) => worker === node.node) }));
+export function nodesOf(overview) {
+  return overview.nodes.map((node) => ({
+    ...node,
+    work: overview.workers.find(({ worker }) => worker === node.node),
+    standing: standingOf(node.node, overview),
+  }));
+}
+
+/**
+ * @param {string} name
+ * @param {Overview} overview
+ */
+function standingOf(name, { node, role, members }) {
+  if (members === undefined) return '';
+  if (!members.includes(name)) return 'no member';
+  return name === node && role !== '' ? `member, ${role}` : 'member';
+}
+
+/** @param {Overview} overview */
+export function describeMembers({ nodes, members }) {
+  if (members === undefined) return '';
+  const up = nodes.filter(({ node, state }) => members.includes(node) && state !== 'does not answer');
+  return `Members up: ${up.length} of ${members.length}`;
 }
 
 /** @param {NodeRow} node */
@@ -28,9 +49,10 @@ export function nodeRow({ node }) {
   row.append(state, element('span', 'name', node), said, work);
   const update = (/** @type {NodeRow} */ item) => {
     const isSilent = item.state === 'does not answer';
-    state.className = `state ${isSilent ? 'silent' : 'answers'}`;
-    say(state, isSilent ? 'silent' : item.state);
-    say(said, item.address);
+    const isAbsent = item.state === 'no member';
+    state.className = `state ${isSilent ? 'silent' : isAbsent ? 'quiet' : 'answers'}`;
+    say(state, isSilent ? 'silent' : isAbsent ? 'absent' : item.state);
+    say(said, [item.standing, item.address].filter((text) => text !== '').join(' · '));
     say(work, workOf(item.work));
   };
   return { row, update };

@@ -1,5 +1,5 @@
 import { button, element, say } from './elements.js';
-import { change } from './node-api.js';
+import { change, read } from './node-api.js';
 import { fromNow, onClock } from './times.js';
 
 /**
@@ -22,18 +22,48 @@ export function scheduleRow({ mayChange, act }) {
     });
     const run = button('Run now', () => act(`${task} runs`, () => change('schedules', task, 'run')));
     run.setAttribute('aria-label', `Run now: ${task}`);
-    buttons.append(pause, run);
-    row.append(state, element('span', 'name', task), said, buttons);
+    const { ledger, toggle, show } = ledgerOf(task);
+    buttons.append(pause, run, toggle);
+    row.append(state, element('span', 'name', task), said, buttons, ledger);
     const update = (/** @type {ScheduleRow} */ item) => {
       isPaused = item.isPaused;
       say(state, isPaused ? 'paused' : item.nextMs === null ? 'ended' : fromNow(item.nextMs));
       say(said, saidOf(item));
       say(pause, isPaused ? 'Resume' : 'Pause');
       pause.setAttribute('aria-label', `${pause.textContent}: ${task}`);
-      buttons.hidden = !mayChange();
+      pause.hidden = run.hidden = !mayChange();
+      void show();
     };
     return { row, update };
   };
+}
+
+/**
+ * What became of the last ticks of a schedule, and the button that shows it.
+ *
+ * @param {string} task
+ */
+function ledgerOf(task) {
+  const ledger = element('pre', 'ledger');
+  const show = async () => {
+    toggle.setAttribute('aria-expanded', String(!ledger.hidden));
+    if (!ledger.hidden) say(ledger, await read(`schedules/${task}`).then(ticksOf, ({ message }) => message));
+  };
+  const toggle = button('Ticks', () => {
+    ledger.hidden = !ledger.hidden;
+    void show();
+  });
+  toggle.setAttribute('aria-label', `Ticks: ${task}`);
+  ledger.hidden = true;
+  return { ledger, toggle, show };
+}
+
+/** @param {{ timeZone: string, ticks: readonly { nominalMs: number, outcome: string }[] | null }} schedule */
+function ticksOf({ timeZone, ticks }) {
+  if (ticks === null) return 'The coordinator does not tell the last ticks.';
+  return (
+    ticks.map(({ nominalMs, outcome }) => `${onClock(nominalMs, timeZone)}  ${outcome}`).join('\n') || 'No tick yet.'
+  );
 }
 
 /** @param {ScheduleRow} row */

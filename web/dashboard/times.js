@@ -29,6 +29,7 @@ export function fromNow(atMs, nowMs = Date.now()) {
 export function onClock(atMs, timeZone) {
   /** @type {Intl.DateTimeFormatOptions} */
   const form = { weekday: 'short', day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit', timeZone };
+  if (atMs % 60_000 !== 0) form.second = '2-digit';
   try {
     return new Intl.DateTimeFormat('en-GB', form).format(atMs);
   } catch {

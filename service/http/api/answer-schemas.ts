@@ -22,11 +22,11 @@ const taskFields = {
   reason: z.string(),
   output: z.string(),
 };
-const taskRow = z.strictObject(taskFields) satisfies z.ZodType<TaskRow>;
+export const taskRowAnswer = z.strictObject(taskFields) satisfies z.ZodType<TaskRow>;
 const workflowRow = z.strictObject({ ...taskFields, steps: count, succeeded: count }) satisfies z.ZodType<WorkflowRow>;
 const next = z.string().nullable().describe('the "before" or "after" of the next page; null at the end');
 
-export const taskListAnswer = z.strictObject({ tasks: z.array(taskRow), next }) satisfies z.ZodType<TaskList>;
+export const taskListAnswer = z.strictObject({ tasks: z.array(taskRowAnswer), next }) satisfies z.ZodType<TaskList>;
 export const workflowListAnswer = z.strictObject({
   workflows: z.array(workflowRow),
   next,
@@ -42,6 +42,17 @@ const scheduleRow = z.strictObject({
   lastExecutionId: z.string(),
 }) satisfies z.ZodType<ScheduleRow>;
 export const scheduleListAnswer = z.strictObject({ schedules: z.array(scheduleRow), next });
+export const scheduleAnswer = scheduleRow.extend({
+  definition: z.looseObject({ id: z.string() }),
+  upcomingMs: z.array(ms).describe('its next ticks'),
+  ticks: z
+    .array(z.strictObject({ nominalMs: ms, outcome: z.string(), executionId: z.string() }))
+    .nullable()
+    .describe('what became of its last ticks, the newest first; null where the coordinator cannot tell'),
+});
+export const scheduleDiffAnswer = z.strictObject({
+  changes: z.array(z.strictObject({ taskId: z.string(), change: z.string(), fields: z.array(z.string()) })),
+});
 
 /** An execution has more fields; those of its task are the ones of its definition. */
 export const executionAnswer = z.looseObject({
@@ -51,7 +62,17 @@ export const executionAnswer = z.looseObject({
   attempt: count,
   createdMs: ms,
   finishedMs: ms,
-  history: z.array(z.looseObject({ attempt: count, outcome: z.string(), detail: z.string() })),
+  result: z.unknown().describe('what the work has answered; null for nothing'),
+  history: z.array(
+    z.looseObject({
+      attempt: count,
+      worker: z.string(),
+      startedMs: ms,
+      endedMs: ms,
+      outcome: z.string(),
+      detail: z.string(),
+    }),
+  ),
 });
 export const runAnswer = executionAnswer.extend({
   steps: z.array(z.looseObject({ id: z.string(), state: z.string(), executionId: z.string(), reason: z.string() })),
@@ -79,6 +100,9 @@ export const overviewAnswer = z.strictObject({
   waiting: count.nullable(),
   mayChange: z.boolean(),
 }) satisfies z.ZodType<NodeOverview>;
+
+export const membersAnswer = z.strictObject({ members: z.array(z.string()) });
+export const membersChangedAnswer = z.strictObject({ type: z.literal('members-changed'), voters: z.array(z.string()) });
 
 export const acceptedAnswer = z.strictObject({
   type: z.literal('accepted'),

@@ -1,21 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { createCalendar } from '../../../runtime/node/index.js';
 import {
   ID_FORM,
   isSubmissionKey,
   isTaskId,
   KEY_FORM,
-  readDefinitions,
   type SchedulerAnswer,
   type SchedulerRequest,
   type TaskDefinition,
 } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/store/keys.js';
-import { parseSource } from '../../files/source-text.js';
-import { FileFaultsError } from '../../files/yaml-text.js';
-import type { SchedulerClient } from '../../scheduler/scheduler-client.js';
+import type { SchedulerClient, SchedulerReply } from '../../scheduler/scheduler-client.js';
 import { submitTogether } from '../../scheduler/submit-together.js';
+import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonPage, plainText, type Asked, type Page } from '../route.js';
 import { answerPage, failurePage } from './answer-page.js';
 import {
@@ -34,18 +31,31 @@ const pastMs = z.coerce.number<string>().int().min(0).describe('milliseconds sin
 const spanQuery = z.strictObject({ fromMs: pastMs, toMs: pastMs });
 
 /** What can be changed through a node: submissions, cancellations, schedules, and runs of workflows. */
-export function changingRoutes(client: () => SchedulerClient): readonly DescribedRoute[] {
+export function changingRoutes(
+  client: () => SchedulerClient,
+  definitions: DefinitionsReader,
+): readonly DescribedRoute[] {
   return [
     describedRoute(
       'change',
       'tasks',
-      { summary: 'Submit definitions', query: submitQuery, definitions: 'needed', answer: submittedAnswer },
-      (asked, query) => submit(client(), asked, query.submission),
+      {
+        name: 'submitTasks',
+        summary: 'Submit definitions',
+        query: submitQuery,
+        definitions: 'needed',
+        answer: submittedAnswer,
+      },
+      (asked, query) => submit(client(), definitions, asked, query.submission),
     ),
     describedRoute(
       'change',
       'tasks/{id}/cancel',
-      { summary: 'Cancel an execution, or a run of a workflow with its steps', answer: cancelledAnswer },
+      {
+        name: 'cancelTask',
+        summary: 'Cancel an execution, or a run of a workflow with its steps',
+        answer: cancelledAnswer,
+      },
       ({ named: { id = '' } }) =>
         answerPage(client(), { type: 'cancel', executionId: id }, (answer) =>
           answer.type === 'not-cancelled'
@@ -57,12 +67,13 @@ export function changingRoutes(client: () => SchedulerClient): readonly Describe
       'change',
       'workflows/{id}/retry',
       {
+        name: 'retryWorkflow',
         summary:
           'Let a run that has failed go on from there, as a run of its own; of the workflow as it is mended, where that is sent',
         definitions: 'optional',
         answer: acceptedAnswer,
       },
-      (asked) => retry(client(), asked),
+      (asked) => retry(client(), definitions, asked),
     ),
     ...scheduleRoutes(client),
   ];
@@ -71,13 +82,18 @@ export function changingRoutes(client: () => SchedulerClient): readonly Describe
 function scheduleRoutes(client: () => SchedulerClient): readonly DescribedRoute[] {
   const ofSchedule = <Query extends z.ZodObject>(
     verb: string,
-    description: Description<Query>,
+    description: Omit<Description<Query>, 'name'>,
     ask: (taskId: string, query: z.infer<Query>) => SchedulerRequest,
   ): DescribedRoute =>
-    describedRoute('change', `schedules/{task}/${verb}`, description, ({ named: { task = '' } }, query) => {
-      if (!isTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
-      return answerPage(client(), ask(task, query), (answer) => schedulePage(task, answer));
-    });
+    describedRoute(
+      'change',
+      `schedules/{task}/${verb}`,
+      { name: `${verb}Schedule`, ...description },
+      ({ named: { task = '' } }, query) => {
+        if (!isTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
+        return answerPage(client(), ask(task, query), (answer) => schedulePage(task, answer));
+      },
+    );
   const summaries = { pause: 'Pause a schedule', resume: 'Resume a schedule', remove: 'Remove a schedule' };
   return [
     ...(['pause', 'resume', 'remove'] as const).map((change) =>
@@ -103,8 +119,12 @@ function schedulePage(task: string, answer: SchedulerAnswer): Page {
 }
 
 /** Lets a run go on, of the same workflow or of that which the definitions in the request have under its name. */
-function retry(client: SchedulerClient, { named: { id = '' }, body, type }: Asked): Promise<Page> | Page {
-  const tasks = body.trim() === '' ? [] : definitionsIn(body, type);
+async function retry(
+  client: SchedulerClient,
+  definitions: DefinitionsReader,
+  { named: { id = '' }, body, type }: Asked,
+): Promise<Page> {
+  const tasks = body.trim() === '' ? [] : await definitions.read({ body, type });
   if ('status' in tasks) return tasks;
   const taskId = taskIdOf(id);
   const mended = tasks.find((task) => task.id === taskId);
@@ -120,32 +140,30 @@ function retry(client: SchedulerClient, { named: { id = '' }, body, type }: Aske
 /** Submits what a definitions file would hold. */
 async function submit(
   client: SchedulerClient,
-  { body, type }: Asked,
+  definitions: DefinitionsReader,
+  asked: Asked,
   submissionId: string = randomUUID(),
 ): Promise<Page> {
-  const tasks = definitionsIn(body, type);
+  const tasks = await definitions.read(asked);
   if ('status' in tasks) return tasks;
   const replies = await submitTogether(tasks, (task) => client.ask({ type: 'submit', submissionId, task }));
+  return {
+    ...submittedPage(tasks, replies),
+    about: { submission: submissionId, tasks: tasks.map(({ id }) => id).join() },
+  };
+}
+
+function submittedPage(tasks: readonly TaskDefinition[], replies: readonly SchedulerReply[]): Page {
   const accepted: SchedulerAnswer[] = [];
   const refused: string[] = [];
   for (const [n, reply] of replies.entries()) {
-    if (!reply.ok) return failurePage(reply);
+    // One task that was certainly not taken says nothing of the others.
+    if (!reply.ok)
+      return failurePage({ ...reply, mayHaveHappened: replies.some((other) => other.ok || other.mayHaveHappened) });
     const { result } = reply;
     if (result.type === 'rejected') refused.push(`${tasks[n]?.id}: ${result.reason}`);
     else accepted.push(result);
   }
   if (refused.length === 0) return jsonPage({ accepted });
   return plainText(409, [...refused, `${accepted.length} others were accepted`].join('\n'));
-}
-
-function definitionsIn(body: string, type: string): readonly TaskDefinition[] | Page {
-  const name = /json/i.test(type) ? 'definitions.json' : 'definitions.yaml';
-  try {
-    const { tasks, faults } = readDefinitions(name, parseSource(name, body), createCalendar());
-    if (faults.length === 0) return tasks;
-    throw new FileFaultsError(faults);
-  } catch (error) {
-    if (error instanceof FileFaultsError) return plainText(400, error.message);
-    throw error;
-  }
 }

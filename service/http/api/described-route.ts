@@ -2,15 +2,17 @@ import { z } from 'zod';
 import { issueMessage } from '../../files/issue-message.js';
 import { plainText, type Asked, type Page, type Purpose, type Route } from '../route.js';
 
-/** What a route of the API takes and gives: requests are checked by it, and the OpenAPI document is made of it. */
-export type Description<Query extends z.ZodObject = z.ZodObject> = {
+/** What a route of the API takes and gives: requests are checked by it, and the OpenAPI document and the gRPC service are made of it. */
+export type Description<Query extends z.ZodObject = z.ZodObject> = Pick<Route, 'role' | 'isEndless'> & {
+  /** Of its method in generated clients, such as `listTasks`. */
+  readonly name: string;
   readonly summary: string;
   /** What may stand behind the path; nothing where it is absent. */
   readonly query?: Query;
   /** Whether the body is a definitions file, and whether there must be one. */
   readonly definitions?: 'needed' | 'optional';
-  /** The answer where all is well. */
-  readonly answer: z.ZodType;
+  /** The answer where all is well; of an endless route, each event. */
+  readonly answer: z.ZodType | 'bytes';
 };
 
 export type DescribedRoute = Route & { readonly description: Description };
@@ -29,12 +31,21 @@ export function describedRoute<Query extends z.ZodObject = typeof NO_QUERY>(
     path: `/api/v1/${path}`,
     purpose,
     description,
-    answer(asked) {
+    role: description.role,
+    isEndless: description.isEndless,
+    async answer(asked) {
       const given = Object.fromEntries(asked.query);
       const read = schema.safeParse(given);
-      return read.success ? answer(asked, read.data) : plainText(400, faultOf(read.error, given));
+      if (!read.success) return plainText(400, faultOf(read.error, given));
+      const page = await answer(asked, read.data);
+      return { ...page, about: { ...given, ...page.about } };
     },
   };
+}
+
+/** The names that stand in braces in a path. */
+export function namesInPath(path: string): readonly string[] {
+  return [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
 }
 
 function faultOf({ issues: [issue] }: z.ZodError, given: Readonly<Record<string, string>>): string {

@@ -27,7 +27,7 @@ export type WorkflowList = { readonly workflows: readonly WorkflowRow[]; readonl
 type Found = { readonly found: readonly Execution[]; readonly next: string | null };
 
 /**
- * So many that have ended are looked through for those in one state: whoever looks for the few that failed must not
+ * So many that have ended are looked through for those in one state, or for workflows: whoever looks for the few that failed must not
  * make the node read its whole history. The list goes on from there.
  */
 const LOOKED_THROUGH = 500;
@@ -80,14 +80,15 @@ async function ended(
 ): Page {
   const reply = await client.ask({
     type: 'list',
-    limit: state === undefined ? limit : LOOKED_THROUGH,
+    limit: state === undefined && workflows === undefined ? limit : LOOKED_THROUGH,
     before: before === undefined ? NEWEST : placeIn(before),
-    ...(workflows === undefined ? {} : { workflows }),
     ...(task === undefined ? {} : { task }),
   });
   if (!reply.ok) return reply;
   const { done, next } = reply.result as Extract<typeof reply.result, { type: 'listed' }>;
-  const found = done.filter((execution) => state === undefined || execution.state === state);
+  const found = done
+    .filter((execution) => state === undefined || execution.state === state)
+    .filter((execution) => workflows === undefined || execution.task.executor.kind === 'workflow');
   const last: Execution | undefined = found.length > limit ? found[limit - 1] : undefined;
   const rest = last === undefined ? next : placeInList(last);
   return { found: found.slice(0, limit), next: rest === undefined ? null : textOf(rest) };

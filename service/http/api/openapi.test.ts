@@ -64,10 +64,20 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
     'post /api/v1/schedules/{task}/backfill',
     `schedules/report/backfill?fromMs=${Date.now() - 3 * DAY_MS}&toMs=${Date.now()}`,
   ],
+  ['get /api/v1/schedules/{task}', 'schedules/report?count=3'],
+  ['post /api/v1/schedules/diff', 'schedules/diff', TASKS.replace('0 3', '0 4')],
+  ['get /api/v1/members', 'members'],
   ['post /api/v1/schedules/{task}/remove', 'schedules/report/remove'],
   ['get /api/v1/workflows', 'workflows?state=failed'],
   ['get /api/v1/workflows/{id}', 'workflows/flow=s'],
   ['post /api/v1/workflows/{id}/retry', 'workflows/flow=s/retry', TASKS],
+];
+
+/** These answer with no JSON, or need several nodes, and have tests of their own. */
+const TRIED_ELSEWHERE = [
+  'get /api/v1/changes',
+  'post /api/v1/backup',
+  ...['add', 'remove', 'replace'].map((verb) => `post /api/v1/members/{node}/${verb}`),
 ];
 
 async function ask(method: string, path: string, body = ''): Promise<Response> {
@@ -83,9 +93,11 @@ it('the document has every route of the API, and no other', async () => {
   const operations = Object.entries(document.paths).flatMap(([path, byMethod]) =>
     Object.keys(byMethod).map((method) => `${method} ${path}`),
   );
-  expect(operations.sort()).toEqual(ASKED.map(([operation]) => operation).sort());
+  expect(operations.sort()).toEqual([...ASKED.map(([operation]) => operation), ...TRIED_ELSEWHERE].sort());
   const served = (await (await fetch(`${origin}/nothing`)).text()).match(/\/api\/v1\/[^,\s]+/g);
-  expect([...new Set(served)].sort()).toEqual([...Object.keys(document.paths), '/api/v1/openapi.json'].sort());
+  expect([...new Set(served)].sort()).toEqual(
+    [...Object.keys(document.paths), '/api/v1/openapi.json', '/api/v1/orrery.proto'].sort(),
+  );
 });
 
 it('each route takes what the document says, and answers so', async () => {

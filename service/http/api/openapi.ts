@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { jsonPage, type Page, type Route } from '../route.js';
-import type { DescribedRoute, Description } from './described-route.js';
+import { BYTES_TYPE, EVENTS_TYPE, jsonPage, roleFor, type Page, type Route } from '../route.js';
+import { namesInPath, type DescribedRoute, type Description } from './described-route.js';
 
 type Plain = Readonly<Record<string, unknown>>;
 
@@ -18,7 +18,7 @@ export function openApiDocument(routes: readonly DescribedRoute[]): Plain & { re
   const paths: Record<string, Record<string, unknown>> = {};
   for (const route of routes) {
     const method = route.purpose === 'change' ? 'post' : 'get';
-    paths[route.path] = { ...paths[route.path], [method]: operationOf(route, method) };
+    paths[route.path] = { ...paths[route.path], [method]: operationOf(route) };
   }
   return {
     openapi: '3.1.0',
@@ -31,25 +31,33 @@ export function openApiDocument(routes: readonly DescribedRoute[]): Plain & { re
   };
 }
 
-function operationOf({ path, description }: DescribedRoute, method: string): Plain {
-  const { summary, definitions, answer } = description;
-  const words = path.replace('/api/v1/', '').split(/[/{}]+/);
-  const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => {
+function operationOf(route: DescribedRoute): Plain {
+  const { path, description } = route;
+  const { summary, definitions } = description;
+  const inPath = namesInPath(path).map((name) => {
     return { name, in: 'path', required: true, schema: { type: 'string' } };
   });
   return {
-    operationId: [method, ...words.filter((word) => word !== '')].join('-'),
+    operationId: description.name,
     summary,
+    description: `Needs the role ${roleFor(route)}.`,
     parameters: [...inPath, ...inQuery(description)],
     ...(definitions === undefined ? {} : { requestBody: bodyOf(definitions === 'needed') }),
     responses: {
-      200: { description: 'done', content: { 'application/json': { schema: schemaOf(answer) } } },
+      200: { description: 'done', content: contentOf(description) },
       default: {
         description: 'what is wrong, and what to do',
         content: { 'text/plain': { schema: { type: 'string' } } },
       },
     },
   };
+}
+
+function contentOf({ answer, isEndless }: Description): Plain {
+  if (answer === 'bytes') return { [BYTES_TYPE]: { schema: { type: 'string', format: 'binary' } } };
+  if (isEndless !== true) return { 'application/json': { schema: schemaOf(answer) } };
+  // OpenAPI 3.1 cannot describe the events of a stream.
+  return { [EVENTS_TYPE]: { schema: { type: 'string' }, 'x-event-data': schemaOf(answer) } };
 }
 
 function inQuery({ query }: Description): readonly Plain[] {
@@ -60,10 +68,14 @@ function inQuery({ query }: Description): readonly Plain[] {
   });
 }
 
-/** Definitions have a form of their own, in either notation. */
+/** Definitions have a form of their own, and only JSON is listed: generators know no YAML. */
 function bodyOf(required: boolean): Plain {
   const json = { schema: { type: 'object', properties: { tasks: { type: 'array', items: { type: 'object' } } } } };
-  return { required, content: { 'application/json': json, 'application/yaml': { schema: { type: 'string' } } } };
+  return {
+    required,
+    description: 'A definitions file; application/yaml is taken too.',
+    content: { 'application/json': json },
+  };
 }
 
 function schemaOf(type: z.ZodType): Plain {

@@ -1,20 +1,13 @@
-import { z } from 'zod';
-import { ID_FORM, isTaskId, type Execution, type SchedulerAnswer } from '../../../scheduler/index.js';
+import type { Execution } from '../../../scheduler/index.js';
+import { stepsOf } from '../../scheduler/shown-steps.js';
 import type { SchedulerClient } from '../../scheduler/scheduler-client.js';
+import { includesRole } from '../access/roles.js';
 import { jsonPage, plainText, type Page } from '../route.js';
 import { answerPage, failurePage } from './answer-page.js';
-import {
-  executionAnswer,
-  overviewAnswer,
-  runAnswer,
-  scheduleListAnswer,
-  taskListAnswer,
-  workflowListAnswer,
-} from './answer-schemas.js';
+import { executionAnswer, overviewAnswer, runAnswer, taskListAnswer, workflowListAnswer } from './answer-schemas.js';
 import { describedRoute, type DescribedRoute } from './described-route.js';
 import { findExecutions, listQuery } from './list-tasks.js';
 import type { NodeOverview } from './node-overview.js';
-import { scheduleRow } from './schedule-rows.js';
 import { sharedAnswers } from './shared-answers.js';
 import { taskRow, workflowRow } from './task-rows.js';
 
@@ -24,24 +17,24 @@ export type ApiSource = {
   overview(): Promise<NodeOverview>;
 };
 
-const schedulesQuery = z.strictObject({
-  limit: z.coerce.number<string>().int().min(1).max(200).default(50),
-  after: z.string().refine(isTaskId, ID_FORM).optional(),
-});
-
 /** What can be read of a node: the verbs of the command line, as JSON. */
 export function readingRoutes({ client, overview }: ApiSource): readonly DescribedRoute[] {
   const routes: readonly DescribedRoute[] = [
     describedRoute(
       'read',
       'status',
-      { summary: 'What the node is, and what is wrong', answer: overviewAnswer },
-      async () => jsonPage(await overview()),
+      { name: 'showStatus', summary: 'What the node is, and what is wrong', role: 'monitor', answer: overviewAnswer },
+      async ({ caller }) => jsonPage({ ...(await overview()), mayChange: includesRole(caller.role, 'operator') }),
     ),
     describedRoute(
       'read',
       'tasks',
-      { summary: 'Executions: what runs, what waits, what has ended', query: listQuery, answer: taskListAnswer },
+      {
+        name: 'listTasks',
+        summary: 'Executions: what runs, what waits, what has ended',
+        query: listQuery,
+        answer: taskListAnswer,
+      },
       async (_, query) => {
         const list = await findExecutions(client(), query);
         return 'ok' in list ? failurePage(list) : jsonPage({ tasks: list.found.map(taskRow), next: list.next });
@@ -50,13 +43,13 @@ export function readingRoutes({ client, overview }: ApiSource): readonly Describ
     describedRoute(
       'read',
       'tasks/{id}',
-      { summary: 'An execution with all its attempts', answer: executionAnswer },
+      { name: 'showTask', summary: 'An execution with all its attempts', answer: executionAnswer },
       ({ named: { id = '' } }) => shownExecution(client(), id, () => true),
     ),
     describedRoute(
       'read',
       'workflows',
-      { summary: 'Runs of workflows', query: listQuery, answer: workflowListAnswer },
+      { name: 'listWorkflows', summary: 'Runs of workflows', query: listQuery, answer: workflowListAnswer },
       async (_, query) => {
         const list = await findExecutions(client(), { ...query, workflows: true });
         return 'ok' in list ? failurePage(list) : jsonPage({ workflows: list.found.map(workflowRow), next: list.next });
@@ -65,20 +58,8 @@ export function readingRoutes({ client, overview }: ApiSource): readonly Describ
     describedRoute(
       'read',
       'workflows/{id}',
-      { summary: 'A run of a workflow with its steps', answer: runAnswer },
+      { name: 'showWorkflow', summary: 'A run of a workflow with its steps', answer: runAnswer },
       ({ named: { id = '' } }) => shownExecution(client(), id, ({ task }) => task.executor.kind === 'workflow'),
-    ),
-    describedRoute(
-      'read',
-      'schedules',
-      { summary: 'Schedules with their next and last ticks', query: schedulesQuery, answer: scheduleListAnswer },
-      (_, { limit, after }) => {
-        const request = { type: 'schedules', limit, ...(after === undefined ? {} : { after }) } as const;
-        return answerPage(client(), request, (answer) => {
-          const { schedules, next = null } = answer as Extract<SchedulerAnswer, { type: 'schedules' }>;
-          return jsonPage({ schedules: schedules.map(scheduleRow), next });
-        });
-      },
     ),
   ];
   return routes.map((route) => sharedAnswers(route));
@@ -89,6 +70,8 @@ function shownExecution(client: SchedulerClient, id: string, isMeant: (found: Ex
     const execution = answer.type === 'shown' ? answer.execution : null;
     if (execution === null) return plainText(404, `there is no execution ${id}`);
     if (!isMeant(execution)) return plainText(404, `${id} is no run of a workflow; see /api/v1/tasks/${id}`);
-    return jsonPage(execution.task.executor.kind === 'workflow' ? { steps: [], ...execution } : execution);
+    return jsonPage(
+      execution.task.executor.kind === 'workflow' ? { ...execution, steps: stepsOf(execution) } : execution,
+    );
   });
 }

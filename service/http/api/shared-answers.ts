@@ -10,7 +10,7 @@ export function sharedAnswers<R extends Route>(route: R): R {
   return {
     ...route,
     answer(asked) {
-      const question = JSON.stringify([asked.named, String(asked.query)]);
+      const question = JSON.stringify([asked.named, String(asked.query), asked.caller.role]);
       const known = shared.get(question);
       if (known !== undefined) return known;
       const page = Promise.resolve(route.answer(asked));

@@ -21,11 +21,15 @@ export class ControlError extends Error {
 }
 
 /** Answers carry whole lists; nothing that a node says is longer. */
-const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
+export const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
 /** A backup, and a member that catches up, take as long as they need; where the node dies, its connection ends. */
 const OPERATION_TIMEOUT_MS = 3_600_000;
 const OPERATIONS: ReadonlySet<ControlQuestion['verb']> = new Set(['backup', 'change-members']);
+
+export function timeoutMsOf(verb: ControlQuestion['verb']): number {
+  return OPERATIONS.has(verb) ? OPERATION_TIMEOUT_MS : REQUEST_TIMEOUT_MS + 2000;
+}
 
 /** Speaks with the node whose data directory this is. */
 export class ControlClient {
@@ -70,7 +74,7 @@ export class ControlClient {
     return new Promise((resolve, reject) => {
       const timeout = setTimeout(
         () => this.#settle(id, (waiting) => waiting.reject(new ControlError('the node does not answer', true))),
-        OPERATIONS.has(question.verb) ? OPERATION_TIMEOUT_MS : REQUEST_TIMEOUT_MS + 2000,
+        timeoutMsOf(question.verb),
       );
       const over = <T>(settle: (value: T) => void): ((value: T) => void) => {
         return (value) => {

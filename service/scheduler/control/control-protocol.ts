@@ -5,6 +5,8 @@ import { isNodeId } from '../../../runtime/address.js';
 import { SCHEDULE_CHANGES, type SchedulerAnswer } from '../../../scheduler/api/messages.js';
 import { ID_FORM, isTaskId, taskDefinitionType, type TaskDefinition } from '../../../scheduler/index.js';
 import { EXECUTION_STATES } from '../../../scheduler/store/records.js';
+import { issueMessage } from '../../files/issue-message.js';
+import type { Role } from '../../http/access/roles.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { RequestFailure } from '../scheduler-client.js';
 
@@ -23,8 +25,8 @@ const task = z.custom<TaskDefinition>((value) => taskDefinitionType.check(value,
   error: ({ input }) => taskDefinitionType.check(input, 'task') ?? 'not a task',
 });
 
-const nodeName = z.string().refine(isNodeId, 'no name of a node');
-const taskId = z.string().refine(isTaskId, ID_FORM);
+export const nodeName = z.string().refine(isNodeId, 'no name of a node');
+export const taskId = z.string().refine(isTaskId, ID_FORM);
 const id = z.union([z.int(), z.string().max(100)]);
 
 export const controlRequest = z.discriminatedUnion('verb', [
@@ -67,6 +69,25 @@ export const controlRequest = z.discriminatedUnion('verb', [
 ]);
 export type ControlRequest = z.infer<typeof controlRequest>;
 
+/** From another machine a request is posted to this path, followed by its verb. */
+export const REMOTE_PATH = '/control/v1/';
+
+/** The role that a verb needs from another machine. It is null for one that names a file of the node: only the socket takes those. */
+export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>> = Object.freeze({
+  status: 'monitor',
+  show: 'reader',
+  list: 'reader',
+  schedules: 'reader',
+  submit: 'operator',
+  cancel: 'operator',
+  'change-schedule': 'operator',
+  'backfill-schedule': 'operator',
+  'run-schedule': 'operator',
+  'retry-run': 'operator',
+  'change-members': 'admin',
+  backup: null,
+});
+
 /** A request without its id, which the client gives. */
 export type ControlQuestion = ControlRequest extends infer R
   ? R extends ControlRequest
@@ -80,9 +101,33 @@ export type ControlResult =
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
   | { readonly type: 'backed-up'; readonly file: string };
 
-export type ControlAnswer = { readonly id: number | string | null } & (
-  { readonly ok: true; readonly result: ControlResult } | RequestFailure
-);
+export type ControlReply = { readonly ok: true; readonly result: ControlResult } | RequestFailure;
+export type ControlAnswer = { readonly id: number | string | null } & ControlReply;
+
+export function parseRequest(
+  line: string,
+): ControlRequest | { readonly id: number | string | null; readonly fault: string } {
+  let value: unknown;
+  try {
+    value = JSON.parse(line);
+  } catch {
+    return { id: null, fault: 'not JSON; send one JSON document on a line' };
+  }
+  const parsed = controlRequest.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const given = (value as { id?: unknown } | null)?.id;
+  const id = typeof given === 'number' || typeof given === 'string' ? given : null;
+  const [issue] = parsed.error.issues;
+  if (issue === undefined) throw new TypeError('what was refused has an issue');
+  return {
+    id,
+    fault: `${issue.path.join('.') || 'request'}: ${issueMessage(issue, { found: foundAt(value, issue.path) })}`,
+  };
+}
+
+function foundAt(value: unknown, path: readonly PropertyKey[]): unknown {
+  return path.reduce<unknown>((found, part) => (found as Record<PropertyKey, unknown> | null)?.[part], value);
+}
 
 /** Cuts what comes over a connection into lines, within a limit. */
 export class LineReader {

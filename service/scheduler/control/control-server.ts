@@ -2,26 +2,19 @@ import { existsSync, unlinkSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { NodeSetupError, type RunningNode } from '../../../runtime/node/index.js';
-import type { SchedulerRequest } from '../../../scheduler/api/messages.js';
-import { issueMessage } from '../../files/issue-message.js';
-import { changeMembers, UnsettledChange } from '../../node/member-changes.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { NodePart } from '../../node/part.js';
-import { takeBackup } from '../../backup/take-backup.js';
-import { SchedulerClient } from '../scheduler-client.js';
 import {
   CONTROL_SOCKET,
-  controlRequest,
   LineReader,
   LineWriter,
   MAX_CONNECTIONS,
   MAX_LINE_BYTES,
   MAX_REQUESTS_UNDER_WAY,
+  parseRequest,
   type ControlAnswer,
-  type ControlQuestion,
-  type ControlRequest,
-  type ControlResult,
 } from './control-protocol.js';
+import { ControlVerbs } from './control-verbs.js';
 
 /** The longest path that a socket can have on all systems. */
 const MAX_SOCKET_PATH_BYTES = 103;
@@ -83,7 +76,7 @@ export class ControlServer implements NodePart {
   }
 
   #accept(socket: Socket, node: RunningNode): void {
-    const session = new ControlSession(socket, node, this.status, this.findOutage);
+    const session = new ControlSession(socket, new ControlVerbs(node, this.status, this.findOutage));
     this.#sockets.add(socket);
     socket.on('error', () => undefined);
     socket.on('close', () => {
@@ -101,20 +94,14 @@ export function controlPath(directory: string): string {
   );
 }
 
-type Operation = Extract<ControlQuestion, { verb: 'backup' | 'change-members' }>;
-
 /** One connection of the command line. */
 class ControlSession {
-  readonly #scheduler: SchedulerClient;
   readonly #writer: LineWriter;
 
   constructor(
     private readonly socket: Socket,
-    private readonly node: RunningNode,
-    private readonly status: () => NodeStatus,
-    private readonly findOutage: () => string | undefined,
+    private readonly verbs: ControlVerbs,
   ) {
-    this.#scheduler = new SchedulerClient(node, findOutage);
     this.#writer = new LineWriter(socket);
     const reader = new LineReader(MAX_LINE_BYTES, (line) => void this.#serve(line));
     socket.on('data', (chunk) => {
@@ -126,46 +113,21 @@ class ControlSession {
   }
 
   close(): void {
-    this.#scheduler.close();
+    this.verbs.close();
   }
 
   async #serve(line: string): Promise<void> {
     const request = parseRequest(line);
     if ('fault' in request) return this.#refuse(request.id, request.fault);
-    const { id, verb: type, ...fields } = request;
-    if (type === 'status') {
-      return this.#write({ id, ok: true, result: { type: 'status', ...this.status() } });
-    }
-    if (type === 'backup' || type === 'change-members') return this.#operate(id, request);
-    if (this.#scheduler.waitingCount >= MAX_REQUESTS_UNDER_WAY) {
+    const { id, ...question } = request;
+    if (question.verb !== 'status' && this.verbs.scheduler.waitingCount >= MAX_REQUESTS_UNDER_WAY) {
       return this.#refuse(id, `${MAX_REQUESTS_UNDER_WAY} requests wait already; wait for their answers`);
     }
-    this.#write({ id, ...(await this.#scheduler.ask({ type, ...fields } as SchedulerRequest)) });
+    this.#write({ id, ...(await this.verbs.ask(question)) });
   }
 
-  /** What concerns the cluster as a whole, and takes its time. */
-  async #operate(id: number | string, question: Operation): Promise<void> {
-    const outage = this.findOutage();
-    if (outage !== undefined) return this.#refuse(id, outage);
-    try {
-      this.#write({ id, ok: true, result: await this.#carryOut(question) });
-    } catch (error) {
-      this.#refuse(id, (error as Error).message, error instanceof UnsettledChange);
-    }
-  }
-
-  async #carryOut(question: Operation): Promise<ControlResult> {
-    if (question.verb === 'backup') {
-      await takeBackup(this.node, question.file);
-      return { type: 'backed-up', file: question.file };
-    }
-    const { members } = this.status();
-    if (members === undefined) throw new Error('only a cluster that is coordinated by raft changes its members so');
-    return { type: 'members-changed', voters: await changeMembers(this.node, members, question) };
-  }
-
-  #refuse(id: number | string | null, error: string, mayHaveHappened = false): void {
-    this.#write({ id, ok: false, error, mayHaveHappened });
+  #refuse(id: number | string | null, error: string): void {
+    this.#write({ id, ok: false, error, mayHaveHappened: false });
   }
 
   #write(answer: ControlAnswer): void {
@@ -174,27 +136,4 @@ class ControlSession {
     // A client that asks and does not read is let go.
     if (this.#writer.waitingBytes > 16 * MAX_LINE_BYTES) this.socket.destroy();
   }
-}
-
-function parseRequest(line: string): ControlRequest | { readonly id: number | string | null; readonly fault: string } {
-  let value: unknown;
-  try {
-    value = JSON.parse(line);
-  } catch {
-    return { id: null, fault: 'not JSON; send one JSON document on a line' };
-  }
-  const parsed = controlRequest.safeParse(value);
-  if (parsed.success) return parsed.data;
-  const given = (value as { id?: unknown } | null)?.id;
-  const id = typeof given === 'number' || typeof given === 'string' ? given : null;
-  const [issue] = parsed.error.issues;
-  if (issue === undefined) throw new TypeError('what was refused has an issue');
-  return {
-    id,
-    fault: `${issue.path.join('.') || 'request'}: ${issueMessage(issue, { found: foundAt(value, issue.path) })}`,
-  };
-}
-
-function foundAt(value: unknown, path: readonly PropertyKey[]): unknown {
-  return path.reduce<unknown>((found, part) => (found as Record<PropertyKey, unknown> | null)?.[part], value);
 }

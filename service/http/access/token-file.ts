@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { NodeSetupError } from '../../runtime/node/index.js';
+import { NodeSetupError } from '../../../runtime/node/index.js';
 
 /** Nobody guesses one of this length. */
 const MIN_TOKEN_LENGTH = 20;

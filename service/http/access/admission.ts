@@ -1,44 +1,56 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import { findInsecurity } from '../../runtime/node/index.js';
-import { plainText, type Page, type Purpose } from './route.js';
+import { findInsecurity } from '../../../runtime/node/index.js';
+import { plainText, roleFor, type Page, type Route } from '../route.js';
+import { includesRole, type Caller } from './roles.js';
+import type { Tokens } from './tokens.js';
 
 /** Who may do what at an address. */
 export type AccessRules = {
   /** The address that is listened at. */
   readonly host: string;
-  /** Whoever shows it may do everything. Without one only this machine is served. */
-  readonly token?: string;
+  /** Without them only this machine is served. */
+  readonly tokens?: Pick<Tokens, 'callerOf'> | undefined;
   /** Whether everybody on this machine may change things, where there is no token. */
   readonly changes: boolean;
 };
 
+const NO_TOKEN = 'show a token of this node: "authorization: Bearer TOKEN", or as a password';
+const WRONG_TOKEN = 'this token is unknown here or has expired; "orrery token list" at the node shows its tokens';
+
 /** The media types in which changes are asked for. No form of a page can send them. */
 const CHANGING_TYPES: ReadonlySet<string> = new Set(['application/json', 'application/yaml']);
 
-/** Why a request is not served, as the page that says so; undefined where it is. */
-export function refusalOf(rules: AccessRules, purpose: Purpose, headers: IncomingHttpHeaders): Page | undefined {
-  if (purpose === 'health') return undefined;
-  return (
-    findStranger(rules, headers) ?? (purpose === 'change' ? (findForeignPage(headers) ?? findReader(rules)) : undefined)
-  );
-}
-
-function findStranger(
-  { host, token }: AccessRules,
+/** Who makes a request, or the page that turns a stranger away. */
+export function identify(
+  { host, tokens, changes }: AccessRules,
   { authorization, host: asked }: IncomingHttpHeaders,
-): Page | undefined {
-  if (token !== undefined) {
-    if (isSame(tokenIn(authorization), token)) return undefined;
-    const page = plainText(401, 'show the token of this node: "authorization: Bearer TOKEN", or as a password');
+): Caller | Page {
+  if (tokens !== undefined) {
+    const caller = tokens.callerOf(tokenIn(authorization));
+    if (caller !== undefined) return caller;
+    const page = plainText(401, authorization === undefined ? NO_TOKEN : WRONG_TOKEN);
     return { ...page, headers: { 'www-authenticate': 'Basic realm="orrery", charset="UTF-8"' } };
   }
   if (!isOfThisMachine(host)) {
-    return plainText(403, 'only /health/live and /health/ready are served here; for the rest name an "http.tokenFile"');
+    return plainText(403, 'only /health/live and /health/ready are served here; for the rest configure "http.tokens"');
   }
   // Names of other sites can be made to lead here, and their pages would then read what this machine alone may.
-  if (isOfThisMachine(hostNameIn(asked))) return undefined;
+  if (isOfThisMachine(hostNameIn(asked))) return { name: '(this machine)', role: changes ? 'operator' : 'reader' };
   return plainText(403, 'without a token this node is asked by the address of its own machine, such as 127.0.0.1');
+}
+
+/** Why a caller may not use a route, as the page that says so; undefined where nothing speaks against it. */
+export function refusalOf(
+  { tokens }: AccessRules,
+  route: Pick<Route, 'purpose' | 'role'>,
+  { name, role }: Caller,
+  headers: IncomingHttpHeaders,
+): Page | undefined {
+  const needed = roleFor(route);
+  if (includesRole(role, needed)) return route.purpose === 'change' ? findForeignPage(headers) : undefined;
+  const held =
+    tokens === undefined ? 'a token for it; configure "http.tokens"' : `the token ${name} has the role ${role}`;
+  return plainText(403, `this needs the role ${needed}, and ${held}`);
 }
 
 /** A page of another site must not use what its reader may do. */
@@ -62,11 +74,6 @@ function findForeignPage({
   return plainText(415, `changes are asked for with the content-type ${[...CHANGING_TYPES].join(' or ')}`);
 }
 
-function findReader({ token, changes }: AccessRules): Page | undefined {
-  if (token !== undefined || changes) return undefined;
-  return plainText(403, 'this node can only be read here; its configuration allows more by "http.tokenFile"');
-}
-
 /** A bearer shows a token, and so does a browser, as the password of whoever. */
 function tokenIn(authorization = ''): string {
   const [, scheme = '', text = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? [];
@@ -74,12 +81,6 @@ function tokenIn(authorization = ''): string {
   if (scheme.toLowerCase() !== 'basic') return '';
   const pair = Buffer.from(text, 'base64').toString('utf8');
   return pair.slice(pair.indexOf(':') + 1);
-}
-
-/** Takes as long for each wrong one. */
-function isSame(shown: string, token: string): boolean {
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
-  return timingSafeEqual(digest(shown), digest(token));
 }
 
 function hostNameIn(host = ''): string {

@@ -1,0 +1,72 @@
+import type { Readable, Writable } from 'node:stream';
+import type { ServerDuplexStream, status as Status } from '@grpc/grpc-js';
+import type { Type } from 'protobufjs';
+import type { Content } from '../http/access/gate.js';
+import { REQUEST_MS } from '../http/listener.js';
+import { plainText, type Page } from '../http/route.js';
+import type { Libraries } from './libraries.js';
+import { contentOf, type JsonObject } from './messages.js';
+
+export type Call = ServerDuplexStream<Buffer, JsonObject>;
+
+const CODES: Readonly<Record<number, keyof typeof Status>> = Object.freeze({
+  400: 'INVALID_ARGUMENT',
+  401: 'UNAUTHENTICATED',
+  403: 'PERMISSION_DENIED',
+  404: 'NOT_FOUND',
+  408: 'DEADLINE_EXCEEDED',
+  409: 'FAILED_PRECONDITION',
+  413: 'RESOURCE_EXHAUSTED',
+  429: 'RESOURCE_EXHAUSTED',
+  503: 'UNAVAILABLE',
+});
+
+/** Details travel percent-encoded in a header, and clients take 8 KiB of headers. */
+const DETAILS_BYTES = 2_000;
+
+/** Resolves with the one request of a call, or with the page that says why there is none. */
+export function readRequest(call: Call, path: string, type: Type): Promise<Content | Page> {
+  return new Promise((resolve) => {
+    const patience = setTimeout(() => end(plainText(408, `send the request within ${REQUEST_MS} ms`)), REQUEST_MS);
+    const end = (result: Content | Page): void => {
+      clearTimeout(patience);
+      // Whoever sends further messages is held back by flow control.
+      call.pause();
+      resolve(result);
+    };
+    call.once('data', (bytes: Buffer) => end(decoded(path, type, bytes)));
+    for (const event of ['end', 'close']) call.once(event, () => end(plainText(400, 'this call has no request')));
+  });
+}
+
+function decoded(path: string, type: Type, bytes: Buffer): Content | Page {
+  try {
+    return contentOf(path, type.toObject(type.decode(bytes), { longs: String }));
+  } catch {
+    return plainText(400, `this is no ${type.name}; make the client from /api/v1/orrery.proto`);
+  }
+}
+
+/** Ends a call with what a route has answered. */
+export function sendPage(grpc: Libraries['grpc'], call: Call, { status, body, headers = {}, stream }: Page): void {
+  if (call.cancelled) return void stream?.destroy();
+  if (stream !== undefined) return sendStream(grpc, call, stream);
+  if (status === 200) {
+    call.write(JSON.parse(String(body)) as JsonObject);
+    return void call.end();
+  }
+  const metadata = new grpc.Metadata();
+  if (headers['retry-after'] !== undefined) metadata.set('retry-after', headers['retry-after']);
+  const details = Buffer.from(body).toString('utf8', 0, DETAILS_BYTES).trimEnd();
+  call.emit('error', { code: grpc.status[CODES[status] ?? 'INTERNAL'], details, metadata });
+}
+
+function sendStream(grpc: Libraries['grpc'], call: Call, stream: Readable): void {
+  call.once('close', () => stream.destroy());
+  stream.on('error', () => undefined);
+  stream.once('close', () => {
+    if (stream.readableEnded || call.cancelled) return;
+    call.emit('error', { code: grpc.status.UNAVAILABLE, details: 'the stream was cut off; call again' });
+  });
+  stream.pipe(call as Writable);
+}

@@ -1,0 +1,49 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { z } from 'zod';
+import { replaceFile } from '../../../runtime/node/durable-file.js';
+import { ID_FORM, isTaskId } from '../../../scheduler/definitions/limits.js';
+import { positionOf, readSource, valueOf, type Path } from '../../files/source-text.js';
+import { FileFaultsError } from '../../files/yaml-text.js';
+import { ROLES } from './roles.js';
+
+export const MAX_TOKENS = 1_000;
+const MAX_FILE_BYTES = 1024 * 1024;
+
+const listedToken = z.strictObject({
+  name: z.string().refine(isTaskId, `use ${ID_FORM}`),
+  role: z.enum(ROLES),
+  sha256: z.string().regex(/^[0-9a-f]{64}$/, 'use 64 hexadecimal digits'),
+  created: z.iso.datetime(),
+  expires: z.iso.datetime().exactOptional(),
+});
+/** What a node knows of a token. The token itself cannot be worked out from it. */
+export type ListedToken = z.infer<typeof listedToken>;
+
+const tokenList = z.strictObject({ version: z.literal(1), tokens: z.array(listedToken).max(MAX_TOKENS) });
+
+/** The prefix lets scanners for leaked secrets recognise a token. */
+export function drawToken(): string {
+  return `orrery_${randomBytes(32).toString('base64url')}`;
+}
+
+/** A token has 256 random bits, so unlike a password it needs neither salt nor a slow hash. */
+export function hashOf(token: string): string {
+  return createHash('sha256').update(token).digest('hex');
+}
+
+/** Throws FileFaultsError with the place of what cannot be read. */
+export function readTokenList(file: string): readonly ListedToken[] {
+  const source = readSource(file, MAX_FILE_BYTES);
+  const read = tokenList.safeParse(valueOf(file, source));
+  if (read.success) return read.data.tokens;
+  throw new FileFaultsError(
+    read.error.issues.slice(0, 1).map(({ path, message }) => {
+      return { file, ...positionOf(source, path as Path), field: path.join('.'), message };
+    }),
+  );
+}
+
+/** A node that reads meanwhile finds the old list or the new one. */
+export function writeTokenList(file: string, tokens: readonly ListedToken[]): void {
+  replaceFile(file, `${JSON.stringify({ version: 1, tokens }, null, 2)}\n`);
+}

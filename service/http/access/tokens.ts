@@ -1,0 +1,88 @@
+import { statSync } from 'node:fs';
+import { NodeSetupError } from '../../../runtime/node/index.js';
+import type { Log } from '../../node/log.js';
+import type { Caller } from './roles.js';
+import { readToken } from './token-file.js';
+import { hashOf, readTokenList } from './token-list.js';
+
+type Grant = { readonly caller: Caller; readonly expiresMs: number };
+/** By the hash of the token: how long a look-up takes tells nothing of the token itself. */
+type Grants = ReadonlyMap<string, Grant>;
+
+/** The tokens that a node accepts. Its files are looked at for each request, so a change counts at once. */
+export class Tokens {
+  readonly #files: readonly GrantFile[];
+
+  /** Throws NodeSetupError where a file cannot be used. */
+  constructor({ tokens, tokenFile }: { tokens?: string | undefined; tokenFile?: string | undefined }, log: Log) {
+    this.#files = [
+      ...(tokens === undefined ? [] : [new GrantFile(tokens, namedGrants, log)]),
+      ...(tokenFile === undefined ? [] : [new GrantFile(tokenFile, singleGrant, log)]),
+    ];
+  }
+
+  /** Undefined where the token is unknown or has expired. */
+  callerOf(token: string): Caller | undefined {
+    const hash = hashOf(token);
+    const grants = this.#files.map((file) => file.current().get(hash));
+    return grants.find((grant) => grant !== undefined && Date.now() < grant.expiresMs)?.caller;
+  }
+}
+
+class GrantFile {
+  #stamp: string;
+  /** Undefined while the file cannot be used. */
+  #grants: Grants | undefined;
+
+  constructor(
+    private readonly file: string,
+    private readonly read: (file: string) => Grants,
+    private readonly log: Log,
+  ) {
+    this.#stamp = stampOf(file);
+    this.#grants = read(file);
+  }
+
+  /** A file that cannot be used grants nothing: whoever damaged or removed it may have meant to revoke a token. */
+  current(): Grants {
+    const stamp = stampOf(this.file);
+    const isChanged = stamp !== this.#stamp;
+    if (!isChanged && this.#grants !== undefined) return this.#grants;
+    this.#stamp = stamp;
+    try {
+      this.#grants = this.read(this.file);
+      this.log('info', 'tokens-taken', { file: this.file, count: this.#grants.size });
+    } catch (error) {
+      this.#grants = undefined;
+      if (isChanged) this.log('error', 'tokens-unusable', { reason: (error as Error).message });
+    }
+    return this.#grants ?? new Map();
+  }
+}
+
+/** Differs after each change of the file. */
+function stampOf(file: string): string {
+  try {
+    const { ino, size, ctimeMs } = statSync(file);
+    return `${ino} ${size} ${ctimeMs}`;
+  } catch {
+    return '';
+  }
+}
+
+function namedGrants(file: string): Grants {
+  try {
+    return new Map(
+      readTokenList(file).map(({ name, role, sha256, expires }) => [
+        sha256,
+        { caller: { name, role }, expiresMs: expires === undefined ? Infinity : Date.parse(expires) },
+      ]),
+    );
+  } catch (error) {
+    throw new NodeSetupError(`http.tokens: ${(error as Error).message}; "orrery token create" writes this file`);
+  }
+}
+
+function singleGrant(file: string): Grants {
+  return new Map([[hashOf(readToken(file)), { caller: { name: '(tokenFile)', role: 'admin' }, expiresMs: Infinity }]]);
+}

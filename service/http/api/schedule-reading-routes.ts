@@ -1,0 +1,103 @@
+import { z } from 'zod';
+import { createCalendar, type RunningNode } from '../../../runtime/node/index.js';
+import { ID_FORM, isTaskId, type SchedulerAnswer } from '../../../scheduler/index.js';
+import { ticksPrefix } from '../../../scheduler/store/keys.js';
+import { decode, tickType, type Tick } from '../../../scheduler/store/records.js';
+import { taskId } from '../../scheduler/control/control-protocol.js';
+import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
+import { allSchedules, changesOf, resultOf } from '../../scheduler/declared-schedules.js';
+import { readCoordinator } from '../../scheduler/read-coordinator.js';
+import { upcomingTicks } from '../../scheduler/upcoming-ticks.js';
+import type { DefinitionsReader } from '../definitions/definitions-reader.js';
+import { jsonPage, plainText, type Asked, type Page } from '../route.js';
+import { answerPage, failurePage } from './answer-page.js';
+import { scheduleAnswer, scheduleDiffAnswer, scheduleListAnswer } from './answer-schemas.js';
+import { describedRoute, type DescribedRoute } from './described-route.js';
+import { listQuery } from './list-tasks.js';
+import { scheduleRow } from './schedule-rows.js';
+import { sharedAnswers } from './shared-answers.js';
+
+const schedulesQuery = z.strictObject({ limit: listQuery.shape.limit, after: taskId.optional() });
+const scheduleQuery = z.strictObject({
+  count: z.coerce.number<string>().int().min(1).max(100).default(10).describe('of past ticks, and of those to come'),
+});
+
+/** What can be learnt of schedules without changing them. */
+export function scheduleReadingRoutes(
+  verbs: () => ControlVerbs,
+  definitions: DefinitionsReader,
+): readonly DescribedRoute[] {
+  const list = describedRoute(
+    'read',
+    'schedules',
+    {
+      name: 'listSchedules',
+      summary: 'Schedules with their next and last ticks',
+      query: schedulesQuery,
+      answer: scheduleListAnswer,
+    },
+    (_, { limit, after }) => {
+      const request = { type: 'schedules', limit, ...(after === undefined ? {} : { after }) } as const;
+      return answerPage(verbs().scheduler, request, (answer) => {
+        const { schedules, next = null } = answer as Extract<SchedulerAnswer, { type: 'schedules' }>;
+        return jsonPage({ schedules: schedules.map(scheduleRow), next });
+      });
+    },
+  );
+  const show = describedRoute(
+    'read',
+    'schedules/{task}',
+    {
+      name: 'showSchedule',
+      summary: 'A schedule with its definition and its ticks',
+      query: scheduleQuery,
+      answer: scheduleAnswer,
+    },
+    ({ named: { task = '' } }, { count }) => showSchedule(verbs(), task, count),
+  );
+  // This changes nothing, but only a POST has a body.
+  const diff = describedRoute(
+    'change',
+    'schedules/diff',
+    {
+      name: 'diffSchedules',
+      summary: 'What definitions would change',
+      role: 'reader',
+      definitions: 'needed',
+      answer: scheduleDiffAnswer,
+    },
+    (asked) => diffSchedules(verbs(), definitions, asked),
+  );
+  return [sharedAnswers(list), sharedAnswers(show), diff];
+}
+
+async function showSchedule({ scheduler, node }: ControlVerbs, task: string, count: number): Promise<Page> {
+  if (!isTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
+  const reply = await scheduler.ask({ type: 'schedules', limit: 1, task });
+  if (!reply.ok) return failurePage(reply);
+  const known = resultOf(reply, 'schedules')?.schedules[0];
+  if (known?.task.schedule.kind !== 'cron') return plainText(404, `there is no schedule ${task}`);
+  const { nextMs } = known;
+  const ticks = await lastTicks(node, task, count);
+  return jsonPage({
+    ...scheduleRow(known),
+    definition: known.task,
+    upcomingMs: nextMs === null ? [] : upcomingTicks(createCalendar(), known.task.schedule, nextMs - 1, count),
+    ticks: ticks?.map(({ nominalMs, outcome, executionId }) => ({ nominalMs, outcome, executionId })) ?? null,
+  });
+}
+
+/** Undefined where the coordinator does not answer, or cannot read backwards. */
+async function lastTicks(node: RunningNode, task: string, limit: number): Promise<readonly Tick[] | undefined> {
+  const sort = { by: 'key', order: 'descending' } as const;
+  const [read] = await readCoordinator(node, [{ kind: 'range', prefix: ticksPrefix(task), limit, sort }]);
+  return read?.kind === 'range' ? read.found.flatMap((entry) => decode(tickType, entry)?.value ?? []) : undefined;
+}
+
+async function diffSchedules({ scheduler }: ControlVerbs, definitions: DefinitionsReader, asked: Asked): Promise<Page> {
+  const tasks = await definitions.read(asked);
+  if ('status' in tasks) return tasks;
+  const schedules = await allSchedules((request) => scheduler.ask(request));
+  if (schedules === undefined) return plainText(503, 'the cluster does not answer; /api/v1/status says what is wrong');
+  return jsonPage({ changes: changesOf(schedules, tasks) });
+}

@@ -1,0 +1,68 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { RunningNode } from '../../../runtime/node/index.js';
+import { StoreReader } from '../../backup/store-reader.js';
+import type { NodeStatus } from '../../node/node-status.js';
+import { changeOf, type Change } from './change.js';
+import { Subscription } from './subscription.js';
+
+const LOOK_EVERY_MS = 1_000;
+/** Proxies close a connection on which nothing moves. */
+const HEARTBEAT_MS = 15_000;
+
+/** One watch of the store for all readers. It ends with the last of them, so a node that nobody follows pays nothing. */
+export class ChangeFeed {
+  readonly #subscriptions = new Set<Subscription>();
+  readonly #store: StoreReader;
+  readonly #following: Promise<void>;
+  readonly #timers: readonly NodeJS.Timeout[];
+  #toldStatus: NodeStatus;
+  #hasEnded = false;
+
+  constructor(
+    node: RunningNode,
+    private readonly status: () => NodeStatus,
+  ) {
+    this.#toldStatus = status();
+    this.#store = new StoreReader(node, (events) => {
+      for (const change of events.map(changeOf)) if (change !== undefined) this.#tell(change);
+    });
+    this.#following = this.#store.follow().catch(({ message }: Error) => this.end(message));
+    this.#timers = [
+      setInterval(() => this.#look(), LOOK_EVERY_MS),
+      setInterval(() => this.#tell({ type: 'heartbeat' }), HEARTBEAT_MS),
+    ];
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  subscribe(task: string | undefined): Subscription {
+    const subscription = new Subscription(task);
+    this.#subscriptions.add(subscription);
+    void this.#following.then(() => subscription.begin());
+    return subscription.once('close', () => this.#subscriptions.delete(subscription));
+  }
+
+  end(reason: string): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    for (const timer of this.#timers) clearInterval(timer);
+    this.#store.close();
+    for (const subscription of this.#subscriptions) subscription.finish(reason);
+  }
+
+  #tell(change: Change): void {
+    for (const subscription of this.#subscriptions) subscription.offer(change);
+  }
+
+  /** A node that is cut off, or has lost its watch, hears nothing; its readers must not take that for a quiet cluster. */
+  #look(): void {
+    const status = this.status();
+    if (this.#subscriptions.size === 0) return this.end('nobody reads');
+    if (status.outage !== undefined) return this.end(status.outage);
+    if (!isDeepStrictEqual(status, this.#toldStatus)) this.#tell({ type: 'status' });
+    this.#toldStatus = status;
+    this.#store.heard(-Infinity).catch(({ message }: Error) => this.end(message));
+  }
+}

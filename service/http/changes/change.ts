@@ -1,0 +1,34 @@
+import { z } from 'zod';
+import type { WatchEvent } from '../../../protocols/coordinator/index.js';
+import { isRememberedKey } from '../../../scheduler/retention/remembered-key.js';
+import { isPlace, KEYS, lastPartOf } from '../../../scheduler/store/keys.js';
+import { decodePlaced } from '../../../scheduler/store/places.js';
+import type { Execution } from '../../../scheduler/store/records.js';
+import { executionIn } from '../../../scheduler/store/stored-execution.js';
+import { taskRowAnswer } from '../api/answer-schemas.js';
+import { taskRow } from '../api/task-rows.js';
+
+export const changeSchema = z.strictObject({
+  type: z.enum(['ready', 'execution', 'schedule', 'status', 'heartbeat', 'ended']),
+  task: z.string().exactOptional().describe('whose execution or schedule has changed'),
+  execution: taskRowAnswer.exactOptional(),
+  reason: z.string().exactOptional().describe('why the stream ends'),
+});
+export type Change = z.infer<typeof changeSchema>;
+
+/** What an event of the store means to a user; undefined for the scheduler's own bookkeeping. */
+export function changeOf({ kind, entry }: WatchEvent): Change | undefined {
+  const { key } = entry;
+  if (key.startsWith(KEYS.workers)) return { type: 'status' };
+  if (key.startsWith(KEYS.schedules)) return { type: 'schedule', task: lastPartOf(key) };
+  const execution = kind === 'put' ? executionAt(entry) : undefined;
+  if (execution === undefined || isRememberedKey(execution)) return undefined;
+  return { type: 'execution', task: execution.task.id, execution: taskRow(execution) };
+}
+
+function executionAt(entry: WatchEvent['entry']): Execution | undefined {
+  if (isPlace(entry.key)) return decodePlaced(entry)?.value.execution;
+  // A text under the id of an open execution is a sign that points to its place.
+  const isOpen = entry.key.startsWith(KEYS.openExecutions) && typeof entry.value !== 'string';
+  return isOpen || entry.key.startsWith(KEYS.doneExecutions) ? executionIn(entry)?.value : undefined;
+}

@@ -1,0 +1,33 @@
+import { z } from 'zod';
+import type { NodePart } from '../../node/part.js';
+import { taskId } from '../../scheduler/control/control-protocol.js';
+import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
+import { describedRoute, type DescribedRoute } from '../api/described-route.js';
+import { EVENTS_TYPE, plainText } from '../route.js';
+import { ChangeFeed } from './change-feed.js';
+import { changeSchema } from './change.js';
+
+const description = Object.freeze({
+  name: 'watchChanges',
+  summary: 'What changes in the cluster from now on',
+  query: z.strictObject({ task: taskId.optional().describe('only this task and its steps') }),
+  answer: changeSchema,
+  isEndless: true,
+});
+
+/** The stream of changes, and the part that ends it with the node. */
+export function changesPart(verbs: () => ControlVerbs): { readonly part: NodePart; readonly route: DescribedRoute } {
+  let feed: ChangeFeed | undefined;
+  return {
+    part: { close: async () => feed?.end('the node stops; ask another') },
+    route: describedRoute('read', 'changes', description, (_, { task }) => {
+      const { node, status } = verbs();
+      const { outage } = status();
+      if (outage !== undefined) return plainText(503, outage);
+      if (feed === undefined || feed.hasEnded) feed = new ChangeFeed(node, status);
+      // Without this header nginx holds events back.
+      const headers = { 'x-accel-buffering': 'no' };
+      return { status: 200, type: EVENTS_TYPE, body: '', headers, stream: feed.subscribe(task) };
+    }),
+  };
+}

@@ -1,0 +1,72 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Role } from '../access/roles.js';
+import { grantRoles, ServedNode, tokenOf } from '../served-node.fixture.js';
+import type { Change } from './change.js';
+import { MAX_WAITING_CHANGES, Subscription } from './subscription.js';
+
+const PATIENCE = { timeout: 60_000 };
+
+it('a reader that falls behind gets all changes up to a limit, and then why there are no more', async () => {
+  const subscription = new Subscription(undefined);
+  subscription.begin();
+  for (let n = 1; n < 3 * MAX_WAITING_CHANGES; n++) subscription.offer({ type: 'schedule', task: String(n) });
+  const changes = (await subscription.toArray()) as Change[];
+  expect(changes.length).toBe(MAX_WAITING_CHANGES + 1);
+  expect(changes.slice(-2)).toMatchObject([{ task: String(MAX_WAITING_CHANGES - 1) }, { type: 'ended' }]);
+});
+
+describe.each([
+  ['raft', {}],
+  ['gossip', { coordinator: 'gossip', coordinatorOptions: undefined }],
+] as const)('the changes of a cluster on %s', (_, coordination) => {
+  const node = new ServedNode();
+  beforeAll(() => node.start({}, coordination));
+  afterAll(() => node.remove());
+
+  async function follow(role: Role, query = '') {
+    const { body } = await node.fetch(tokenOf(role), `changes${query}`);
+    let text = '';
+    const kept = new WritableStream<string>({ write: (piece) => void (text += piece) });
+    const closed = body!
+      .pipeThrough(new TextDecoderStream())
+      .pipeTo(kept)
+      .catch(() => undefined);
+    const told = (): string[] =>
+      [...text.matchAll(/^data: (.*)\n\n/gm)]
+        .map(([, json]) => JSON.parse(json!) as Change)
+        .filter(({ type }) => type !== 'status' && type !== 'heartbeat')
+        .map(({ type, task = '', execution }) => `${task} ${execution?.state ?? type}`.trim());
+    await expect.poll(told, PATIENCE).toContain('ready');
+    return { told, closed };
+  }
+
+  it('come in their order, of all tasks or of one', async () => {
+    const [all, one] = [await follow('admin'), await follow('admin', '?task=good')];
+    const definitions = `tasks:
+      - { id: good, schedule: { delay: 1s }, run: { function: count } }
+      - { id: good2, schedule: now, run: { function: fail }, retry: { maxAttempts: 1 } }
+      - { id: report, schedule: { cron: '0 3 29 2 *' }, run: { function: count } }`;
+    await node.fetch(tokenOf('operator'), 'tasks', definitions);
+    await expect.poll(all.told, PATIENCE).toEqual(expect.arrayContaining(['good2 FAILED', 'report schedule']));
+    await expect
+      .poll(() => [...new Set(one.told())], PATIENCE)
+      .toEqual(['ready', 'good PENDING', 'good RUNNING', 'good SUCCEEDED']);
+  });
+
+  it('are limited for each client, who has room again after leaving', async () => {
+    const open = (): Promise<Response> => node.fetch(tokenOf('operator'), 'changes');
+    const streams = await Promise.all(Array.from({ length: 17 }, open));
+    expect(streams.filter(({ ok }) => !ok).map(({ status, headers }) => [status, headers.get('retry-after')])).toEqual([
+      [429, '1'],
+    ]);
+    await Promise.all(streams.map(({ body }) => body?.cancel()));
+    await expect.poll(async () => (await open()).status, PATIENCE).toBe(200);
+  });
+
+  it('end for a token that is revoked', async () => {
+    let isClosed = false;
+    void (await follow('reader')).closed.then(() => (isClosed = true));
+    grantRoles(node.file('tokens.json'), ['admin']);
+    await expect.poll(() => isClosed, PATIENCE).toBe(true);
+  });
+});

@@ -1,0 +1,20 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { DefinitionsReader } from './definitions-reader.js';
+
+function read(body: string, patienceMs: number): Promise<unknown> {
+  const reader = new DefinitionsReader(patienceMs);
+  onTestFinished(() => reader.close());
+  return reader.read({ body, type: 'application/yaml' });
+}
+
+it('long definitions are read as short ones are', async () => {
+  const short = 'tasks: [{ id: a, schedule: now, run: { function: count } }]';
+  const tasks = await read(short + '\n'.repeat(10_000), 120_000);
+  expect(tasks).toMatchObject([{ id: 'a' }]);
+  expect(tasks).toEqual(await read(short, 0));
+});
+
+it('a text that would take minutes is given up', async () => {
+  const keys = Array.from({ length: 100_000 }, (_, n) => `k${n}: 1`).join('\n');
+  expect(await read(keys, 500)).toMatchObject({ status: 413, body: expect.stringContaining('send fewer') });
+});

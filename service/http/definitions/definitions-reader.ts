@@ -1,0 +1,57 @@
+import type { Piscina } from 'piscina';
+import type { TaskDefinition } from '../../../scheduler/index.js';
+import type { NodePart } from '../../node/part.js';
+import { plainText, type Asked, type Page } from '../route.js';
+import { definitionsIn } from './worker.js';
+
+/** The worst text of this length takes some tens of milliseconds. */
+const MAX_INLINE_LENGTH = 4_096;
+const PATIENCE_MS = 15_000;
+const HEAP_MB = 192;
+const IDLE_MS = 30_000;
+
+/**
+ * Reads the definitions in requests. A megabyte of the wrong YAML takes minutes and gigabytes, and a leader that is silent for a second loses its office; so
+ * long texts are read in a thread with limits, one at a time.
+ */
+export class DefinitionsReader implements NodePart {
+  #pool: Promise<Piscina> | undefined;
+
+  constructor(private readonly patienceMs = PATIENCE_MS) {}
+
+  /** Resolves with the tasks, or with the page that says what is wrong. */
+  async read({ body, type }: Pick<Asked, 'body' | 'type'>): Promise<readonly TaskDefinition[] | Page> {
+    if (body.length <= MAX_INLINE_LENGTH) return definitionsIn({ body, type });
+    const pool = await (this.#pool ??= startPool());
+    const signal = AbortSignal.timeout(this.patienceMs);
+    try {
+      return await pool.run({ body, type }, { signal });
+    } catch (error) {
+      if (!signal.aborted && (error as NodeJS.ErrnoException).code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
+      const limit = signal.aborted ? `${this.patienceMs / 1000} s` : `${HEAP_MB} MB`;
+      return plainText(413, `these definitions could not be read within ${limit}; send fewer at a time`);
+    }
+  }
+
+  async close(): Promise<void> {
+    await (await this.#pool)?.destroy();
+  }
+}
+
+async function startPool(): Promise<Piscina> {
+  const { Piscina } = await import('piscina');
+  const pool = new Piscina({
+    // A thread cannot load TypeScript, so a source tree uses its build.
+    filename: new URL(
+      import.meta.url.endsWith('.ts') ? '../../../dist/service/http/definitions/worker.js' : './worker.js',
+      import.meta.url,
+    ).href,
+    name: definitionsIn.name,
+    minThreads: 0,
+    maxThreads: 1,
+    idleTimeout: IDLE_MS,
+    resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
+  });
+  // A thread that fails between two texts is replaced for the next.
+  return pool.on('error', () => undefined);
+}

@@ -1,0 +1,84 @@
+import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server as SecureServer } from 'node:tls';
+import { NodeSetupError } from '../../runtime/node/index.js';
+import type { CertificateFiles } from '../certificates/certificate-files.js';
+import type { Log } from '../node/log.js';
+import type { NodePart } from '../node/part.js';
+import type { Gate } from './access/gate.js';
+
+export const MAX_CONNECTIONS = 100;
+/** In which a handshake, and a request, must have come whole. */
+export const REQUEST_MS = 10_000;
+
+/** Where a protocol is served, and to whom. */
+export type Site = {
+  readonly host: string;
+  readonly port: number;
+  readonly gate: Gate;
+  readonly log: Log;
+  readonly certificates?: CertificateFiles | undefined;
+};
+
+/** Address and port of the other end, which are the same below and above TLS. */
+export function peerOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress}:${remotePort}`;
+}
+
+/**
+ * A port with its connections and its certificate. Where all connections are taken, the oldest on which no request was admitted makes way: strangers who
+ * hold connections open keep nobody out.
+ */
+export class Listener implements NodePart {
+  readonly #connections = new Map<Socket, { readonly peer: string; isAdmitted: boolean }>();
+
+  /** The server is one of TLS where the site has certificates. */
+  constructor(
+    private readonly protocol: 'http' | 'grpc',
+    private readonly server: Server,
+    private readonly site: Site,
+  ) {
+    server.on('connection', (socket) => this.#accept(socket));
+  }
+
+  /** A request of this peer was admitted, so its connection makes way for no other. */
+  keep(peer: string): void {
+    for (const connection of this.#connections.values()) if (connection.peer === peer) connection.isAdmitted = true;
+  }
+
+  /** Rejects with a NodeSetupError where the address cannot be had. */
+  async started(): Promise<void> {
+    const { protocol, server } = this;
+    const { host, port, log, certificates } = this.site;
+    await new Promise<void>((resolve, reject) => {
+      // This handler stays: a connection that cannot be accepted later, for want of descriptors, concerns nobody else.
+      server.on('error', ({ message }) =>
+        reject(new NodeSetupError(`${protocol}: cannot listen at ${host}:${port}: ${message}; name another address`)),
+      );
+      server.listen(port, host, resolve);
+    });
+    // Connections that are open keep the certificate that they began with.
+    certificates?.follow((certificate) => (server as SecureServer).setSecureContext(certificate));
+    const scheme = certificates === undefined ? 'http' : 'https';
+    log('info', `${protocol}-listens`, { scheme, address: `${host}:${(server.address() as AddressInfo).port}` });
+  }
+
+  reload(): void {
+    this.site.certificates?.look();
+  }
+
+  async close(): Promise<void> {
+    this.site.certificates?.close();
+    const closed = new Promise((resolve) => this.server.close(resolve));
+    for (const socket of this.#connections.keys()) socket.destroy();
+    await closed;
+  }
+
+  #accept(socket: Socket): void {
+    this.#connections.set(socket, { peer: peerOf(socket), isAdmitted: false });
+    socket.once('close', () => this.#connections.delete(socket));
+    if (this.#connections.size <= MAX_CONNECTIONS) return;
+    const [oldest = socket] = [...this.#connections].find(([, { isAdmitted }]) => !isAdmitted) ?? [];
+    this.#connections.delete(oldest);
+    oldest.destroy();
+  }
+}

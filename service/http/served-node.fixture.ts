@@ -1,0 +1,78 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { makeCertificates } from '../certificates/make-certificates.js';
+import { singleNodeConfig, type NodeConfig } from '../node/config.js';
+import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
+import type { TaskFunction } from '../scheduler/executors/function-executor.js';
+import { ROLES, type Role } from './access/roles.js';
+import { hashOf, writeTokenList } from './access/token-list.js';
+
+export const tokenOf = (role: Role): string => `the-token-of-the-${role}`;
+
+/** Lists one token for each of these roles, named after it. */
+export function grantRoles(file: string, roles: readonly Role[] = ROLES): void {
+  const created = new Date().toISOString();
+  writeTokenList(
+    file,
+    roles.map((role) => ({ name: role, role, sha256: hashOf(tokenOf(role)), created })),
+  );
+}
+
+const FUNCTIONS = new Map<string, TaskFunction>([
+  ['count', async () => ({ shops: ['Wien', null], sold: 2.5, isOpen: false })],
+  ['fail', () => Promise.reject(new Error('out of stock'))],
+]);
+
+/** A cluster of one node in this process that serves HTTP, with a token for each role and the functions `count` and `fail`. */
+export class ServedNode {
+  readonly folder = mkdtempSync(join(tmpdir(), 'orrery-served-'));
+  readonly logged: Readonly<Record<string, unknown>>[] = [];
+  #running: ConfiguredNode | undefined;
+
+  file(name: string): string {
+    return join(this.folder, name);
+  }
+
+  /** Makes a new certificate, by the authority in `ca.pem`. */
+  certify(): { cert: string; key: string } {
+    makeCertificates(this.folder, [{ node: 'n1', hosts: ['127.0.0.1'] }]);
+    this.#running?.reload();
+    return { cert: this.file('n1.pem'), key: this.file('n1.key') };
+  }
+
+  async start(http: Partial<NodeConfig['http']> = {}, more: Partial<NodeConfig> = {}): Promise<void> {
+    const tokens = this.file('tokens.json');
+    grantRoles(tokens);
+    const listen = { host: '127.0.0.1', port: 0 };
+    const config = {
+      ...singleNodeConfig(this.file('data'), 4),
+      http: { listen, changes: false, tokens, ...http },
+      ...more,
+    };
+    this.#running = await startConfiguredNode(config, {
+      log: (_level, message, fields) => void this.logged.push({ ...fields, message }),
+      halted: () => undefined,
+      functions: FUNCTIONS,
+    });
+  }
+
+  url(protocol: 'http' | 'grpc' = 'http'): URL {
+    const { scheme, address } = this.logged.find(({ message }) => message === `${protocol}-listens`) ?? {};
+    return new URL(`${scheme}://${address}`);
+  }
+
+  /** A POST where there is a body. The path is relative to that of the API. */
+  fetch(token: string, path: string, body?: string): Promise<Response> {
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/yaml' };
+    return fetch(new URL(path, `${this.url()}api/v1/`), {
+      headers,
+      ...(body === undefined ? {} : { method: 'POST', body }),
+    });
+  }
+
+  async remove(): Promise<void> {
+    await this.#running?.stop();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}

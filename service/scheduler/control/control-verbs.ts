@@ -1,0 +1,55 @@
+import type { RunningNode } from '../../../runtime/node/index.js';
+import type { SchedulerRequest } from '../../../scheduler/api/messages.js';
+import { takeBackup } from '../../backup/take-backup.js';
+import { changeMembers, UnsettledChange } from '../../node/member-changes.js';
+import type { NodeStatus } from '../../node/node-status.js';
+import { SchedulerClient } from '../scheduler-client.js';
+import type { ControlQuestion, ControlReply, ControlResult } from './control-protocol.js';
+
+type Operation = Extract<ControlQuestion, { verb: 'backup' | 'change-members' }>;
+
+/** Carries out the verbs of the command line, whether they have come by the socket or by the API. */
+export class ControlVerbs {
+  readonly scheduler: SchedulerClient;
+
+  constructor(
+    readonly node: RunningNode,
+    readonly status: () => NodeStatus,
+    private readonly findOutage: () => string | undefined,
+  ) {
+    this.scheduler = new SchedulerClient(node, findOutage);
+  }
+
+  /** Always resolves. */
+  async ask(question: ControlQuestion): Promise<ControlReply> {
+    const { verb: type, ...fields } = question;
+    if (type === 'status') return { ok: true, result: { type: 'status', ...this.status() } };
+    if (type === 'backup' || type === 'change-members') return this.#operate(question);
+    return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
+  }
+
+  close(): void {
+    this.scheduler.close();
+  }
+
+  /** What concerns the cluster as a whole, and takes its time. */
+  async #operate(question: Operation): Promise<ControlReply> {
+    const outage = this.findOutage();
+    if (outage !== undefined) return { ok: false, error: outage, mayHaveHappened: false };
+    try {
+      return { ok: true, result: await this.#carryOut(question) };
+    } catch (error) {
+      return { ok: false, error: (error as Error).message, mayHaveHappened: error instanceof UnsettledChange };
+    }
+  }
+
+  async #carryOut(question: Operation): Promise<ControlResult> {
+    if (question.verb === 'backup') {
+      await takeBackup(this.node, question.file);
+      return { type: 'backed-up', file: question.file };
+    }
+    const { members } = this.status();
+    if (members === undefined) throw new Error('only a cluster that is coordinated by raft changes its members so');
+    return { type: 'members-changed', voters: await changeMembers(this.node, members, question) };
+  }
+}
