@@ -19,6 +19,8 @@ import { ControlVerbs } from './control-verbs.js';
 /** The longest path that a socket can have on all systems. */
 const MAX_SOCKET_PATH_BYTES = 103;
 const CLOSE_GRACE_MS = 500;
+/** On one connection. To refuse each line of some megabytes of noise would stop the node for many seconds. */
+const MAX_MALFORMED_LINES = 100;
 
 /** Serves the command line. Who can open the socket may do anything: it is readable by the owner of the process alone. */
 export class ControlServer implements NodePart {
@@ -97,6 +99,7 @@ export function controlPath(directory: string): string {
 /** One connection of the command line. */
 class ControlSession {
   readonly #writer: LineWriter;
+  #malformedLines = 0;
 
   constructor(
     private readonly socket: Socket,
@@ -105,10 +108,7 @@ class ControlSession {
     this.#writer = new LineWriter(socket);
     const reader = new LineReader(MAX_LINE_BYTES, (line) => void this.#serve(line));
     socket.on('data', (chunk) => {
-      if (reader.push(chunk)) return;
-      this.#refuse(null, `a request is longer than ${MAX_LINE_BYTES} bytes`);
-      this.#writer.flush();
-      socket.destroySoon();
+      if (!reader.push(chunk)) this.#hangUp(`a request is longer than ${MAX_LINE_BYTES} bytes`);
     });
   }
 
@@ -117,13 +117,24 @@ class ControlSession {
   }
 
   async #serve(line: string): Promise<void> {
+    if (this.#malformedLines >= MAX_MALFORMED_LINES) return;
     const request = parseRequest(line);
-    if ('fault' in request) return this.#refuse(request.id, request.fault);
+    if ('fault' in request) {
+      this.#refuse(request.id, request.fault);
+      if (++this.#malformedLines === MAX_MALFORMED_LINES) this.#hangUp(`${MAX_MALFORMED_LINES} lines were no requests`);
+      return;
+    }
     const { id, ...question } = request;
     if (question.verb !== 'status' && this.verbs.scheduler.waitingCount >= MAX_REQUESTS_UNDER_WAY) {
       return this.#refuse(id, `${MAX_REQUESTS_UNDER_WAY} requests wait already; wait for their answers`);
     }
     this.#write({ id, ...(await this.verbs.ask(question)) });
+  }
+
+  #hangUp(reason: string): void {
+    this.#refuse(null, reason);
+    this.#writer.flush();
+    this.socket.pause().destroySoon();
   }
 
   #refuse(id: number | string | null, error: string): void {

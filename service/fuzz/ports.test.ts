@@ -1,0 +1,274 @@
+// Bad input for every port of a real node. A long run: ORRERY_FUZZ_CASES=5000 npx vitest run service/fuzz/ports.test.ts
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { status } from '@grpc/grpc-js';
+import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { FRAME, FrameReader } from '../../runtime/node/transport/frame.js';
+import { refusalIn, type Frame } from '../../runtime/node/transport/raw-peer.fixture.js';
+import { grantRoles, tokenOf } from '../http/served-node.fixture.js';
+import { freePort } from '../node/free-port.fixture.js';
+import { NodeProcesses } from '../node/node-processes.fixture.js';
+import type { NodeStatus } from '../node/node-status.js';
+import { damagedBytes, oddText } from './damage.fixture.js';
+import { exchange, grpcExchange, grpcFrame, hasGoAway, httpRequest } from './exchanges.fixture.js';
+import {
+  apiCall,
+  controlLine,
+  DEFINITIONS,
+  peerFrames,
+  question,
+  targetOf,
+  type Operation,
+} from './requests.fixture.js';
+
+const CASES = Number(process.env['ORRERY_FUZZ_CASES'] ?? 40);
+/** Only a run of this length is sure to reach each kind of outcome, and to have a median that a busy machine does not decide. */
+const IS_LONG = CASES >= 1_000;
+const MAX_MEDIAN_MS = 100;
+const MAX_SLOWEST_MS = 20_000;
+const MAX_RESIDENT_MB = 500;
+vi.setConfig({ testTimeout: 400_000 + CASES * 1_000 });
+
+const host = '127.0.0.1';
+const nodes = new NodeProcesses();
+/** Where the node dials its peer n2, as whom the test speaks. */
+const peer = createServer((socket) => socket.destroy());
+const ports = { http: 0, grpc: 0, peers: 0 };
+const figures: Record<string, object> = {};
+let operations: readonly Operation[];
+
+async function page(path: string, body?: string): Promise<string> {
+  const headers = { authorization: `Bearer ${tokenOf('operator')}`, 'content-type': 'application/json' };
+  return (
+    await fetch(`http://${host}:${ports.http}${path}`, { headers, ...(body && { method: 'POST', body }) })
+  ).text();
+}
+
+beforeAll(async () => {
+  await once(peer.listen(0, host), 'listening');
+  Object.assign(ports, { http: await freePort(), grpc: await freePort(), peers: await freePort() });
+  grantRoles(join(nodes.folder, 'tokens.json'));
+  writeFileSync(join(nodes.folder, 'functions.mjs'), 'export const count = async () => 1;');
+  nodes.write('n1', {
+    cluster: 'test',
+    listen: `${host}:${ports.peers}`,
+    peers: { n2: `${host}:${(peer.address() as AddressInfo).port}` },
+    members: ['n1'],
+    executors: { functions: 'functions.mjs' },
+    http: { listen: `${host}:${ports.http}`, grpcPort: ports.grpc, tokens: 'tokens.json', requestsPerSecond: 100_000 },
+  });
+  nodes.start('n1');
+  await nodes.ask('n1', { verb: 'status' });
+  await expectWorkDone('s');
+  const { paths } = JSON.parse(await page('/api/v1/openapi.json')) as {
+    paths: Record<string, Record<string, Operation>>;
+  };
+  operations = Object.entries(paths).flatMap(([path, byMethod]) =>
+    Object.entries(byMethod).map(([method, operation]) => ({ ...operation, method, path })),
+  );
+});
+
+afterAll(async () => {
+  await nodes.remove();
+  peer.close();
+  if (IS_LONG) console.table(figures);
+});
+
+async function expectWorkDone(submission: string): Promise<void> {
+  await vi.waitFor(async () => {
+    expect(await page(`/api/v1/tasks?submission=${submission}`, JSON.stringify(DEFINITIONS))).toContain('{"accepted"');
+    const shown = await nodes.ask('n1', { verb: 'show', executionId: `flow=${submission}` });
+    expect(shown).toMatchObject({ execution: { state: 'SUCCEEDED' } });
+  }, 60_000);
+}
+
+/** Each input is answered or its connection closed, and nothing fails within the node; afterwards it is still small, and runs a workflow. */
+async function fuzz<T>(
+  name: string,
+  inputs: fc.Arbitrary<T>,
+  send: (input: T) => Promise<string>,
+  reached: readonly string[],
+): Promise<void> {
+  const outcomes: Record<string, number> = {};
+  const tookMs: number[] = [];
+  const property = fc.asyncProperty(inputs, async (input) => {
+    const beganMs = performance.now();
+    const outcome = await send(input);
+    tookMs.push(Math.round(performance.now() - beganMs));
+    outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+    expect(
+      nodes
+        .said('n1')
+        .match(/(?:"level":"error"|\(node:\d+\)).*/g)
+        ?.join('\n'),
+    ).toBeUndefined();
+    expect(outcome).not.toMatch(/^(500|UNKNOWN)$/);
+  });
+  // A node that has taken harm fails for every input, so nothing would be learnt by shrinking.
+  await fc.assert(property, { numRuns: CASES, endOnFailure: true });
+  await expectWorkDone(name.replaceAll(' ', '-'));
+  const residentMb = Math.round(
+    Number(/^process_resident_memory_bytes (\d+)/m.exec(await page('/metrics'))?.[1]) / 1e6,
+  );
+  const [medianMs, p99Ms, maxMs] = [0.5, 0.99, 1].map(
+    (share) => tookMs.sort((a, b) => a - b)[Math.ceil(share * CASES) - 1],
+  );
+  figures[name] = {
+    medianMs,
+    p99Ms,
+    maxMs,
+    residentMb,
+    outcomes: Object.entries(outcomes)
+      .map((entry) => entry.join(':'))
+      .join(' '),
+  };
+  expect(residentMb).toBeLessThan(MAX_RESIDENT_MB);
+  if (!IS_LONG) return;
+  expect(Object.keys(outcomes)).toEqual(expect.arrayContaining([...reached]));
+  expect(maxMs).toBeLessThan(MAX_SLOWEST_MS);
+  expect(medianMs).toBeLessThan(MAX_MEDIAN_MS);
+}
+
+const hasLine = (heard: Buffer): boolean => heard.includes('\n');
+const httpStatus = (heard: Buffer): string => heard.toString('latin1', 9, 12) || 'closed';
+const askHttp = (bytes: Uint8Array) =>
+  exchange({ host, port: ports.http }, bytes, { isAnswer: hasLine }).then(httpStatus);
+const tellHttp = (bytes: Uint8Array) => exchange({ host, port: ports.http }, bytes, { closes: true }).then(httpStatus);
+
+it('HTTP', async () => {
+  const calls = apiCall(operations).map((call) => [call.operation.method, targetOf(call), call.body] as const);
+  await fuzz('HTTP API', calls, (call) => askHttp(httpRequest(...call)), ['200', '400', '404', '409']);
+  const verbs = question.map(
+    ({ verb, fields }) => ['post', `/control/v1/${verb}`, JSON.stringify({ id: 1, ...fields, verb })] as const,
+  );
+  await fuzz('HTTP control', verbs, (call) => askHttp(httpRequest(...call)), ['200', '400']);
+  const pipelined = fc
+    .array(calls, { minLength: 1, maxLength: 3 })
+    .map((all) => Buffer.concat(all.map((call) => httpRequest(...call))));
+  await fuzz('HTTP bytes', damagedBytes(pipelined), tellHttp, ['400']);
+});
+
+it.runIf(IS_LONG)('the costliest definitions that fit into a request', async () => {
+  const keys = Array.from({ length: 100_000 }, (_, n) => `k${n}: 1\n`).join('');
+  for (const body of [keys, ...['[', ']', '- '].map((piece) => piece.repeat(1e6 / piece.length))]) {
+    const refusal = askHttp(httpRequest('post', '/api/v1/tasks', body));
+    await expectWorkDone(randomUUID());
+    expect(await refusal).toMatch(/400|413/);
+  }
+});
+
+it('metrics and health', async () => {
+  const names = fc.constantFrom(
+    'host',
+    'authorization',
+    'origin',
+    'content-length',
+    'transfer-encoding',
+    'expect',
+    'upgrade',
+    'accept',
+  );
+  const requests = fc
+    .tuple(
+      fc.constantFrom('get', 'get', 'head', 'post', 'put'),
+      fc.constantFrom('/metrics', '/health/ready'),
+      fc.dictionary(names, oddText, { maxKeys: 2 }),
+    )
+    .map(([method, path, headers]) => httpRequest(method, path, '', headers));
+  await fuzz('metrics', requests, askHttp, ['200', '400', '401', '405']);
+});
+
+it('the control socket', async () => {
+  const place = { path: join(nodes.folder, 'n1/control.sock') };
+  const outcomeOf = (heard: Buffer): string =>
+    heard.length === 0 ? 'closed' : heard.includes('"ok":true') ? 'answered' : 'refused';
+  await fuzz(
+    'control verbs',
+    controlLine.map(String),
+    (line) => exchange(place, Buffer.from(line), { isAnswer: hasLine }).then(outcomeOf),
+    ['answered', 'refused'],
+  );
+  await fuzz(
+    'control bytes',
+    damagedBytes(controlLine),
+    (bytes) => exchange(place, bytes, { closes: true }).then(outcomeOf),
+    ['closed'],
+  );
+});
+
+it('a flood of lines that are no requests ends its connection to the control socket', async () => {
+  const heard = await exchange({ path: join(nodes.folder, 'n1/control.sock') }, Buffer.from('x\n'.repeat(5_000)), {});
+  expect(String(heard).match(/not JSON/g)).toHaveLength(100);
+});
+
+it('a backfill from before all calendars is refused', async () => {
+  const answer = await nodes.ask('n1', { verb: 'backfill-schedule', taskId: 'yearly', afterMs: -9e15, endMs: 0 });
+  expect(answer).toMatchObject({ type: 'rejected', reason: expect.stringContaining('1970') });
+});
+
+it('gRPC', async () => {
+  const file = join(nodes.folder, 'orrery.proto');
+  writeFileSync(file, await page('/api/v1/orrery.proto'));
+  const methods = Object.values(loadSync(file)['orrery.v1.Orrery'] as ServiceDefinition);
+  const calls = apiCall(operations).chain(({ operation, values, body }) => {
+    const { path, requestSerialize } = methods.find(({ originalName }) => originalName === operation.operationId)!;
+    const typed = Object.entries(values).map(([name, text]) => [
+      name,
+      /^(limit|count|\w+Ms)$/.test(name) ? Number(text) : text,
+    ]);
+    const sound = fc.constant(requestSerialize({ ...Object.fromEntries(typed), definitions: body }));
+    return fc.tuple(
+      fc.constant(path),
+      fc.oneof(sound.map(grpcFrame), damagedBytes(sound).map(grpcFrame), damagedBytes(sound.map(grpcFrame))),
+    );
+  });
+  const nameOf = (code: string): string => status[Number(code)] ?? code;
+  await fuzz('gRPC calls', calls, (call) => grpcExchange(ports.grpc, ...call).then(nameOf), [
+    'answered',
+    'INVALID_ARGUMENT',
+    'RESOURCE_EXHAUSTED',
+  ]);
+  const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0');
+  const frame = fc
+    .tuple(fc.nat(10), fc.nat(255), fc.nat(3), fc.uint8Array())
+    .map(([type, flags, stream, payload]) =>
+      Buffer.from([0, 0, payload.length, type, flags, 0, 0, 0, stream, ...payload]),
+    );
+  const session = fc.array(frame).map((frames) => Buffer.concat([preface, ...frames]));
+  await fuzz(
+    'gRPC bytes',
+    fc.oneof(session, damagedBytes(session)),
+    (bytes) =>
+      exchange({ host, port: ports.grpc }, bytes, { closes: true, isAnswer: hasGoAway }).then((heard) =>
+        hasGoAway(heard) ? 'GOAWAY' : 'closed',
+      ),
+    ['GOAWAY'],
+  );
+});
+
+it('the port for peers', async () => {
+  const place = { host, port: ports.peers };
+  const { version = 1 } = (await nodes.ask('n1', { verb: 'status' })) as NodeStatus;
+  const outcomeOf = (heard: Buffer): string => {
+    const frames: Frame[] = [];
+    new FrameReader(1 << 20, (kind, body) => frames.push({ kind, body })).push(heard);
+    const refusal = refusalIn(frames) as { code: string } | undefined;
+    return refusal?.code ?? (frames.some(({ kind }) => kind === FRAME.pong) ? 'taken' : 'closed');
+  };
+  const isAnswer = (heard: Buffer): boolean => outcomeOf(heard) !== 'closed';
+  await fuzz('peer frames', peerFrames(version), (bytes) => exchange(place, bytes, { isAnswer }).then(outcomeOf), [
+    'taken',
+    'malformed-frame',
+  ]);
+  await fuzz(
+    'peer bytes',
+    damagedBytes(peerFrames(version)),
+    (bytes) => exchange(place, bytes, { closes: true }).then(outcomeOf),
+    ['damaged-frame'],
+  );
+});

@@ -1,0 +1,163 @@
+import fc from 'fast-check';
+import { stringify } from 'yaml';
+import type { Plain } from '../../runtime/data.js';
+import { createCalendar } from '../../runtime/node/index.js';
+import { PlainCodec } from '../../runtime/node/transport/codec.js';
+import { encodeFrame, FRAME } from '../../runtime/node/transport/frame.js';
+import { introduction } from '../../runtime/node/transport/raw-peer.fixture.js';
+import { readDefinitions } from '../../scheduler/index.js';
+import { parseSource } from '../files/source-text.js';
+import { damagedBytes, damagedValue, oddText } from './damage.fixture.js';
+
+// No request here names a file, a command or an address, so no damage can make the node reach beyond itself.
+
+const run = { function: 'count', input: { shops: ['Wien'] } };
+export const DEFINITIONS = Object.freeze({
+  version: 1,
+  tasks: [
+    { id: 'once', schedule: 'now', run, retry: { maxAttempts: 1 }, timeout: '5s', priority: 3 },
+    { id: 'yearly', schedule: { cron: '0 3 1 1 *', timeZone: 'Europe/Berlin' }, run },
+    {
+      id: 'flow',
+      schedule: 'now',
+      steps: [
+        { id: 'a', run },
+        { id: 'b', after: 'a', forEach: [1, 2], run },
+      ],
+    },
+  ],
+});
+const { tasks } = readDefinitions(
+  'tasks.json',
+  parseSource('tasks.json', JSON.stringify(DEFINITIONS)),
+  createCalendar(),
+);
+
+const QUESTIONS: readonly (readonly [verb: string, fields: object])[] = [
+  ...tasks.map((task) => ['submit', { task }] as const),
+  ['cancel', { executionId: 'once=s' }],
+  ['show', { executionId: 'once=s' }],
+  ['list', { limit: 5, state: 'FAILED', task: 'once', before: { atMs: 1, executionId: 'once=s' } }],
+  ['schedules', { limit: 5, after: 'a' }],
+  ['change-schedule', { taskId: 'yearly', change: 'resume' }],
+  ['backfill-schedule', { taskId: 'yearly', afterMs: 1.7e12, endMs: 1.71e12 }],
+  ['run-schedule', { taskId: 'yearly', submissionId: 's' }],
+  ['retry-run', { executionId: 'flow=s', submissionId: 'again', task: tasks[2] }],
+  ['change-members', { remove: 'n9' }],
+  ['status', {}],
+];
+
+/** A verb of the command line with damaged fields. Submissions differ, or all but the first would count as repetitions. */
+export const question: fc.Arbitrary<{ readonly verb: string; readonly fields: object }> = fc.oneof(
+  ...QUESTIONS.map(([verb, sound]) =>
+    fc.tuple(damagedValue(sound), fc.nat()).map(([damaged, n]) => {
+      const fields = typeof damaged === 'object' ? damaged : { damaged };
+      return { verb, fields: { ...(verb === 'submit' ? { submissionId: `s${n}` } : {}), ...fields } };
+    }),
+  ),
+);
+
+export const controlLine = question.map(({ verb, fields }) =>
+  Buffer.from(`${JSON.stringify({ id: 1, ...fields, verb })}\n`),
+);
+
+/** What the OpenAPI document says of an operation. A route that is added is so tried without a word here. */
+export type Operation = {
+  readonly method: string;
+  readonly path: string;
+  readonly operationId: string;
+  readonly parameters: readonly { readonly name: string }[];
+  readonly requestBody?: object;
+};
+export type ApiCall = {
+  readonly operation: Operation;
+  readonly values: Readonly<Record<string, string>>;
+  readonly body: string;
+};
+
+const SOUND_VALUES: Readonly<Record<string, string>> = Object.freeze({
+  id: 'flow=s',
+  task: 'yearly',
+  state: 'failed',
+  before: '1,once=s',
+  fromMs: '1700000000000',
+  toMs: '1710000000000',
+});
+
+const definitionsText = fc.oneof(
+  damagedValue(DEFINITIONS).map((value) => JSON.stringify(value)),
+  damagedValue(DEFINITIONS).map((value) => stringify(value, { aliasDuplicateObjects: false })),
+  damagedBytes(fc.constant(Buffer.from(stringify(DEFINITIONS, { aliasDuplicateObjects: false })))).map((bytes) =>
+    Buffer.from(bytes).toString(),
+  ),
+);
+
+export function apiCall(operations: readonly Operation[]): fc.Arbitrary<ApiCall> {
+  const valueOf = (name: string): fc.Arbitrary<string> =>
+    fc.oneof(
+      { weight: 3, arbitrary: fc.constant(SOUND_VALUES[name] ?? '5') },
+      oddText,
+      fc.maxSafeInteger().map(String),
+    );
+  return fc.oneof(
+    ...operations.map((operation) => ({
+      weight: 1 + operation.parameters.length + (operation.requestBody === undefined ? 0 : 4),
+      arbitrary: fc.record({
+        operation: fc.constant(operation),
+        values: fc.record(Object.fromEntries(operation.parameters.map(({ name }) => [name, valueOf(name)]))),
+        body: operation.requestBody === undefined ? fc.constant('') : definitionsText,
+      }),
+    })),
+  );
+}
+
+/** Path and query. */
+export function targetOf({ operation, values }: ApiCall): string {
+  const query = new URLSearchParams(values);
+  const path = operation.path.replace(/\{(\w+)\}/g, (_, name: string) => {
+    const value = query.get(name) ?? '';
+    query.delete(name);
+    return encodeURIComponent(value);
+  });
+  return `${path}?${query}`;
+}
+
+const codec = new PlainCodec();
+const ACTORS = ['scheduler', 'scheduler', 'scheduler', 'raft', 'coordinator', 'dispatcher', 'runner', 'nobody'];
+
+/** What the codec refuses to write is sent as JSON, which is as wrong. */
+function encoded(value: unknown): Uint8Array {
+  try {
+    return codec.encode(value as Plain);
+  } catch {
+    return Buffer.from(JSON.stringify(value));
+  }
+}
+
+/** All that a peer says on one connection. It is let in and its checksums are right, so the damage reaches the decoder and the actors. */
+export function peerFrames(schemaVersion: number): fc.Arbitrary<Uint8Array> {
+  const envelope = (actor: string, message: object, sequence: number): unknown => {
+    return ['n2/scheduler', `n1/${actor}`, 1, 0, sequence, 0, 1, '', schemaVersion, 1, 0, message];
+  };
+  const withDamagedMessage = fc
+    .tuple(fc.constantFrom(...ACTORS), question, fc.nat())
+    .map(([actor, { verb, fields }, sequence]) => encoded(envelope(actor, { ...fields, type: verb }, sequence)));
+  // A node halts on purpose where a peer knows a later incarnation of it: that is how it learns that its disk was exchanged.
+  const tellsOfLostDisk = (bytes: Uint8Array): boolean => {
+    const decoded = codec.decodeEnvelope(bytes);
+    return decoded.ok && decoded.value.toIncarnation > 1;
+  };
+  const withDamagedHead = damagedValue(envelope('scheduler', { type: 'show', executionId: 'once=s' }, 1)).map(encoded);
+  const body = fc
+    .oneof(withDamagedMessage, withDamagedMessage, withDamagedHead, damagedBytes(withDamagedMessage))
+    .filter((bytes) => !tellsOfLostDisk(bytes));
+  const kind = fc.oneof(
+    { weight: 9, arbitrary: fc.constant(FRAME.envelope) },
+    fc.constantFrom(...Object.values(FRAME)),
+  );
+  return fc
+    .tuple(kind, body)
+    .map((frame) =>
+      Buffer.concat([introduction(FRAME.hello, { schemaVersion }), encodeFrame(...frame), encodeFrame(FRAME.ping)]),
+    );
+}
