@@ -4,6 +4,7 @@ import { executionRow } from './execution-row.js';
 import { read } from './node-api.js';
 import { describeMembers, describeNode, nodeRow, nodesOf } from './node-row.js';
 import { scheduleRow } from './schedule-row.js';
+import { fromNow } from './times.js';
 
 /** @typedef {import('./execution-row.js').TaskRow} TaskRow */
 
@@ -140,6 +141,7 @@ async function refresh() {
       if (dueSearches.delete(search) || refreshes % SEARCH_EVERY === 0) await search();
     }
     await showSchedules();
+    for (const time of document.querySelectorAll('time')) say(time, fromNow(Date.parse(time.dateTime)));
     refreshes += 1;
     document.body.classList.remove('old');
   } catch (error) {

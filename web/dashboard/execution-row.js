@@ -58,7 +58,8 @@ export function executionRow(actions, withOutput) {
 function saidOf({ state, attempt, worker, reason, steps, succeeded, times = 1 }) {
   if (steps !== undefined) return [`${succeeded} of ${steps} steps`, reason].filter((text) => text !== '').join(' · ');
   const tries = attempt > 1 ? `attempt ${attempt}` : '';
-  if (state === 'RUNNING') return `${tries} on ${worker}`.trim();
+  // A run of a workflow has no worker.
+  if (state === 'RUNNING') return worker === '' ? '' : `${tries} on ${worker}`.trim();
   const others = times === 1 ? '' : `failed ${times} times`;
   return [state === 'SUCCEEDED' ? '' : reason, tries, others].filter((text) => text !== '').join(' · ');
 }

@@ -62,7 +62,8 @@ function ledgerOf(task) {
 function ticksOf({ timeZone, ticks }) {
   if (ticks === null) return 'The coordinator does not tell the last ticks.';
   return (
-    ticks.map(({ nominalMs, outcome }) => `${onClock(nominalMs, timeZone)}  ${outcome}`).join('\n') || 'No tick yet.'
+    ticks.map(({ nominalMs, outcome }) => `${onClock(nominalMs, timeZone).padEnd(21)}  ${outcome}`).join('\n') ||
+    'No tick yet.'
   );
 }
 

@@ -16,7 +16,7 @@ const LOGGED_LENGTH = 300;
 export type GateRules = AccessRules & {
   /** Of each client. */
   readonly requestsPerSecond?: number | undefined;
-  /** Whether clients are told apart, so that each can be held to half of what may be under way. */
+  /** Whether clients are told apart. Then each has a rate by default, and half of what may be under way. */
   readonly hasNamedClients?: boolean;
 };
 
@@ -36,7 +36,7 @@ const ANYBODY: Caller = Object.freeze({ name: '(anybody)', role: 'monitor' });
 
 /** Every request passes here, whatever its protocol: the gate checks token, role and limits, and logs who changes what. */
 export class Gate {
-  readonly #rate: RateLimit;
+  readonly #rate: RateLimit | undefined;
   readonly #requests: ConcurrencyLimit;
   readonly #streams: ConcurrencyLimit;
 
@@ -45,7 +45,9 @@ export class Gate {
     private readonly log: Log,
   ) {
     const share = rules.hasNamedClients === true ? 0.5 : 1;
-    this.#rate = new RateLimit(rules.requestsPerSecond ?? DEFAULT_REQUESTS_PER_SECOND);
+    const perSecond =
+      rules.requestsPerSecond ?? (rules.hasNamedClients === true ? DEFAULT_REQUESTS_PER_SECOND : undefined);
+    this.#rate = perSecond === undefined ? undefined : new RateLimit(perSecond);
     this.#requests = new ConcurrencyLimit('requests', MAX_REQUESTS, MAX_REQUESTS * share);
     this.#streams = new ConcurrencyLimit('streams', MAX_STREAMS, MAX_STREAMS * share);
   }
@@ -60,7 +62,7 @@ export class Gate {
     const caller = identify(this.rules, headers);
     if ('status' in caller) return caller;
     const limit = route.isEndless === true ? this.#streams : this.#requests;
-    const excess = this.#rate.take(caller.name) ?? limit.take(caller.name);
+    const excess = this.#rate?.take(caller.name) ?? limit.take(caller.name);
     if (excess !== undefined) return excess;
     const page = refusalOf(this.rules, route, caller, headers) ?? (await this.#answer(route, arrival, caller));
     if (includesRole(roleFor(route), 'operator')) {
