@@ -25,7 +25,7 @@ describe.skipIf(!hasPrograms('the command line by HTTPS', 'openssl'))('the comma
     return runHere(node.folder, ...args, '--url', node.url().href, '--ca', 'ca.pem', '--token-file', 'my.token');
   }
 
-  it('submits more than its rate allows at once, each task once', async () => {
+  it('submits each task of a file once, under the name of its token', async () => {
     const tasks = Array.from({ length: 28 }, (_, n) => ({
       id: `t${n}`,
       schedule: { cron: '0 3 29 2 *' },

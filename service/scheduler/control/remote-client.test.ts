@@ -1,0 +1,35 @@
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { RemoteClient } from './remote-client.js';
+
+type Answer = (response: ServerResponse) => void;
+
+const later: Answer = (response) => response.writeHead(429, { 'retry-after': '0' }).end('too many');
+const done: Answer = (response) => response.end('{ "ok": true, "result": { "type": "cancelled" } }');
+
+/** Asks a server that gives these answers, one after the other. */
+async function cancel(...answers: Answer[]): Promise<unknown> {
+  const server = createServer((_, response) => answers.shift()?.(response));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const client = new RemoteClient({ url, token: undefined, ca: undefined });
+  onTestFinished(() => {
+    client.close();
+    server.close();
+  });
+  return client.ask({ verb: 'cancel', executionId: 'a=s' });
+}
+
+it('a change is sent again where the node asks for that', async () => {
+  expect(await cancel(later, later, done)).toEqual({ type: 'cancelled' });
+});
+
+it.each<[string, Answer, boolean]>([
+  ['a refusal', (response) => response.writeHead(403).end('no'), false],
+  ['a lost connection', (response) => response.destroy(), true],
+  ['the failure of a proxy', (response) => response.writeHead(504).end('too late'), true],
+])('after %s it is not, and the caller learns whether it may have happened', async (_, answer, mayHaveHappened) => {
+  await expect(cancel(answer, done)).rejects.toMatchObject({ mayHaveHappened });
+});
