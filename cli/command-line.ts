@@ -92,6 +92,11 @@ const COMMANDS: readonly CommandSource[] = [
     register: async (program) => (await import('./certificates/command.js')).registerCertificatesCommand(program),
   },
   {
+    name: 'token',
+    summary: 'create, list and revoke the tokens of the API',
+    register: async (program) => (await import('./token/command.js')).registerTokenCommands(program),
+  },
+  {
     name: 'backup',
     summary: 'write all that a running cluster has agreed on to a file',
     register: async (program) => (await import('./backup/command.js')).registerBackupCommand(program),

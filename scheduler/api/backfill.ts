@@ -68,6 +68,8 @@ function countTicks(
   nowMs: number,
 ): number | string {
   if (endMs > nowMs) return 'the span must be past';
+  // The keys of ticks sort by a time without a sign, and calendars fail on times far before that.
+  if (afterMs < -1) return 'the span must not begin before 1970';
   if (endMs <= afterMs) return 'the span ends before it begins';
   const foreign = findForeign(cursor, calendar);
   if (foreign !== undefined) return foreign;

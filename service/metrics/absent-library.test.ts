@@ -6,7 +6,14 @@ vi.mock('./prometheus.js', () => ({ loadPrometheus: () => undefined }));
 it('where their library is absent, a node serves all the same, and its page says what to install', async () => {
   const { part, route } = metricsPart(() => undefined);
   expect(part).toEqual({});
-  const asked = { named: {}, query: new URLSearchParams(), body: '', type: '' };
+  const asked = {
+    named: {},
+    query: new URLSearchParams(),
+    body: '',
+    type: '',
+    headers: {},
+    caller: { name: 'ann', role: 'monitor' },
+  } as const;
   expect(await route.answer(asked)).toMatchObject({
     status: 501,
     body: expect.stringContaining('npm install prom-client'),
