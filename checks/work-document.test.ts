@@ -12,7 +12,13 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const blocks = (page: string): readonly string[] =>
   [...readFileSync(page, 'utf8').matchAll(/```yaml\n([^]*?)```/g)].map(([, text = '']) => text);
 
-const PAGES = ['docs/scheduler/work.md', 'docs/scheduler/failures.md', 'docs/operating.md'];
+const PAGES = [
+  'docs/scheduler/work.md',
+  'docs/scheduler/failures.md',
+  'docs/operating.md',
+  'docs/operating/healing.md',
+  'docs/operating/cluster.md',
+];
 const NODE = ['node: n1', 'cluster: shop', 'listen: 127.0.0.1:0', 'coordinator: raft', 'dataDirectory: n1'];
 
 /** What a page shows of a configuration, with whatever else one needs. */

@@ -11,7 +11,7 @@ export function configHere(): string | undefined {
 /** The same, which is made where there is none: a cluster of one node. */
 export function ownConfig(mayRunCommands: boolean): { readonly file: string; readonly isNew: boolean } {
   if (existsSync(FILE)) return { file: FILE, isNew: false };
-  const shell = 'executors: { shell: { enabled: true } }';
+  const shell = 'executors: { shell: { enabled: true, directory: . } }';
   const lines = [
     '# A cluster of one node. "orrery node --help" shows one of several.',
     'node: n1',

@@ -1,20 +1,24 @@
+import type { Recovery } from '../../service/healing/recoveries.js';
 import type { NodeOverview } from '../../service/http/api/node-overview.js';
 import { adviceOn, clusterNodes } from '../../service/node/cluster-nodes.js';
 import { readConfig } from '../../service/node/config.js';
+import type { Diagnosis } from '../../service/node/diagnosis.js';
 import type { NodeStatus } from '../../service/node/node-status.js';
 import { RemoteClient } from '../../service/scheduler/control/remote-client.js';
 import { EXIT } from '../exit-code.js';
-import { renderTable } from '../output.js';
+import { renderTable, type Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
 import { REFUSED, withNode, type Result } from '../task/with-node.js';
+import { readDiagnosis } from './read-diagnosis.js';
 
 /** Answers the exit code. */
 export async function showStatus(flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
     const { type: _type, ...status } = (await client.ask({ verb: 'status' })) as Result<'status'>;
+    const diagnosis = await readDiagnosis(client);
     const code = status.outage === undefined ? EXIT.fine : REFUSED;
     if (flags.json === true) {
-      output.print(JSON.stringify(status, null, 2));
+      output.print(JSON.stringify({ ...status, ...diagnosis }, null, 2));
       return code;
     }
     output.print(describeStatus(status));
@@ -22,13 +26,32 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       client instanceof RemoteClient
         ? ((await client.read('/api/v1/status')) as NodeOverview).nodes
         : clusterNodes(readConfig(flags.config ?? ''), status.connectedTo, status.members);
-    const rows = nodes.map(({ node, address, state }) => [node, address, state]);
+    const rows = nodes.map(({ node, address, state }) => [node, address, state + standingOf(node, diagnosis)]);
     if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
+    if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
+    if (diagnosis.openBreakers.length > 0)
+      output.note(`tasks wait behind open circuit breakers: ${diagnosis.openBreakers.join(', ')}`);
     const advice = adviceOn(nodes, status.outage);
     const consequence = status.outage === undefined ? '' : `${output.colours.red('does not serve:')} `;
     if (advice !== undefined) output.note(`${consequence}${advice}`);
     return code;
   });
+}
+
+function standingOf(node: string, { leader, behind }: Diagnosis): string {
+  const entries = behind.find((member) => member.node === node)?.entries;
+  if (entries !== undefined) return `, ${entries} ${entries === 1 ? 'entry' : 'entries'} behind`;
+  return node === leader ? ', leads' : '';
+}
+
+function recoveryTable(output: Output, recoveries: readonly Recovery[]): string {
+  const rows = recoveries.map(({ cause, action, count, lastMs }) => [
+    cause,
+    action,
+    String(count),
+    new Date(lastMs).toISOString(),
+  ]);
+  return renderTable(output, ['CAUSE', 'ACTION', 'TIMES', 'LAST'], rows);
 }
 
 /** The lives of a node that began with a backup are counted from far beyond those of the old cluster. */

@@ -2,6 +2,7 @@ import { Option, type Command } from 'commander';
 import { wholeNumber } from '../option-values.js';
 import { LIMITS } from '../../scheduler/definitions/limits.js';
 import { speaksWithNode, STATES, type ListFlags, type SubmitFlags, type TaskFlags } from './flags.js';
+import type { RetryFlags } from './retry-execution.js';
 
 const EXAMPLES = `
 Every command speaks with a node that --config or --url names.
@@ -18,11 +19,11 @@ Examples:
 
 Ends with 0 where it was done, 1 where the cluster refused or did not answer in time, 2 where the command cannot be used so.`;
 
-/** `orrery task submit|list|show|cancel`. */
+/** `orrery task submit|list|show|retry|cancel`. */
 export function registerTaskCommands(program: Command): void {
   const task = program
     .command('task')
-    .summary('submit, list, show and cancel tasks of a running cluster')
+    .summary('submit, list, show, retry and cancel tasks of a running cluster')
     .description('Speaks with a running node about its tasks.')
     .addHelpText('after', EXAMPLES);
   speaksWithNode(task.command('submit'))
@@ -52,6 +53,15 @@ export function registerTaskCommands(program: Command): void {
     .argument('<execution>', 'id of the execution, as `list` prints it')
     .action(async (executionId: string, flags: TaskFlags) => {
       process.exitCode = await (await import('./run-task.js')).showTask(executionId, flags);
+    });
+  speaksWithNode(task.command('retry'))
+    .summary('run again what has ended')
+    .description('Makes a new execution, with a new idempotency key, of one that has ended, and prints its id.')
+    .argument('<execution>', 'id of the execution, as `list` prints it')
+    .option('--with <file>', 'definitions that have the task as it is mended')
+    .option('--input <json>', 'another input for its function')
+    .action(async (executionId: string, flags: RetryFlags) => {
+      process.exitCode = await (await import('./retry-execution.js')).retryExecution(executionId, flags);
     });
   speaksWithNode(task.command('cancel'))
     .summary('cancel an execution')

@@ -1,5 +1,6 @@
 import { toldLimit } from '../../scheduler/definitions/start-limit.js';
 import type { Execution } from '../../scheduler/index.js';
+import { readDiagnosis } from '../status/read-diagnosis.js';
 import type { NodeClient, Result } from './with-node.js';
 
 /** Executions listed at once. */
@@ -17,8 +18,12 @@ export async function readHeldBack(
   );
   if (limited.length === 0) return held;
   const running = await countRunning(client);
+  const open = new Set((await readDiagnosis(client)).openBreakers);
   for (const { executionId, task } of limited) {
-    const reason = toldLimit(task.limit!, running.get(task.limit!.key) ?? 0);
+    const { key } = task.limit!;
+    const reason = open.has(key)
+      ? `held back by limit ${key}: its circuit breaker is open`
+      : toldLimit(task.limit!, running.get(key) ?? 0);
     if (reason !== undefined) held.set(executionId, reason);
   }
   return held;

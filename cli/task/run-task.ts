@@ -14,13 +14,14 @@ import { isRememberedKey } from '../../scheduler/retention/remembered-key.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { submissionIdOf } from '../../service/scheduler/submit-definitions.js';
 import { submitTogether } from '../../service/scheduler/submit-together.js';
+import { traceOfProcess } from '../../service/tracing/variables.js';
 import { EXIT } from '../exit-code.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
 import type { SubmitFlags, TaskFlags } from './flags.js';
 import { colouredState } from './list-tasks.js';
 import { shownText, shownWork } from './shown-text.js';
 import { readHeldBack } from './held-back.js';
-import { REFUSED, withNode, type Result } from './with-node.js';
+import { isOfFirstRelease, REFUSED, withNode, type Result } from './with-node.js';
 import { UsageError } from '../usage-error.js';
 
 /** Answers the exit code. */
@@ -29,8 +30,10 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<num
   const tasks = chosenTasks.map((task) => withPriority(task, flags.priority));
   const idOf = submissionIds(flags);
   return withNode(flags, async (client, output) => {
+    const trace = traceOfProcess();
+    const traced = trace === undefined || (await isOfFirstRelease(client)) ? {} : { trace };
     const results = await submitTogether(tasks, (task) =>
-      client.ask({ verb: 'submit', submissionId: idOf(task), task }),
+      client.ask({ verb: 'submit', submissionId: idOf(task), task, ...traced }),
     );
     if (flags.json === true) output.print(JSON.stringify(results, null, 2));
     else

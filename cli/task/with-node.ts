@@ -41,3 +41,8 @@ async function connect(flags: NodeFlags): Promise<NodeClient> {
   await client.ask({ verb: 'status' });
   return client;
 }
+
+/** A node of 0.1.0 refuses verbs and fields that it does not know. */
+export async function isOfFirstRelease(client: NodeClient): Promise<boolean> {
+  return ((await client.ask({ verb: 'status' })) as Result<'status'>).version === undefined;
+}

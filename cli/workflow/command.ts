@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { wholeNumber } from '../option-values.js';
 import { speaksWithNode, STATES, type ListFlags, type TaskFlags } from '../task/flags.js';
-import type { RetryFlags } from './retry-workflow.js';
+import type { RetryFlags } from '../task/retry-execution.js';
 
 const EXAMPLES = `
 The commands speak with a node that --config or --url names. A workflow is submitted like any task, and "orrery task cancel" cancels
@@ -46,6 +46,6 @@ export function registerWorkflowCommands(program: Command): void {
     .argument('<run>', 'id of the run that has failed or was cancelled')
     .option('--with <file>', 'the workflow as it stands in this file now, with what you have mended')
     .action(async (runId: string, flags: RetryFlags) => {
-      process.exitCode = await (await import('./retry-workflow.js')).retryWorkflow(runId, flags);
+      process.exitCode = await (await import('../task/retry-execution.js')).retryExecution(runId, flags);
     });
 }

@@ -120,6 +120,8 @@ export interface RunningNode {
   isConnectedTo(peer: NodeId): boolean;
   /** A copy of the state of an actor, or undefined if there is none. */
   stateOf(actorPath: string): unknown;
+  /** A copy of only what `pick` takes from it, which must change nothing: for a state too large to copy. */
+  stateOf<State, Part>(actorPath: string, pick: (state: State) => Part): Part | undefined;
   /** Messages that reached none of its actors, since it was started. */
   readonly deadLetters: number;
   /** The same by reason; a reason that never occurred is absent. */
@@ -303,8 +305,9 @@ class NodeHost implements RunningNode {
     return this.#transport.isConnectedTo(peer);
   }
 
-  stateOf(actorPath: string): unknown {
-    return structuredClone(this.#actorNode.stateOf(actorPath));
+  stateOf<State, Part>(actorPath: string, pick?: (state: State) => Part): Part | undefined {
+    const state = this.#actorNode.stateOf(actorPath);
+    return structuredClone(state === undefined || pick === undefined ? (state as Part) : pick(state as State));
   }
 
   connect(answered: Answered, name?: string): LocalClient {

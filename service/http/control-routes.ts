@@ -27,8 +27,10 @@ async function answer(verbs: ControlVerbs, verb: string, body: string): Promise<
   return { ...jsonPage(reply), status: reply.ok ? 200 : 503, about };
 }
 
-/** Of a task only the id is logged, since its definition may hold secrets. */
+/** Of a task only the id is logged, since its definition and its input may hold secrets. */
 function namesIn({ verb: _verb, ...fields }: ControlQuestion): Readonly<Record<string, string>> {
-  const named = Object.entries(fields).map(([name, value]) => [name, name === 'task' ? (value.id ?? value) : value]);
+  const named = Object.entries(fields)
+    .filter(([name]) => name !== 'input')
+    .map(([name, value]) => [name, name === 'task' ? ((value as { readonly id?: string }).id ?? value) : value]);
   return Object.fromEntries(named.filter(([, value]) => typeof value === 'string'));
 }

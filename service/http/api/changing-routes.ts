@@ -10,6 +10,7 @@ import {
   type TaskDefinition,
 } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/store/keys.js';
+import { traceIn } from '../../../scheduler/store/trace.js';
 import type { SchedulerClient, SchedulerReply } from '../../scheduler/scheduler-client.js';
 import { submitTogether } from '../../scheduler/submit-together.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
@@ -75,6 +76,17 @@ export function changingRoutes(
       },
       (asked) => retry(client(), definitions, asked),
     ),
+    describedRoute(
+      'change',
+      'tasks/{id}/retry',
+      {
+        name: 'retryTask',
+        summary: 'Run again what has ended, as a new execution; by its mended definition, where that is sent',
+        definitions: 'optional',
+        answer: acceptedAnswer,
+      },
+      (asked) => retry(client(), definitions, asked),
+    ),
     ...scheduleRoutes(client),
   ];
 }
@@ -118,7 +130,7 @@ function schedulePage(task: string, answer: SchedulerAnswer): Page {
   return answer.type === 'no-schedule' ? plainText(404, `there is no schedule ${task}`) : jsonPage(answer);
 }
 
-/** Lets a run go on, of the same workflow or of that which the definitions in the request have under its name. */
+/** Runs again what has ended, by the same definition or by that which the definitions in the request have under its name. */
 async function retry(
   client: SchedulerClient,
   definitions: DefinitionsReader,
@@ -146,7 +158,9 @@ async function submit(
 ): Promise<Page> {
   const tasks = await definitions.read(asked);
   if ('status' in tasks) return tasks;
-  const replies = await submitTogether(tasks, (task) => client.ask({ type: 'submit', submissionId, task }));
+  const trace = traceIn(asked.headers);
+  const traced = trace === undefined ? {} : { trace };
+  const replies = await submitTogether(tasks, (task) => client.ask({ type: 'submit', submissionId, task, ...traced }));
   return {
     ...submittedPage(tasks, replies),
     about: { submission: submissionId, tasks: tasks.map(({ id }) => id).join() },

@@ -4,6 +4,7 @@ import { announcementType, decode } from '../../../scheduler/store/records.js';
 import { readQueueLengths } from '../../metrics/queue-lengths.js';
 import { adviceOn, clusterNodes, type ClusterNode } from '../../node/cluster-nodes.js';
 import type { NodeConfig } from '../../node/config.js';
+import { diagnose, type Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import { countIn, countKeys, readCoordinator } from '../../scheduler/read-coordinator.js';
 
@@ -17,16 +18,17 @@ type Worker = {
 };
 
 /** What `orrery status` says, and who works. */
-export type NodeOverview = Omit<NodeStatus, 'connectedTo' | 'outage'> & {
-  readonly cluster: string;
-  readonly serves: boolean;
-  /** What is wrong, and what to do; null where nothing is. */
-  readonly advice: string | null;
-  readonly nodes: readonly ClusterNode[];
-  readonly workers: readonly Worker[];
-  /** Executions that wait for their time or for a worker; null where the coordinator cannot count. */
-  readonly waiting: number | null;
-};
+export type NodeOverview = Omit<NodeStatus, 'connectedTo' | 'outage'> &
+  Diagnosis & {
+    readonly cluster: string;
+    readonly serves: boolean;
+    /** What is wrong, and what to do; null where nothing is. */
+    readonly advice: string | null;
+    readonly nodes: readonly ClusterNode[];
+    readonly workers: readonly Worker[];
+    /** Executions that wait for their time or for a worker; null where the coordinator cannot count. */
+    readonly waiting: number | null;
+  };
 
 const MOST_WORKERS = 200;
 
@@ -38,6 +40,7 @@ export async function nodeOverview(config: NodeConfig, node: RunningNode, status
   const serves = outage === undefined;
   return {
     ...told,
+    ...(await diagnose(node, serves)),
     cluster: config.cluster,
     serves,
     advice: adviceOn(nodes, outage) ?? null,

@@ -71,6 +71,7 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['get /api/v1/workflows', 'workflows?state=failed'],
   ['get /api/v1/workflows/{id}', 'workflows/flow=s'],
   ['post /api/v1/workflows/{id}/retry', 'workflows/flow=s/retry', TASKS],
+  ['post /api/v1/tasks/{id}/retry', 'tasks/later=s/retry'],
 ];
 
 /** These answer with no JSON, or need several nodes, and have tests of their own. */

@@ -2,11 +2,14 @@ import type { Socket } from 'node:net';
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { isNodeId } from '../../../runtime/address.js';
+import { findNotPlain, type Plain } from '../../../runtime/data.js';
 import { SCHEDULE_CHANGES, type SchedulerAnswer } from '../../../scheduler/api/messages.js';
 import { ID_FORM, isTaskId, taskDefinitionType, type TaskDefinition } from '../../../scheduler/index.js';
 import { EXECUTION_STATES } from '../../../scheduler/store/records.js';
+import { traceIn, type TraceHeaders } from '../../../scheduler/store/trace.js';
 import { issueMessage } from '../../files/issue-message.js';
 import type { Role } from '../../http/access/roles.js';
+import type { Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { RequestFailure } from '../scheduler-client.js';
 
@@ -30,7 +33,17 @@ export const taskId = z.string().refine(isTaskId, ID_FORM);
 const id = z.union([z.int(), z.string().max(100)]);
 
 export const controlRequest = z.discriminatedUnion('verb', [
-  z.strictObject({ id, verb: z.literal('submit'), submissionId: shortText, task }),
+  z.strictObject({
+    id,
+    verb: z.literal('submit'),
+    submissionId: shortText,
+    task,
+    trace: z
+      .looseObject({})
+      .transform(traceIn)
+      .pipe(z.custom<TraceHeaders>(Boolean, 'has no well-formed traceparent'))
+      .optional(),
+  }),
   z.strictObject({ id, verb: z.literal('cancel'), executionId: shortText }),
   z.strictObject({ id, verb: z.literal('show'), executionId: shortText }),
   z.strictObject({
@@ -58,8 +71,10 @@ export const controlRequest = z.discriminatedUnion('verb', [
     executionId: shortText,
     submissionId: shortText,
     task: task.optional(),
+    input: z.custom<Plain>((value) => findNotPlain(value, 'input') === undefined, 'is no plain data').optional(),
   }),
   z.strictObject({ id, verb: z.literal('status') }),
+  z.strictObject({ id, verb: z.literal('diagnose') }),
   z.strictObject({
     id,
     verb: z.literal('change-members'),
@@ -82,6 +97,7 @@ export const REMOTE_PATH = '/control/v1/';
 /** The role that a verb needs from another machine. It is null for one that names a file of the node: only the socket takes those. */
 export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>> = Object.freeze({
   status: 'monitor',
+  diagnose: 'monitor',
   show: 'reader',
   list: 'reader',
   schedules: 'reader',
@@ -106,6 +122,7 @@ export type ControlQuestion = ControlRequest extends infer R
 export type ControlResult =
   | SchedulerAnswer
   | ({ readonly type: 'status' } & NodeStatus)
+  | ({ readonly type: 'diagnosis' } & Diagnosis)
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
   | { readonly type: 'handed-over'; readonly leader: string }
   | { readonly type: 'backed-up'; readonly file: string };

@@ -1,6 +1,7 @@
 import type { RunningNode } from '../../../runtime/node/index.js';
 import type { SchedulerRequest } from '../../../scheduler/api/messages.js';
 import { takeBackup } from '../../backup/take-backup.js';
+import { diagnose } from '../../node/diagnosis.js';
 import { changeMembers, handOverLeadership, UnsettledChange } from '../../node/member-changes.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import { SchedulerClient } from '../scheduler-client.js';
@@ -24,6 +25,11 @@ export class ControlVerbs {
   async ask(question: ControlQuestion): Promise<ControlReply> {
     const { verb: type, ...fields } = question;
     if (type === 'status') return { ok: true, result: { type: 'status', ...this.status() } };
+    if (type === 'diagnose')
+      return {
+        ok: true,
+        result: { type: 'diagnosis', ...(await diagnose(this.node, this.findOutage() === undefined)) },
+      };
     if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(question);
     return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
   }

@@ -1,36 +1,49 @@
 import { randomUUID } from 'node:crypto';
+import type { Plain } from '../../runtime/data.js';
 import { createCalendar } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { taskIdOf } from '../../scheduler/store/keys.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { EXIT } from '../exit-code.js';
-import type { TaskFlags } from '../task/flags.js';
-import { REFUSED, withNode } from '../task/with-node.js';
+import type { TaskFlags } from './flags.js';
+import { REFUSED, withNode } from './with-node.js';
 import { UsageError } from '../usage-error.js';
 
 export interface RetryFlags extends TaskFlags {
   readonly with?: string;
+  /** JSON. */
+  readonly input?: string;
 }
 
 /** Answers the exit code. */
-export async function retryWorkflow(runId: string, { with: file, ...flags }: RetryFlags): Promise<number> {
+export async function retryExecution(runId: string, { with: file, input, ...flags }: RetryFlags): Promise<number> {
   const mended = file === undefined ? {} : { task: mendedTask(runId, file) };
+  const changed = input === undefined ? {} : { input: inputOf(input) };
   return withNode(flags, async (client, output) => {
     const result = await client.ask({
       verb: 'retry-run',
       executionId: runId,
       submissionId: `retry-${randomUUID()}`,
       ...mended,
+      ...changed,
     });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
     else if (result.type === 'accepted') output.print(result.executionId);
-    else if (result.type === 'not-retried') output.note(`${runId} does not go on: ${result.reason}`);
+    else if ('reason' in result) output.note(`${runId} does not go on: ${result.reason}`);
     else output.note(`${runId} does not go on: ${result.type}`);
     return result.type === 'accepted' ? EXIT.fine : REFUSED;
   });
 }
 
-/** The workflow that the run is one of, as the file has it. */
+function inputOf(text: string): Plain {
+  try {
+    return JSON.parse(text) as Plain;
+  } catch (error) {
+    throw new UsageError(`--input: ${(error as Error).message}; give JSON, such as '{"order": 18}' or '"a text"'`);
+  }
+}
+
+/** The task that the run is one of, as the file has it. */
 function mendedTask(runId: string, file: string): TaskDefinition {
   const taskId = taskIdOf(runId);
   const task = readDefinitionsFile(file, createCalendar()).find(({ id }) => id === taskId);
