@@ -1,7 +1,7 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import { parseSeed } from '../../sim/hunt/seed-range.js';
 import { wholeNumber } from '../option-values.js';
-import { EXPLAIN_BUDGET_S, type ExplainFlags } from './flags.js';
+import { EXPLAIN_BUDGET_S, EXPLAIN_BUDGET_STEPS, type ExplainFlags } from './flags.js';
 
 const EXAMPLES = `
 Examples:
@@ -10,22 +10,29 @@ Examples:
   orrery explain orrery-out/raft-417-small.json          a run that \`orrery minimise\` made small: at once
   orrery explain orrery-out/raft-417.json --json - | jq .story
 
-It makes the run small first. Each event stands with its step, which \`orrery replay FILE --until STEP\` takes, and with how many of
-some other seeds fail as well where they decide the run from there on.
+It makes the run small first; --out keeps that run, for \`orrery replay FILE --until STEP\`. Each event stands with its step, and with
+how many of some other seeds fail as well where they decide the run from there on.
 
 Ends with 0 where the failure was explained, 2 wrong use or a run that does not fail here, 3 where it does not repeat itself.`;
 
 export function registerExplainCommand(program: Command): void {
   program
     .command('explain')
-    .summary('tell in one screen how a run came to fail')
+    .summary('tell in a few events how a run came to fail')
     .description(
       'Tells how a run came to fail: the faults, messages and observations that led to the violation, step by step.',
     )
     .argument('<what>', 'an artifact (.json), a built-in scenario, or a file that exports one')
     .option('-s, --seed <N>', 'the seed, where a scenario is given', seedNumber)
     .option('--property <name>', 'the property to explain; default: the first that failed')
-    .option('--budget-s <s>', 'seconds at most for all runs', wholeNumber(1, 86_400), EXPLAIN_BUDGET_S)
+    .option(
+      '--budget-s <s>',
+      'seconds for all runs; the failing one may take 10 more',
+      wholeNumber(1, 86_400),
+      EXPLAIN_BUDGET_S,
+    )
+    .option('--budget-steps <n>', 'steps for smaller runs and other seeds', wholeNumber(1, 1e12), EXPLAIN_BUDGET_STEPS)
+    .option('-o, --out <file>', 'keep the small run, whose steps are told, as an artifact')
     .option('--json <file>', 'write all that is known as a document; - for standard output')
     .addHelpText('after', EXAMPLES)
     .action(async (what: string, flags: ExplainFlags) => {

@@ -11,15 +11,18 @@ export function documentOf({ scenario, runCase, told, withoutFault, otherSeeds }
   const { seed, setup, plan, arrivals, cutAtMs } = runCase;
   const { result, violation, story } = told;
   const noReturn = pointOfNoReturn(otherSeeds);
+  const { user, system } = process.cpuUsage();
   const document = {
     schemaVersion: SCHEMA_VERSION,
     scenario,
     violation,
     run: { seed, fingerprint: result.fingerprint, steps: result.steps, setup, plan, arrivals, cutAtMs },
     story: story.events,
+    heldAtEnd: story.heldAtEnd,
     withoutLastFault: withoutFault === 'given-up' ? undefined : withoutFault,
     otherSeeds,
     pointOfNoReturnMs: noReturn === undefined ? undefined : noReturn.atUs / 1000,
+    processorMs: Math.round((user + system) / 1000),
   };
   return `${JSON.stringify(toJson(stateToPlain(document)), null, 1)}\n`;
 }

@@ -17,16 +17,15 @@ export interface FailingRun {
   /** Nothing more need be left out. */
   readonly isSmall: boolean;
   readonly maxSteps: number | undefined;
+  /** Absent where the run was given by its seed. */
+  readonly artifact?: Artifact;
 }
 
-/** What the failing run may take, on a busy machine too. */
-export const FAILING_RUN_MS = 300_000;
-
 /** @throws UsageError where there is no failure to explain. */
-export async function openFailingRun(what: string, { seed, property }: ExplainFlags): Promise<FailingRun> {
+export async function openFailingRun(what: string, { seed, property, budgetS }: ExplainFlags): Promise<FailingRun> {
   if (what.endsWith('.json')) {
     if (seed !== undefined) throw new UsageError('--seed: an artifact has its seed; leave the option out');
-    return fromArtifact(what, readArtifact(what), property);
+    return failingRunOf(what, property);
   }
   if (seed === undefined) {
     throw new UsageError(
@@ -36,10 +35,10 @@ export async function openFailingRun(what: string, { seed, property }: ExplainFl
   const scenario = await openScenario(what);
   const { params } = scenario.reference;
   const placed = await PlacedRun.load(scenario.reference, { kind: 'inline' }, false);
-  const came = runWithin(placed, { seed, params }, {}, FAILING_RUN_MS, true);
+  const came = runWithin(placed, { seed, params }, {}, budgetS * 1000, true);
   if (typeof came !== 'object') {
     throw new UsageError(
-      `${what} --seed ${seed}: the run did not come to an end; \`orrery hunt\` tells where it is caught`,
+      `${what} --seed ${seed}: the run did not come to an end in ${budgetS} s; --budget-s gives it more, \`orrery hunt\` tells where it is caught`,
     );
   }
   const { result } = came.ended;
@@ -48,7 +47,9 @@ export async function openFailingRun(what: string, { seed, property }: ExplainFl
   return { scenario, runCase: { seed, params, setup, plan }, target, isSmall: false, maxSteps: undefined };
 }
 
-async function fromArtifact(file: string, artifact: Artifact, property: string | undefined): Promise<FailingRun> {
+/** The run of an artifact. @throws UsageError where it has no failure to look back from. */
+export async function failingRunOf(file: string, property: string | undefined): Promise<FailingRun> {
+  const artifact = readArtifact(file);
   if (hasDied(artifact)) {
     throw new UsageError(
       `${file}: this run did not come to an end, so that there is nothing to look back from; \`orrery replay ${file}\` shows where it was`,
@@ -63,6 +64,7 @@ async function fromArtifact(file: string, artifact: Artifact, property: string |
     target,
     isSmall: artifact.minimised !== undefined && target.property === artifact.minimised.property,
     maxSteps: artifact.limits?.maxSteps,
+    artifact,
   };
 }
 

@@ -73,9 +73,10 @@ function describeWithout(without: Explanation['withoutFault'], { runCase }: Expl
 
 function describeNoReturn(otherSeeds: readonly OtherSeeds[], { told }: Explanation): string {
   const tried = Math.max(0, ...otherSeeds.map((seeds) => seeds.tried));
-  if (tried === 0) return 'There was no time to try other seeds; --budget-s gives it more.';
+  if (tried === 0) return 'No other seeds were tried; --budget-steps and --budget-s allow more.';
   const from = pointOfNoReturn(otherSeeds);
-  if (from === undefined) return `Up to the end it could have come otherwise: of ${tried} other seeds not all fail.`;
+  if (from === undefined)
+    return `From the last moment tried it could still have come otherwise: of ${tried} other seeds not all fail.`;
   const event = told.story.events.findLast(({ atUs }) => atUs === from.atUs);
   const step =
     event === undefined || event.kind === 'fault' ? 'the fault' : event.kind === 'turn' ? event.turn.step : event.step;

@@ -95,7 +95,8 @@ function targetOf(file: string, artifact: Artifact, property: string | undefined
   throw new UsageError(`--property ${property}: it did not fail in this run; ${failed} did`);
 }
 
-function smallArtifact(
+/** The artifact of a run that was made small, to be written to `file`. */
+export function smallArtifact(
   artifact: Artifact,
   scenario: OpenedScenario,
   file: string,

@@ -1,6 +1,7 @@
 import { tellRun, type Story } from '../../sim/explanation/index.js';
 import type { GuardedResult, PlacedOptions, PlacedRun } from '../../sim/placement/placed-run.js';
 import { runWithin } from '../../sim/placement/run-within.js';
+import { endedWithin } from '../explain/deadline.js';
 import type { RunSpec } from '../../sim/scenario.js';
 
 /** Longer runs are followed once they have been made small. */
@@ -17,9 +18,15 @@ export function storyOfReplay(
   const [target] = result.violations;
   if (target === undefined || escapes.length > 0 || result.steps > STEPS_MAX) return undefined;
   const { setup, plan, fingerprint } = result;
-  const told = tellRun(placed.scenario, { ...spec, setup, plan }, target, (runCase, hooks) => {
-    const came = runWithin(placed, runCase, { maxSteps: options.maxSteps, ...hooks }, timeoutMs);
-    return typeof came === 'object' ? came.ended.result : undefined;
-  });
+  const told = tellRun(
+    placed.scenario,
+    { ...spec, setup, plan },
+    target,
+    (runCase, hooks) => {
+      const came = runWithin(placed, runCase, { maxSteps: options.maxSteps, ...hooks }, timeoutMs);
+      return typeof came === 'object' ? came.ended.result : undefined;
+    },
+    (work) => endedWithin(work, timeoutMs),
+  );
   return told?.result.fingerprint === fingerprint ? told.story : undefined;
 }

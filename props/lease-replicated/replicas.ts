@@ -2,20 +2,22 @@ import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
 import { stateHash, type Store } from '../../protocols/store/index.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import { leaseObservation } from '../lease/observed-store.js';
+import { shortValue } from '../../sim/explanation/short-value.js';
+import { changesBetween } from '../../sim/explanation/state-changes.js';
 
 /** Replicas that have applied the same entries are the same, to the last bit. */
 export function replicasAreEqual(): Monitor {
   return {
     end(end: EndOfRun) {
-      const first = new Map<number, { readonly node: string; readonly hash: string }>();
+      const first = new Map<number, { readonly node: string; readonly hash: string; readonly store: unknown }>();
       for (const node of end.nodes) {
         const raft = end.state(node, RAFT_ACTOR) as RaftState | undefined;
         if (raft === undefined) continue;
         const hash = stateHash(raft.replica.machine as Store);
         const other = first.get(raft.applied);
-        if (other === undefined) first.set(raft.applied, { node, hash });
+        if (other === undefined) first.set(raft.applied, { node, hash, store: raft.replica.machine });
         else if (other.hash !== hash)
-          return `${other.node} and ${node} have applied ${raft.applied} entries and differ`;
+          return `${other.node} and ${node} have applied ${raft.applied} entries and differ: ${describeDifference(other.store, raft.replica.machine)}`;
       }
       return undefined;
     },
@@ -46,3 +48,11 @@ export function replicasCatchUp(): Monitor {
 }
 
 const LAG_MAX = 50;
+
+/** The first places at which two stores differ. */
+function describeDifference(one: unknown, other: unknown): string {
+  return changesBetween(one, other)
+    .slice(0, 3)
+    .map(({ path, before, after }) => `${path} is ${shortValue(before)} and ${shortValue(after)}`)
+    .join('; ');
+}

@@ -224,7 +224,7 @@ function findUnsaved(leases: ObservedLeases, atMs: number, checkpointEveryMs: nu
     const livedMs = atMs - lease.keptAtMs;
     const unsavedMs = lease.notedMs - (lease.basisMs - livedMs);
     if (lease.ttlMs > checkpointEveryMs && livedMs < lease.basisMs && unsavedMs > checkpointEveryMs + ROUNDED_MS) {
-      return `${unsavedMs} ms of ${leaseId} were never noted; a restart would give it these again`;
+      return `${Math.round(unsavedMs)} ms of ${leaseId} were never noted; a restart would give it these again`;
     }
   }
   return undefined;

@@ -149,7 +149,7 @@ export function configurationsChangeSafely(_setup: Setup, shared: Shared): Monit
     if (commit < before.index)
       return `${node} changed the configuration while that of entry ${before.index} was not committed`;
     if (shareQuorums(before.configuration, after.configuration)) return undefined;
-    return `${node} let ${described(after.configuration)} follow ${described(before.configuration)}`;
+    return `${node} let ${described(after.configuration)} follow ${described(before.configuration)} as its voters in one step, which is not safe`;
   });
 }
 

@@ -2,7 +2,7 @@ import type { Observation } from '../../runtime/observation.js';
 import { findSubjects, type Subject } from './subjects.js';
 import type { Turn } from './turn.js';
 
-/** A message that was handled or an observation that was made, and which subjects of the violation it speaks of, by their index. */
+/** A message that was handled or sent, or an observation that was made, and which subjects of the violation it speaks of, by their index. */
 interface Saying {
   readonly type: string;
   readonly isObserved: boolean;
@@ -13,6 +13,8 @@ interface Saying {
 const OBSERVED_AT_ONCE = 4;
 /** The violating step says the same of the same subject: `moved t4`, and then again. */
 const SAID_AGAIN = 6;
+/** Where the violation names a job and its attempt 1, the attempt 1 of another job is no news. */
+const WITHOUT_ID = 8;
 
 /**
  * How much each turn says of what a violation speaks of: the more, the fewer say it in the same words. What was observed counts twice.
@@ -28,6 +30,8 @@ export function weighSayings(
   const counts = new Map<string, number>();
   for (const own of sayings) for (const words of wordsOf(own)) counts.set(words, (counts.get(words) ?? 0) + 1);
   const saidLast = wordsOf((sayings[violating] ?? []).filter(({ isObserved }) => isObserved));
+  const isAboutAnId = ({ about }: Saying): boolean => [...about].some((at) => typeof subjects[at]!.value === 'string');
+  const hasIds = sayings.some((own) => own.some(isAboutAnId));
   const worthOf = (saying: Saying): number => {
     let worth = 0;
     for (const index of saying.about) {
@@ -35,7 +39,7 @@ export function weighSayings(
       const rare = 2 + rarity(counts.get(words) ?? 1, turns.length);
       worth += saidLast.has(words) ? rare + SAID_AGAIN : rare / weaknessOf(subjects[index]!);
     }
-    return worth;
+    return isAboutAnId(saying) || !hasIds ? worth : worth / WITHOUT_ID;
   };
   return sayings.map((own) => {
     const [observed, heard] = [own.filter(({ isObserved }) => isObserved), own.filter(({ isObserved }) => !isObserved)];
@@ -50,14 +54,21 @@ export function rarity(count: number, whole: number): number {
   return 31 - Math.clz32(Math.max(1, Math.floor(whole / Math.max(1, count))));
 }
 
-function sayingsOf({ message }: Turn, observations: readonly Observation[], subjects: readonly Subject[]): Saying[] {
+function sayingsOf(
+  { message, sent }: Turn,
+  observations: readonly Observation[],
+  subjects: readonly Subject[],
+): Saying[] {
   const observed = observations.map((one) => ({
     type: one.type,
     isObserved: true,
     about: findSubjects(one, subjects),
   }));
-  if (message === undefined) return observed;
-  return [...observed, { type: message.type, isObserved: false, about: findSubjects(message, subjects) }];
+  const messages = [...(message === undefined ? [] : [message]), ...sent.map((one) => one.message)];
+  return [
+    ...observed,
+    ...messages.map((one) => ({ type: one.type, isObserved: false, about: findSubjects(one, subjects) })),
+  ];
 }
 
 function wordsOf(sayings: readonly Saying[]): ReadonlySet<string> {

@@ -1,27 +1,36 @@
-const TEXT_MAX = 60;
+const TEXT_MAX = 90;
 const ITEMS_MAX = 5;
-const DEPTH_MAX = 4;
+const FIELDS_MAX = 14;
+const DEPTH_MAX = 5;
+/** Virtual time has microseconds; further digits come from rounding. */
+const DECIMALS = 3;
 
 /**
  * A value in one line, the way JavaScript writes it but without needless signs. What is long is cut.
  * @param isTold which values matter: of a long list those that hold one come first.
  */
 export function shortValue(value: unknown, lengthMax = 140, isTold: (value: unknown) => boolean = () => false): string {
-  return cut(new Writer(isTold).write(value, DEPTH_MAX), lengthMax);
+  const whole = new Writer(isTold, false).write(value, DEPTH_MAX);
+  return whole.length <= lengthMax ? whole : cut(new Writer(isTold, true).write(value, DEPTH_MAX), lengthMax);
 }
 
 class Writer {
-  constructor(private readonly isTold: (value: unknown) => boolean) {}
+  /** @param isBrief a list shows only the items that matter, if any does, and an object no empty fields. */
+  constructor(
+    private readonly isTold: (value: unknown) => boolean,
+    private readonly isBrief: boolean,
+  ) {}
 
   write(value: unknown, depthLeft: number): string {
     if (typeof value === 'string') return quotedWhereNeeded(cut(value, TEXT_MAX));
+    if (typeof value === 'number' && Math.abs(value) > 1) return String(Number(value.toFixed(DECIMALS)));
     if (typeof value !== 'object' || value === null) return String(value);
     if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`;
     if (Array.isArray(value) || value instanceof Set)
       return this.list([...value], ['[', ']'], depthLeft, (item) => this.write(item, depthLeft - 1));
     const entries = value instanceof Map ? [...value] : Object.entries(value);
     return this.list(
-      entries as readonly (readonly [unknown, unknown])[],
+      (entries as readonly (readonly [unknown, unknown])[]).filter(([, item]) => !this.isBrief || (item ?? '') !== ''),
       ['{', '}'],
       depthLeft,
       ([name, item]) => `${this.write(name, 1)}: ${this.write(item, depthLeft - 1)}`,
@@ -36,9 +45,12 @@ class Writer {
   ): string {
     if (items.length === 0) return `${open}${close}`;
     if (depthLeft === 0) return `${open}…${close}`;
-    const foremost = new Set([...(items.length > ITEMS_MAX ? items.filter(this.isTold) : []), ...items]);
-    const chosen = new Set([...foremost].slice(0, ITEMS_MAX));
-    const shown = items.filter((item) => chosen.has(item));
+    const countMax = open === '{' ? FIELDS_MAX : ITEMS_MAX;
+    const places = [...items.keys()];
+    const told = places.filter((place) => this.isTold(items[place]));
+    const isPicked = this.isBrief && open === '[' && told.length > 0;
+    const chosen = new Set([...new Set([...told, ...(isPicked ? [] : places)])].slice(0, countMax));
+    const shown = items.filter((_, place) => chosen.has(place));
     const left = items.length - shown.length;
     return `${open}${[...shown.map(write), ...(left > 0 ? [`… ${left} more`] : [])].join(', ')}${close}`;
   }
@@ -48,6 +60,6 @@ function quotedWhereNeeded(text: string): string {
   return text === '' || /[\s,{}[\]]/.test(text) ? JSON.stringify(text) : text;
 }
 
-function cut(text: string, length: number): string {
+export function cut(text: string, length: number): string {
   return text.length > length ? `${text.slice(0, length)}…` : text;
 }

@@ -32,13 +32,21 @@ function compare(before: unknown, after: unknown, path: string, changes: StateCh
 
 /** The parts of a value by name; undefined where it has none. */
 function partsOf(value: unknown): ReadonlyMap<string, unknown> | undefined {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return undefined;
-  if (value instanceof Map) return new Map([...value].map(([key, item]) => [nameOf(key), item]));
-  if (value instanceof Set) return new Map([...value].map((item) => [nameOf(item), true]));
-  return new Map(Object.entries(value));
+  return isCompound(value) ? new Map(entriesOf(value).map(([key, item]) => [nameOfKey(key), item])) : undefined;
 }
 
-function nameOf(key: unknown): string {
+/** Whether a value of a state has parts. Bytes count as one value. */
+export function isCompound(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !ArrayBuffer.isView(value);
+}
+
+/** The parts of a value by their keys. A Set holds `true` for each of its items. */
+export function entriesOf(value: object): readonly (readonly [unknown, unknown])[] {
+  if (value instanceof Map) return [...value];
+  return value instanceof Set ? [...value].map((item) => [item, true]) : Object.entries(value);
+}
+
+export function nameOfKey(key: unknown): string {
   return typeof key === 'string' ? key : JSON.stringify(key);
 }
 

@@ -2,6 +2,8 @@ import type { NodeId } from '../../runtime/address.js';
 import type { StepAddress } from '../../runtime/envelope.js';
 import type { Observation } from '../../runtime/observation.js';
 import type { PlannedFault } from '../faults/plan.js';
+import type { DiskOperation } from './disk-log.js';
+import type { StateRead } from './state-reads.js';
 import type { StateChange } from './state-changes.js';
 import type { Subjects } from './subjects.js';
 import type { Sent, Turn } from './turn.js';
@@ -12,6 +14,21 @@ export interface Story {
   readonly subjects: Subjects;
   /** In the order of time. */
   readonly events: readonly StoryEvent[];
+  /** Where the property was judged at the end of the run: what actors held then of what it speaks of. */
+  readonly heldAtEnd?: readonly Holding[];
+}
+
+/** What one actor holds at one place of its state. */
+export interface Holding {
+  readonly actor: string;
+  readonly path: string;
+  readonly value: unknown;
+}
+
+/** A call that a turn made on its context, such as `storage.put` or `setTimer`. */
+export interface ContextCall {
+  readonly method: string;
+  readonly args: readonly unknown[];
 }
 
 export type StoryEvent = TurnEvent | NodeEvent | FaultEvent | LossEvent;
@@ -28,6 +45,22 @@ export interface TurnEvent {
   readonly isViolation: boolean;
   /** Of the violating step. */
   readonly twin?: Twin;
+  /** The violation rests directly on this turn, so it is told at length. */
+  readonly isKey?: boolean;
+  /** Those of its observations without which the property would not say what it says. */
+  readonly evidence?: readonly Observation[];
+  /** Of a key turn: what it read of the actor's state. */
+  readonly reads?: readonly StateRead[];
+  /** Its writes, timers and work, in their order. */
+  readonly calls?: readonly ContextCall[];
+  /** The types of the messages that it sent with `beforeDurable`. */
+  readonly sentEarly?: readonly string[];
+  /** What came with a signal, such as the question that timed out. */
+  readonly signalled?: readonly unknown[];
+  /** Of a start after a restart: from what the actor held last to what it holds once it has started. */
+  readonly sinceLastLife?: readonly StateChange[];
+  /** How many turns like it the actor took in the last part of a run that made no progress. */
+  readonly repeats?: number;
 }
 
 /** The same actor on another node that the violation names, after a step in which it observed the same. */
@@ -36,6 +69,9 @@ export interface Twin {
   /** From what the other one held to what this one holds. */
   readonly differences: readonly StateChange[];
 }
+
+/** Stands in place of an observation where a property failed while the node recovered. */
+export const RECOVERING = 'node-recovering';
 
 /** What befell a node as a whole: it started, crashed or ended by itself. */
 export interface NodeEvent {
@@ -46,6 +82,10 @@ export interface NodeEvent {
   readonly step: StepAddress;
   readonly observation: Observation;
   readonly isViolation: boolean;
+  /** Where storage is in question: the last things that the node asked of its disk since its previous event. */
+  readonly disk?: readonly DiskOperation[];
+  /** Of a crash, where storage is in question: the changes of the disk that no sync had covered. */
+  readonly unsynced?: readonly DiskOperation[];
 }
 
 export interface FaultEvent {

@@ -1,5 +1,6 @@
+import { cut } from './short-value.js';
 import type { Story, StoryEvent } from './story-event.js';
-import { storyLines, type StoryLine } from './story-lines.js';
+import { endLines, storyLines, type StoryLine } from './story-lines.js';
 
 /** One row of a story as it is printed: its place stands before the text, and is blank in all rows of an event but the first. */
 export interface StoryRow {
@@ -24,18 +25,21 @@ const LEAST_ROOM = 20;
 export function storyRows(story: Story, { width = WIDTH, beside }: StoryTextOptions = {}): readonly StoryRow[] {
   const besideWidth = beside === undefined ? 0 : beside.head.length + 2;
   const room = Math.max(LEAST_ROOM, width - TIME_WIDTH - STEP_WIDTH - besideWidth - 4);
-  return storyLines(story).flatMap(({ atMs, step, kind, lines }, index) => {
-    const column = beside?.of(story.events[index]!, story.events[index + 1]) ?? '';
-    const place = placeOf(atMs, step, column.padEnd(besideWidth));
-    const isWhole = kind === 'violation';
-    // The step of the violation is what it is all about: nothing of it is cut.
-    const shown = lines.flatMap((line) => (isWhole ? inRows(line, room) : [cut(line, room)]));
-    return shown.map((line, row) => ({
+  const rowsOf = (kind: StoryRow['kind'], place: string, texts: readonly string[]): readonly StoryRow[] =>
+    texts.map((text, row) => ({
       kind,
       place: row === 0 ? place : ' '.repeat(place.length),
-      text: row === 0 ? `${isWhole ? '! ' : '  '}${line}` : `    ${line}`,
+      text: row === 0 ? `${kind === 'violation' ? '! ' : '  '}${text}` : `    ${text}`,
     }));
+  const events = storyLines(story).flatMap(({ atMs, step, kind, lines }, index) => {
+    const event = story.events[index]!;
+    const column = beside?.of(event, story.events[index + 1]) ?? '';
+    const isWhole = event.kind === 'node' || (event.kind === 'turn' && (event.isViolation || event.isKey === true));
+    const shown = lines.flatMap((line) => (isWhole ? inRows(line, room) : [cut(line, room - 1)]));
+    return rowsOf(kind, placeOf(atMs, step, column.padEnd(besideWidth)), shown);
   });
+  const end = placeOf('end', '', ' '.repeat(besideWidth));
+  return [...events, ...endLines(story).flatMap((line) => rowsOf('node', end, inRows(line, room)))];
 }
 
 /** What stands above the rows. */
@@ -47,11 +51,10 @@ function placeOf(atMs: string, step: string, column: string): string {
   return `${atMs.padStart(TIME_WIDTH)}  ${step.padEnd(STEP_WIDTH - 2)}${column}`;
 }
 
+/** Breaks a line between words where it can, and indents what goes on. */
 function inRows(line: string, length: number): readonly string[] {
-  const rows = Math.ceil(line.length / length);
-  return Array.from({ length: rows }, (_, row) => line.slice(row * length, (row + 1) * length));
-}
-
-function cut(line: string, length: number): string {
-  return line.length > length ? `${line.slice(0, length - 1)}…` : line;
+  if (line.length <= length) return [line];
+  const space = line.lastIndexOf(' ', length);
+  const end = space > length / 2 ? space : length;
+  return [line.slice(0, end), ...inRows(`  ${line.slice(end).trimStart()}`, length)];
 }

@@ -11,11 +11,14 @@ export interface Subject {
 export interface Subjects {
   readonly nodes: ReadonlySet<NodeId>;
   readonly named: readonly Subject[];
+  /** The stems of its words. A field whose name has one of them is likely to matter. */
+  readonly stems?: readonly string[];
 }
 
 const QUOTED = /"([^"]{2,200})"/g;
 const WORD = /[^\s"'`,;()[\]{}]+/g;
 const NUMBER = /^-?\d{1,16}$/;
+const FILLER = /^(and|after|from|with|until|since|than|only|into)$/;
 const LEAST_NAME_LENGTH = 3;
 
 /** @param nodes of the cluster. */
@@ -35,15 +38,21 @@ export function subjectsOf(message: string, nodes: readonly NodeId[]): Subjects 
     if (known.has(node)) found.add(node);
     if (!NUMBER.test(word)) before = word.toLowerCase();
   }
-  return { nodes: found, named: [...named.values()] };
+  return { nodes: found, named: [...named.values()], stems: stemsOf(message) };
+}
+
+const STEM_LENGTH = 4;
+
+/** `forw` and `coun` for `forwardedCount`, and for `it forwards and counts`. */
+export function stemsOf(text: string): readonly string[] {
+  const words = (text.match(/[A-Za-z][a-z]{3,}/g) ?? []).filter((word) => !FILLER.test(word));
+  return [...new Set(words.map((word) => word.slice(0, STEM_LENGTH).toLowerCase()))];
 }
 
 /** `terms` and `term` are one word; a word that says nothing of a field names none. */
 function fieldNameOf(word: string): string {
   const singular = word.replace(/s$/, '');
-  return singular.length < LEAST_NAME_LENGTH || /^(and|after|from|with|until|since|than|only|into)$/.test(word)
-    ? ''
-    : singular;
+  return singular.length < LEAST_NAME_LENGTH || FILLER.test(word) ? '' : singular;
 }
 
 /** Words that people do not use: letters with digits, or with signs in the middle. */

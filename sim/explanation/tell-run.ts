@@ -1,14 +1,18 @@
-import type { StepAddress } from '../../runtime/envelope.js';
 import { findTarget, type RunCase, type TargetViolation } from '../minimise/index.js';
 import type { Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Scenario } from '../scenario.js';
+import { CloseWitness } from './close-witness.js';
+import { DiskLog } from './disk-log.js';
+import { findEvidence, NO_EVIDENCE } from './evidence.js';
+import { Failure } from './failure.js';
+import { findHeldAtEnd } from './held-at-end.js';
 import type { CarryOut } from './no-return.js';
-import { Origins } from './origins.js';
-import { changesBetween, type StateChange } from './state-changes.js';
+import { Origins, type Question } from './origins.js';
+import { foremost, kindOfPlace, relevanceOf } from './relevance.js';
 import type { Story, TurnEvent } from './story-event.js';
-import { inOrder, observationsOf, storyOf } from './story.js';
-import type { Turn } from './turn.js';
+import { eventsOf, inOrder } from './story.js';
+import { takerOf } from './turn.js';
 import { findTwin } from './twins.js';
 import { Witness } from './witness.js';
 
@@ -19,61 +23,84 @@ export interface ToldRun {
   readonly story: Story;
 }
 
-/** Carries a failing run out twice: to choose what led to the violation, and to look at what the actors held then. Undefined where it passes. */
+/** Carries the run out under a witness. Answers it only if the run ended and was the same. */
+type Watch = <W extends Witness>(witness: W) => W | undefined;
+
+const ORIGINS_MAX = 3;
+const QUESTIONS_OF_A_TURN = 30;
+
+/**
+ * Carries a failing run out up to four times: to choose what led to the violation, to see what those turns read and did, to find where what they
+ * read came from, and to look at those turns too. If a later run is given up, the story has fewer details. Undefined where the run passes.
+ * @param inTime does work that runs the property again, or gives it up and answers undefined.
+ */
 export function tellRun(
   scenario: Scenario,
   runCase: RunCase,
   target: TargetViolation,
   carryOut: CarryOut,
+  inTime: <T>(work: () => T) => T | undefined = (work) => work(),
 ): ToldRun | undefined {
-  const witness = new Witness();
-  const result = carryOut(runCase, { keepTrace: true, ...witness.hooks(scenario) });
+  const [witness, disks] = [new Witness(), new DiskLog()];
+  const result = carryOut(runCase, { keepTrace: true, tamper: disks.tamper, ...witness.hooks(scenario) });
   const violation = findTarget(result?.violations ?? [], target);
   if (result === undefined || violation === undefined) return undefined;
-  const turns = witness.finish(result);
-  const story = storyOf(result, turns, violation);
-  return { result, violation, story: lookCloser(scenario, runCase, result, turns, story, carryOut) };
+  const evidence = inTime(() => findEvidence(scenario, result, violation, witness.lastStates)) ?? NO_EVIDENCE;
+  const failure = new Failure(result, witness.finish(result), violation, evidence);
+  const held = failure.isAtEnd ? findHeldAtEnd(failure, witness.lastStates) : [];
+  const chosen = eventsOf(failure, disks);
+  const turns = lookCloser(
+    failure,
+    chosen.filter((event) => event.kind === 'turn'),
+    held.map(({ actor, keys, worth }) => ({ actor, keys, step: '', weight: worth })),
+    (other) => (carryOut(runCase, other.hooks(scenario))?.fingerprint === result.fingerprint ? other : undefined),
+  );
+  const events = [...chosen.filter(({ kind }) => kind !== 'turn'), ...turns].sort(inOrder);
+  const heldAtEnd = held.map(({ actor, path, value }) => ({ actor, path, value }));
+  return { result, violation, story: { subjects: failure.subjects, events, heldAtEnd } };
 }
 
-/** The same story with what its steps changed in the actors, and with the steps in which they came to hold what mattered. */
+/** The same turns in detail, and those in which the actors came to hold what mattered. */
 function lookCloser(
-  scenario: Scenario,
-  runCase: RunCase,
-  { trace = [] }: RunResult,
-  turns: ReadonlyMap<StepAddress, Turn>,
-  story: Story,
-  carryOut: CarryOut,
-): Story {
-  const told = story.events.filter((event) => event.kind === 'turn');
-  const origins = new Origins(turns, told, story.subjects);
-  const witness = new Witness(new Set([...told.map(({ turn }) => turn.step), ...origins.steps]));
-  carryOut(runCase, witness.hooks(scenario));
-  const known = new Map<StepAddress, readonly StateChange[]>();
-  const changesOf = (step: StepAddress): readonly StateChange[] => {
-    const state = witness.states.get(step);
-    const changes = known.get(step) ?? (state?.after === undefined ? [] : changesBetween(state.before, state.after));
-    known.set(step, changes);
-    return changes;
-  };
-  const observations = observationsOf(trace);
-  const found = origins.find(changesOf).map((turn): TurnEvent => ({
-    kind: 'turn',
-    atUs: turn.atUs,
-    turn,
-    observations: observations.get(turn.step) ?? [],
-    isViolation: false,
-  }));
-  const events = [...story.events, ...found]
-    .sort(inOrder)
-    .map((event) => (event.kind === 'turn' ? { ...event, changes: changesOf(event.turn.step) } : event));
+  failure: Failure,
+  turns: readonly TurnEvent[],
+  ofEnd: readonly Question[],
+  watch: Watch,
+): readonly TurnEvent[] {
+  const close = watch(new CloseWitness(turns));
+  if (close === undefined) return turns;
+  const detailed = turns.map((event) => close.detailed(event));
   const twin = findTwin(
-    events.filter((event) => event.kind === 'turn'),
-    story.subjects,
-    witness.states,
+    detailed.filter(({ evidence = [] }) => evidence.length > 0),
+    failure.subjects,
+    close.states,
   );
-  if (twin === undefined) return { ...story, events };
-  return {
-    ...story,
-    events: events.map((event) => (event.kind === 'turn' && event.isViolation ? { ...event, twin } : event)),
-  };
+  const questions = [...ofEnd, ...turns.flatMap((event) => questionsOf(failure, event, close))];
+  const origins = findOrigins(failure, turns, questions, watch);
+  const closer = origins.length === 0 ? undefined : watch(new CloseWitness(origins));
+  return [
+    ...detailed.map((event) => (event.isViolation && twin !== undefined ? { ...event, twin } : event)),
+    ...origins.map((event) => closer?.detailed(event) ?? event),
+  ];
+}
+
+function questionsOf({ subjects, focus }: Failure, { turn }: TurnEvent, close: CloseWitness): readonly Question[] {
+  const questions = close.readsOf(turn.step).map(({ path, keys, value }) => {
+    const weight = (turn === focus ? 2 : 1) * (1 + relevanceOf(subjects, path, [value]));
+    return { actor: takerOf(turn), step: turn.step, path, keys, weight };
+  });
+  return foremost(questions, QUESTIONS_OF_A_TURN, ({ weight }) => weight, kindOfPlace);
+}
+
+function findOrigins(
+  failure: Failure,
+  told: readonly TurnEvent[],
+  questions: readonly Question[],
+  watch: Watch,
+): readonly TurnEvent[] {
+  const steps = questions.length === 0 ? [] : (watch(new Origins(questions))?.steps ?? []);
+  return steps
+    .filter((step) => !told.some(({ turn }) => turn.step === step))
+    .slice(0, ORIGINS_MAX)
+    .map((step, place) => failure.eventOf(failure.turns.get(step)!, place === 0));
 }

@@ -21,6 +21,8 @@ export interface Turn {
   cause: StepAddress | '';
   /** What it sent, in its order; nothing where it threw. */
   readonly sent: Sent[];
+  /** The methods of its storage by which it wrote, such as `put`; absent where it wrote nothing. */
+  writes?: string[];
   /** The handler came to its end. */
   isDone: boolean;
 }
@@ -36,4 +38,9 @@ export interface StateAt {
   readonly before: unknown;
   /** Undefined where the turn threw: then its state counts for nothing. */
   after: unknown;
+}
+
+/** The address of the actor that took a turn. */
+export function takerOf({ node, actor }: Turn): AnyAddress {
+  return `${node}/${actor}`;
 }

@@ -16,6 +16,8 @@ export interface TurnWatcher {
   /** In place of the context's own methods, for all turns of one life of a node. */
   methods(context: AnyContext): Partial<AnyContext>;
   begin(context: AnyContext, state: unknown, handled: Handled): void;
+  /** Called last before the actor's own handler, with that function. */
+  enter?(handler: unknown): void;
   /** Not called where the turn throws. */
   end(context: AnyContext, state: unknown): void;
 }
@@ -71,6 +73,7 @@ class WatchedActors {
   private handler(owner: object, handler: AnyHandler, handled: (...rest: unknown[]) => Handled): AnyHandler {
     return (context: AnyContext, state: unknown, ...rest: unknown[]) => {
       this.watcher.begin(context, state, handled(...rest));
+      this.watcher.enter?.(handler);
       handler.call(owner, this.contextOf(context), state, ...rest);
       this.watcher.end(context, state);
     };

@@ -6,18 +6,23 @@ import { copyState } from '../properties/copy-state.js';
 import type { Scenario } from '../scenario.js';
 import type { Effect } from '../world/effects.js';
 import type { RunHooks } from '../world/run-hooks.js';
+import { changesBetween } from './state-changes.js';
 import type { StateAt, Turn } from './turn.js';
 import { watchedPrograms, type AnyContext, type Handled, type TurnWatcher } from './watched-programs.js';
 
 type Place = Pick<Turn, 'node' | 'step' | 'atUs' | 'actor'>;
+
+const WRITES = Object.freeze(['put', 'delete', 'append', 'truncate', 'compact', 'snapshot']);
 
 /** Sees each turn of a run from within: what it handled, with its contents, what it sent, and which step brought it about. */
 export class Witness implements TurnWatcher {
   readonly turns = new Map<StepAddress, Turn>();
   /** The states of the actors that took the steps that were asked for, before and after. */
   readonly states = new Map<StepAddress, StateAt>();
+  /** The live state of each actor, as of its last turn. It is for looking at once the run is over. */
+  readonly lastStates = new Map<AnyAddress, unknown>();
   private place: Place | undefined;
-  private turn: Turn | undefined;
+  protected turn: Turn | undefined;
   private readonly causes = new LocalCauses();
 
   /** @param stepsOfInterest those of which the states are kept. */
@@ -38,6 +43,7 @@ export class Witness implements TurnWatcher {
   begin(context: AnyContext, state: unknown, handled: Handled): void {
     const { place } = this;
     if (place === undefined) return;
+    this.lastStates.set(context.self, state);
     if (this.stepsOfInterest.has(place.step)) {
       const before = copyState(state, place.node, place.actor);
       this.states.set(place.step, { actor: place.actor, before, after: undefined });
@@ -59,10 +65,20 @@ export class Witness implements TurnWatcher {
 
   methods(context: AnyContext): Partial<AnyContext> {
     const sends = (to: AnyAddress, message: Message): void => {
-      this.turn?.sent.push({ to, message: copyPlain(message) });
-      if (nodeOf(to) === context.node) this.causes.sent(context.self, to, message.type, this.stepNow());
+      const copy = copyPlain(message);
+      this.turn?.sent.push({ to, message: copy });
+      if (nodeOf(to) === context.node) this.causes.sent(context.self, to, copy, this.stepNow());
     };
     return {
+      storage: new Proxy(context.storage, {
+        get:
+          (_, method: string) =>
+          (...args: unknown[]): unknown => {
+            const answer: unknown = Reflect.apply(Reflect.get(context.storage, method), context.storage, args);
+            if (WRITES.includes(method)) this.wrote(method, args);
+            return answer;
+          },
+      }),
       send: (to: AnyAddress, message: Message, options?: object) => {
         context.send(to, message, options);
         sends(to, message);
@@ -93,6 +109,10 @@ export class Witness implements TurnWatcher {
     };
   }
 
+  protected wrote(method: string, _args: readonly unknown[]): void {
+    if (this.turn !== undefined) (this.turn.writes ??= []).push(method);
+  }
+
   private hear({ kind, node, step, atUs, subject }: Effect): void {
     if (kind !== 'turn') return;
     const actor = subject.slice(0, subject.indexOf(': '));
@@ -115,15 +135,15 @@ const PENDING_MAX = 1000;
 /** Which step of the same node a turn goes back to: mail between its actors, timers, work and questions leave no trace. */
 class LocalCauses {
   /** By receiver, in the order of sending. */
-  private readonly mail = new Map<AnyAddress, { from: AnyAddress; type: string; step: StepAddress }[]>();
+  private readonly mail = new Map<AnyAddress, { from: AnyAddress; message: Message; step: StepAddress }[]>();
   /** By actor and name. */
   private readonly timers = new Map<AnyAddress, Map<string, { type: string; step: StepAddress }>>();
   private readonly begun = new Map<string, StepAddress>();
 
-  sent(from: AnyAddress, to: AnyAddress, type: string, step: StepAddress): void {
+  sent(from: AnyAddress, to: AnyAddress, message: Message, step: StepAddress): void {
     const waiting = this.mail.get(to) ?? [];
     this.mail.set(to, waiting);
-    waiting.push({ from, type, step });
+    waiting.push({ from, message, step });
     if (waiting.length > PENDING_MAX) waiting.shift();
   }
 
@@ -143,8 +163,18 @@ class LocalCauses {
     if (handled.kind !== 'message') return { kind: 'signal', cause: this.beginningOf(context, handled) };
     const { type } = handled.message;
     const waiting = this.mail.get(self) ?? [];
-    const index = waiting.findIndex((mail) => mail.from === sender && mail.type === type);
-    if (index >= 0) return { kind: 'message', cause: waiting.splice(index, 1)[0]!.step };
+    const alike = waiting.filter(({ from, message }) => from === sender && message.type === type);
+    // Some mail is never handled, such as an answer that came too late. The contents tell which this is.
+    const mail =
+      alike.length > 1 ? alike.find(({ message }) => changesBetween(message, handled.message).length === 0) : alike[0];
+    if (mail !== undefined) {
+      const gone = new Set(alike.slice(0, alike.indexOf(mail) + 1));
+      this.mail.set(
+        self,
+        waiting.filter((other) => !gone.has(other)),
+      );
+      return { kind: 'message', cause: mail.step };
+    }
     if (sender !== self) return { kind: 'message', cause: '' };
     const timer = [...(this.timers.get(self)?.values() ?? [])].find((set) => set.type === type);
     return { kind: 'timer', cause: timer?.step ?? '' };

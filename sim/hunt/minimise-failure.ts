@@ -25,6 +25,8 @@ export interface MinimiseOptions {
   readonly maxSteps?: number;
   /** Runs at most: the same number gives the same result, unless the time is over before. */
   readonly runsMax: number;
+  /** Steps of all runs together, after which no further run begins. It is as repeatable as `runsMax`. */
+  readonly budgetSteps?: number;
   readonly budgetMs: number;
   /** Ends the search early; the smallest run known by then counts. */
   readonly signal?: AbortSignal;
@@ -63,6 +65,8 @@ export type NotMinimised =
 /** A smaller run that takes longer, and so many times as long as the original, does not end, as far as anybody can tell. */
 const HANG_MS = 10_000;
 const HANG_FACTOR = 50;
+/** A budget of fewer runs is better spent on leaving things out than on other seeds. */
+const AMPLE_RUNS = 100;
 
 /** Timers, Ctrl-C and whoever shows progress get their turn this often. */
 const YIELD_EVERY_MS = 50;
@@ -77,7 +81,8 @@ export async function minimiseFailure(options: MinimiseOptions): Promise<Minimis
   const placed = PlacedRun.inline(scenario, false);
   const { original, target, runsMax } = options;
   const params = original.params === undefined ? { params: options.scenario.params } : {};
-  const minimiser = new Minimiser(scenario, { ...original, ...params }, target, { runsMax });
+  const costlySteps = (options.budgetSteps ?? Infinity) / AMPLE_RUNS;
+  const minimiser = new Minimiser(scenario, { ...original, ...params }, target, { runsMax, costlySteps });
   const startedMs = performance.now();
   const stopped = await searchFor(minimiser, placed, options, startedMs);
   if (minimiser.bestResult === undefined) return passes(target);
@@ -110,16 +115,18 @@ async function searchFor(
   placed: PlacedRun,
   options: MinimiseOptions,
   startedMs: number,
-): Promise<'time' | 'interrupted' | undefined> {
-  const { budgetMs, signal } = options;
+): Promise<'runs' | 'time' | 'interrupted' | undefined> {
+  const { budgetMs, budgetSteps = Infinity, signal } = options;
   const search = minimiser.search();
   let yieldedMs = startedMs;
   let originalMs = 0;
+  let steps = 0;
   let step = search.next();
   while (step.done !== true) {
     const nowMs = performance.now();
     if (signal?.aborted === true) return 'interrupted';
     if (nowMs - startedMs >= budgetMs && minimiser.bestResult !== undefined) return 'time';
+    if (steps >= budgetSteps && minimiser.bestResult !== undefined) return 'runs';
     const isOriginal = minimiser.bestResult === undefined;
     const leftMs = budgetMs - (nowMs - startedMs);
     const hangMs = isOriginal
@@ -129,6 +136,7 @@ async function searchFor(
     const result = carryOut(placed, { ...step.value, maxSteps }, isOriginal, hangMs);
     if (result === 'interrupted') return 'interrupted';
     if (isOriginal) originalMs = performance.now() - nowMs;
+    steps += result?.steps ?? 0;
     step = search.next(result);
     if (nowMs - yieldedMs < YIELD_EVERY_MS) continue;
     yieldedMs = nowMs;

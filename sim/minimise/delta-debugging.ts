@@ -35,3 +35,10 @@ function* withoutPieces<T, Asked, Answer>(
   }
   return kept;
 }
+
+/** As `minimalItems`, for a caller that tries each part itself: it is given the parts, and answers whether each still fails. */
+export function partsToTry<T>(items: readonly T[]): Generator<readonly T[], readonly T[], boolean> {
+  return minimalItems<T, readonly T[], boolean>(items, function* (kept) {
+    return yield kept;
+  });
+}

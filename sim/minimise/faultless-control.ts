@@ -51,6 +51,12 @@ export class FaultlessControl<Asked, Answer> {
     return (yield* this.failsWhole(candidate.seed)) && (yield* this.passes(candidate, passingSeed));
   }
 
+  /** Whether a case is known not to count if it fails as another did. It then need not be run. */
+  wouldRefuse({ setup }: RunCase, result: RunResult, violation: Violation): boolean {
+    const failsWithoutFaults = this.whole !== undefined && this.whole.passingSeed === undefined;
+    return failsWithoutFaults && !this.isSeenToHappen(result, violation) && !this.hasAllThatAsk(setup);
+  }
+
   private isWhole({ nodes, workload }: Setup): boolean {
     const { setup } = this.original;
     return nodes.length === setup.nodes.length && workload.length === setup.workload.length;

@@ -33,6 +33,8 @@ export type Phase = 'reproducing' | 'cutting' | 'faults' | 'workload' | 'nodes' 
 export interface MinimiserOptions {
   /** Trials at most. */
   readonly runsMax: number;
+  /** A run of more steps is costly: while the best one is, the search only leaves things out and tries no other seeds. */
+  readonly costlySteps?: number;
 }
 
 const ROUNDS_MAX = 4;
@@ -92,12 +94,20 @@ export class Minimiser {
     const cut = this.best;
     yield* this.tryOneFaultOf(cut);
     yield* this.reduceFully();
+    if (!this.isCostly) yield* this.tryOtherRuns(original, cut);
+    this.phase = 'done';
+    return true;
+  }
+
+  private get isCostly(): boolean {
+    return (this.bestResult?.steps ?? 0) > (this.options.costlySteps ?? Infinity);
+  }
+
+  private *tryOtherRuns(original: RunCase, cut: RunCase): Search<void> {
     if (yield* this.tryFewFaultsOf(cut)) yield* this.reduceFully();
     if (yield* this.tryOtherClusters(original)) yield* this.reduceFully();
     this.phase = 'moments';
     for (const { name } of this.best.plan.faults) yield* this.chooseMoment(name);
-    this.phase = 'done';
-    return true;
   }
 
   /** Until nothing more can be left out or made simpler. */
@@ -113,7 +123,7 @@ export class Minimiser {
   /** Most failures need one fault or none: asking that first spares most of the questions. */
   private *tryOneFaultOf(cut: RunCase): Search<void> {
     const { faults } = cut.plan;
-    if (faults.length < MANY_FAULTS) return;
+    if (faults.length < MANY_FAULTS || this.isCostly) return;
     this.phase = 'faults';
     yield* this.tryEach(cut, [[], ...singles(faults)], ONE_FAULT_SEEDS);
   }
@@ -186,6 +196,7 @@ export class Minimiser {
 
   /** Runs a case; it becomes the best one if it violates the property. */
   private *stillFails(candidate: RunCase, keepTrace = false): Search<boolean> {
+    if (this.isCostly && this.control.wouldRefuse(candidate, this.bestResult!, this.violation)) return false;
     const result = yield* this.run(candidate, keepTrace);
     const violation = findTarget(result?.violations ?? [], this.target);
     if (result === undefined || violation === undefined) return false;
@@ -202,7 +213,7 @@ export class Minimiser {
    */
   private *stillFailsWith(candidate: RunCase, kept: number, of: number): Search<boolean> {
     if (yield* this.stillFails(candidate)) return true;
-    if ((of - kept) * BOLD_PARTS < of) return false;
+    if ((of - kept) * BOLD_PARTS < of || this.isCostly) return false;
     const others = kept === 0 ? SEEDS_FOR_NOTHING : OTHER_SEEDS;
     for (let n = 1; n <= others; n++) {
       if (yield* this.stillFails({ ...candidate, seed: candidate.seed + n })) return true;

@@ -1,0 +1,149 @@
+import { nodeOf } from '../../runtime/address.js';
+import type { Failure } from './failure.js';
+import { rarity, weighSayings } from './sayings.js';
+import type { TurnEvent } from './story-event.js';
+import { takerOf, type Turn } from './turn.js';
+
+const TURNS_MAX = 8;
+const CAUSES_MAX = 40;
+const TESTIFYING_MAX = 4;
+const LOOPS_MAX = 2;
+/** A loop is looked for in the last of so many parts of a run. */
+const PARTS = 8;
+/** What scores weigh: how directly a turn led to the violation, what it says of its subjects, who took it, and when. */
+const WEIGHT = Object.freeze({
+  cause: 12,
+  onward: 4,
+  subject: 1.5,
+  evidence: 6,
+  observed: 2,
+  node: 2,
+  actor: 3,
+  timeout: 4,
+  near: 6,
+});
+const LEAST_WORTH = 9;
+
+/** The turns that tell most of a failure: first those that it rests on directly, then others by their scores. */
+export function chooseTurns(failure: Failure, room: number): readonly TurnEvent[] {
+  if (failure.isOfStorage && failure.focus === undefined)
+    return lastWritesOf(failure)
+      .slice(-room)
+      .map((turn) => failure.eventOf(turn, false));
+  const causes = causesOf(failure, failure.focus);
+  const loops = loopsOf(failure);
+  const count = Math.min(room, TURNS_MAX);
+  const keys = [...new Set([...keyTurnsOf(failure, causes), ...loops.keys()])].slice(0, count);
+  return withBest(failure, keys, scoresOf(failure, causes), count).map((turn) => {
+    const repeats = loops.get(turn);
+    return { ...failure.eventOf(turn, keys.includes(turn)), ...(repeats === undefined ? {} : { repeats }) };
+  });
+}
+
+/** The last turn for each kind of write that the nodes involved made. */
+function lastWritesOf({ past, nodes }: Failure): readonly Turn[] {
+  const own = past.filter(({ node }) => nodes.has(node));
+  return [...new Set(new Map(own.flatMap((turn) => (turn.writes ?? []).map((method) => [method, turn]))).values())];
+}
+
+function keyTurnsOf(failure: Failure, causes: readonly Turn[]): readonly Turn[] {
+  const { focus, testifying, past, turns, subjects } = failure;
+  const named = subjects.named.flatMap(({ value }) => turns.get(String(value)) ?? []);
+  if (focus === undefined) return named;
+  const isOwn = (turn: Turn): boolean => takerOf(turn) === takerOf(focus);
+  const sender = focus.kind === 'message' ? causes[1] : undefined;
+  // Where the focus handles an answer, this is the turn that asked.
+  const asking = causes.slice(1).find(isOwn);
+  const starts = past.filter((turn) => turn.type === 'start' && isOwn(turn) && turn.atUs <= focus.atUs);
+  const restart = starts.slice(1).at(-1);
+  return [focus, ...testifying.slice(-TESTIFYING_MAX), sender, asking, restart, ...named].filter(
+    (turn) => turn !== undefined,
+  );
+}
+
+/** A turn and those that it goes back to, one by one. */
+function causesOf({ turns }: Failure, from: Turn | undefined): readonly Turn[] {
+  const causes: Turn[] = [];
+  for (let turn = from; turn !== undefined && causes.length < CAUSES_MAX; turn = turns.get(turn.cause))
+    causes.push(turn);
+  return causes;
+}
+
+/** Where progress is missing, what the nodes involved do in its place: the last of the turns that they repeat most, with their counts. */
+function loopsOf(failure: Failure): ReadonlyMap<Turn, number> {
+  const { violation, past, untilUs, subjects, focus } = failure;
+  if (violation.kind !== 'eventually') return new Map();
+  const isInvolved = (address: string): boolean =>
+    subjects.nodes.size > 0 ? subjects.nodes.has(nodeOf(address)) : focus === undefined || address === takerOf(focus);
+  const loops = new Map<string, readonly [Turn, number]>();
+  for (const turn of past) {
+    if (turn.atUs < untilUs - untilUs / PARTS || !(isInvolved(takerOf(turn)) || isInvolved(turn.from))) continue;
+    const sort = `${turn.actor} ${turn.type}`;
+    loops.set(sort, [turn, (loops.get(sort)?.[1] ?? 0) + 1]);
+  }
+  const repeated = [...loops.values()].filter(([, count]) => count > 2);
+  return new Map(repeated.sort(([, a], [, b]) => b - a).slice(0, LOOPS_MAX));
+}
+
+function scoresOf(failure: Failure, causes: readonly Turn[]): ReadonlyMap<Turn, number> {
+  const { past, focus, subjects, nodes, testifying } = failure;
+  const focusPlace = focus === undefined ? -1 : past.indexOf(focus);
+  const said = weighSayings(past, (turn) => failure.observed(turn), subjects.named, focusPlace);
+  const sorts = past.map((turn) => sortOf(failure, turn));
+  const counts = new Map<string, number>();
+  for (const sort of sorts) counts.set(sort, (counts.get(sort) ?? 0) + 1);
+  const actors = new Set([...causes.slice(0, 2), ...testifying].map(takerOf));
+  const nearEvidence = new Set(testifying.flatMap((turn) => causesOf(failure, turn).slice(0, 2)));
+  const scoreOf = (turn: Turn, place: number): number => {
+    const distance = causes.indexOf(turn);
+    const nearness = focus === undefined ? 0 : 0.5 - Math.sqrt(Math.abs(place - focusPlace) / past.length);
+    const isInvolved = focus === undefined ? nodes.has(turn.node) : actors.has(takerOf(turn));
+    return (
+      (distance < 0 ? 0 : WEIGHT.cause / (1 + distance / WEIGHT.onward)) +
+      said[place]! * WEIGHT.subject +
+      (nearEvidence.has(turn) ? WEIGHT.evidence : 0) +
+      (failure.observed(turn).length > 0 ? WEIGHT.observed : 0) +
+      (nodes.has(turn.node) ? WEIGHT.node : 0) +
+      (isInvolved ? WEIGHT.actor : 0) +
+      // Mistakes are common in the code that handles failures.
+      (isInvolved && turn.type === 'askTimedOut' ? WEIGHT.timeout : 0) +
+      rarity(counts.get(sorts[place]!)!, past.length) / 2 +
+      WEIGHT.near * nearness
+    );
+  };
+  return new Map(past.map((turn, place) => [turn, scoreOf(turn, place)]));
+}
+
+/** Fills up with the turns of the highest scores. What repeats itself, such as a heartbeat, counts less each time. */
+function withBest(
+  failure: Failure,
+  keys: readonly Turn[],
+  scores: ReadonlyMap<Turn, number>,
+  count: number,
+): readonly Turn[] {
+  const least = scores.size <= 2 * TURNS_MAX ? -Infinity : LEAST_WORTH;
+  const left = [...scores]
+    .filter(([, score]) => score > least)
+    .map(([turn, score]) => ({ turn, score, sort: sortOf(failure, turn) }));
+  const chosen = [...keys];
+  while (chosen.length < count) {
+    const taken = chosen.map((turn) => sortOf(failure, turn));
+    let best: { turn?: Turn; worth: number } = { worth: least };
+    for (const { turn, score, sort } of left) {
+      const worth = score / (1 + taken.filter((other) => other === sort).length);
+      if (worth > best.worth && !chosen.includes(turn)) best = { turn, worth };
+    }
+    if (best.turn === undefined) break;
+    chosen.push(best.turn);
+  }
+  return chosen;
+}
+
+/** What a turn has in common with others like it. */
+function sortOf(failure: Failure, turn: Turn): string {
+  return [
+    turn.actor,
+    turn.type,
+    ...new Set([...failure.observed(turn).map(({ type }) => type), ...(turn.writes ?? [])]),
+  ].join(' ');
+}

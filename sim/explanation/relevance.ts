@@ -1,0 +1,35 @@
+import { findSubjects, stemsOf, type Subjects } from './subjects.js';
+
+/** How much a place of a state and its values have to do with a violation: by its ids and numbers, its nodes, and its words. From 0. */
+export function relevanceOf({ named, nodes, stems = [] }: Subjects, path: string, values: readonly unknown[]): number {
+  const parts = path.split('.');
+  const name = parts.at(-1)!;
+  const subjects = findSubjects([path, { [name]: values }], named).size;
+  const isOfNode = parts.some((part) => nodes.has(part));
+  const words = stemsOf(path).filter((stem) => stems.includes(stem)).length;
+  return 2 * Math.min(2, subjects) + (isOfNode ? 1 : 0) + Math.min(2, words);
+}
+
+/** The `count` items of most worth, in their order. Each further one of a kind counts less. */
+export function foremost<T>(
+  items: readonly T[],
+  count: number,
+  worthOf: (item: T) => number,
+  kindOf: (item: T) => string,
+): readonly T[] {
+  const byWorth = (a: { worth: number }, b: { worth: number }): number => b.worth - a.worth;
+  const ranked = items.map((item, place) => ({ item, place, worth: worthOf(item) })).sort(byWorth);
+  const seen = new Map<string, number>();
+  for (const one of ranked) {
+    const earlier = seen.get(kindOf(one.item)) ?? 0;
+    seen.set(kindOf(one.item), earlier + 1);
+    one.worth -= earlier;
+  }
+  const chosen = ranked.sort(byWorth).slice(0, count);
+  return chosen.sort((a, b) => a.place - b.place).map(({ item }) => item);
+}
+
+/** What a place has in common with its neighbours in a list or a table: `log.entries` for `log.entries.7.term`. */
+export function kindOfPlace({ path }: { readonly path: string }): string {
+  return path.replace(/\.\d+(\..*)?$/, '').replace(/\d+/g, '0');
+}

@@ -1,0 +1,96 @@
+import { entriesOf, isCompound, nameOfKey } from './state-changes.js';
+
+/** One place of a state that was read before anything was written to it. */
+export interface StateRead {
+  /** Such as `jobs.job-7.owner`. */
+  readonly path: string;
+  /** A number, text, boolean or null; undefined where a Map or Set was asked for a key that it lacks. */
+  readonly value: unknown;
+}
+
+/** A read with the way to its place, by which another run finds the place again. */
+export interface KeyedRead extends StateRead {
+  readonly keys: readonly unknown[];
+}
+
+const DEPTH_MAX = 8;
+/** Of a longer list only the last items are watched. */
+const ITEMS_MAX = 64;
+
+/**
+ * Notes which places of a state are read until `stop`. Fields become accessors for that time. A proxy would not do: code can tell it from
+ * the object behind it, and may store it.
+ */
+export class ReadTracer {
+  private readonly reads = new Map<string, KeyedRead>();
+  private readonly seen = new Set<object>();
+  private readonly undoings: (() => void)[] = [];
+
+  constructor(state: unknown) {
+    this.watch(state, []);
+  }
+
+  /** Makes the state plain again, and answers the reads in their order. */
+  stop(): readonly KeyedRead[] {
+    for (const undo of this.undoings.splice(0)) undo();
+    return [...this.reads.values()];
+  }
+
+  private watch(value: unknown, keys: readonly unknown[]): void {
+    if (!isCompound(value) || keys.length > DEPTH_MAX || this.seen.has(value)) return;
+    this.seen.add(value);
+    const isCollection = value instanceof Map || value instanceof Set;
+    if (isCollection && Object.isExtensible(value)) this.watchLookups(value, keys);
+    for (const [key, part] of entriesOf(value).slice(Array.isArray(value) ? -ITEMS_MAX : 0)) {
+      if (isCompound(part)) this.watch(part, [...keys, key]);
+      else if (!isCollection) this.watchField(value, key as string, [...keys, key]);
+    }
+  }
+
+  private watchField(owner: object, name: string, keys: readonly unknown[]): void {
+    const field = Object.getOwnPropertyDescriptor(owner, name);
+    if (field?.configurable !== true || field.writable !== true) return;
+    const set = (value: unknown): void => void Object.defineProperty(owner, name, { ...field, value });
+    const get = (): unknown => {
+      this.note(keys, field.value);
+      return field.value;
+    };
+    Object.defineProperty(owner, name, { get, set });
+    this.undoings.push(() => {
+      if (Object.getOwnPropertyDescriptor(owner, name)?.get === get) set(field.value);
+    });
+  }
+
+  private watchLookups(collection: Map<unknown, unknown> | Set<unknown>, keys: readonly unknown[]): void {
+    const before = new Map(entriesOf(collection));
+    for (const method of collection instanceof Map ? ['get', 'has'] : ['has']) {
+      const lookUp = Reflect.get(collection, method) as (key: unknown) => unknown;
+      const value = (key: unknown): unknown => {
+        if (!isCompound(key) && !isCompound(before.get(key))) this.note([...keys, key], before.get(key));
+        return lookUp.call(collection, key);
+      };
+      Object.defineProperty(collection, method, { value, configurable: true });
+      this.undoings.push(() => Reflect.deleteProperty(collection, method));
+    }
+  }
+
+  private note(keys: readonly unknown[], value: unknown): void {
+    const path = pathOf(keys);
+    if (!this.reads.has(path)) this.reads.set(path, { path, keys, value });
+  }
+}
+
+export function pathOf(keys: readonly unknown[]): string {
+  return keys.map(nameOfKey).join('.');
+}
+
+/** What a state holds at a place; undefined where there is no such place. */
+export function valueAt(state: unknown, keys: readonly unknown[]): unknown {
+  let value = state;
+  for (const key of keys) {
+    if (!isCompound(value)) return undefined;
+    if (value instanceof Set) return value.has(key) ? true : undefined;
+    value = value instanceof Map ? value.get(key) : Reflect.get(value, key as string);
+  }
+  return value;
+}

@@ -1,0 +1,184 @@
+import { foremost, kindOfPlace, relevanceOf } from './relevance.js';
+import { cut, shortValue } from './short-value.js';
+import type { StateChange } from './state-changes.js';
+import type { StateRead } from './state-reads.js';
+import type { ContextCall, Story, TurnEvent } from './story-event.js';
+import { findSubjects, type Subjects } from './subjects.js';
+import { takerOf, type Sent } from './turn.js';
+
+/** How much is told of a turn: counts of items, and the characters of one message or observation. */
+const ROOM = Object.freeze({
+  violating: { contents: 500, observations: 4, reads: 22, changes: 8, sends: 3, calls: 4 },
+  key: { contents: 380, observations: 3, reads: 12, changes: 5, sends: 2, calls: 3 },
+  other: { contents: 170, observations: 2, reads: 0, changes: 3, sends: 1, calls: 3 },
+});
+type Room = (typeof ROOM)['key'];
+
+const VALUE_MAX = 60;
+const TOLD_VALUE_MAX = 140;
+const LEAST_FIELD = 40;
+
+/** Writes the turns of one story. What has to do with the violation comes first where not all fits. */
+export class TurnWriter {
+  private readonly subjects: Subjects;
+  private readonly turns: readonly TurnEvent[];
+  /** The places that the key turns read, or that mattered at the end. */
+  private readonly read: ReadonlySet<string>;
+  private readonly changed: ReadonlySet<string>;
+
+  constructor({ subjects, events, heldAtEnd = [] }: Story) {
+    this.subjects = subjects;
+    this.turns = events.filter((event) => event.kind === 'turn');
+    this.read = new Set([...heldAtEnd, ...this.turns.flatMap(({ reads = [] }) => reads)].map(({ path }) => path));
+    this.changed = new Set(this.turns.flatMap(({ changes = [] }) => changes).map(({ path }) => path));
+  }
+
+  lines(event: TurnEvent): readonly string[] {
+    const { turn, changes, sinceLastLife, twin, isKey } = event;
+    const room = event.isViolation ? ROOM.violating : isKey === true ? ROOM.key : ROOM.other;
+    const parts = [
+      ['reads', this.reads(event, room)],
+      sinceLastLife === undefined
+        ? ['changes', changes?.length === 0 && turn.isDone ? 'nothing' : this.changes(changes ?? [], room.changes)]
+        : ['differs from before its restart:', this.changes(sinceLastLife, 2 * room.changes)],
+      ['calls', this.calls(event, room)],
+      ['sends', this.sends(event, room)],
+      [`differs from what was held at ${twin?.step}:`, this.changes(twin?.differences ?? [], room.changes)],
+    ];
+    return [
+      `${takerOf(turn)} ${this.handled(event, room)}`,
+      ...this.observations(event, room),
+      ...parts.filter(([, text]) => text !== '').map((part) => part.join(' ')),
+      ...(turn.isDone ? [] : ['throws']),
+    ];
+  }
+
+  /** A message or an observation. Its short fields come whole, and the long ones share the room that is left. */
+  contents({ type, ...fields }: { readonly type: string }, lengthMax = ROOM.other.contents): string {
+    const entries = Object.entries(fields);
+    const lengths = entries.map(([name, value]) => name.length + 2 + this.value(value, lengthMax).length);
+    const short = lengths.filter((length) => length <= LEAST_FIELD);
+    const left = short.reduce((rest, length) => rest - length, lengthMax);
+    const share = Math.max(LEAST_FIELD, Math.floor(left / Math.max(1, lengths.length - short.length)));
+    return cut(
+      [type, ...entries.map(([name, value]) => `${name}=${this.value(value, share)}`)].join(' '),
+      2 * lengthMax,
+    );
+  }
+
+  value(value: unknown, lengthMax = VALUE_MAX): string {
+    return value === undefined ? 'nothing' : shortValue(value, lengthMax, (part) => this.said(part) > 0);
+  }
+
+  private handled({ turn, signalled = [], repeats }: TurnEvent, room: Room): string {
+    const { kind, type, from, message, cause } = turn;
+    const again = repeats === undefined ? '' : ` (the last of ${repeats} like it at the end)`;
+    if (message === undefined) {
+      const told = [type, ...signalled.map((value) => this.value(value, room.contents))].join(' ');
+      return type === 'start' ? 'starts' : `is told: ${told}${again}`;
+    }
+    const how = kind === 'timer' ? 'is woken by its timer' : `gets from ${from}${cause === '' ? '' : ` (${cause})`}`;
+    return `${how}: ${this.contents(message, room.contents)}${again}`;
+  }
+
+  private observations({ observations, evidence = [] }: TurnEvent, room: Room): readonly string[] {
+    const worthOf = (one: (typeof observations)[number]): number => this.said(one) + (evidence.includes(one) ? 10 : 0);
+    const shown = foremost(observations, room.observations, worthOf, ({ type }) => type);
+    const lines = shown.map((one) => `observes ${this.contents(one, worthOf(one) > 0 ? room.contents : VALUE_MAX)}`);
+    return lines.map((line, place) =>
+      place === lines.length - 1 ? listed([line], observations.length - shown.length) : line,
+    );
+  }
+
+  /** Fields of one object stand together: `progress.n2{match=7 next=8}`. */
+  private reads({ reads = [], changes = [] }: TurnEvent, room: Room): string {
+    const changed = new Set(changes.map(({ path }) => path));
+    const worthOf = ({ path, value }: StateRead): number =>
+      this.worthOf(path, [value]) + (this.changed.has(path) ? 1 : 0) - (value === undefined ? 0.5 : 0);
+    const byOwner = new Map<string, string[]>();
+    for (const { path, value } of foremost(
+      reads.filter((read) => !changed.has(read.path)),
+      room.reads,
+      worthOf,
+      kindOfPlace,
+    )) {
+      const dot = path.lastIndexOf('.');
+      const owner = path.slice(0, Math.max(0, dot));
+      byOwner.set(owner, [...(byOwner.get(owner) ?? []), `${path.slice(dot + 1)}=${this.value(value)}`]);
+    }
+    const texts = [...byOwner].map(([owner, fields]) =>
+      owner === '' ? fields.join(' ') : fields.length === 1 ? `${owner}.${fields[0]}` : `${owner}{${fields.join(' ')}}`,
+    );
+    return texts.join(' ');
+  }
+
+  private changes(changes: readonly StateChange[], count: number): string {
+    const worthOf = ({ path, before, after }: StateChange): number =>
+      this.worthOf(path, [before, after]) + (this.read.has(path) ? 1 : 0) + (isFalling(before, after) ? 1 : 0);
+    const shown = foremost(changes, count, worthOf, kindOfPlace).toSorted((a, b) => worthOf(b) - worthOf(a));
+    const texts = shown.map(({ path, before, after }) => {
+      const lengthMax = this.said(path) > 0 ? TOLD_VALUE_MAX : VALUE_MAX;
+      return `${path}: ${this.value(before)} -> ${this.value(after, lengthMax)}`;
+    });
+    return listed(texts, changes.length - shown.length);
+  }
+
+  private calls({ calls = [] }: TurnEvent, room: Room): string {
+    const news = calls.filter(
+      ({ method, args }) => room !== ROOM.other || !method.endsWith('Timer') || this.said(args) > 0,
+    );
+    const shown = foremost(
+      news,
+      room.calls,
+      ({ method, args }) => relevanceOf(this.subjects, method, args) + (method.endsWith('Timer') ? 0 : 1),
+      ({ method }) => method,
+    );
+    const textOf = ({ method, args }: ContextCall): string =>
+      `${method}(${args
+        .slice(0, 2)
+        .map((value) => this.value(value))
+        .join(', ')})`;
+    return listed(shown.map(textOf), news.length - shown.length);
+  }
+
+  /** A message whose arrival is in the story has its contents there. */
+  private sends({ turn, sentEarly = [] }: TurnEvent, room: Room): string {
+    const arrivals = this.turns.filter(
+      (other) => other.turn.cause === turn.step && (other.isKey === true || room === ROOM.other),
+    );
+    const arrives = ({ to, message }: Sent): boolean =>
+      arrivals.some((other) => takerOf(other.turn) === to && other.turn.type === message.type);
+    const isEarly = ({ message }: Sent): boolean => sentEarly.includes(message.type);
+    const news = turn.sent.filter((one) => room !== ROOM.other || !arrives(one));
+    const worthOf = (one: Sent): number => this.said(one.message) + (arrives(one) ? 1 : 0);
+    const shown = foremost(news, room.sends, worthOf, ({ message }) => message.type);
+    const texts = shown.map((one, place) => {
+      const isKnown =
+        arrives(one) ||
+        shown.slice(0, place).some(({ message }) => this.contents(message) === this.contents(one.message));
+      const what = isKnown
+        ? one.message.type
+        : this.contents(one.message, this.said(one.message) > 0 ? 2 * room.contents : ROOM.other.contents);
+      return `to ${one.to}${isEarly(one) ? ' without waiting for its disk' : ''}: ${what}`;
+    });
+    return listed(texts, news.length - shown.length);
+  }
+
+  /** What lies deep in a state is more often bookkeeping. */
+  private worthOf(path: string, values: readonly unknown[]): number {
+    return relevanceOf(this.subjects, path, values) - path.split('.').length / 4;
+  }
+
+  private said(value: unknown): number {
+    return findSubjects(value, this.subjects.named).size;
+  }
+}
+
+/** Most numbers of a protocol only rise. */
+function isFalling(before: unknown, after: unknown): boolean {
+  return typeof before === 'number' && typeof after === 'number' && after < before;
+}
+
+function listed(texts: readonly string[], left: number): string {
+  return [...texts, ...(left > 0 ? [`and ${left} more`] : [])].join('; ');
+}
