@@ -1,0 +1,74 @@
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { PlantedBug } from '../../cli/mutants/corpus.js';
+import { huntMutant, runCli } from '../../cli/mutants/mutant-hunt.js';
+
+/** A planted bug and its place in the lot. Its files go by the number, so that their names give nothing away. */
+export interface Drawn {
+  readonly bug: PlantedBug;
+  readonly number: string;
+  /** The path of its files, without their endings. */
+  readonly stem: string;
+}
+
+export interface TrialFlags {
+  readonly budgetS?: number;
+  readonly budgetSteps?: number;
+  readonly kept?: true;
+}
+
+export interface Measured {
+  readonly events: number;
+  readonly lines: number;
+  readonly wallMs: number;
+  readonly processorMs: number;
+}
+
+const HUNT_BUDGET = Object.freeze({ lastSeed: 5000, wallMs: 120_000 });
+const COMMAND_MS = 600_000;
+const explanation = z.object({ story: z.array(z.unknown()), processorMs: z.number() });
+
+/** Explains a failure of the bug, which is planted in the build of `cli`, and keeps the text and the small run. */
+export async function explainBug(
+  cli: string,
+  drawn: Drawn,
+  { budgetS, budgetSteps, kept }: TrialFlags,
+): Promise<Measured> {
+  const { bug, stem } = drawn;
+  const [small, document] = [`${stem}-small.json`, `${stem}-explanation.json`];
+  const what = kept === true ? [small] : [await findArtifact(cli, drawn), '--out', small];
+  const budget = Object.entries({ '--budget-s': budgetS, '--budget-steps': budgetSteps }).flatMap(([flag, value]) =>
+    value === undefined ? [] : [flag, String(value)],
+  );
+  const beganMs = performance.now();
+  const text = await printedBy(cli, ['explain', ...what, '--property', bug.expects, '--json', document, ...budget]);
+  const wallMs = performance.now() - beganMs;
+  writeFileSync(`${stem}.txt`, text);
+  const { story, processorMs } = explanation.parse(JSON.parse(readFileSync(document, 'utf8')));
+  return { events: story.length, lines: text.trimEnd().split('\n').length, wallMs, processorMs };
+}
+
+/** Writes the debugger's page for the small run that `explainBug` kept. */
+export async function writePage(cli: string, { stem }: Drawn): Promise<void> {
+  await printedBy(cli, ['ui', `${stem}-small.json`, '--html', `${stem}.html`]);
+}
+
+async function findArtifact(cli: string, { bug, stem }: Drawn): Promise<string> {
+  const [file, folder] = [`${stem}.json`, `${stem}-hunt`];
+  if (existsSync(file)) return file;
+  try {
+    const { seed, seedsRun } = await huntMutant(cli, bug, HUNT_BUDGET, folder);
+    if (seed === undefined) throw new Error(`not found in ${seedsRun} seeds`);
+    renameSync(join(folder, `${bug.scenario}-${seed}.json`), file);
+    return file;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function printedBy(cli: string, args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCli(cli, args, COMMAND_MS);
+  if (code !== 0) throw new Error(`orrery ${args[0]} ended with ${code}: ${stderr.trimEnd().slice(-1000)}`);
+  return stdout;
+}
