@@ -11,7 +11,7 @@ Examples:
   orrery replay raft --seed 417 --state n2/raft --at n2:1345 --diff
                                                           what an actor holds there, and what changed
   orrery replay raft --seed 417 --until n2:1345           stop after this step
-  orrery replay raft --seed 417 --break n2:1345           stop in the debugger just before it
+  orrery replay raft --seed 417 --break n2:1345           stop in the debugger, in its handler
   orrery replay ./my-scenario.ts --seed 7 --verify        run it twice, find the first different step
   orrery replay raft --seed 417 --picture run.svg         draw it
   orrery replay raft --seed 417 --export etcd-raft run.ndjson
@@ -32,7 +32,7 @@ export function registerReplayCommand(program: Command): void {
     .option('--original', 'of an artifact that was made small: the run that it was made of')
     .option('--plan <file>', 'faults in place of those that the seed draws')
     .option('--until <node:step>', 'stop after this step')
-    .option('--break <node:step>', 'wait for a debugger, and stop in it just before this step')
+    .option('--break <node:step>', 'wait for a debugger, and stop in the handler of this step')
     .option('--state <node/actor>', 'show what this actor holds, in place of the run')
     .option('--at <node:step>', 'with --state: after this step (default: the one of the violation, or the last)')
     .option('--diff', 'with --state: only what its last turn up to that step changed')

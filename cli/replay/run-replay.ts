@@ -49,14 +49,14 @@ async function carryOut(what: string, flags: ReplayFlags, output: Output): Promi
   const { limits, isGuarded } = held;
   const { reference } = replay.scenario;
   const placed = await PlacedRun.load(reference, { kind: 'inline' }, isGuarded);
-  // A step that cannot be is told before anybody is made to wait for a debugger.
-  if (flags.break !== undefined) await placed.run(replay.spec, { keepTrace: false, untilStep: flags.break });
   const options: PlacedOptions = {
     keepTrace: true,
     maxSteps: limits.maxSteps,
     narrate: flags.export !== undefined,
     untilStep: flags.until,
-    ...(flags.break === undefined ? {} : await breakOptions(output, flags.break)),
+    ...(flags.break === undefined
+      ? {}
+      : (await import('./break.js')).breakOptions(output, placed.scenario, replay.spec, flags.break)),
   };
   // Whoever sits in a debugger may take as long as it takes.
   const timeoutMs = flags.break === undefined ? limits.timeoutMs : undefined;
@@ -181,20 +181,6 @@ function warnOfChanges(output: Output, artifact: Artifact, scenario: OpenedScena
     changes.push(`the code of ${origin.file} has changed since`);
   }
   for (const change of changes) output.note(`warning: ${change}; the run may differ from the recorded one`);
-}
-
-async function breakOptions(output: Output, breakAtStep: string): Promise<PlacedOptions> {
-  const inspector = await import('node:inspector');
-  if (inspector.url() === undefined) inspector.open(0, '127.0.0.1');
-  output.note(
-    `waiting for a debugger (chrome://inspect, or \`node inspect\`), which will stop just before ${breakAtStep}`,
-  );
-  inspector.waitForDebugger();
-  const breakpoint = (): void => {
-    // The next turn is the step that was asked for: step out of here, then into the actor's handler.
-    debugger;
-  };
-  return { breakAtStep, breakpoint };
 }
 
 async function verify(
