@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -29,13 +29,16 @@ describe('orrery explain', () => {
   });
 
   it('tells what was violated, and the crash between the two times that it happened', async () => {
-    const { code, stdout, stderr } = await orrery('explain', artifact, '--json', 'why.json');
+    const { code, stdout, stderr } = await orrery('explain', artifact, '--json', 'why.json', '--out', 'small.json');
     expect(code).toBe(0);
     expect(stdout).toMatch(/^violated: movedOnce: (\w+) at (\w+) moved \d+ a second time\n/);
     expect(stdout).toMatch(/observes moved [^]*: crash of \w+[^]*! [^]*observes moved /);
     expect(stdout).toMatch(/Without crash-\d+ it does not fail/);
     expect(stdout.split('\n').length).toBeLessThan(60);
     expect(stderr).toContain('looking for a smaller run');
+    const replayed = await orrery('replay', 'small.json');
+    expect(replayed.stdout).toContain('reproduces, as recorded');
+    expect(replayed.stdout).toContain(/step (\w+:\d+)/.exec(stdout)![1]);
   });
 
   it('gives all of it to programs', async () => {
@@ -44,6 +47,43 @@ describe('orrery explain', () => {
     expect(story.length).toBeLessThanOrEqual(20);
     expect(story).toContainEqual(
       expect.objectContaining({ isViolation: true, turn: expect.objectContaining({ step: violation.step }) }),
+    );
+  });
+
+  it('stops looking for a smaller run when its steps are spent, and explains the one that it has', async () => {
+    const { code, stdout, stderr } = await orrery('explain', artifact, '--budget-steps', '1');
+    expect([code, stderr]).toEqual([0, expect.stringContaining('--budget-steps lets the search go on')]);
+    expect(stdout).toMatch(/20 requests[^]*! [^]*No other seeds were tried/);
+  });
+
+  it('lets a hunt go on from before the point of no return, with artifacts that replay', async () => {
+    const { code, stdout } = await orrery('hunt', '--from', artifact, '--workers', '1', '--out', 'branches');
+    expect([code, stdout]).toEqual([1, expect.stringMatching(/^going on from \d+ ms/)]);
+    const replayed = await orrery('replay', /artifact +(\S+)/.exec(stdout)![1]!, '--lines', '1');
+    expect(replayed.stdout).toMatch(/jitter-\d+[^]*reproduces, as recorded/);
+    const late = await orrery('hunt', '--from', artifact, '--from-ms', '999999');
+    expect([late.code, late.stderr]).toEqual([2, expect.stringContaining('give at most')]);
+  });
+
+  it('groups the failures of several shards by their cause, on one page', async () => {
+    const hunt = [
+      'hunt',
+      '--from',
+      artifact,
+      '--from-ms',
+      '2900',
+      '--seeds',
+      '6',
+      '-k',
+      '--by-cause',
+      '--workers',
+      '1',
+    ];
+    for (const n of [1, 2]) await orrery(...hunt, '--shard', `${n}/2`, '--json', `${n}.json`, '--out', 'shards');
+    const { code } = await orrery('hunt', '--merge', '1.json', '2.json', '--report', 'hunt.html');
+    expect(code).toBe(1);
+    expect(readFileSync(join(folder, 'hunt.html'), 'utf8')).toMatch(
+      /movedOnce in account: withdraw, needs crash[^<]*<.*?[4-6] of [4-6]</,
     );
   });
 

@@ -20,7 +20,9 @@ Examples:
   orrery hunt raft --seeds 1..1000000 --time-budget 10m --resume raft.state --collect 5
                                                five different failures; the same command goes on where it was interrupted
   orrery hunt raft --seeds 1..10000 --shard 2/8 --json 2.json      one of eight machines; then, with all eight documents:
-  orrery hunt --merge 1.json 2.json 3.json 4.json 5.json 6.json 7.json 8.json
+  orrery hunt --merge 1.json 2.json 3.json 4.json 5.json 6.json 7.json 8.json --report hunt.html
+  orrery hunt --from orrery-out/raft-417.json --keep-going --by-cause
+                                               what else goes wrong from shortly before that failure on
 
 A seed that fails leaves a file in the folder of --out and prints the one command that replays it.
 
@@ -38,9 +40,13 @@ export function registerHuntCommand(program: Command): void {
     .option('-w, --workers <K>', 'how many seeds run at once (default: one for each core)', wholeNumber(1, WORKERS_MAX))
     .option('--plan <file>', 'faults for every seed, from a plan or an artifact, in place of what seeds draw')
     .option('--json <file>', 'write one document; - for standard output')
+    .option('--report <file>', 'write one HTML page')
     .option('-o, --out <folder>', 'where failing seeds leave their artifacts', 'orrery-out')
     .option('-k, --keep-going', 'go on after a failure')
     .option('--collect <n>', 'go on until n failures differ in property or state', wholeNumber(1, 10_000))
+    .option('--by-cause', 'group failures by their handler and the faults that they need; up to 60 more runs for each')
+    .option('--from <artifact>', 'in place of a scenario: every seed goes on from a moment of this failing run')
+    .option('--from-ms <ms>', 'that moment (default: the last before the point of no return)', wholeNumber(0, 1e12))
     .option('--time-budget <time>', 'begin no seed after this time, such as 90s, 10m or 2h', durationMs)
     .option('--resume <file>', 'keep what is known in this file, and go on where the hunt in it was interrupted')
     .option('--shard <I/N>', 'run only this part of the seeds: N machines with I from 1 to N run each seed once')

@@ -11,6 +11,10 @@ export interface HuntFlags {
   readonly placement: string;
   readonly workers?: number;
   readonly plan?: string;
+  readonly from?: string;
+  readonly fromMs?: number;
+  readonly byCause?: boolean;
+  readonly report?: string;
   readonly json?: string;
   readonly out: string;
   readonly collect?: number;

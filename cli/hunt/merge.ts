@@ -2,6 +2,7 @@ import { readLimited } from '../../sim/artifact/limited-file.js';
 import type { HuntDocument } from '../../sim/hunt/document.js';
 import { mergeDocuments, readDocuments } from '../../sim/hunt/merge-documents.js';
 import { Reduction } from '../../sim/hunt/reduction.js';
+import { huntPage } from '../../web/report/hunt-page.js';
 import { exitCodeOf } from '../exit-code.js';
 import type { HuntFlags } from './flags.js';
 import { reportFailure, reportScenario } from './report.js';
@@ -24,12 +25,14 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
     );
   }
   checkOutputFile('--json', flags.json);
-  const output = processOutput(flags.json);
+  checkOutputFile('--report', flags.report);
+  const output = processOutput(flags.json, flags.report);
   const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, BYTES_MAX)) }));
   const merged = mergeDocuments(read);
   for (const one of merged) report(output, one);
   const written = new OutputFiles(output);
   written.write(flags.json, () => textOfDocuments(merged.length === 1, merged));
+  written.write(flags.report, () => huntPage(merged));
   const has = (verdicts: readonly string[]): boolean =>
     merged.some(({ runs }) => runs.some(({ verdict }) => verdicts.includes(verdict)));
   const code = exitCodeOf({

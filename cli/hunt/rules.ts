@@ -28,8 +28,9 @@ export function huntRules(flags: HuntFlags): Rules {
   const seeds = parseSeedRange(flags.seeds);
   const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
   const count = countSeeds(shard === undefined ? seeds : shardRange(seeds, shard));
-  if (flags.json !== undefined && count > DOCUMENT_SEEDS_MAX) {
-    throw new UsageError(`--json: a document of more than ${DOCUMENT_SEEDS_MAX} seeds is too large; hunt in shards`);
+  if (needsDocuments(flags) && count > DOCUMENT_SEEDS_MAX) {
+    const option = flags.json === undefined ? '--report' : '--json';
+    throw new UsageError(`${option}: a document of more than ${DOCUMENT_SEEDS_MAX} seeds is too large; hunt in shards`);
   }
   if (flags.collect !== undefined && flags.keepGoing === true) {
     throw new UsageError('--collect ends the hunt after n failures and --keep-going never does; give one of them');
@@ -37,6 +38,8 @@ export function huntRules(flags: HuntFlags): Rules {
   const placement = parsePlacement(flags.placement);
   const explore = parseStrategy(flags);
   checkOutputFile('--json', flags.json);
+  checkFrom(flags);
+  checkOutputFile('--report', flags.report);
   checkOutputFile('--resume', flags.resume);
   checkOutputFolder('--out', flags.out);
   const { maxSteps, seedMemory: memoryMb } = flags;
@@ -47,6 +50,7 @@ export function huntRules(flags: HuntFlags): Rules {
     workers: Math.max(1, Math.min(flags.workers ?? defaultWorkers(placement.kind === 'threads'), count)),
     ...(flags.plan === undefined ? {} : { plan: readPlan(flags.plan) }),
     explore,
+    isByCause: flags.byCause === true,
     bounds: boundsOf(flags),
     failuresWanted: flags.keepGoing === true ? Infinity : (flags.collect ?? 1),
     verify: flags.verify === true ? 'all' : 'tenth',
@@ -58,6 +62,29 @@ export function huntRules(flags: HuntFlags): Rules {
     },
     ...(flags.timeBudget === undefined ? {} : { timeBudgetMs: flags.timeBudget }),
   };
+}
+
+export function needsDocuments({ json, report }: HuntFlags): boolean {
+  return json !== undefined || report !== undefined;
+}
+
+function checkFrom({ from, fromMs, plan, explore, shard, resume }: HuntFlags): void {
+  if (from === undefined) {
+    if (fromMs !== undefined) throw new UsageError('--from-ms names a moment of a run; give --from ARTIFACT as well');
+  } else if (plan !== undefined || explore !== 'swarm') {
+    throw new UsageError('--from chooses the runs itself; leave --plan and --explore out');
+  } else if (fromMs === undefined && (shard ?? resume) !== undefined) {
+    throw new UsageError('--from: all parts of a hunt must go on from the same moment; give --from-ms as well');
+  }
+}
+
+/** What else decides the runs and their groups. A plain hunt has nothing here. */
+function variantOf({ from, isByCause }: Rules): string {
+  return `${from === undefined ? '' : ` --from ${hashOf(from)}`}${isByCause === true ? ' --by-cause' : ''}`;
+}
+
+function hashOf(value: object): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex');
 }
 
 /** What an artifact says of how its run was carried out. */
@@ -121,14 +148,15 @@ function boundsOf({ exploreEvents, exploreCrashes }: HuntFlags): ExhaustiveBound
 }
 
 /** What the documents of a hunt have in common. */
-export function huntFrame({ seeds, shard, placement, failuresWanted, explore }: Rules, madeBy: MadeBy): HuntFrame {
+export function huntFrame(rules: Rules, madeBy: MadeBy): HuntFrame {
+  const { seeds, shard, placement, failuresWanted, explore } = rules;
   const { orrery, zoneData, build } = madeBy;
   return {
     placement: formatPlacement(placement),
     seeds,
     failuresWanted,
     ...(explore === undefined ? {} : { explore }),
-    build: `${orrery} ${zoneData} ${build}`,
+    build: `${orrery} ${zoneData} ${build}${variantOf(rules)}`,
     ...(shard === undefined ? {} : { shard }),
   };
 }
@@ -142,9 +170,9 @@ export function huntIdentity(rules: Rules, scenarios: readonly OpenedScenario[],
     '--seeds': `${seeds.first}..${seeds.last}`,
     '--shard': shard === undefined ? '1/1' : `${shard.index}/${shard.of}`,
     '--placement': formatPlacement(placement),
-    '--plan': plan === undefined ? 'none' : createHash('sha256').update(JSON.stringify(plan)).digest('hex'),
+    '--plan': plan === undefined ? 'none' : hashOf(plan),
     'failures to collect': String(failuresWanted),
-    '--explore': rules.explore ?? 'swarm',
+    '--explore': `${rules.explore ?? 'swarm'}${variantOf(rules)}`,
     '--verify': verify,
     'the guard': isGuarded ? 'on' : 'off',
     limits: JSON.stringify(limits),

@@ -10,11 +10,12 @@ import {
 import { groupOf } from '../../sim/hunt/reduction.js';
 import type { RunSummary, SeedOutcome } from '../../sim/hunt/seed-outcome.js';
 import { ownMistakeOf } from '../../sim/properties/own-mistake.js';
+import { huntPage } from '../../web/report/hunt-page.js';
 import { exitCodeOf } from '../exit-code.js';
 import { writeFailure } from '../failure-artifact.js';
 import { hasRunNothing, reportArtifact, reportFailure, reportScenario } from './report.js';
 import type { HuntFlags } from './flags.js';
-import { heldTo, huntFrame, huntIdentity, huntRules, optionsForReplay, type Rules } from './rules.js';
+import { heldTo, huntFrame, huntIdentity, huntRules, needsDocuments, optionsForReplay, type Rules } from './rules.js';
 import { interruptible } from '../interruptible.js';
 import { madeByThis } from '../made-by.js';
 import { MINIMISE_DEFAULTS } from '../minimise/flags.js';
@@ -37,15 +38,28 @@ const MINIMISED_MAX = 10;
 
 /** `orrery hunt`; answers the exit code. */
 export async function runHunt(names: readonly string[], flags: HuntFlags): Promise<number> {
-  if (names.length === 0) throw new UsageError('missing required argument: name a scenario, or give --merge FILE...');
+  const { from: file, fromMs } = flags;
+  if (names.length === 0 && file === undefined) {
+    throw new UsageError('missing required argument: name a scenario, or give --merge FILE...');
+  }
+  if (names.length > 0 && file !== undefined) {
+    throw new UsageError(`--from ${file}: the artifact names its scenario; leave ${names.join(' ')} out`);
+  }
   const rules = huntRules(flags);
-  const output = processOutput(flags.json);
+  const output = processOutput(flags.json, flags.report);
   return toItsEnd('hunt', async () => {
     const scenarios: OpenedScenario[] = [];
     for (const name of new Set(names)) scenarios.push(await openScenario(name));
     const files = new OutputFiles(output);
-    const session = new HuntSession(flags, rules, scenarios, output, files);
     return interruptible(async (signal) => {
+      const branch =
+        file === undefined
+          ? undefined
+          : await (await import('./branch-point.js')).openBranchPoint(file, fromMs, output, signal);
+      const session =
+        branch === undefined
+          ? new HuntSession(flags, rules, scenarios, output, files)
+          : new HuntSession(flags, { ...rules, from: branch.from }, [branch.scenario], output, files);
       const reports = await session.hunt(signal);
       session.writeDocument();
       if (flags.minimise === true) await session.minimise(signal);
@@ -115,7 +129,7 @@ class HuntSession {
   }
 
   private takeOutcome(hunted: HuntedScenario, outcome: SeedOutcome): void {
-    if (this.flags.json !== undefined) this.runs.push(outcome.run);
+    if (needsDocuments(this.flags)) this.runs.push(outcome.run);
     const { seed, notVerified } = outcome.run;
     if (notVerified !== undefined) {
       this.display.clear();
@@ -175,20 +189,22 @@ class HuntSession {
     this.groupsTold.clear();
     reportScenario(this.output, { ...report, name: report.scenario.name }, this.rules.failuresWanted);
     const frame = huntFrame(this.rules, this.madeBy);
-    if (this.flags.json !== undefined) this.documents.push(huntDocument(report, frame, this.runs));
+    if (needsDocuments(this.flags)) this.documents.push(huntDocument(report, frame, this.runs));
     this.runs = [];
   }
 
   /** One document, or an array of them where several scenarios were asked for. */
   writeDocument(): void {
     this.files.write(this.flags.json, () => textOfDocuments(this.scenarios.length === 1, this.documents));
+    this.files.write(this.flags.report, () => huntPage(this.documents));
   }
 
   private writeArtifact(scenario: OpenedScenario, { run, details }: SeedOutcome): string | undefined {
     if (details === undefined || ++this.written > ARTIFACTS_MAX) return undefined;
     const { madeBy } = this;
     const { out } = this.flags;
-    const how = heldTo(this.flags);
+    const cutAtMs = this.rules.from?.runCase.cutAtMs;
+    const how = { ...heldTo(this.flags), ...(cutAtMs === undefined ? {} : { cutAtMs }) };
     return this.files.attempt(out, () => writeFailure(out, scenario, how, madeBy, run, details));
   }
 

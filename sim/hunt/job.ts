@@ -14,6 +14,8 @@ export interface Job {
   readonly explore: SeedStrategyName;
   /** In place of what is made of seeds: a run for each, in their order. */
   readonly candidates?: readonly Candidate[];
+  /** Failures are grouped by their causes, which takes further runs. */
+  readonly isByCause?: boolean;
   readonly placement: Placement;
   readonly isGuarded: boolean;
   /** Seeds that are run a second time; their fingerprints must agree. */

@@ -7,6 +7,7 @@ import { prepareRun } from '../world/prepared-run.js';
 import { digestOf } from '../trace/run-digest.js';
 import { mistakenLetters } from './dead-letter-totals.js';
 import { diedOutcome } from './died-seed.js';
+import { causeOf } from './failure-cause.js';
 import { explainNondeterminism, type Explanation } from '../placement/fresh/explain.js';
 import { FreshRunTimeout, runWithOwnModules, type FreshResult } from '../placement/fresh/fresh-run.js';
 import type { RunLimits } from './job.js';
@@ -28,6 +29,8 @@ export interface SeedRun {
   readonly isAlone: boolean;
   /** Tell what was sent as well; inline only. */
   readonly needsSends: boolean;
+  /** A failure is run again with fewer faults, to name its group by its cause. */
+  readonly isByCause?: boolean;
   /** Seeds that this thread ran before. */
   readonly before: readonly number[];
   readonly limits: RunLimits;
@@ -46,7 +49,9 @@ export async function runSeed(spec: RunSpec, run: SeedRun): Promise<SeedOutcome>
     const { result, escapes } = await placed.run(spec, { ...options, onSend, countStates: true });
     if (escapes[0] !== undefined) return outcomeOf(result, { text: escapes[0], group: escapedTo(escapes[0]) });
     const { unrepeatable, notVerified } = await verify(spec, run, options, result);
-    const outcome = outcomeOf(result, unrepeatable, notVerified);
+    const isByCause = run.isByCause === true && unrepeatable === undefined;
+    const grouped = isByCause ? await withCause(result, spec, run, options) : result;
+    const outcome = outcomeOf(grouped, unrepeatable, notVerified);
     const whole = unrepeatable === undefined ? await withDigest(outcome, spec, run, options) : outcome;
     return { ...whole, states: result.states ?? [], ...(run.needsSends ? { sends } : {}) };
   } catch (error) {
@@ -54,6 +59,21 @@ export async function runSeed(spec: RunSpec, run: SeedRun): Promise<SeedOutcome>
     const death = { step: error.step, message: error.message, wallMs: performance.now() - startedMs };
     return diedOutcome(spec.seed, death, prepareRun(placed.scenario, spec));
   }
+}
+
+async function withCause(
+  result: RunResult,
+  spec: RunSpec,
+  { placed }: SeedRun,
+  options: PlacedOptions,
+): Promise<RunResult> {
+  const [violation] = result.violations;
+  if (violation === undefined || result.steps > TRACED_STEPS_MAX) return result;
+  const failureGroup = await causeOf(result, violation, async (faults, settings) => {
+    const fewer = { ...spec, setup: result.setup, plan: { ...result.plan, faults } };
+    return (await placed.run(fewer, { ...options, ...settings })).result;
+  });
+  return { ...result, failureGroup };
 }
 
 /** A failure is run once more with its trace, so that its artifact can tell where a later build parts from it. */

@@ -1,6 +1,13 @@
 import { isMainThread } from 'node:worker_threads';
+import { branchOf, type BranchPoint } from '../exploration/branch.js';
 import { isSeedStrategy, roundStrategy, type ExhaustiveBounds } from '../exploration/choose-strategy.js';
-import { specOfSeed, type SeedStrategyName, type StrategyName, type StrategySummary } from '../exploration/strategy.js';
+import {
+  specOfSeed,
+  type Candidate,
+  type SeedStrategyName,
+  type StrategyName,
+  type StrategySummary,
+} from '../exploration/strategy.js';
 import type { FaultPlan } from '../faults/plan.js';
 import type { Placement } from '../run.js';
 import type { Scenario, ScenarioReference } from '../scenario.js';
@@ -33,6 +40,10 @@ export interface HuntRules {
   readonly plan?: FaultPlan;
   /** How runs are chosen. Default: swarm. */
   readonly explore?: StrategyName;
+  /** Each seed is a way in which this run may go on, in place of a run of its own. */
+  readonly from?: BranchPoint;
+  /** Failures are grouped by the handler and the faults that they need, not by the state that they end in. */
+  readonly isByCause?: boolean;
   /** How far an exhaustive search goes. */
   readonly bounds?: ExhaustiveBounds;
   /** Distinct failures with which the hunt of a scenario ends; Infinity to run all seeds. */
@@ -73,7 +84,8 @@ export class ScenarioHunt {
   ) {
     this.range = rules.shard === undefined ? rules.seeds : shardRange(rules.seeds, rules.shard);
     this.nextSeed = this.range.first;
-    this.sometimes = sometimesOf(scenario);
+    // The branches of one run need not reach all that the scenario can.
+    this.sometimes = { ...sometimesOf(scenario), ...(rules.from === undefined ? {} : { names: [] }) };
     this.reduction = new Reduction(this.range, rules.failuresWanted, emit);
     this.rounds = this.roundDealer();
     this.awaitNext();
@@ -192,18 +204,25 @@ export class ScenarioHunt {
 
   private takeLoss(job: Job, { reason, position, isHang }: LostJob, wallMs: number): void {
     const [only] = job.seeds;
-    const hanging = isHang && position.runs > 0 && this.rounds === undefined ? position.seed : undefined;
+    const hanging = isHang && position.runs > 0 && job.candidates === undefined ? position.seed : undefined;
     const culprit = hanging ?? (job.seeds.length === 1 ? only : undefined);
     if (culprit !== undefined) {
       const { plan } = this.rules;
       // A setup that does not end is not drawn again here.
       const strategy = position.isPrepared ? this.seedStrategy : 'swarm';
       const drawn =
-        this.rounds?.candidateOf(culprit)?.spec ?? specOfSeed(strategy, this.scenario, culprit, this.reference.params);
+        this.candidateOf(culprit)?.spec ?? specOfSeed(strategy, this.scenario, culprit, this.reference.params);
       const spec = { ...drawn, ...(plan === undefined ? {} : { plan }) };
       this.takeIn([numbered(diedAt(this.scenario, spec, position, reason, wallMs), culprit)]);
     }
     this.alone.push(...job.seeds.filter((seed) => seed !== culprit));
+  }
+
+  /** Undefined where the seed draws its own run. */
+  private candidateOf(number: number): Candidate | undefined {
+    const { from } = this.rules;
+    if (from === undefined) return this.rounds?.candidateOf(number);
+    return { number, spec: branchOf(this.scenario, from, number), needsSends: false };
   }
 
   private get seedStrategy(): SeedStrategyName {
@@ -219,7 +238,8 @@ export class ScenarioHunt {
 
   private jobOf(seeds: readonly number[]): Job {
     const { reference, rules } = this;
-    const { plan, placement, isGuarded, verify, limits, failuresWanted } = rules;
+    const { plan, placement, isGuarded, verify, limits, failuresWanted, isByCause = false } = rules;
+    const candidates = seeds.flatMap((seed) => this.candidateOf(seed) ?? []);
     // Counted in the whole range, so that shards verify what the whole hunt would.
     const isVerified = (seed: number): boolean =>
       verify === 'all' || (verify === 'tenth' && (seed - rules.seeds.first) % EVERY_NTH_VERIFIED === 0);
@@ -233,7 +253,8 @@ export class ScenarioHunt {
       alone: seeds.filter((seed) => seed === this.aloneSeed()),
       stopsAtFailure: failuresWanted === 1,
       explore: this.seedStrategy,
-      ...(this.rounds === undefined ? {} : { candidates: seeds.map((seed) => this.rounds!.candidateOf(seed)!) }),
+      isByCause,
+      ...(candidates.length === 0 ? {} : { candidates }),
       ...(plan === undefined ? {} : { plan }),
     };
   }

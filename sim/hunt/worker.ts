@@ -37,13 +37,23 @@ export default async function runJob({ job, position: memory }: SentJob): Promis
   try {
     const { placed: loading, before } = loadedFor(job);
     const placed = await loading;
-    const { scenario, isGuarded, limits } = job;
+    const { scenario, isGuarded, limits, isByCause = false } = job;
     const plan = job.plan === undefined ? {} : { plan: job.plan };
     for (const [index, seed] of job.seeds.entries()) {
       const checks = { isVerified: job.verified.includes(seed), isAlone: job.alone.includes(seed) };
       const candidate = job.candidates?.[index];
       const needsSends = candidate?.needsSends === true;
-      const run = { placed, scenario, isGuarded, limits, position, needsSends, before: [...before], ...checks };
+      const run = {
+        placed,
+        scenario,
+        isGuarded,
+        limits,
+        position,
+        needsSends,
+        isByCause,
+        before: [...before],
+        ...checks,
+      };
       const spec = candidate?.spec ?? specOfSeed(job.explore, placed.scenario, seed, scenario.params);
       const outcome = numbered(await runSeed({ ...spec, ...plan }, run), seed);
       before.push(spec.seed);

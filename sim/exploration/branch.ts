@@ -1,0 +1,49 @@
+import { randomStream } from '../../runtime/random.js';
+import { pickOne } from '../faults/draws.js';
+import { drawFault, paletteOf } from '../faults/palette.js';
+import type { PlannedFault } from '../faults/plan.js';
+import { withFaults, type RunCase } from '../minimise/run-case.js';
+import type { Scenario } from '../scenario.js';
+
+/** A run, and the moment up to which all runs of a hunt are the same as it. */
+export interface BranchPoint {
+  readonly runCase: RunCase;
+  /** Whole milliseconds, within the phase of faults. */
+  readonly atMs: number;
+}
+
+const JITTERS_MS = Object.freeze([1, 2, 5]);
+const MORE_FAULTS_MAX = 2;
+const SOON_MS = Object.freeze([10, 100, 1000, 10_000]);
+
+/**
+ * One way in which a run may go on: from the branch point on, messages take a little longer by chance, and up to two more of the scenario's faults
+ * begin. All of that is in the plan, so the run is replayed and made small like any other.
+ */
+export function branchOf(scenario: Scenario, { runCase, atMs }: BranchPoint, seed: number): RunCase {
+  const { plan, setup } = runCase;
+  const random = randomStream(`${seed}/branch`);
+  const faults: PlannedFault[] = [...plan.faults];
+  // A name seeds what its fault draws. It has to be new in a branch of a branch too.
+  const nameOf = (stem: string): string => (faults.some(({ name }) => name === stem) ? nameOf(`${stem}b`) : stem);
+  const params = { maxMs: pickOne(random, JITTERS_MS) };
+  faults.push({
+    name: nameOf(`jitter-${seed}`),
+    fault: 'latency-uniform',
+    at: { ms: atMs },
+    target: { kind: 'all' },
+    params,
+  });
+  const palette = paletteOf(scenario, setup);
+  // A plan without a budget would let any number of servers go down.
+  const entries = palette?.entries.filter(({ costPerNode }) => costPerNode === 0 || plan.maxDown !== undefined) ?? [];
+  if (palette === undefined || entries.length === 0) return withFaults(runCase, faults);
+  const lastMs = Math.max(atMs, Math.floor(Math.min(scenario.faultMs, runCase.cutAtMs ?? Infinity)) - 1);
+  for (let left = random.between(0, MORE_FAULTS_MAX); left > 0; left--) {
+    const entry = pickOne(random, entries);
+    const drawn = drawFault({ ...palette, reactionPercent: 0 }, entry, nameOf(`${entry.name}-${seed}`), random);
+    const ms = random.between(atMs, Math.min(lastMs, atMs + pickOne(random, SOON_MS)));
+    if (drawn !== undefined) faults.push({ ...drawn, at: { ms } });
+  }
+  return withFaults(runCase, faults);
+}
