@@ -83,7 +83,7 @@ describe('orrery explain', () => {
     const { code } = await orrery('hunt', '--merge', '1.json', '2.json', '--report', 'hunt.html');
     expect(code).toBe(1);
     expect(readFileSync(join(folder, 'hunt.html'), 'utf8')).toMatch(
-      /movedOnce in account: withdraw, needs crash[^<]*<.*?[4-6] of [4-6]</,
+      /movedOnce in account: withdraw, needs a restart<.*?[4-6] of [4-6]</,
     );
   });
 

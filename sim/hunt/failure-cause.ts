@@ -1,5 +1,6 @@
 import { isJudgedAtEnd } from '../explanation/evidence.js';
 import type { PlannedFault } from '../faults/plan.js';
+import { faultFamilies } from '../faults/registry.js';
 import { partsToTry } from '../minimise/delta-debugging.js';
 import { findTarget } from '../minimise/run-case.js';
 import type { Violation } from '../properties/property.js';
@@ -10,10 +11,26 @@ type RunWith = (faults: readonly PlannedFault[], settings: RunSettings) => Promi
 
 const RUNS_MAX = 60;
 
+/** What a fault does to the actors, by its kind or else by its family. Those that are not here only lose or delay something. */
+const HARMS: Readonly<Record<string, string | undefined>> = Object.freeze({
+  process: 'a restart',
+  clock: 'a wrong clock',
+  disk: 'a faulty disk',
+  code: 'a fault point',
+  duplicate: 'a repeated message',
+  replay: 'a repeated message',
+  wipe: 'a lost disk',
+  replace: 'a lost disk',
+  'switch-program': 'another build',
+  'rolling-upgrade': 'another build',
+});
+/** These only delay, unlike the rest of their families. */
+const DELAYS = Object.freeze(['pause', 'slow-node', 'slow-disk', 'stalled-disk']);
+
 /**
- * Names the cause of a failure: the property, the handler in which it broke, and the kinds of faults without which the run passes. It takes
+ * Names the cause of a failure: the property, the handler in which it broke, and the harm of the faults without which the run passes. It takes
  * up to 60 runs; faults that were not tried by then count as needed.
- * @returns such as `movedOnce in account: deposit, needs crash`.
+ * @returns such as `movedOnce in account: deposit, needs a restart`.
  */
 export async function causeOf(failed: RunResult, target: Violation, runWith: RunWith): Promise<string> {
   let needed = failed.plan.faults;
@@ -23,9 +40,16 @@ export async function causeOf(failed: RunResult, target: Violation, runWith: Run
     if (fails) needed = trial.value;
     trial = search.next(fails);
   }
-  const kinds = [...new Set(needed.map(({ fault }) => fault))].sort();
+  const harms = [...new Set(needed.flatMap((fault) => harmOf(fault) ?? []))].sort();
   const where = placeOf(await runWith(needed, { keepTrace: true }), target);
-  return `${target.property}${where}, needs ${kinds.join(' + ') || 'no fault'}`;
+  return `${target.property}${where}, needs ${harms.join(' and ') || 'only timing or loss'}`;
+}
+
+/** Losses and delays stand in for each other, so naming them would make a group of nearly every seed. */
+function harmOf({ fault }: PlannedFault): string | undefined {
+  if (DELAYS.includes(fault)) return undefined;
+  const family = faultFamilies.find(({ entries }) => entries.some(({ name }) => name === fault));
+  return HARMS[fault] ?? HARMS[family?.name ?? ''];
 }
 
 function placeOf(result: RunResult, target: Violation): string {
