@@ -380,8 +380,8 @@ describe('a replay', () => {
     expect(past.stderr).toContain('--until n1:999: the run ended before this step');
   });
 
-  it('stops in the debugger just before the step that is named', async () => {
-    const file = userScenario('breaks', '', '');
+  it('stops in the debugger in the handler of the step that is named', async () => {
+    const file = userScenario('breaks', 'calls++;', '');
     const replay = spawn(process.execPath, [MAIN, 'replay', file, '--seed', '1', '--break', 'n1:2', '-n', '0'], {
       cwd: folder,
     });
@@ -401,12 +401,14 @@ describe('a replay', () => {
     const asking = setInterval(() => debuggee.send('Runtime.runIfWaitingForDebugger'), 20);
     const paused = await debuggee.next('Debugger.paused').finally(() => clearInterval(asking));
     const frames = (paused['callFrames'] as { functionName: string; callFrameId: string }[]).slice(0, 6);
-    expect(frames[0]?.functionName).toBe('breakpoint');
+    expect(frames[0]?.functionName).toBe('put');
     debuggee.send('Debugger.evaluateOnCallFrame', {
-      callFrameId: frames[1]?.callFrameId,
-      expression: '`${node}:${step}`',
+      callFrameId: frames[0]?.callFrameId,
+      expression: '`${calls} before, ${new Error().stack}`',
     });
-    expect(await debuggee.next('result')).toMatchObject({ result: { value: 'n1:2' } });
+    // One turn has gone before, and the source map leads to the handler in the user's own file.
+    const value = expect.stringMatching(/^1 before, [^]*breaks\.ts:(9|1[01]):/);
+    expect(await debuggee.next('result')).toMatchObject({ result: { value } });
     debuggee.send('Debugger.resume');
     const ended = new Promise((resolve) => replay.once('close', (code, signal) => resolve(code ?? signal)));
     // Node waits for it at its end. Before that, a session that closes while the process goes down can take the process with it.

@@ -1,4 +1,5 @@
 import { storyLines, tellRun, type CarryOut, type StoryEvent } from '../../../sim/explanation/index.js';
+import { endLines } from '../../../sim/explanation/story-lines.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import type { Violation } from '../../../sim/properties/property.js';
 import type { RunResult } from '../../../sim/run.js';
@@ -41,13 +42,17 @@ export function showSimulatedRun(run: FinishedRun, carryOut: CarryOut): ShownRun
 function storyOf({ scenario, runCase, timeline }: FinishedRun, violation: Violation, carryOut: CarryOut): StoryEntry[] {
   const story = tellRun(scenario, runCase, violation, carryOut)?.story;
   if (story === undefined) return [];
-  return storyLines(story).map(({ kind, lines, step }, index) => {
+  const entries = storyLines(story).map(({ kind, lines, step }, index): StoryEntry => {
     const told = story.events[index]!;
     const entry = { atUs: told.atUs, isViolation: kind === 'violation', lines };
     return told.kind === 'fault'
       ? { ...entry, event: NO_EVENT, fault: told.name }
       : { ...entry, event: placeOf(timeline, told, step) };
   });
+  const held = endLines(story);
+  if (held.length === 0) return entries;
+  const lines = ['At the end of the run', ...held];
+  return [...entries, { atUs: timeline.endUs, event: timeline.atUs.length - 1, isViolation: true, lines }];
 }
 
 function placeOf(timeline: Timeline, told: StoryEvent, step: string): number {
