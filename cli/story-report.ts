@@ -2,10 +2,10 @@ import { storyHead, storyRows, type Story, type StoryTextOptions } from '../sim/
 import type { Output } from './output.js';
 
 /** Prints what led to a violation, as wide as the terminal. */
-export function reportStory(output: Output, story: Story, beside?: StoryTextOptions['beside']): void {
+export function reportStory(output: Output, story: Story, form: Omit<StoryTextOptions, 'width'> = {}): void {
   const { colours, isTerminal } = output;
   const options = {
-    ...(beside === undefined ? {} : { beside }),
+    ...form,
     ...(isTerminal ? { width: process.stdout.columns } : {}),
   };
   output.print(colours.bold(storyHead(options)));

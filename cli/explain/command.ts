@@ -1,4 +1,4 @@
-import { InvalidArgumentError, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { parseSeed } from '../../sim/hunt/seed-range.js';
 import { wholeNumber } from '../option-values.js';
 import { EXPLAIN_BUDGET_S, EXPLAIN_BUDGET_STEPS, type ExplainFlags } from './flags.js';
@@ -18,7 +18,7 @@ Ends with 0 where the failure was explained, 2 wrong use or a run that does not 
 export function registerExplainCommand(program: Command): void {
   program
     .command('explain')
-    .summary('tell in a few events how a run came to fail')
+    .summary('tell in one screen how a run came to fail')
     .description(
       'Tells how a run came to fail: the faults, messages and observations that led to the violation, step by step.',
     )
@@ -32,6 +32,8 @@ export function registerExplainCommand(program: Command): void {
       EXPLAIN_BUDGET_S,
     )
     .option('--budget-steps <n>', 'steps for smaller runs and other seeds', wholeNumber(1, 1e12), EXPLAIN_BUDGET_STEPS)
+    .option('--brief', 'one row for each event; the default where more would not fit the terminal')
+    .addOption(new Option('--full', 'what each step read, changed and sent, however long').conflicts('brief'))
     .option('-o, --out <file>', 'keep the small run, whose steps are told, as an artifact')
     .option('--json <file>', 'write all that is known as a document; - for standard output')
     .addHelpText('after', EXAMPLES)

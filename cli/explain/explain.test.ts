@@ -41,6 +41,14 @@ describe('orrery explain', () => {
     expect(replayed.stdout).toContain(/step (\w+:\d+)/.exec(stdout)![1]);
   });
 
+  it('tells it in a row for each event', async () => {
+    const { stdout } = await orrery('explain', artifact, '--brief');
+    expect(stdout).toMatch(
+      /account observes moved [^]*: crash of \w+[^]*! \w+\/account observes moved .*\n--full tells/,
+    );
+    expect(stdout.split('\n').length).toBeLessThanOrEqual(28);
+  });
+
   it('gives all of it to programs', async () => {
     const { stdout } = await orrery('explain', artifact, '--budget-s', '20', '--json', '-');
     const { story, violation } = explained.parse(JSON.parse(stdout));

@@ -4,6 +4,8 @@ export interface ExplainFlags {
   readonly property?: string;
   readonly budgetS: number;
   readonly budgetSteps: number;
+  readonly brief?: true;
+  readonly full?: true;
   readonly out?: string;
   readonly json?: string;
 }

@@ -1,8 +1,16 @@
-import { pointOfNoReturn, type OtherSeeds, type ToldRun, type WithoutFault } from '../../sim/explanation/index.js';
+import {
+  pointOfNoReturn,
+  storyRows,
+  type OtherSeeds,
+  type StoryTextOptions,
+  type ToldRun,
+  type WithoutFault,
+} from '../../sim/explanation/index.js';
 import type { RunCase } from '../../sim/minimise/index.js';
 import { traceLine } from '../../sim/trace/trace-lines.js';
 import { formatCount, formatNumber, type Output } from '../output.js';
 import { reportStory } from '../story-report.js';
+import type { ExplainFlags } from './flags.js';
 
 /** All that is known of a failure. */
 export interface Explanation {
@@ -20,8 +28,10 @@ export interface Explanation {
 }
 
 const BAR_LENGTH = 8;
+/** Above and below the story. */
+const ROWS_AROUND = 8;
 
-export function reportExplanation(output: Output, explanation: Explanation): void {
+export function reportExplanation(output: Output, explanation: Explanation, { brief, full }: ExplainFlags): void {
   const { colours } = output;
   const { scenario, runCase, told, withoutFault, otherSeeds } = explanation;
   const { property, message, step, atMs } = told.violation;
@@ -31,12 +41,16 @@ export function reportExplanation(output: Output, explanation: Explanation): voi
   );
   output.print('');
   const byTime = new Map(otherSeeds.map((seeds) => [seeds.atUs, seeds]));
-  reportStory(output, told.story, {
+  const beside: StoryTextOptions['beside'] = {
     head: 'others fail',
     // What happens at one time is decided at once.
     of: ({ atUs }, next) => (next?.atUs === atUs ? '' : barOf(byTime.get(atUs))),
-  });
-  output.print('');
+  };
+  const { columns: width, rows } = process.stdout;
+  const overflows = output.isTerminal && storyRows(told.story, { beside, width }).length + ROWS_AROUND > rows;
+  const isBrief = brief ?? (overflows && full !== true);
+  reportStory(output, told.story, { beside, isBrief });
+  output.print(isBrief ? colours.dim('--full tells what each step read, changed and sent') : '');
   output.print(describeWithout(withoutFault, explanation));
   output.print(describeNoReturn(otherSeeds, explanation));
 }

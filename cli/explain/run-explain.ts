@@ -42,7 +42,7 @@ export async function runExplain(what: string, flags: ExplainFlags): Promise<num
       }
       const steps = budgetSteps * (1 - MINIMISING_SHARE.steps);
       const explanation = await investigate(what, failing, small?.runCase ?? failing.runCase, { ...effort, steps });
-      reportExplanation(output, explanation);
+      reportExplanation(output, explanation, flags);
       files.write(json, () => documentOf(explanation));
       return files.endWith(EXIT.fine);
     }),

@@ -12,6 +12,8 @@ export interface StoryRow {
 export interface StoryTextOptions {
   /** Characters in a row. Default 180. */
   readonly width?: number;
+  /** One row for each event: what was observed there, or else what happened. */
+  readonly isBrief?: boolean;
   /** A column between the step and the text, such as a bar. */
   readonly beside?: { readonly head: string; of(event: StoryEvent, next: StoryEvent | undefined): string };
 }
@@ -22,7 +24,10 @@ const WIDTH = 180;
 const LEAST_ROOM = 20;
 
 /** The events of a story in columns: when, at which step, and what. */
-export function storyRows(story: Story, { width = WIDTH, beside }: StoryTextOptions = {}): readonly StoryRow[] {
+export function storyRows(
+  story: Story,
+  { width = WIDTH, beside, isBrief = false }: StoryTextOptions = {},
+): readonly StoryRow[] {
   const besideWidth = beside === undefined ? 0 : beside.head.length + 2;
   const room = Math.max(LEAST_ROOM, width - TIME_WIDTH - STEP_WIDTH - besideWidth - 4);
   const rowsOf = (kind: StoryRow['kind'], place: string, texts: readonly string[]): readonly StoryRow[] =>
@@ -35,11 +40,20 @@ export function storyRows(story: Story, { width = WIDTH, beside }: StoryTextOpti
     const event = story.events[index]!;
     const column = beside?.of(event, story.events[index + 1]) ?? '';
     const isWhole = event.kind === 'node' || (event.kind === 'turn' && (event.isViolation || event.isKey === true));
-    const shown = lines.flatMap((line) => (isWhole ? inRows(line, room) : [cut(line, room - 1)]));
+    const shown = isBrief
+      ? [cut(headlineOf(lines), room - 1)]
+      : lines.flatMap((line) => (isWhole ? inRows(line, room) : [cut(line, room - 1)]));
     return rowsOf(kind, placeOf(atMs, step, column.padEnd(besideWidth)), shown);
   });
+  if (isBrief) return events;
   const end = placeOf('end', '', ' '.repeat(besideWidth));
   return [...events, ...endLines(story).flatMap((line) => rowsOf('node', end, inRows(line, room)))];
+}
+
+function headlineOf([first = '', ...rest]: StoryLine['lines']): string {
+  const observed = rest.filter((line) => line.startsWith('observes '));
+  const [actor] = first.split(' ', 1);
+  return observed.length === 0 ? first : `${actor} ${observed.join('; ')}`;
 }
 
 /** What stands above the rows. */
