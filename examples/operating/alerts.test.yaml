@@ -119,3 +119,4 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="OrreryBreakerOpen"}', value: 1 }
+          - { labels: '{alertname="OrreryAttemptsFail"}', value: 1 }

@@ -1,5 +1,5 @@
 # Rules for Prometheus. Each cluster is one job, whose name begins with "orrery". While a whole cluster is down, the rules
-# on its nodes and its dispatcher keep quiet; so does that on failing attempts while a circuit breaker is open.
+# on its nodes and its dispatcher keep quiet.
 groups:
   - name: orrery
     rules:
@@ -49,7 +49,6 @@ groups:
         expr: >-
           sum by (job) (rate(orrery_attempts_total{outcome=~"failed|timed-out|lost"}[5m]))
           > 0.1 * sum by (job) (rate(orrery_attempts_total[5m]))
-          unless max by (job) (orrery_breakers_open) > 0
         for: 10m
         labels: { severity: warning }
         annotations:

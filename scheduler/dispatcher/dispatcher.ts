@@ -11,7 +11,13 @@ import { campaign, officeHandlers, resign, type Candidate, type Office } from '.
 import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { assignmentSettled, countHeld, dispatch, forgetShown, type AssignPurpose } from './assigning.js';
 import { outcomeRead, readOutcomes, type OutcomePurpose } from './breakers/outcomes.js';
-import { breakersRead, breakersStored, storeBreakers, type StoredBreakersPurpose } from './breakers/stored.js';
+import {
+  breakersRead,
+  breakersStored,
+  closeIdleBreakers,
+  storeBreakers,
+  type StoredBreakersPurpose,
+} from './breakers/stored.js';
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
 import { countShown } from './limits.js';
 import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot, withdrawQuestion } from './reserving.js';
@@ -80,7 +86,10 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         resign(candidate, context, state);
         campaign(candidate, context, state);
       },
-      'take-back-now': takeBackAbandoned,
+      'take-back-now'(context, state) {
+        takeBackAbandoned(context, state);
+        closeIdleBreakers(context, state);
+      },
       'reserve-slots': askedForSlots,
       'answer-slot-questions': answerSlotQuestions,
       'slot-unused': (context, state, { executionId }) => giveBackSlot(context, state, executionId),

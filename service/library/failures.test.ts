@@ -23,6 +23,7 @@ const reset = Object.assign(new TypeError('reset'), { code: 'ECONNRESET' });
 
 it.each([
   ['permanent', new PermanentFailure('no'), {}, 1],
+  ['heir', Object.assign(new (class extends PermanentFailure {})('no'), { name: 'CardDeclined' }), {}, 1],
   ['by-class', new NoSuchCustomer('no'), { never: ['NoSuchCustomer'] }, 1],
   ['by-another-class', new Error('no'), { never: ['NoSuchCustomer'] }, 3],
   ['code-before-name', reset, { never: ['TypeError'], later: ['ECONNRESET'] }, 3],
@@ -80,4 +81,7 @@ it('an open breaker saves the attempts of what waits, and holds up no other key'
   expect(await (await call.submit(false, behind('up'))).result()).toBe('up');
   await letOthersRun();
   expect(attempts).toBe(3);
+  // Another priority is another queue, so this one does not stand behind those that wait.
+  await call.submit(false, { priority: 9, limit: { key: 'down', atOnce: 1 } });
+  await expect.poll(() => logged, { timeout: 60_000 }).toContain('breaker-closed down');
 });

@@ -35,7 +35,7 @@ export class SchedulerUnavailable extends Error {
 
 /** For a handler to throw where another attempt would not help: the run has failed at once. */
 export class PermanentFailure extends Error {
-  override readonly name = PERMANENT_FAILURE;
+  override readonly name: string = PERMANENT_FAILURE;
 }
 
 /** For a handler to throw where the next attempt is to wait at least `retryAfterMs` milliseconds, up to a day. */

@@ -1,6 +1,16 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { CIRCUITS_MAX, countFailure, countSuccess, openKeysOf, untilProbeMs, type Circuits } from './circuits.js';
+import {
+  CIRCUITS_MAX,
+  closeIdle,
+  countFailure,
+  countProbe,
+  countSuccess,
+  IDLE_MS,
+  openKeysOf,
+  untilProbeMs,
+  type Circuits,
+} from './circuits.js';
 
 test('a breaker is open just while the last so many attempts have all failed, and tells each change once', () => {
   fc.assert(
@@ -28,4 +38,13 @@ test('of too many breakers that which failed longest ago is closed', () => {
   fail(0);
   expect(fail(CIRCUITS_MAX)).toContainEqual({ type: 'breaker-closed', limitKey: 'k1' });
   expect(openKeysOf(circuits)).toHaveLength(CIRCUITS_MAX);
+});
+
+test('a breaker closes behind which nothing has waited or run for long', () => {
+  const circuits: Circuits = new Map();
+  for (const key of ['gone', 'runs', 'probed']) countFailure(circuits, key, { failures: 1, pauseMs: 100 }, 0);
+  countProbe(circuits, 'probed', 1);
+  expect(closeIdle(circuits, IDLE_MS + 1, (key) => key === 'runs')).toEqual([
+    { type: 'breaker-closed', limitKey: 'gone' },
+  ]);
 });

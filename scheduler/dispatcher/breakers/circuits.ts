@@ -1,3 +1,4 @@
+import { LIMITS } from '../../definitions/limits.js';
 import type { BreakerRule } from '../../definitions/start-limit.js';
 import type { BreakerChanged } from '../../observations.js';
 
@@ -49,6 +50,21 @@ export function countProbe(circuits: Circuits, limitKey: string, nowMs: number):
 export function untilProbeMs(circuit: Circuit | undefined, rule: BreakerRule, underWay: number, nowMs: number): number {
   if (circuit === undefined || circuit.pausedMs === null) return 0;
   return underWay > 0 ? Infinity : Math.max(0, circuit.pausedMs + rule.pauseMs - nowMs);
+}
+
+/** Twice the longest pause: where no probe has begun for so long, nothing waits. */
+export const IDLE_MS = 2 * LIMITS.breakerPauseMs;
+
+/** Closes breakers whose tasks are gone, which would otherwise count as open for ever. */
+export function closeIdle(
+  circuits: Circuits,
+  nowMs: number,
+  isAtWork: (limitKey: string) => boolean,
+): readonly BreakerChanged[] {
+  const idle = [...circuits].filter(
+    ([key, { pausedMs }]) => pausedMs !== null && nowMs - pausedMs > IDLE_MS && !isAtWork(key),
+  );
+  return idle.flatMap(([key]) => countSuccess(circuits, key));
 }
 
 export function openKeysOf(circuits: Circuits): readonly string[] {

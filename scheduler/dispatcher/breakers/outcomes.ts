@@ -8,7 +8,7 @@ import { limitOf } from '../limits.js';
 import { releaseQueues } from '../queues.js';
 import type { DispatcherContext, DispatcherState } from '../state.js';
 import { countFailure, countSuccess, type Circuits } from './circuits.js';
-import { knowsBreakers, storeBreakers } from './stored.js';
+import { breakersChanged, knowsBreakers } from './stored.js';
 
 /*
  * The dispatcher sees that an attempt has left its worker, but not how it ended. Of those with a breaker it reads that, and
@@ -31,7 +31,8 @@ export function readOutcomes(context: DispatcherContext, state: DispatcherState,
   for (const { before, after } of changes) {
     const entry = before ?? after;
     const limit = entry && limitOf(entry);
-    if (limit?.breaker === undefined || !knowsBreakers(context, state, limit.key)) continue;
+    if (limit === undefined || (limit.breaker ?? state.breakers.circuits.get(limit.key)) === undefined) continue;
+    if (!knowsBreakers(context, state, limit.key)) continue;
     const ended = before && decodePlaced(before)?.value.execution;
     if (ended === undefined) continue;
     const { executionId, attempt } = ended;
@@ -59,9 +60,7 @@ export function outcomeRead(
     return readStore(context, state.store, readingOf(executionId, movedTo), { ...purpose, triesLeft: triesLeft - 1 });
   }
   const changes = execution === undefined ? [] : count(state.breakers.circuits, execution, purpose, context.nowMs());
-  for (const change of changes) context.observe(change);
-  state.breakers.hasChanged ||= changes.length > 0;
-  storeBreakers(context, state);
+  breakersChanged(context, state, changes);
   countUnread(state, limitKey, -1);
   releaseQueues(state.queues, [limitKey]);
 }

@@ -1,16 +1,16 @@
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Settled } from '../../../protocols/recipes/client/client.js';
-import { observed } from '../../observations.js';
+import { observed, type BreakerChanged } from '../../observations.js';
 import { KEYS } from '../../store/keys.js';
 import { foundIn, isUnchanged, put } from '../../store/operations.js';
 import { decode, openBreakersType } from '../../store/records.js';
 import { releaseQueues } from '../queues.js';
 import type { DispatcherContext, DispatcherState } from '../state.js';
-import { openKeysOf } from './circuits.js';
+import { closeIdle, IDLE_MS, openKeysOf } from './circuits.js';
 
 /*
  * The store knows which breakers are open, so that the next dispatcher does not let loose all that has waited. A dispatcher
- * reads that when it meets its first task with a breaker: a cluster without any pays nothing.
+ * reads that when it meets its first task with a breaker: a cluster without any pays next to nothing.
  */
 
 export type StoredBreakersPurpose =
@@ -42,6 +42,26 @@ export function breakersRead(context: DispatcherContext, state: DispatcherState,
   breakers.revision = entry?.modRevision ?? 0;
   releaseQueues(queues, [...breakers.waiting]);
   breakers.waiting.clear();
+}
+
+/** To be called now and then. A dispatcher that meets no task with a breaker reads the record for this at last. */
+export function closeIdleBreakers(context: DispatcherContext, state: DispatcherState): void {
+  const { office, starts, breakers } = state;
+  const nowMs = context.nowMs();
+  if (office === null || nowMs - starts.sinceMs <= IDLE_MS || !knowsBreakers(context, state, '')) return;
+  const changes = closeIdle(breakers.circuits, nowMs, (key) => starts.running.has(key) || breakers.unread.has(key));
+  breakersChanged(context, state, changes);
+}
+
+export function breakersChanged(
+  context: DispatcherContext,
+  state: DispatcherState,
+  changes: readonly BreakerChanged[],
+): void {
+  if (changes.length === 0) return;
+  for (const change of changes) context.observe(change);
+  state.breakers.hasChanged = true;
+  storeBreakers(context, state);
 }
 
 /** Writes down which are open, where that has changed. One transaction is under way at a time. */

@@ -6,13 +6,22 @@ import type { RetryAdvice } from '../../../scheduler/store/retry.js';
 /** What an error says by its `code`, its class, its `name` and its `retryAfterMs`. */
 export function adviceOfError(thrown: unknown): RetryAdvice {
   try {
-    const { code, constructor, name, retryAfterMs } = thrown as Error & { code?: unknown; retryAfterMs?: unknown };
-    const names = [code, constructor.name, name].map((one) => String(one ?? ''));
-    return { classes: [...new Set(names)].filter((one) => FAILURE_CLASS.test(one)), ...waitOf(retryAfterMs) };
+    const { code, name, retryAfterMs } = thrown as Error & { code?: unknown; retryAfterMs?: unknown };
+    const inherited = classesOf(thrown);
+    const names = [code, ...(inherited.includes(name) ? [] : [name]), ...inherited].map((one) => String(one ?? ''));
+    const classes = [...new Set(names)].filter((one) => FAILURE_CLASS.test(one));
+    return { ...(classes.length === 0 ? {} : { classes }), ...waitOf(retryAfterMs) };
   } catch {
     // Users throw anything, also what throws again when it is looked at.
     return {};
   }
+}
+
+/** Its own first, and without Object. */
+function classesOf(value: unknown, depthLeft = 16): readonly string[] {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null || Object.getPrototypeOf(prototype) === null || depthLeft === 0) return [];
+  return [prototype.constructor.name, ...classesOf(prototype, depthLeft - 1)];
 }
 
 /** What an answer says by its status and by `retry-after`, which holds seconds or a date (RFC 9110, section 10.2.3). */
