@@ -89,6 +89,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'retry-run'(context, state, { type: _type, ...wishes }) {
       const { submissionId, task } = wishes;
       if (!hasKey(context, submissionId)) return;
+      if (context.nowMs() < state.store.fullUntilMs) return refuseMore(context, submissionId);
       if (task === undefined || !awaitsVersion(context, state, submissionId, task)) retryRun(context, state, wishes);
     },
     'run-schedule'(context, state, { taskId, submissionId }) {

@@ -37,7 +37,7 @@ export function grpcPart(site: Site, routes: readonly DescribedRoute[]): NodePar
     const handle = (call: Call): void => {
       const peer = call.getPeer();
       const read: Arrival['read'] = () => {
-        listener.keep(peer);
+        listener.keep(peer, call);
         return readRequest(call, route.path, request);
       };
       void site.gate.serve(route, { headers: headersOf(call), peer, read }).then((page) => sendPage(grpc, call, page));

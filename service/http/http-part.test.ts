@@ -102,6 +102,15 @@ describe('pages of a node', () => {
     for (const socket of silent) socket.destroy();
   });
 
+  it('are served while those who have been served hold all connections', async () => {
+    for (let held = 0; held < MAX_CONNECTIONS; held++) {
+      const socket = connect(Number(new URL(origin).port), '127.0.0.1').on('error', () => undefined);
+      socket.write('GET /greeting HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n');
+      await once(socket, 'data');
+    }
+    expect((await fetch(`${origin}/health/live`)).status).toBe(200);
+  });
+
   it('take texts up to a limit', async () => {
     const send = (length: number): Promise<Response> =>
       fetch(`${origin}/length`, {

@@ -37,7 +37,7 @@ export function httpPart(site: Site, routes: readonly Route[]): NodePart {
   const answer = (request: IncomingMessage, response: ServerResponse): void => {
     // A backup or a change of members may take longer than a connection may be silent.
     response.on('timeout', () => void (response.headersSent && response.destroy()));
-    void pageFor(request, routes, gate, listener).then((page) => send(page, request, response));
+    void pageFor(request, response, routes, gate, listener).then((page) => send(page, request, response));
   };
   const server =
     certificates === undefined
@@ -48,7 +48,13 @@ export function httpPart(site: Site, routes: readonly Route[]): NodePart {
   return listener;
 }
 
-function pageFor(request: IncomingMessage, routes: readonly Route[], gate: Gate, listener: Listener): Promise<Page> {
+function pageFor(
+  request: IncomingMessage,
+  response: ServerResponse,
+  routes: readonly Route[],
+  gate: Gate,
+  listener: Listener,
+): Promise<Page> {
   const { method = 'GET', url = '/', headers, socket } = request;
   const [path = '/', ...query] = url.split('?');
   const found = findRoute(routes, method, path);
@@ -60,7 +66,7 @@ function pageFor(request: IncomingMessage, routes: readonly Route[], gate: Gate,
     headers,
     peer,
     async read() {
-      listener.keep(peer);
+      listener.keep(peer, response);
       const body = route.purpose === 'change' ? await readBody(request) : '';
       if (body === undefined) return plainText(413, `a request may have ${MAX_BODY_BYTES} bytes; send less at a time`);
       return { named, query: new URLSearchParams(query.join('?')), body, type: headers['content-type'] ?? '' };

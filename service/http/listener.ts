@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import type { Server as SecureServer } from 'node:tls';
 import { NodeSetupError } from '../../runtime/node/index.js';
@@ -26,10 +27,10 @@ export function peerOf({ remoteAddress, remotePort }: Socket): string {
 
 /**
  * A port with its connections and its certificate. Where all connections are taken, the oldest on which no request was admitted makes way: strangers who
- * hold connections open keep nobody out.
+ * hold connections open keep nobody out. Where there is none, the oldest that is idle does.
  */
 export class Listener implements NodePart {
-  readonly #connections = new Map<Socket, { readonly peer: string; isAdmitted: boolean }>();
+  readonly #connections = new Map<Socket, { readonly peer: string; isAdmitted: boolean; requests: number }>();
 
   /** The server is one of TLS where the site has certificates. */
   constructor(
@@ -40,9 +41,13 @@ export class Listener implements NodePart {
     server.on('connection', (socket) => this.#accept(socket));
   }
 
-  /** A request of this peer was admitted, so its connection makes way for no other. */
-  keep(peer: string): void {
-    for (const connection of this.#connections.values()) if (connection.peer === peer) connection.isAdmitted = true;
+  /** A request of this peer was admitted, so its connection makes way for no other until the answer has closed. */
+  keep(peer: string, answer: EventEmitter): void {
+    const connection = [...this.#connections.values()].find((one) => one.peer === peer);
+    if (connection === undefined) return;
+    connection.isAdmitted = true;
+    connection.requests++;
+    answer.once('close', () => connection.requests--);
   }
 
   /** Rejects with a NodeSetupError where the address cannot be had. */
@@ -74,10 +79,11 @@ export class Listener implements NodePart {
   }
 
   #accept(socket: Socket): void {
-    this.#connections.set(socket, { peer: peerOf(socket), isAdmitted: false });
+    this.#connections.set(socket, { peer: peerOf(socket), isAdmitted: false, requests: 0 });
     socket.once('close', () => this.#connections.delete(socket));
     if (this.#connections.size <= MAX_CONNECTIONS) return;
-    const [oldest = socket] = [...this.#connections].find(([, { isAdmitted }]) => !isAdmitted) ?? [];
+    const idle = [...this.#connections].filter(([other, { requests }]) => other !== socket && requests === 0);
+    const [oldest = socket] = idle.find(([, { isAdmitted }]) => !isAdmitted) ?? idle[0] ?? [];
     this.#connections.delete(oldest);
     oldest.destroy();
   }

@@ -145,7 +145,7 @@ async function retry(
   }
   const request = { type: 'retry-run', executionId: id, submissionId: `retry-${randomUUID()}` } as const;
   return answerPage(client, mended === undefined ? request : { ...request, task: mended }, (answer) =>
-    answer.type === 'not-retried' ? plainText(409, `${id} does not go on: ${answer.reason}`) : jsonPage(answer),
+    'reason' in answer ? plainText(409, `${id} does not go on: ${answer.reason}`) : jsonPage(answer),
   );
 }
 

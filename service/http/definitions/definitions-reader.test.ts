@@ -16,5 +16,10 @@ it('long definitions are read as short ones are', async () => {
 
 it('a text that would take minutes is given up', async () => {
   const keys = Array.from({ length: 100_000 }, (_, n) => `k${n}: 1`).join('\n');
-  expect(await read(keys, 500)).toMatchObject({ status: 413, body: expect.stringContaining('send fewer') });
+  const reader = new DefinitionsReader(500);
+  onTestFinished(() => reader.close());
+  const [first, , last] = await Promise.all([keys, keys, keys].map((body) => reader.read({ body, type: '' })));
+  expect(first).toMatchObject({ status: 413, body: expect.stringContaining('send fewer') });
+  // One that has only waited is not blamed for its length.
+  expect(last).toMatchObject({ status: 503, headers: { 'retry-after': '1' } });
 });

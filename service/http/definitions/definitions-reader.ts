@@ -1,7 +1,7 @@
 import type { Piscina } from 'piscina';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import type { NodePart } from '../../node/part.js';
-import { plainText, type Asked, type Page } from '../route.js';
+import { plainText, retryLater, type Asked, type Page } from '../route.js';
 import { definitionsIn } from './worker.js';
 
 /** The worst text of this length takes some tens of milliseconds. */
@@ -15,6 +15,8 @@ const IDLE_MS = 30_000;
  * long texts are read in a thread with limits, one at a time.
  */
 export class DefinitionsReader implements NodePart {
+  #last: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
   #pool: Promise<Piscina> | undefined;
 
   constructor(private readonly patienceMs = PATIENCE_MS) {}
@@ -22,6 +24,18 @@ export class DefinitionsReader implements NodePart {
   /** Resolves with the tasks, or with the page that says what is wrong. */
   async read({ body, type }: Pick<Asked, 'body' | 'type'>): Promise<readonly TaskDefinition[] | Page> {
     if (body.length <= MAX_INLINE_LENGTH) return definitionsIn({ body, type });
+    const sinceMs = performance.now();
+    const reading = this.#last.then(() =>
+      performance.now() - sinceMs > this.patienceMs
+        ? retryLater(503, 'the long definitions of others are being read')
+        : this.#readInThread({ body, type }),
+    );
+    this.#last = reading.catch(() => undefined);
+    return reading;
+  }
+
+  async #readInThread({ body, type }: Pick<Asked, 'body' | 'type'>): Promise<readonly TaskDefinition[] | Page> {
+    if (this.#isClosed) return retryLater(503, 'this node stops');
     const pool = await (this.#pool ??= startPool());
     const signal = AbortSignal.timeout(this.patienceMs);
     try {
@@ -34,6 +48,7 @@ export class DefinitionsReader implements NodePart {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await (await this.#pool)?.destroy();
   }
 }
