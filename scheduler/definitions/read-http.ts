@@ -1,4 +1,4 @@
-import { describe, type Field, type FieldReader } from './field-reader.js';
+import type { Field, FieldReader } from './field-reader.js';
 import { findRequestFault, HTTP_METHODS, type HttpRequest } from './http-request.js';
 import { LIMITS } from './limits.js';
 
@@ -54,7 +54,8 @@ function checked(
 function readHeaders(reader: FieldReader, field: Field | undefined): HttpRequest['headers'] {
   if (field === undefined) return {};
   if (field.node.kind !== 'map') {
-    reader.fault(field.node.at, field.path, `expected headers and their values, found ${describe(field.node)}`);
+    // What stands there is not quoted: it may be a secret, and faults reach the log.
+    reader.fault(field.node.at, field.path, 'expected headers and their values, such as { x-team: accounting }');
     return {};
   }
   const read = field.node.entries.map(({ key, value }) => {

@@ -36,3 +36,12 @@ it('a degraded node keeps a slot, and has all again after ten calm periods', () 
     }),
   );
 });
+
+it.each([
+  ['migrate', 0],
+  ['degrade', 1],
+] as const)('a rule to %s stays in force when the slots are changed', (action, slots) => {
+  const before = new Healer([ruleTo(action)], 8);
+  slotsOver(before, '######');
+  expect(new Healer([ruleTo('restart'), ruleTo(action)], 2, before).slots).toBe(slots);
+});

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { HealingRule, Signal } from './rules.js';
 
 /** A rule has acted, or has taken a step of that back. */
@@ -20,11 +21,20 @@ interface Watched {
 export class Healer {
   readonly #watched: readonly Watched[];
 
+  /** Rules that the healer `before` had as well stay as far as they have come. */
   constructor(
     rules: readonly HealingRule[],
     private readonly fullSlots: number,
+    before?: Healer,
   ) {
-    this.#watched = rules.map((rule) => ({ rule, isAbove: false, seconds: 0, steps: 0 }));
+    const known = before === undefined ? [] : before.#watched;
+    this.#watched = rules.map((rule) => ({
+      rule,
+      isAbove: false,
+      seconds: 0,
+      steps: 0,
+      ...known.find((watched) => isDeepStrictEqual(watched.rule, rule)),
+    }));
   }
 
   /** How many attempts the node is to take at once. */
@@ -54,6 +64,6 @@ export class Healer {
   }
 
   #slotsBy({ rule, steps }: Watched): number {
-    return rule.do === 'degrade' || steps === 0 ? this.fullSlots >> steps : 0;
+    return rule.do === 'degrade' || steps === 0 ? Math.max(1, this.fullSlots >> steps) : 0;
   }
 }

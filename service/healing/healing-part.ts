@@ -59,7 +59,7 @@ export class HealingPart implements NodePart {
     const { healing, slots } = config;
     if (slots === this.#config.slots && isDeepStrictEqual(healing, this.#config.healing)) return;
     this.#config = config;
-    this.#healer = new Healer(healing, slots);
+    this.#healer = new Healer(healing, slots, this.#healer);
     if (this.#timer === undefined) this.#lookSoon();
   }
 

@@ -1,5 +1,5 @@
-import { statfs } from 'node:fs/promises';
-import { cpus, totalmem } from 'node:os';
+import { readFile, statfs } from 'node:fs/promises';
+import { cpus, freemem, totalmem } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import type { Signal } from './rules.js';
@@ -41,7 +41,7 @@ export class Signals {
         return (100 * heap.used_heap_size) / heap.heap_size_limit;
       }
       case 'memoryPercent':
-        return 100 - (100 * process.availableMemory()) / Math.min(totalmem(), process.constrainedMemory() || Infinity);
+        return memoryPercent();
       case 'cpuPercent': {
         const before = this.#times;
         this.#times = processorTimes();
@@ -60,4 +60,16 @@ function processorTimes(): { readonly busyMs: number; readonly allMs: number } {
   const times = cpus().map((cpu) => cpu.times);
   const busyMs = times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, 0);
   return { busyMs, allMs: times.reduce((sum, { idle }) => sum + idle, busyMs) };
+}
+
+/** A control group counts cached files as used, though the kernel gives them up when memory is wanted. */
+async function memoryPercent(): Promise<number> {
+  const limitBytes = process.constrainedMemory();
+  if (!(limitBytes > 0 && limitBytes < totalmem())) return 100 - (100 * freemem()) / totalmem();
+  const textOf = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
+  const group = /^0::(.*)$/m.exec(await textOf('/proc/self/cgroup'))?.[1] ?? '/memory';
+  const cachedBytes = Number(
+    /^inactive_file (\d+)$/m.exec(await textOf(`/sys/fs/cgroup${group}/memory.stat`))?.[1] ?? 0,
+  );
+  return Math.max(0, 100 - (100 * (process.availableMemory() + cachedBytes)) / limitBytes);
 }

@@ -8,10 +8,10 @@ const WAIT = { timeout: 120_000, interval: 200 };
 it('SIGHUP puts a changed file of tasks in force, and one with a mistake changes nothing', async () => {
   const nodes = new NodeProcesses();
   onTestFinished(() => nodes.remove());
-  const write = (id: string, cron: string): void =>
+  const write = (ids: string, cron: string): void =>
     writeFileSync(
       join(nodes.folder, 'tasks.json'),
-      JSON.stringify({ tasks: [{ id, schedule: { cron }, run: { shell: 'true' } }] }),
+      JSON.stringify({ tasks: ids.split(' ').map((id) => ({ id, schedule: { cron }, run: { shell: 'true' } })) }),
     );
   const inForce = () => nodes.ask('n1', { verb: 'schedules', limit: 10 });
   await nodes.configure('declared', ['n1'], { tasks: { file: 'tasks.json', prune: true } });
@@ -27,4 +27,9 @@ it('SIGHUP puts a changed file of tasks in force, and one with a mistake changes
   write('new', '0 0 2 1 *');
   nodes.signal('n1', 'SIGHUP');
   await expect.poll(inForce, WAIT).toMatchObject({ schedules: [{ task: { id: 'new' } }] });
+
+  await nodes.ask('n1', { verb: 'change-schedule', taskId: 'new', change: 'remove' });
+  write('new other', '0 0 2 1 *');
+  nodes.signal('n1', 'SIGHUP');
+  await expect.poll(inForce, WAIT).toMatchObject({ schedules: [{ task: { id: 'other' } }] });
 });

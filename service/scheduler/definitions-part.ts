@@ -5,7 +5,7 @@ import type { Log } from '../node/log.js';
 import type { NodePart } from '../node/part.js';
 import { readDefinitionsFile } from './definitions-file.js';
 import { SchedulerClient } from './scheduler-client.js';
-import { declareDefinitions, submissionIdOf } from './submit-definitions.js';
+import { declareDefinitions, submissionIdOf, type Taken } from './submit-definitions.js';
 
 interface Declared {
   readonly tasks: readonly TaskDefinition[];
@@ -15,18 +15,19 @@ interface Declared {
 /** Puts the file under `tasks` in force: at the start, and at a reload where it has changed. Throws FileFaultsError. */
 export function definitionsPart(config: NodeConfig, log: Log): NodePart {
   let read = declaredBy(config);
+  const taken: Taken = new Map();
   let inForce: string | undefined;
   let node: RunningNode | undefined;
   let client: SchedulerClient | undefined;
   const declare = (): void => {
     const hashes = read && [read.prune, ...read.tasks.map(submissionIdOf)].join();
-    // A reload for another reason must not bring back a schedule that somebody has changed since.
+    // A reload for another reason must not prune what the file of another node has declared since.
     if (node === undefined || hashes === inForce) return;
     inForce = hashes;
     client?.close();
     if (read === undefined) return;
     client = new SchedulerClient(node);
-    void declareDefinitions(client, read.tasks, log, read.prune);
+    void declareDefinitions(client, read.tasks, log, read.prune, taken);
   };
   return {
     started(running) {

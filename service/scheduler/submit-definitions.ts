@@ -10,6 +10,12 @@ import type { SchedulerClient } from './scheduler-client.js';
 const RESUBMIT_MS = 1000;
 
 /**
+ * The last submission of each task that the cluster has taken from this process. It is not made again, since that would
+ * bring back a schedule that somebody has changed or removed since.
+ */
+export type Taken = Map<string, string>;
+
+/**
  * Submits definitions until each has been taken, or the client is closed. The id of a submission follows from the
  * definition, so that all nodes may do so, and again at every start: nothing happens for what is in force already.
  */
@@ -17,9 +23,11 @@ export async function submitDefinitions(
   client: SchedulerClient,
   tasks: readonly TaskDefinition[],
   log: Log,
+  taken: Taken = new Map(),
 ): Promise<void> {
-  await Promise.all(tasks.map((task) => submitUntilTaken(client, task, log)));
-  if (!client.isClosed) log('info', 'definitions-submitted', { count: tasks.length });
+  const changed = tasks.filter((task) => taken.get(task.id) !== submissionIdOf(task));
+  await Promise.all(changed.map((task) => submitUntilTaken(client, task, log, taken)));
+  if (!client.isClosed) log('info', 'definitions-submitted', { count: changed.length });
 }
 
 /**
@@ -31,8 +39,11 @@ export async function declareDefinitions(
   tasks: readonly TaskDefinition[],
   log: Log,
   prune: boolean,
+  taken: Taken = new Map(),
 ): Promise<void> {
-  await submitDefinitions(client, tasks, log);
+  const defined = new Set(tasks.map(({ id }) => id));
+  for (const id of taken.keys()) if (!defined.has(id)) taken.delete(id);
+  await submitDefinitions(client, tasks, log, taken);
   if (!prune) return;
   const schedules = await retried(client, () => allSchedules((request) => client.ask(request)));
   for (const { task } of schedules === undefined ? [] : orphans(schedules, tasks)) {
@@ -53,13 +64,15 @@ async function retried<T>(client: SchedulerClient, ask: () => Promise<T | undefi
 }
 
 /** What older nodes cannot read waits until the cluster has gone up. */
-async function submitUntilTaken(client: SchedulerClient, task: TaskDefinition, log: Log): Promise<void> {
+async function submitUntilTaken(client: SchedulerClient, task: TaskDefinition, log: Log, taken: Taken): Promise<void> {
+  // Until the answer nobody knows which definition is in force.
+  taken.delete(task.id);
   let isTold = false;
   while (!client.isClosed) {
     const reply = await client.ask({ type: 'submit', submissionId: submissionIdOf(task), task });
     if (reply.ok) {
       const { result } = reply;
-      if (result.type !== 'rejected') return;
+      if (result.type !== 'rejected') return void taken.set(task.id, submissionIdOf(task));
       const told = { task: task.id, reason: result.reason };
       if (result.awaitsVersion === undefined) return log('error', 'definition-rejected', told);
       if (!isTold) log('warn', 'definition-waits', told);
