@@ -56,6 +56,19 @@ export class ActorCell {
     if (stamp > this.restsOnLsn) this.restsOnLsn = stamp;
   }
 
+  /** How many of each thing the runtime keeps for it. */
+  lengths(): Record<string, number> {
+    return {
+      mailbox: this.mailbox.length + this.stashed.length,
+      timers: this.timers.size,
+      questions: this.questions.size,
+      works: this.works.size,
+      randoms: this.randoms.size,
+      children: this.children.size,
+      watchers: this.watchers.size,
+    };
+  }
+
   /** Notes a restart and answers whether the intensity allows it. */
   mayRestart(nowUs: number): boolean {
     const { maxRestarts, withinMs } = this.supervision;

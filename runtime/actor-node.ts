@@ -10,9 +10,9 @@ import { LocalMail } from './local-mail.js';
 import type { Delivery, Letter } from './mailbox.js';
 import { Outputs } from './outputs.js';
 import type { NodePorts, WorkResult } from './ports.js';
-import type { NodeStorage, RecoveredStorage, StorageFactory } from './storage/storage.js';
+import type { NodeStorage, RecoveredStorage, StorageFactory, StorageWrite } from './storage/storage.js';
 import { PendingTable } from './pending-table.js';
-import { Turn, type Effect, type Isolation, type StopEffect, type TurnHost } from './turn.js';
+import { Turn, type Effect, type Isolation, type Making, type StopEffect, type TurnHost } from './turn.js';
 
 export interface ActorNodeOptions {
   readonly node: NodeId;
@@ -33,6 +33,9 @@ export interface ActorNodeOptions {
   readonly leastIncarnation?: number;
   /** Called before each turn with its step and what it handles: the type of a message, or the kind of a signal. */
   readonly beforeTurn?: (step: number, actorPath: string, what: string) => void;
+  /** Called when a handler has returned, with what it asked for, before any of that takes place. */
+  readonly afterTurn?: (actorPath: string, effects: readonly Effect[], writes: readonly StorageWrite[]) => void;
+  readonly making?: Making | undefined;
 }
 
 export type NodeStatus = 'opening' | 'up' | 'halted' | 'stopped';
@@ -46,6 +49,7 @@ export class ActorNode implements TurnHost {
   readonly ports: NodePorts;
   readonly storage: NodeStorage;
   readonly isolation: Isolation;
+  readonly making: Making | undefined;
   status: NodeStatus = 'opening';
   incarnation = 0;
   /** Turns taken, in this incarnation (and `stepsBefore`); the address of a turn is `node:step`. */
@@ -69,6 +73,7 @@ export class ActorNode implements TurnHost {
     this.node = options.node;
     this.ports = options.ports;
     this.isolation = options.isolation ?? 'copy';
+    this.making = options.making;
     this.step = options.stepsBefore ?? 0;
     this.dispatcher = new Dispatcher(options.pick);
     this.storage = options.storage({
@@ -157,6 +162,11 @@ export class ActorNode implements TurnHost {
     return [...this.cells.values()].map((cell) => cell.path);
   }
 
+  /** By the address of each living actor: the names of its timers that are set. */
+  timersByActor(): ReadonlyMap<AnyAddress, readonly string[]> {
+    return new Map([...this.cells].map(([address, cell]) => [address, [...cell.timers.keys()]]));
+  }
+
   get deadLetters(): number {
     return [...this.deadLetterCounts.values()].reduce((sum, count) => sum + count, 0);
   }
@@ -173,6 +183,16 @@ export class ActorNode implements TurnHost {
   /** What its actors wait for, for people: a sentence each. */
   waits(): readonly string[] {
     return this.pending.describe();
+  }
+
+  /** By actor path: the living values that are kept for it, and the lengths of its queues. For tools that look for growth. */
+  holdings(): Readonly<Record<string, { readonly values: object; readonly lengths: Record<string, number> }>> {
+    return Object.fromEntries(
+      [...this.cells.values()].map((cell) => [
+        cell.path,
+        { values: { state: cell.state, stored: this.storage.imageOf(cell.path) }, lengths: cell.lengths() },
+      ]),
+    );
   }
 
   nextQuestionId(): number {
@@ -270,6 +290,7 @@ export class ActorNode implements TurnHost {
   /** Throws where the storage takes no such record: then nothing was written, and the turn has no effects. */
   private commitTurn(cell: ActorCell): readonly Effect[] {
     const { effects, writes, lastIndex } = this.turn.finish();
+    this.options.afterTurn?.(cell.path, effects, writes);
     if (writes.length === 0) return effects;
     cell.lastWriteLsn = this.storage.append(writes);
     cell.lastIndex = lastIndex;

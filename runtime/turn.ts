@@ -70,6 +70,9 @@ export interface StopEffect {
  */
 export type Isolation = 'copy' | 'freeze' | 'share';
 
+/** Called within the handler that spawns an actor or sets a timer of one, so that a stack shows the place. */
+export type Making = (actor: AnyAddress, timer?: string) => void;
+
 /** What a turn needs of its node. */
 export interface TurnHost {
   readonly node: NodeId;
@@ -77,6 +80,7 @@ export interface TurnHost {
   readonly ports: NodePorts;
   readonly storage: NodeStorage;
   readonly isolation: Isolation;
+  readonly making?: Making | undefined;
   nextQuestionId(): number;
   nextWorkId(): number;
   nextUniqueId(): string;
@@ -249,8 +253,9 @@ export class Turn implements Context<Message>, ActorStorage {
   }
 
   setTimer(name: string, delayMs: number, message: Message): void {
-    this.current();
+    const { address } = this.current();
     assertDelay(`the delay of timer ${name}`, delayMs);
+    this.host.making?.(address, name);
     this.effects.push({ kind: 'set-timer', name, delayMs, message: this.ownMessage(message, 'sets a timer for', '') });
   }
   cancelTimer(name: string): void {
@@ -274,6 +279,7 @@ export class Turn implements Context<Message>, ActorStorage {
     assert(!isTaken, `${cell.address} already has a child named ${name}`);
     const address = `${cell.address}/${name}`;
     assert(address.length <= LONGEST_ADDRESS, `${address}: an address has at most ${LONGEST_ADDRESS} characters`);
+    this.host.making?.(address);
     const definition = spawnable as AnyActorDefinition;
     this.effects.push({ kind: 'spawn', name, definition, params: this.own(params) as Plain });
     return address;

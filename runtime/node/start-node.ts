@@ -1,16 +1,14 @@
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { ActorNode } from '../actor-node.js';
+import type { ActorNode } from '../actor-node.js';
 import type { ActorSpec } from '../actor.js';
 import type { NodeId } from '../address.js';
 import { findNotPlain, type Plain } from '../data.js';
 import type { DeadLetterReason } from '../dead-letter.js';
-import { firstInFirstOut } from '../dispatcher.js';
+import { deployedNode, type Deployment, type NodeEntrance } from '../deployed-node.js';
 import type { Envelope } from '../envelope.js';
 import type { ObservedRecord } from '../observation.js';
 import type { NodePorts, WorkPort, WorkResult } from '../ports.js';
-import { writeAheadLog } from '../storage/index.js';
-import type { RecoveredStorage, StorageFactory } from '../storage/storage.js';
 import { createCalendar } from './calendar.js';
 import { systemClock } from './clock.js';
 import { DeadLetterNotices, type DeadLetterEvent } from './dead-letter-notices.js';
@@ -19,8 +17,10 @@ import { checkOwner, recordOwner } from './directory-owner.js';
 import { openDirectoryDisk, type DirectoryDisk } from './disk.js';
 import { CURRENT_FILE } from './journal/journal-files.js';
 import { ObservationJournal } from './journal/journal-writer.js';
+import { watchActors } from './leaks/find-leaks.js';
 import { isHostableNodeId, LocalClients, type Answered, type LocalClient } from './local-clients.js';
 import { seededStreams } from './randomness.js';
+import { Recorder, type RecordingEnded, type RecordingOptions } from './recording/recorder.js';
 import { NodeSetupError } from './setup-error.js';
 import { FIRST_VERSION, SpokenVersion } from './spoken-version.js';
 import { SystemTimers } from './timers.js';
@@ -59,6 +59,11 @@ export interface NodeOptions {
    * the simulator shows whether they do. Default `copy`.
    */
   readonly isolation?: 'copy' | 'share';
+  /**
+   * Records all that the node is given, so that it can be replayed. The files, in `recording` of the data directory,
+   * hold every message and all that was stored, secrets included; only their owner can read them. Default: off.
+   */
+  readonly recording?: RecordingOptions;
   /** Mutual TLS. Needed wherever an address is not of this machine, unless `allowPlaintext` is true. */
   readonly tls?: TlsOptions;
   /**
@@ -98,6 +103,7 @@ export type NodeEvent =
   | { readonly type: 'actor-failed'; readonly actor: string; readonly step: number; readonly error: unknown }
   | { readonly type: 'work-not-cancelled'; readonly workId: number; readonly error: unknown }
   | DeadLetterEvent
+  | RecordingEnded
   | { readonly type: 'journal-repaired'; readonly tornBytes: number }
   /** The cluster has gone up, and whoever speaks an older version is turned away. */
   | { readonly type: 'version-raised'; readonly version: number };
@@ -189,6 +195,8 @@ const OPENING_POLL_MS = 2;
 class NodeHost implements RunningNode {
   readonly node: NodeId;
   readonly #actorNode: ActorNode;
+  /** The actor node itself, unless it is recorded. */
+  readonly #entrance: NodeEntrance;
   readonly #timers: SystemTimers;
   readonly #journal: ObservationJournal;
   readonly #transport: TcpTransport;
@@ -225,8 +233,8 @@ class NodeHost implements RunningNode {
       this.#isDiskClosed = true;
       return this.#disk.close();
     });
-    this.#timers = new SystemTimers(clock, (token) => this.#actorNode.timerFired(token));
-    this.#clients = new LocalClients(options.node, (envelope) => this.#actorNode.receive(envelope));
+    this.#timers = new SystemTimers(clock, (token) => this.#entrance.timerFired(token));
+    this.#clients = new LocalClients(options.node, (envelope) => this.#entrance.receive(envelope));
     const notices = new DeadLetterNotices((event) => options.event?.(event));
     const ports: NodePorts = {
       clock,
@@ -245,17 +253,28 @@ class NodeHost implements RunningNode {
       },
       halted: (reason) => this.#halt(reason),
     };
-    this.#actorNode = new ActorNode({
+    [this.#actorNode, this.#entrance] = this.#deploy(ports);
+  }
+
+  #deploy(ports: NodePorts): readonly [ActorNode, NodeEntrance] {
+    const { options, releases } = this;
+    const watched = watchActors();
+    const deployment: Deployment = {
       node: options.node,
       actors: options.actors,
       ports,
-      storage: this.#checked(writeAheadLog(this.#disk)),
-      pick: firstInFirstOut,
       isolation: options.isolation ?? 'copy',
-      checkIncoming: true,
       stepsBefore: this.#journal.tail.step,
-    });
-    this.#actorNode.lamport = this.#journal.tail.lamport;
+      lamport: this.#journal.tail.lamport,
+      findLoss: (incarnation) => this.#findLoss(incarnation),
+      making: watched?.making,
+    };
+    const recorder = options.recording && new Recorder(deployment, options.recording, options);
+    // It is closed last, since the disk and the network bring inputs until they are closed themselves.
+    if (recorder !== undefined) releases.unshift(() => recorder.close());
+    const actorNode = recorder?.actorNode ?? deployedNode(deployment);
+    if (watched !== undefined) watched.node = actorNode;
+    return [actorNode, recorder ?? actorNode];
   }
 
   get incarnation(): number {
@@ -280,7 +299,7 @@ class NodeHost implements RunningNode {
   async open(): Promise<void> {
     const { tornBytes } = this.#journal.tail;
     if (tornBytes > 0) this.options.event?.({ type: 'journal-repaired', tornBytes });
-    this.#actorNode.start();
+    this.#entrance.start();
     while (this.#actorNode.status === 'opening') await sleep(OPENING_POLL_MS);
     this.#throwIfHalted();
     await this.#transport.open();
@@ -317,7 +336,7 @@ class NodeHost implements RunningNode {
 
   async #stop(): Promise<void> {
     this.#isStopping = true;
-    this.#actorNode.stop();
+    this.#entrance.stop();
     this.#timers.cancelAll();
     const untilMs = performance.now() + STOP_GRACE_MS;
     while (this.#actorNode.heldOutputs > 0 && performance.now() < untilMs) await sleep(STOP_POLL_MS);
@@ -362,19 +381,10 @@ class NodeHost implements RunningNode {
     );
   }
 
-  /** A log that ends before what the journal tells of has been lost, or is a copy from earlier. */
-  #checked(storage: StorageFactory): StorageFactory {
-    return (events) => {
-      const recovered = (found: RecoveredStorage): void => {
-        const loss = this.#findLoss(found.incarnation);
-        if (loss === undefined) events.recovered(found);
-        else events.failed(loss);
-      };
-      return storage({ recovered, durable: (lsn) => events.durable(lsn), failed: (reason) => events.failed(reason) });
-    };
-  }
-
-  /** The first observation of an incarnation leaves once its record in the log is durable. */
+  /**
+   * A log that ends before what the journal tells of has been lost, or is a copy from earlier: the first observation of
+   * an incarnation leaves once its record in the log is durable.
+   */
   #findLoss(incarnation: number): string | undefined {
     const { tail } = this.#journal;
     const observed = tail.incarnation > 0 || tail.tornBytes === 0 ? tail.incarnation : 1;
@@ -397,7 +407,7 @@ class NodeHost implements RunningNode {
       ...(allowPlaintext === undefined ? {} : { allowPlaintext }),
       ...(limits === undefined ? {} : { limits }),
       random,
-      received: (envelope) => this.#actorNode.receive(envelope),
+      received: (envelope) => this.#entrance.receive(envelope),
       event: (event) => this.options.event?.(event),
     });
   }
@@ -421,7 +431,7 @@ class NodeHost implements RunningNode {
 
   /** What the doer of work throws is the failure of that work, never the node's. */
   #makeWork(): WorkPort {
-    const done = (workId: number, result: WorkResult): void => this.#actorNode.workDone(workId, checkedResult(result));
+    const done = (workId: number, result: WorkResult): void => this.#entrance.workDone(workId, checkedResult(result));
     const work = this.options.work?.({ done, lamport: () => this.#actorNode.lamport }) ?? noWork(done);
     const cancelled = new Set<number>();
     const start: WorkPort['start'] = (workId, kind, input) => {

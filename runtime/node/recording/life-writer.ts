@@ -1,0 +1,37 @@
+import { closeSync, openSync, statSync, writeFileSync } from 'node:fs';
+import { makeDirectory } from '../durable-directory.js';
+import { lifeFile, livesIn } from './recording-format.js';
+
+/** Writes the file of the next life in a folder, as long as all lives there stay within a limit. */
+export class LifeWriter {
+  readonly #file: string;
+  #descriptor: number | undefined;
+  #bytes: number;
+
+  constructor(
+    private readonly folder: string,
+    private readonly maxBytes: number,
+  ) {
+    makeDirectory(folder, 0o700);
+    const lives = livesIn(folder);
+    this.#bytes = lives.reduce((sum, life) => sum + statSync(lifeFile(folder, life)).size, 0);
+    this.#file = lifeFile(folder, (lives.at(-1) ?? 0) + 1);
+  }
+
+  /** What it has written outlives the process, though not the machine. Throws at the limit, and where the disk refuses. */
+  write(parts: readonly Buffer[]): void {
+    for (const { length } of parts) this.#bytes += length;
+    if (this.#bytes > this.maxBytes) {
+      throw new RangeError(
+        `${this.folder} has reached its limit of ${this.maxBytes} bytes; to record more, move it away or raise the limit, and restart the node`,
+      );
+    }
+    this.#descriptor ??= openSync(this.#file, 'wx', 0o600);
+    writeFileSync(this.#descriptor, Buffer.concat(parts));
+  }
+
+  close(): void {
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    this.#descriptor = undefined;
+  }
+}

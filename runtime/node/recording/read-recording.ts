@@ -1,0 +1,143 @@
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { deserialize } from 'node:v8';
+import { crc32 } from 'node:zlib';
+import type { Input, LifeHeader, RecordedEvent, RecordedLife } from '../../recording/events.js';
+import {
+  FIRST_LINE,
+  HEAD_BYTES,
+  lifeFile,
+  livesIn,
+  readHead,
+  RECORDING_FOLDER,
+  type Outcome,
+} from './recording-format.js';
+
+/** A recording cannot be read. The message names the place and the remedy. */
+export class RecordingError extends Error {
+  override readonly name = 'RecordingError';
+}
+
+export interface LifeOnDisk extends RecordedLife {
+  /** The length of its file when it was found. What a running node adds later is not read. */
+  readonly bytes: number;
+}
+
+const CHUNK_BYTES = 1024 * 1024;
+
+/**
+ * The recorded lives of one node, the oldest first. Throws RecordingError, also while events are read.
+ * @param directory a data directory, or a copy of its folder `recording`.
+ * @param progressed is told how many more bytes of events have been read.
+ */
+export function readRecording(directory: string, progressed?: (bytes: number) => void): readonly LifeOnDisk[] {
+  const inside = join(directory, RECORDING_FOLDER);
+  const folder = existsSync(inside) ? inside : directory;
+  const isFolder = existsSync(folder) && statSync(folder).isDirectory();
+  const lives = (isFolder ? livesIn(folder) : []).flatMap((number) => {
+    const file = lifeFile(folder, number);
+    const bytes = statSync(file).size;
+    const [header] = framesOf(file, bytes);
+    const events = (): Iterable<RecordedEvent> => eventsOf(framesOf(file, bytes, progressed));
+    return header === undefined ? [] : [{ number, header: header as LifeHeader, bytes, events }];
+  });
+  if (lives.length > 0) return lives;
+  throw new RecordingError(
+    `${directory} holds no recording; name the data directory of a node that ran with "recording: true", or a copy of its folder "${RECORDING_FOLDER}"`,
+  );
+}
+
+function* eventsOf(frames: Generator<unknown>): Generator<RecordedEvent> {
+  frames.next();
+  let input: Input | undefined;
+  for (const frame of frames) {
+    if (input === undefined) {
+      input = frame as Input;
+      continue;
+    }
+    const [atUs, readings, digests, observed, lamport] = frame as Outcome;
+    yield { input, atUs, readings, digests, observed, lamport };
+    input = undefined;
+  }
+}
+
+/** Ends without complaint at a frame that is cut short, as the death of its writer leaves one. */
+function* framesOf(file: string, bytes: number, progressed?: (bytes: number) => void): Generator<unknown> {
+  const reader = new ChunkReader(file, bytes, progressed);
+  try {
+    const firstLine = reader.next(FIRST_LINE.length)?.toString('latin1');
+    if (firstLine === undefined) return;
+    if (firstLine !== FIRST_LINE) throw foreign(file, firstLine);
+    for (;;) {
+      const { offset } = reader;
+      const headBytes = reader.next(HEAD_BYTES);
+      if (headBytes === undefined) return;
+      const head = readHead(headBytes);
+      if (head === undefined) throw damaged(file, offset);
+      const body = reader.next(head.length);
+      if (body === undefined) return;
+      if (crc32(body) !== head.checksum) throw damaged(file, offset);
+      yield decode(file, body);
+    }
+  } finally {
+    reader.close();
+  }
+}
+
+function decode(file: string, body: Buffer): unknown {
+  try {
+    // Decoded bytes are views of what is given here, and must not keep a whole chunk in memory.
+    return deserialize(Buffer.from(body));
+  } catch {
+    throw new RecordingError(`${file} cannot be decoded by Node ${process.version}; use the Node that recorded it`);
+  }
+}
+
+function foreign(file: string, firstLine: string): RecordingError {
+  const version = /^orrery recording (\d+)/.exec(firstLine)?.[1];
+  return new RecordingError(
+    version === undefined
+      ? `${file} is no recording; move it away`
+      : `${file} is a recording of version ${version}, which this build cannot read; use the build that made it`,
+  );
+}
+
+function damaged(file: string, offset: number): RecordingError {
+  return new RecordingError(
+    `${file} is damaged at byte ${offset}; copy it again, or keep what comes before with "truncate -s ${offset}"`,
+  );
+}
+
+class ChunkReader {
+  offset = 0;
+  readonly #descriptor: number;
+  #ahead = Buffer.alloc(0);
+
+  constructor(
+    file: string,
+    private readonly bytes: number,
+    private readonly progressed?: (bytes: number) => void,
+  ) {
+    this.#descriptor = openSync(file, 'r');
+  }
+
+  /** Undefined where the file has fewer left. */
+  next(count: number): Buffer | undefined {
+    if (this.offset + count > this.bytes) return undefined;
+    if (this.#ahead.length < count) {
+      const chunk = Buffer.allocUnsafe(Math.min(Math.max(count, CHUNK_BYTES), this.bytes - this.offset));
+      const read = readSync(this.#descriptor, chunk, 0, chunk.length, this.offset);
+      if (read < count) return undefined;
+      this.progressed?.(read - this.#ahead.length);
+      this.#ahead = chunk.subarray(0, read);
+    }
+    const taken = this.#ahead.subarray(0, count);
+    this.#ahead = this.#ahead.subarray(count);
+    this.offset += count;
+    return taken;
+  }
+
+  close(): void {
+    closeSync(this.#descriptor);
+  }
+}

@@ -1,0 +1,51 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { serialize } from 'node:v8';
+import { crc32 } from 'node:zlib';
+import type { RecordedEvent } from '../../recording/events.js';
+
+/**
+ * A file holds one life: this line, a frame with the header, and two frames for each event, its input and its outcome. A
+ * frame has a head of three words (length of the body, CRC-32 of the body, CRC-32 of these two) and a body in the
+ * structured clone format of V8. That format keeps even what is no plain data, such as a caller's ill-formed text, which
+ * a replay must be given as the node was.
+ */
+export const FIRST_LINE = 'orrery recording 1\n';
+export const HEAD_BYTES = 12;
+
+/** In a data directory. */
+export const RECORDING_FOLDER = 'recording';
+
+export type Outcome = readonly [
+  atUs: number,
+  readings: RecordedEvent['readings'],
+  digests: RecordedEvent['digests'],
+  observed: RecordedEvent['observed'],
+  lamport: number,
+];
+
+/** Head and body. Throws where the value holds what cannot be cloned. */
+export function frameOf(value: unknown): readonly Buffer[] {
+  const body = serialize(value);
+  const head = Buffer.allocUnsafe(HEAD_BYTES);
+  head.writeUInt32BE(body.length, 0);
+  head.writeUInt32BE(crc32(body), 4);
+  head.writeUInt32BE(crc32(head.subarray(0, 8)), 8);
+  return [head, body];
+}
+
+/** What a head says of its body; undefined where it is damaged. */
+export function readHead(head: Buffer): { readonly length: number; readonly checksum: number } | undefined {
+  if (head.readUInt32BE(8) !== crc32(head.subarray(0, 8))) return undefined;
+  return { length: head.readUInt32BE(0), checksum: head.readUInt32BE(4) };
+}
+
+export function lifeFile(folder: string, number: number): string {
+  return join(folder, `life-${String(number).padStart(6, '0')}.rec`);
+}
+
+/** The numbers of the lives in a folder, rising. */
+export function livesIn(folder: string): readonly number[] {
+  const numbers = readdirSync(folder).flatMap((name) => /^life-(\d{6})\.rec$/.exec(name)?.[1] ?? []);
+  return numbers.sort().map(Number);
+}

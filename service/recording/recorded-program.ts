@@ -1,0 +1,59 @@
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+import type { ActorSpec } from '../../runtime/actor.js';
+import type { Plain } from '../../runtime/data.js';
+import { schedulerActors } from '../../scheduler/index.js';
+import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/upgrader.js';
+import { changeRelayActor } from '../backup/change-relay.js';
+import { isMember, membersOf, type NodeConfig } from '../node/config.js';
+import { coordinatorOf } from '../node/coordinators.js';
+
+/** What a node of the scheduler says of itself in its recording: of its configuration only what decides its actors. */
+export type RecordedProgram = Pick<NodeConfig, 'coordinator' | 'stores'> & {
+  readonly name: typeof PROGRAM_NAME;
+  readonly members: readonly string[];
+  readonly isMember: boolean;
+  readonly coordinatorOptions: Plain;
+  readonly codeHash: string;
+};
+
+const PROGRAM_NAME = 'orrery node';
+
+export function recordedProgramOf(config: NodeConfig): RecordedProgram {
+  return {
+    name: PROGRAM_NAME,
+    coordinator: config.coordinator,
+    stores: config.stores,
+    members: membersOf(config),
+    isMember: isMember(config),
+    coordinatorOptions: (config.coordinatorOptions ?? null) as Plain,
+    codeHash: hashActorCode(),
+  };
+}
+
+export function isRecordedProgram(program: Plain): program is RecordedProgram {
+  return (program as Partial<RecordedProgram> | null)?.name === PROGRAM_NAME;
+}
+
+/** The actors that such a node may have had. Only their names and definitions count: the recording has their parameters. */
+export function actorsOfProgram(node: string, program: RecordedProgram): readonly ActorSpec[] {
+  const { storeActors, memberActors, guarantees } = coordinatorOf(program);
+  const coordination = [node, program, program.coordinatorOptions] as const;
+  return [
+    ...(program.stores.includes(node) ? storeActors(...coordination) : []),
+    ...(program.isMember ? [...memberActors(...coordination), changeRelayActor, ...schedulerActors(guarantees)] : []),
+    { name: UPGRADER_ACTOR, definition: program.isMember ? upgrader : storeUpgrader, params: null },
+  ];
+}
+
+/** Tells a replay that differs whether it runs other code than the node did. */
+export function hashActorCode(): string {
+  const hash = createHash('sha256');
+  for (const name of ['runtime', 'protocols', 'scheduler']) {
+    const folder = new URL(`../../${name}/`, import.meta.url);
+    const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+    for (const file of files.sort())
+      if (/(?<!\.fixture)\.js$/.test(file)) hash.update(readFileSync(new URL(file, folder)));
+  }
+  return hash.digest('hex');
+}
