@@ -1,0 +1,87 @@
+import type { Coordinator } from '../../protocols/coordinator/index.js';
+import type { ObservedRecord } from '../../runtime/observation.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
+import { Judge, type EndOfRun, type Setup, type Violation } from '../../sim/index.js';
+import { etcdProperties } from '../etcd/index.js';
+import { raftSafety } from '../raft/index.js';
+import { schedulerProperties, SINK_NODE } from '../scheduler/index.js';
+
+/** What real processes of the scheduler have done. */
+export interface RealRun {
+  readonly coordinator: Pick<Coordinator, 'name' | 'guarantees'>;
+  /** Every cause before its effects, with times of one clock. */
+  readonly records: readonly ObservedRecord[];
+  /** The tasks whose limits and rules the run is held to. */
+  readonly tasks: readonly TaskDefinition[];
+  /** A moment at which all work had ended and nothing had been stopped yet. Without one, no progress is owed. */
+  readonly settledUs?: number | undefined;
+  /** The nodes that were up then. Default: all. */
+  readonly core?: readonly string[];
+  readonly state?: EndOfRun['state'];
+  /** Why a property cannot be judged by these records, or undefined. */
+  whyNotJudged?(property: string): string | undefined;
+}
+
+export interface Judgement {
+  /** The first of each property. */
+  readonly violations: readonly Violation[];
+  readonly judged: readonly string[];
+  /** Reasons, by property. */
+  readonly notJudged: Readonly<Record<string, string>>;
+  /** Names of what ought to happen in some runs and did in this one. */
+  readonly seen: readonly string[];
+}
+
+/** Judges a real run by the properties that the simulator uses. */
+export function judgeRealRun(run: RealRun): Judgement {
+  const { name, guarantees } = run.coordinator;
+  const properties = schedulerProperties(guarantees);
+  const notJudged: Record<string, string> = {};
+  const judgeable = <T>(claims: Readonly<Record<string, T>> = {}, whyNone?: string): Record<string, T> => {
+    for (const property of Object.keys(claims)) {
+      const reason = run.whyNotJudged?.(property) ?? whyNone;
+      if (reason !== undefined) notJudged[property] = reason;
+    }
+    return Object.fromEntries(Object.entries(claims).filter(([property]) => !(property in notJudged)));
+  };
+  const always = judgeable({ ...(name === 'raft' && raftSafety), ...properties.always });
+  const unsettled = run.settledUs === undefined ? 'no moment is given at which the cluster had settled' : undefined;
+  const eventually = judgeable(properties.eventually, unsettled);
+  const sometimes = { ...properties.sometimes, ...(name === 'etcd' && etcdProperties.sometimes) };
+  const endUs = run.records.reduce((latest, { atUs }) => Math.max(latest, atUs), 0);
+  const throughout = judgeUntil(run, { always, sometimes }, endUs);
+  const afterwards = judgeUntil(run, { eventually }, run.settledUs ?? 0);
+  const first = new Map<string, Violation>();
+  for (const violation of [...throughout.violations, ...afterwards.violations]) {
+    if (!first.has(violation.property)) first.set(violation.property, violation);
+  }
+  return {
+    violations: [...first.values()],
+    judged: [...Object.keys(always), ...Object.keys(eventually)],
+    notJudged,
+    seen: Object.keys(sometimes).filter((sight) => throughout.reached[sight] === 1),
+  };
+}
+
+function judgeUntil(run: RealRun, properties: ReturnType<typeof schedulerProperties>, untilUs: number): Judge {
+  const { records, tasks, state = () => undefined } = run;
+  const startUs = records.reduce((earliest, { atUs }) => Math.min(earliest, atUs), untilUs);
+  const nodes = [...new Set(records.map(({ node }) => node))].sort();
+  const setup: Setup = {
+    nodes: nodes.map((id) => ({ id, program: '', params: null, role: id === SINK_NODE ? 'sink' : 'server' })),
+    workload: tasks.map((task) => ({ atMs: 0, to: '', message: { type: 'submit-task', task } })),
+  };
+  const judge = new Judge({ properties }, setup);
+  for (const record of records) if (record.atUs <= untilUs) judge.observe({ ...record, atUs: record.atUs - startUs });
+  const end: EndOfRun = {
+    setup,
+    nodes,
+    core: run.core ?? nodes,
+    simulatedMs: Math.floor((untilUs - startUs) / 1000),
+    state,
+    states: (actorPath) => nodes.map((node) => state(node, actorPath)).filter((found) => found !== undefined),
+    faults: { crash: records.filter(({ observation }) => observation.type === 'node-crashed').length },
+  };
+  judge.end(end, 'the end');
+  return judge;
+}

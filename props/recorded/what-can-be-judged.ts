@@ -1,0 +1,76 @@
+import type { ObservedRecord } from '../../runtime/observation.js';
+import { isSameTask } from '../../scheduler/definitions/same-task.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
+import { factOf } from '../scheduler/index.js';
+import { findUnrecordedPast, type LifeHistory } from './life-history.js';
+
+const NEED_ALL_EXECUTIONS = Object.freeze([
+  'overlaps-skipped',
+  'ticks-make-executions',
+  'steps-come-in-order',
+  'sagas-end-whole',
+]);
+/** These take what nobody told them of for something that never happened. */
+const NEED_THE_PAST = Object.freeze([
+  'logs-are-as-told',
+  'terms-begin-with-candidates',
+  'received-votes-are-durable',
+  'committed-is-on-majority',
+  ...NEED_ALL_EXECUTIONS,
+]);
+/** These go wrong where auditors have not told of every execution and tick. */
+const NEED_THE_AUDITORS = Object.freeze([
+  ...NEED_ALL_EXECUTIONS,
+  'ticks-fall-to-one-edition',
+  'elements-keep-their-number',
+  'limits-kept',
+  'more-urgent-first',
+  'accepted-tasks-end',
+  'executions-end',
+  'ticks-go-on',
+  'schedules-keep-up',
+  'steps-end-with-their-run',
+]);
+const NEED_A_SINK = Object.freeze(['effect-at-most-once', 'effect-tokens-rise']);
+const NEED_THE_SIMULATOR = Object.freeze(['follows-model', 'submissions-end', 'ended-schedules-rest']);
+
+/** By property: why it would raise a false alarm over these recordings, or would hold whatever had happened. */
+export function findUnjudgeable(
+  lives: readonly LifeHistory[],
+  records: readonly ObservedRecord[],
+): ReadonlyMap<string, string> {
+  const reasons = new Map<string, string>();
+  const leaveOut = (properties: readonly string[], reason: string): void => {
+    for (const property of properties) reasons.set(property, reason);
+  };
+  leaveOut(NEED_THE_SIMULATOR, 'only a simulated run tells what they need');
+  const unrecorded = findUnrecordedPast(lives);
+  if (unrecorded !== undefined) leaveOut(NEED_THE_PAST, unrecorded);
+  if (!records.some((record) => factOf(record, 'effect-applied'))) leaveOut(NEED_A_SINK, 'no sink tells of effects');
+  if (records.some((record) => factOf(record, 'audit-paused')))
+    leaveOut(NEED_THE_AUDITORS, 'the store had more records than auditors copy');
+  if (lives.some(({ requests }) => requests.some(({ request }) => request.type === 'backfill-schedule'))) {
+    leaveOut(['ticks-fall-to-one-edition'], 'a backfill has repeated ticks');
+  }
+  return reasons;
+}
+
+/**
+ * The submitted tasks whose rules were the same throughout. Properties know one definition for each id, and no
+ * schedule that is paused, removed or run out of turn.
+ */
+export function steadyTasksOf(lives: readonly LifeHistory[]): readonly TaskDefinition[] {
+  const tasks = new Map<string, TaskDefinition>();
+  const changed = new Set<string>();
+  for (const { request } of lives.flatMap(({ requests }) => requests)) {
+    if ('taskId' in request) changed.add(request.taskId);
+    const task = request.type === 'submit' || request.type === 'retry-run' ? request.task : undefined;
+    if (task === undefined) continue;
+    const first = tasks.get(task.id) ?? task;
+    tasks.set(task.id, first);
+    // Each submission may have an input and a key of its own. Steps are rules, though.
+    const { executor } = first.executor.kind === 'workflow' ? task : first;
+    if (!isSameTask(first, { ...task, executor, dedupeKey: first.dedupeKey })) changed.add(task.id);
+  }
+  return [...tasks.values()].filter(({ id }) => !changed.has(id));
+}

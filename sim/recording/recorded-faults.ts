@@ -1,0 +1,95 @@
+import type { FaultPlan, PlannedFault } from '../faults/plan.js';
+import { LATE_US, type LifeTraffic, type Span } from './life-traffic.js';
+
+type FoundFault = Span & Pick<PlannedFault, 'fault' | 'target' | 'params'>;
+
+/**
+ * The faults that explain what real nodes went through within a span: crashes, pauses, stalled disks, and links on which
+ * messages were lost or late.
+ * @param lives the oldest of each node first.
+ * @param beginsMs the virtual time at which the span begins.
+ */
+export function planOfIncident(lives: readonly LifeTraffic[], span: Span, beginsMs: number): FaultPlan {
+  const nodes = [...new Set(lives.map(({ node }) => node))];
+  const livesOf = (node: string): readonly LifeTraffic[] => lives.filter((life) => life.node === node);
+  const found = nodes.flatMap((node): readonly FoundFault[] => {
+    const own = livesOf(node);
+    const target = { kind: 'node', node } as const;
+    const downtimes = own.map(({ toUs }, index) => ({ fromUs: toUs, toUs: own[index + 1]?.fromUs ?? span.toUs }));
+    const as = (fault: string, spans: readonly Span[], params = {}): readonly FoundFault[] =>
+      merged(spans).map((when) => ({ ...when, fault, target, params }));
+    return [
+      // Recordings never end at the very same moment.
+      ...as(
+        'crash',
+        downtimes.filter(({ fromUs }) => span.toUs - fromUs >= LATE_US),
+        { loss: 'process' },
+      ),
+      ...as(
+        'pause',
+        own.flatMap(({ pauses }) => pauses),
+      ),
+      ...as(
+        'stalled-disk',
+        own.flatMap(({ slowDiskOperations }) => slowDiskOperations),
+      ),
+      ...nodes.flatMap((to) => linkFaults(own, livesOf(to))),
+    ];
+  });
+  const within = found.filter(({ fromUs, toUs }) => toUs > span.fromUs && fromUs < span.toUs);
+  const msOf = (atUs: number): number =>
+    beginsMs + Math.floor(Math.max(0, Math.min(atUs, span.toUs) - span.fromUs) / 1000);
+  const faults = within
+    .sort((a, b) => a.fromUs - b.fromUs)
+    .map(({ fromUs, toUs, ...fault }, index) => ({
+      name: `${fault.fault}-${index + 1}`,
+      ...fault,
+      at: { ms: msOf(fromUs) },
+      forMs: Math.max(1, msOf(toUs) - msOf(fromUs)),
+    }));
+  return { faults };
+}
+
+function merged(spans: readonly Span[]): readonly Span[] {
+  const all: Span[] = [];
+  for (const { fromUs, toUs } of spans.toSorted((a, b) => a.fromUs - b.fromUs)) {
+    const last = all.at(-1);
+    if (last === undefined || last.toUs < fromUs) all.push({ fromUs, toUs });
+    else all[all.length - 1] = { fromUs: last.fromUs, toUs: Math.max(last.toUs, toUs) };
+  }
+  return all;
+}
+
+/** Each row of messages that did not come in time although both ends were at work: a partition where one was lost, else a clog. */
+function linkFaults(senders: readonly LifeTraffic[], receivers: readonly LifeTraffic[]): readonly FoundFault[] {
+  const to = receivers[0]!.node;
+  const target = { kind: 'links', from: [senders[0]!.node], to: [to] } as const;
+  const messages = senders
+    .flatMap(({ sent }) => sent.filter((message) => message.to === to))
+    .map(({ name, atUs }) => {
+      const arrivalUs = Math.min(...receivers.map(({ receivedAtUs }) => receivedAtUs.get(name) ?? Infinity));
+      return { atUs, delayUs: arrivalUs - atUs };
+    });
+  // The least delay is mostly the difference between the two clocks.
+  const leastUs = messages.reduce((least, { delayUs }) => Math.min(least, delayUs), Infinity);
+  const skewUs = leastUs === Infinity ? 0 : leastUs;
+  const faults: FoundFault[] = [];
+  let isInRow = false;
+  for (const { atUs, delayUs } of messages) {
+    const isStruck = delayUs - skewUs >= LATE_US && isAtWork(senders, atUs) && isAtWork(receivers, atUs + skewUs);
+    if (isStruck) {
+      const before = isInRow ? faults.pop() : undefined;
+      const fault = delayUs === Infinity ? 'partition-one-way' : (before?.fault ?? 'clog');
+      const toUs = delayUs === Infinity ? atUs : atUs + delayUs - skewUs;
+      faults.push({ fault, target, params: {}, fromUs: before?.fromUs ?? atUs, toUs });
+    }
+    isInRow = isStruck;
+  }
+  return faults;
+}
+
+/** Whether the node was up, and not paused, from then on for as long as a message may take. */
+function isAtWork(lives: readonly LifeTraffic[], atUs: number): boolean {
+  const life = lives.find(({ fromUs, toUs }) => fromUs <= atUs && atUs + LATE_US <= toUs);
+  return life?.pauses.every(({ fromUs, toUs }) => atUs + LATE_US < fromUs || toUs < atUs) === true;
+}

@@ -1,0 +1,152 @@
+import type { ActorSpec } from '../../runtime/actor.js';
+import type { Answer, RecordedEvent, RecordedLife } from '../../runtime/recording/events.js';
+import { TappedNode, type Digested, type Outlets } from '../../runtime/recording/tapped-node.js';
+import { copyState } from '../properties/copy-state.js';
+
+/** The first thing in which a replay is not as its recording. */
+export interface Difference {
+  readonly step: number;
+  readonly what: Digested;
+  /** '' where the outputs of the node differ. */
+  readonly actor: string;
+  /** The type of the message or signal that the actor had handled last; for outputs, the kind of the input. */
+  readonly handled: string;
+  /** The first turn of the actor since its state was last found equal: the cause may lie as far back as that. */
+  readonly earliestStep: number;
+}
+
+export interface ReplayedLife {
+  /** The step that was taken last, and when, in microseconds since the start of the life. */
+  readonly step: number;
+  readonly sinceStartUs: number;
+  /** How many digests of each kind were equal. */
+  readonly equal: Readonly<Record<Digested, number>>;
+  /** So many of them were of the beginning of something too large. */
+  readonly partial: number;
+  readonly difference?: Difference;
+  /** By actor path: at `untilStep` or the difference, else at the end of the life, before its actors were stopped. */
+  readonly states: ReadonlyMap<string, unknown>;
+}
+
+/** Is told what the replayed node takes and gives. */
+export interface ReplayWatcher {
+  readonly outlets: Outlets;
+  beforeEvent(event: RecordedEvent): void;
+  diskAsked(operation: number): void;
+}
+
+/**
+ * Gives actors all that a real node was given, in the same order and without waiting, and compares what they do with
+ * what was recorded. It touches no clock, disk or network, and runs no work.
+ */
+export function replayLife(
+  life: RecordedLife,
+  actors: readonly ActorSpec[],
+  { untilStep = Infinity, watcher }: { readonly untilStep?: number; readonly watcher?: ReplayWatcher } = {},
+): ReplayedLife {
+  const replay = new Replay(life, actors, untilStep, watcher);
+  for (const event of life.events()) {
+    watcher?.beforeEvent(event);
+    replay.take(event);
+    if (replay.ended !== undefined) break;
+  }
+  return replay.end();
+}
+
+class Replay {
+  /** A node cannot be left in the middle of an event: what it does after this is set does not count. */
+  ended: ReplayedLife | undefined;
+  readonly #node: TappedNode;
+  readonly #equal = { effects: 0, state: 0, outputs: 0 };
+  /** By actor path: what it handled last, and its first step since its state was compared. */
+  readonly #handled = new Map<string, string>();
+  readonly #uncomparedSince = new Map<string, number>();
+  #partial = 0;
+  #event: RecordedEvent | undefined;
+  #readings = 0;
+  #digests = 0;
+  #step: number;
+  #statesBeforeStop: ReplayedLife['states'] | undefined;
+
+  constructor(
+    private readonly life: RecordedLife,
+    actors: readonly ActorSpec[],
+    private readonly untilStep: number,
+    watcher: ReplayWatcher | undefined,
+  ) {
+    const { node, isolation, stepsBefore, lamport, zoneDataVersion } = life.header;
+    this.#step = stepsBefore;
+    this.#node = new TappedNode(
+      { node, isolation, stepsBefore, lamport, actors, beforeTurn: (...turn) => this.#beforeTurn(...turn) },
+      {
+        zoneDataVersion,
+        read: () => this.#nextReading() as never,
+        output: (give) => watcher && give(watcher.outlets),
+        askDisk: (operation) => watcher?.diskAsked(operation),
+        digested: (...digest) => this.#compare(...digest),
+      },
+    );
+  }
+
+  take(event: RecordedEvent): void {
+    if (event.input[0] === 'stop' && this.untilStep === Infinity) this.#statesBeforeStop = this.#states();
+    this.#event = event;
+    this.#readings = this.#digests = 0;
+    try {
+      this.#node.take(event.input);
+    } catch {
+      // An event is recorded only when the real node has come through it.
+      this.#differ('outputs', '');
+    }
+    // Before the first step the actors may not have been made yet.
+    if (this.#step >= this.untilStep && this.#handled.size > 0) this.end();
+  }
+
+  end(difference?: Difference): ReplayedLife {
+    const { monotonicUs } = this.life.header;
+    return (this.ended ??= {
+      step: this.#step,
+      sinceStartUs: (this.#event?.atUs ?? monotonicUs) - monotonicUs,
+      equal: { ...this.#equal },
+      partial: this.#partial,
+      ...(difference && { difference }),
+      states: this.#statesBeforeStop ?? this.#states(),
+    });
+  }
+
+  #beforeTurn(step: number, actorPath: string, what: string): void {
+    if (step > this.untilStep) this.end();
+    this.#step = step;
+    this.#handled.set(actorPath, what);
+    if (!this.#uncomparedSince.has(actorPath)) this.#uncomparedSince.set(actorPath, step);
+  }
+
+  #nextReading(): Answer {
+    const readings = this.#event?.readings ?? [];
+    if (this.#readings === readings.length) throw new RangeError('the real node did not ask for this');
+    const reading = readings[this.#readings++];
+    if (typeof reading === 'object') throw new Error(reading.thrown);
+    return reading;
+  }
+
+  #compare(digest: number, what: Digested, actorPath: string, isPartial: boolean): void {
+    if (digest !== this.#event?.digests[this.#digests++]) return this.#differ(what, actorPath);
+    this.#equal[what]++;
+    if (isPartial) this.#partial++;
+    if (what === 'state') this.#uncomparedSince.delete(actorPath);
+  }
+
+  #differ(what: Digested, actor: string): void {
+    const step = this.#step;
+    const handled = this.#handled.get(actor) ?? this.#event?.input[0] ?? '';
+    const earliestStep = this.#uncomparedSince.get(actor) ?? step;
+    this.end({ step, what, actor, handled, earliestStep });
+  }
+
+  #states(): ReplayedLife['states'] {
+    const { actorNode } = this.#node;
+    return new Map(
+      actorNode.actorPaths().map((path) => [path, copyState(actorNode.stateOf(path), actorNode.node, path)]),
+    );
+  }
+}
