@@ -1,0 +1,82 @@
+/**
+ * `npm run demo:recording -- --runs 20 --for 10m --at-once 4`: clusters of three processes record themselves under load
+ * while nodes are killed. Each run is then judged and replayed by `orrery recording check`.
+ */
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { Command } from 'commander';
+import { durationMs, wholeNumber } from '../../cli/option-values.js';
+import { formatCount, formatDuration } from '../../cli/output.js';
+import { Account } from './account.js';
+import { dist, NODES, Processes } from './processes.js';
+import { recordRun } from './recorded-run.js';
+
+const CHECK_LIMIT_MS = 1_800_000;
+/** Clusters that share a machine beat more slowly, and do not start, or restart, all at once. */
+const SHARING = Object.freeze({ heartbeatMs: 500, electionTimeoutMs: { min: 3000, max: 6000 } });
+const APART_MS = 35_000;
+
+const options = new Command('npm run demo:recording --')
+  .option('--runs <n>', 'how many clusters', wholeNumber(1, 1000), 1)
+  .option('--for <time>', 'how long each is under load, such as 10m (default: 20s)', durationMs)
+  .option('--at-once <n>', 'how many run side by side', wholeNumber(1, 32), 1)
+  .option('--keep <folder>', 'leave the data directories there, also of runs that pass')
+  .parse()
+  .opts<{ runs: number; for?: number; atOnce: number; keep?: string }>();
+const forMs = options.for ?? 20_000;
+const account = new Account();
+const running = new Set<Processes>();
+const interrupted = new AbortController();
+
+/** Rejects, with what was printed, where a replay differs or a property fails. */
+async function check(processes: Processes, settled: Date): Promise<string> {
+  const directories = NODES.map((node) => processes.dataDirectory(node));
+  const judged = ['--sink', processes.dataDirectory('sink'), '--settled', settled.toISOString()];
+  const args = [join(dist, 'cli/main.js'), 'recording', 'check', ...directories, ...judged];
+  return (await promisify(execFile)(process.execPath, args, { timeout: CHECK_LIMIT_MS, signal: interrupted.signal }))
+    .stdout;
+}
+
+async function isRunGood(run: number): Promise<boolean> {
+  const folder = resolve(options.keep ?? tmpdir());
+  mkdirSync(folder, { recursive: true });
+  const processes = new Processes(mkdtempSync(join(folder, 'orrery-recorded-')));
+  running.add(processes);
+  account.tell(`run ${run} of ${options.runs} begins in ${processes.directory}, for ${formatDuration(forMs)}`);
+  try {
+    const { tasks, kills, settled } = await recordRun(processes, forMs, options.atOnce > 1 ? SHARING : {});
+    const report = await check(processes, settled);
+    account.tell(`run ${run} PASSED: ${formatCount(tasks, 'task')}, ${formatCount(kills, 'kill')}\n${report}`);
+    if (options.keep === undefined) rmSync(processes.directory, { recursive: true });
+    return true;
+  } catch (error) {
+    const { message, stdout = '' } = error as Error & { readonly stdout?: string };
+    account.tell(`run ${run} FAILED, and stays in ${processes.directory}: ${message}\n${stdout}`);
+    return false;
+  } finally {
+    processes.killAll();
+    running.delete(processes);
+  }
+}
+
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.once(signal, () => {
+    for (const processes of running) processes.killAll();
+    interrupted.abort();
+    process.exit(130);
+  });
+}
+let begun = 0;
+let good = 0;
+await Promise.all(
+  Array.from({ length: options.atOnce }, async (_, lane) => {
+    await sleep(lane * Math.min(APART_MS, forMs / options.atOnce));
+    while (begun < options.runs) if (await isRunGood(++begun)) good++;
+  }),
+);
+console.log(`${good} of ${options.runs} runs were judged, replayed and equal`);
+process.exitCode = good === options.runs ? 0 : 1;
