@@ -1,0 +1,56 @@
+/**
+ * `npm run bench:growth -- [--hours 168] [--json FILE]`: the scheduler on Raft in the simulator, under a steady load and
+ * faults. Ends with 1 where anything that its members hold keeps growing.
+ */
+import { writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { formatDuration, formatNumber, processOutput, renderTable } from '../../cli/output.js';
+import { wholeNumbers } from '../flags.js';
+import { runLong, STRETCH } from './long-run.js';
+import { findGrowth, seriesOf, thirdsOf } from './trend.js';
+
+const BARS = '▁▂▃▄▅▆▇█';
+const SAMPLES_PER_BAR = 6;
+
+/** The peaks, from zero to the highest. */
+function plot(sizes: readonly number[]): string {
+  const most = Math.max(1, ...sizes);
+  const peaks = sizes.flatMap((_, at) =>
+    at % SAMPLES_PER_BAR === 0 ? Math.max(...sizes.slice(at, at + SAMPLES_PER_BAR)) : [],
+  );
+  return peaks.map((peak) => BARS[Math.round((peak / most) * (BARS.length - 1))]).join('');
+}
+
+const { values } = parseArgs({ options: { hours: { type: 'string', default: '168' }, json: { type: 'string' } } });
+const [hours = 0] = wholeNumbers('hours', values.hours, 2, 1000);
+const wanted = { forMs: hours * 3_600_000, submitEveryMs: 20_000, kept: 500, samples: 168, faultEverySamples: 2 };
+const output = processOutput();
+output.print(
+  `${formatDuration(wanted.forMs)} with a submission every ${formatDuration(wanted.submitEveryMs)}; heartbeats, leases and ` +
+    `time-outs ${STRETCH} times as long as by default; ${wanted.kept} executions, dedupe keys and log entries are kept`,
+);
+const { samples, effects, result } = runLong(wanted, (soFar) => {
+  const count = soFar.length;
+  if (values.json !== undefined) writeFileSync(values.json, JSON.stringify(Object.fromEntries(seriesOf(soFar))));
+  const leftMs = (performance.now() / count) * (wanted.samples - count);
+  if (count % SAMPLES_PER_BAR === 1) output.note(`sample ${count} of ${wanted.samples}, ETA ${formatDuration(leftMs)}`);
+});
+const series = seriesOf(samples);
+const growing = findGrowth(series);
+const shown = [...series].filter(([name]) => !name.includes('.') || growing.includes(name));
+const rows = shown.map(([name, sizes]) => [
+  name,
+  plot(sizes),
+  ...thirdsOf(sizes).map(({ least, most }) => `${formatNumber(least)}..${formatNumber(most)}`),
+  growing.includes(name) ? output.colours.red('GROWS') : '',
+]);
+output.print(
+  renderTable(output, ['what', 'over time', '2nd quarter', '3rd quarter', '4th quarter', ''], rows, [2, 3, 4]),
+);
+for (const { property, message } of result.violations) output.print(`${property}: ${message}`);
+const { user, system } = process.cpuUsage();
+output.print(
+  `${formatNumber(result.steps)} steps, ${formatNumber(effects)} effects, ${result.plan.faults.length} faults, ` +
+    `${formatDuration((user + system) / 1000)} of processor: ${growing.length} of ${formatNumber(series.size)} sizes grow`,
+);
+process.exitCode = growing.length === 0 && result.verdict === 'passed' ? 0 : 1;

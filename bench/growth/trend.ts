@@ -1,0 +1,36 @@
+import type { Sizes } from './sizes.js';
+
+/** In this share of a run histories and logs fill up to their limits. */
+const WARM_UP = 1 / 4;
+/** Ids and revisions get longer with time, and a few things more may be under way. */
+const TOLERANCE = Object.freeze({ factor: 1.1, values: 8 });
+
+/** By name: its size in each sample. */
+export function seriesOf(samples: readonly Sizes[]): ReadonlyMap<string, readonly number[]> {
+  const names = new Set(samples.flatMap((sizes) => [...sizes.keys()]));
+  return new Map([...names].sort().map((name) => [name, samples.map((sizes) => sizes.get(name) ?? 0)]));
+}
+
+/** The least and the greatest size in each third of the time after the warm-up. */
+export function thirdsOf(series: readonly number[]): readonly { readonly least: number; readonly most: number }[] {
+  const length = Math.floor((series.length * (1 - WARM_UP)) / 3);
+  return [3, 2, 1].map((back) => {
+    const third = series.slice(series.length - back * length).slice(0, length);
+    return { least: Math.min(...third), most: Math.max(...third) };
+  });
+}
+
+/** Logs fill and are compacted. What grows has both its troughs and its peaks higher from third to third. */
+export function isGrowing(series: readonly number[]): boolean {
+  const thirds = thirdsOf(series);
+  return (['least', 'most'] as const).every((end) => {
+    const [first = 0, second = 0, last = 0] = thirds.map((third) => third[end]);
+    return first < second && second < last && last > first * TOLERANCE.factor + TOLERANCE.values;
+  });
+}
+
+/** The names of what grows, without those of what merely holds it. */
+export function findGrowth(series: ReadonlyMap<string, readonly number[]>): readonly string[] {
+  const growing = [...series].filter(([, sizes]) => isGrowing(sizes)).map(([name]) => name);
+  return growing.filter((name) => !growing.some((other) => other.startsWith(`${name}.`)));
+}
