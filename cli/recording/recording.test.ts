@@ -87,9 +87,16 @@ describe('a node that records', () => {
         cancel: () => undefined,
       }),
     });
-    const eventsIn = (directory: string): readonly string[] =>
-      [...readRecording(directory)[0]!.events()].map(({ input }) => input[0]);
-    expect(eventsIn(copy).length).toBe(eventsIn(join(folder, 'n1')).indexOf('work'));
+    const [start, other] = [vi.fn(), vi.fn()];
+    const outlets = {
+      work: { start, cancel: other },
+      timers: { set: other, cancel: other },
+      network: { send: other },
+      observe: other,
+      halted: other,
+    };
+    replayLife(readRecording(copy)[0]!, actors, { watcher: { outlets, beforeEvent: other, diskAsked: other } });
+    expect(start).toHaveBeenCalledOnce();
   });
 
   it('goes on when all its lives together have reached the limit', async () => {
