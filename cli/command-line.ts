@@ -107,6 +107,11 @@ const COMMANDS: readonly CommandSource[] = [
     register: async (program) => (await import('./restore/command.js')).registerRestoreCommand(program),
   },
   {
+    name: 'recording',
+    summary: 'replay and judge what real nodes have recorded, and hunt on from there',
+    register: async (program) => (await import('./recording/command.js')).registerRecordingCommands(program),
+  },
+  {
     name: 'task',
     summary: 'submit, list, show and cancel tasks of a running cluster',
     register: async (program) => (await import('./task/command.js')).registerTaskCommands(program),

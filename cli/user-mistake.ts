@@ -11,6 +11,7 @@ const NAMES: ReadonlySet<string> = new Set([
   'FileFaultsError',
   'ControlError',
   'JournalError',
+  'RecordingError',
   'HistoryError',
 ]);
 

@@ -12,4 +12,5 @@ export * as raft from './raft/index.js';
 export * as scheduler from './scheduler/index.js';
 export * as transactions from './transactions/index.js';
 export { smallerCases, type RunCase } from './arbitraries/smaller-cases.js';
+export { incidentScenario, type Incident } from './recorded/incident-scenario.js';
 export { sublists } from './arbitraries/sublist.js';

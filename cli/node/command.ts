@@ -33,13 +33,16 @@ export function registerNodeCommand(program: Command): void {
     .option('-c, --config <file>', 'configuration of the node, YAML or JSON (default: orrery.yaml here, which is made)')
     .option('--shell', 'where it is made: lets tasks run commands, with all your rights')
     .addHelpText('after', EXAMPLES)
-    .action(async ({ config: named, shell }: { readonly config?: string; readonly shell?: true }) => {
+    .option('--find-leaks', 'after the stop, log the timers and handles that are left, and where they were made')
+    .action(async (flags: { readonly config?: string; readonly shell?: true; readonly findLeaks?: true }) => {
+      const { config: named, shell, findLeaks } = flags;
       const config = named ?? configOfFolder(shell === true);
       const { runNode } = await import('../../service/node/run-node.js');
+      const run = findLeaks ? (await import('../../service/node/leak-log.js')).runNodeAndLogLeaks : runNode;
       // While a node runs, its functions cannot end the process.
       const exit = process.exit.bind(process);
       try {
-        process.exitCode = await runNode(config);
+        process.exitCode = await run(config);
       } catch (error) {
         // Once the reason has been told: what a module of functions has opened must not keep the process.
         setTimeout(() => exit(), LAST_WORDS_MS).unref();

@@ -36,6 +36,10 @@ export function reportState(
   output.print(output.colours.bold(`${actor} after step ${step}, ${formatMs(atUs)} ms: ${handled}`));
   if (isLost) output.note(`its node went down after that, and before ${at}`);
   if (diff === undefined) return output.print(written(after));
+  printChanges(output, before, after);
+}
+
+export function printChanges(output: Output, before: unknown, after: unknown): void {
   const changes = changesBetween(before, after);
   for (const change of changes) {
     output.print(
@@ -59,6 +63,6 @@ function part(value: unknown): string {
   return value === undefined ? 'nothing' : written(value, Infinity);
 }
 
-function written(value: unknown, breakLength = WIDTH): string {
+export function written(value: unknown, breakLength = WIDTH): string {
   return inspect(value, { depth: null, breakLength, maxArrayLength: ITEMS_MAX, maxStringLength: ITEMS_MAX });
 }

@@ -42,7 +42,7 @@ export class Processes {
   async startSink(): Promise<void> {
     const output = join(this.directory, 'sink.out');
     this.#start('sink', ['examples/cluster/sink.js', this.dataDirectory('sink'), '0'], output);
-    this.sinkUrl = await until('the sink listens', 15_000, () => {
+    this.sinkUrl = await until('the sink listens', 90_000, () => {
       this.#assertRunning('sink');
       return /^sink (\S+)$/m.exec(readFileSync(output, 'utf8'))?.[1];
     });

@@ -9,6 +9,7 @@ import { issueMessage, unknownFieldMessage } from '../files/issue-message.js';
 import { nodeAt, positionOf, readSource, valueOf, type Path } from '../files/source-text.js';
 import { FileFaultsError } from '../files/yaml-text.js';
 import { healingSchema, RULE_FIELDS } from '../healing/rules.js';
+import { RECORDING_FIELDS, recordingSchema } from '../recording/recording-config.js';
 import { findOptionFaults, type ConfigFault } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint-text.js';
 import { PAGES_FIELDS, pagesSchema, withAbsolutePages } from './pages-config.js';
@@ -140,6 +141,8 @@ const configSchema = z.strictObject({
    * the journals tell all even when a machine dies. Tasks are safe in any case.
    */
   journal: z.enum(['synced', 'written']).optional(),
+  /** Records all that the node is given, for `orrery recording`. It brings `journal: written` with it. */
+  recording: recordingSchema.optional(),
   tls: tlsSchema.optional(),
   allowPlaintext: z.boolean().default(false),
   /** Where guarded effects go: handed to tasks as ORRERY_SINK_URL. */
@@ -170,6 +173,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   history: Object.keys(historySchema.shape),
   limits: Object.keys(limitsSchema.shape),
   tasks: ['file', 'prune'],
+  recording: RECORDING_FIELDS,
   ...PAGES_FIELDS,
 };
 
@@ -182,6 +186,7 @@ const FORMS: Readonly<Record<string, string>> = {
   http: `${ENDPOINT_FORM}, or { listen: 127.0.0.1:7200, tokenFile: PATH }`,
   'http.listen': ENDPOINT_FORM,
   tasks: 'the path of a definitions file, or { file: PATH, prune: true }',
+  recording: 'true, or a limit such as { megabytes: 256 }',
   peers: 'names of nodes and their addresses, such as { n2: 127.0.0.1:7102 }',
   dataDirectory: 'the folder where this node keeps its data, such as data/n1',
   healing: 'a list of rules such as { when: heapPercent, above: 90, do: restart }',
@@ -202,7 +207,7 @@ export function readConfig(file: string): NodeConfig {
   const config = withAbsolutePaths(parsed.data, dirname(resolve(file)));
   const found = [...findContradictions(config), ...findExposure(config), ...findNoDirectory(config)];
   if (found.length > 0) throw new FileFaultsError(found.map(({ path, message }) => faultAt(source, path, message)));
-  return config;
+  return config.recording === undefined ? config : { journal: 'written', ...config };
 }
 
 /**

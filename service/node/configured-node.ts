@@ -5,6 +5,7 @@ import { peerCertificatesPart } from '../certificates/peer-certificates-part.js'
 import { etcdPart } from '../etcd/etcd-part.js';
 import { HealingPart } from '../healing/healing-part.js';
 import { configuredPages } from '../http/configured-pages.js';
+import { recordingOptionsOf } from '../recording/recording-options.js';
 import { ControlServer } from '../scheduler/control/control-server.js';
 import { definitionsPart } from '../scheduler/definitions-part.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
@@ -84,6 +85,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     allowPlaintext: config.allowPlaintext,
     journal: config.journal ?? 'written',
     ...(config.journal === undefined ? { notJournaled: ROUTINE_OBSERVATIONS } : {}),
+    ...recordingOptionsOf(config, log),
     // None of the actors here changes what it has sent or been given.
     isolation: 'share',
     limits: definedOnly(config.limits),

@@ -36,7 +36,7 @@ export type NodeFateObservation = {
 export class NodeHost {
   readonly queue = new EventQueue();
   readonly clock: NodeClock;
-  private readonly disk: SimulatedDisk;
+  readonly disk: SimulatedDisk;
   /** The window for which this node stands in its group's agenda. */
   agendaWindow = Infinity;
   isPaused = false;

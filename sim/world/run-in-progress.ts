@@ -3,6 +3,7 @@ import { copyState } from '../properties/copy-state.js';
 import type { RunResult, RunSettings } from '../run.js';
 import type { RunSpec, Scenario } from '../scenario.js';
 import { Group, type GroupOptions } from './group.js';
+import type { NodeHost } from './node-host.js';
 import { prepareRun, type PreparedRun } from './prepared-run.js';
 import type { WindowPlan } from './report.js';
 import type { RunHooks } from './run-hooks.js';
@@ -89,6 +90,11 @@ export class RunInProgress {
       return { id, isUp: host?.isUp === true, step: host?.step ?? 0, states };
     });
     return { ...this.world.progress, isOver: this.isOver, nodes };
+  }
+
+  /** The living actors and the disk of a node, by its index: for tools that measure them, and change nothing. */
+  insideOf(index: number): Pick<NodeHost, 'actorNode' | 'disk'> | undefined {
+    return this.group.hostOf(index);
   }
 
   /** Goes on to the end, and says what came of the run. */
