@@ -144,7 +144,8 @@ const hygiene = [
     severity: 'error',
     from: {
       path: '^(runtime|protocols|scheduler|service|sim|props|cli)/',
-      pathNot: [test, '^props/vitest\\.ts$'],
+      // Fixtures are not shipped. The two modules import optional peers, and are loaded only by those who want them.
+      pathNot: [test, '\\.fixture\\.ts$', '^props/vitest\\.ts$', '^service/tracing/otlp\\.ts$'],
     },
     to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
   },
