@@ -27,10 +27,15 @@ export function registerCertificatesCommand(program: Command): void {
       const { makeCertificates } = await import('../../service/certificates/make-certificates.js');
       makeCertificates(out, nodes);
       const output = processOutput();
-      for (const { node } of nodes) {
+      for (const {
+        node,
+        hosts: [host = '127.0.0.1'],
+      } of nodes) {
         const [ca, cert, key] = ['ca.pem', `${node}.pem`, `${node}.key`].map((file) => join(out, file));
         output.print(`# ${node}\ntls: { ca: ${ca}, cert: ${cert}, key: ${key} }`);
-        output.print(`http: { listen: '0.0.0.0:7200', tls: { cert: ${cert}, key: ${key} }, tokenFile: token }`);
+        output.print(
+          `http: { listen: '${host.includes(':') ? `[${host}]` : host}:7200', tls: { cert: ${cert}, key: ${key} }, tokens: tokens.json }`,
+        );
       }
     });
 }

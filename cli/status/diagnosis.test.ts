@@ -6,11 +6,16 @@ import type { Result } from '../task/with-node.js';
 
 const WAIT = { timeout: 120_000, interval: 200 };
 
-it('status tells who leads, who is behind, which breakers are open, and what the node has done about faults', async () => {
+it('status tells who is missing, who leads, who is behind, which breakers are open, and what the node has done about faults', async () => {
   const nodes = new NodeProcesses();
   onTestFinished(() => nodes.remove());
   await nodes.configure('diagnosed', ['n1', 'n2', 'n3']);
-  nodes.start('n1', 'n2', 'n3');
+  nodes.start('n1', 'n2');
+  const outage: unknown = expect.stringContaining(
+    'at the first start 3 of 3 members are needed, and n3 does not answer',
+  );
+  await expect.poll(() => nodes.ask('n1', { verb: 'status' }), WAIT).toMatchObject({ outage });
+  nodes.start('n3');
   await expect.poll(() => nodes.ask('n1', { verb: 'status' }), WAIT).toMatchObject({ version: NEWEST_VERSION });
   const limit = { key: 'crm', breaker: { failures: 1, pauseMs: 3_600_000 } };
   await nodes.ask('n1', { verb: 'submit', submissionId: '1', task: { ...taskOf('fails'), leaseMs: 60_000, limit } });

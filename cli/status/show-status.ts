@@ -31,6 +31,9 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
     if (diagnosis.openBreakers.length > 0)
       output.note(`tasks wait behind open circuit breakers: ${diagnosis.openBreakers.join(', ')}`);
+    const { loweredSlots } = diagnosis;
+    if (loweredSlots === 0) output.note('this node takes no work: a rule under "healing" holds, or it is stopping');
+    else if (loweredSlots !== null) output.note(`the slots of this node are lowered to ${loweredSlots}`);
     const advice = adviceOn(nodes, status.outage);
     const consequence = status.outage === undefined ? '' : `${output.colours.red('does not serve:')} `;
     if (advice !== undefined) output.note(`${consequence}${advice}`);

@@ -59,7 +59,8 @@ export function retrySettled(
   create(context, state, purpose, { compare: [], then: [] });
 }
 
-const UNKNOWN = 'there is no such run that has ended, or its history is no longer kept';
+const UNKNOWN =
+  'there is no such run that has ended, or its history is no longer kept; give the id of an execution, not of its task';
 
 function mendedTask(run: Execution, { task: mended = run.task, input }: Wishes): TaskDefinition {
   const { executor } = mended;

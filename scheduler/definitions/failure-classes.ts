@@ -10,7 +10,8 @@ import type { Retry } from './task.js';
 /** Failures of this class are never tried again, whatever the task says. */
 export const PERMANENT_FAILURE = 'PermanentFailure';
 
-export const FAILURE_CLASS = /^[\w.-]{1,64}$/;
+/** What looks like a status and is none, such as `4XX` or `40x`, would never be met. */
+export const FAILURE_CLASS = /^(?!\d(\d[xX]|X[xX]|xX|[xX])$)[\w.-]{1,64}$/;
 const FORM = `a list of up to ${LIMITS.failureClasses} exit codes, answers or names of errors, such as [64, 4xx, TypeError]`;
 
 /** The fields of `retry` that list classes. */

@@ -1,5 +1,6 @@
 import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
 import type { RunningNode } from '../../runtime/node/index.js';
+import { RUNNER_ACTOR, type RunnerState } from '../../scheduler/runner/state.js';
 import { readOpenBreakers } from '../scheduler/read-coordinator.js';
 
 /** What a node can find out about its cluster, beyond its own status. */
@@ -8,13 +9,17 @@ export type Diagnosis = {
   readonly leader: string | null;
   /** Members with the number of committed entries that they are not known to have. Only the leader knows. */
   readonly behind: readonly { readonly node: string; readonly entries: number }[];
+  /** How many attempts it takes at once, where that is fewer than it began with; else null. */
+  readonly loweredSlots: number | null;
   /** The keys of limits. None where the cluster does not answer. */
   readonly openBreakers: readonly string[];
 };
 
 export async function diagnose(node: RunningNode, serves: boolean): Promise<Diagnosis> {
   const group = node.stateOf(RAFT_ACTOR, groupOf) ?? { leader: null, behind: [] };
-  return { ...group, openBreakers: (serves ? await readOpenBreakers(node) : undefined) ?? [] };
+  const loweredSlots =
+    node.stateOf(RUNNER_ACTOR, ({ slots, options }: RunnerState) => (slots < options.slots ? slots : null)) ?? null;
+  return { ...group, loweredSlots, openBreakers: (serves ? await readOpenBreakers(node) : undefined) ?? [] };
 }
 
 function groupOf({ self, role, leader, commit, progress }: RaftState): Pick<Diagnosis, 'leader' | 'behind'> {

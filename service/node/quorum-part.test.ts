@@ -13,7 +13,10 @@ async function partOf(config: Partial<NodeConfig>, reached: Set<string>, voters:
   const peers = { n2: at(2), n3: at(3), s1: at(4) };
   const whole = { node: 'n1', coordinator: 'raft', peers, stores: [], ...config } as unknown as NodeConfig;
   const part = quorumPart(whole, voters.length === 0 ? undefined : { voters });
-  await part.started?.({ isConnectedTo: (peer: string) => reached.has(peer) } as unknown as RunningNode);
+  await part.started?.({
+    isConnectedTo: (peer: string) => reached.has(peer),
+    stateOf: () => false,
+  } as unknown as RunningNode);
   return part;
 }
 

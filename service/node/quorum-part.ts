@@ -1,3 +1,4 @@
+import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { NodeConfig } from './config.js';
 import { describeSilence } from './cluster-nodes.js';
@@ -14,15 +15,22 @@ function votersOf(config: NodeConfig, membership: Pick<Membership, 'voters'> | u
   return config.coordinator === 'lease' ? config.stores : [];
 }
 
+function waitsToBeKnown({ identity, leader }: RaftState): boolean {
+  return !identity.isKnown && leader === '';
+}
+
 /** Says at once what a client would learn from a time-out only: too few of those can be reached who must agree. */
 export function quorumPart(config: NodeConfig, membership?: Pick<Membership, 'voters'>): NodePart {
   const voters = (): readonly string[] => votersOf(config, membership);
-  const needed = (): number => Math.floor(voters().length / 2) + 1;
+  let isNew = false;
+  // A new member has no vote before a majority of the others know its disk.
+  const needed = (): number => Math.floor((voters().length + Number(isNew)) / 2) + 1;
   let looks: NodeJS.Timeout | undefined;
   let missing: readonly string[] = [];
   let reachedMs = performance.now();
   const isEnough = (): boolean => missing.length === 0 || voters().length - missing.length >= needed();
   const look = (node: RunningNode): void => {
+    isNew = membership !== undefined && node.stateOf(RAFT_ACTOR, waitsToBeKnown) === true;
     missing = voters().filter((voter) => voter !== config.node && !node.isConnectedTo(voter));
     if (isEnough()) reachedMs = performance.now();
   };
@@ -32,7 +40,7 @@ export function quorumPart(config: NodeConfig, membership?: Pick<Membership, 'vo
     },
     outage() {
       if (isEnough() || performance.now() - reachedMs < OUTAGE_AFTER_MS) return undefined;
-      return outageOf(voters().length, needed(), missing);
+      return `${isNew ? 'at the first start ' : ''}${outageOf(voters().length, needed(), missing)}`;
     },
     async close() {
       clearInterval(looks);

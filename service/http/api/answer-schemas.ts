@@ -89,6 +89,7 @@ export const overviewAnswer = z.strictObject({
   learners: z.array(z.string()).exactOptional(),
   leader: z.string().nullable(),
   behind: z.array(z.strictObject({ node: z.string(), entries: count })).describe('known only to the leader'),
+  loweredSlots: count.nullable(),
   openBreakers: z.array(z.string()),
   recoveries: z.array(z.strictObject({ cause: z.string(), action: z.string(), count, lastMs: ms })).exactOptional(),
   cluster: z.string(),

@@ -133,6 +133,7 @@ type Sending = {
 
 function remedyFor(code: string): string {
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'use a name or address that its certificate has';
+  if (code.endsWith('CERTIFICATE_REQUIRED')) return 'this may be the port for other nodes; use that of "http"';
   if (/CERT|SIGNATURE/.test(code)) return 'name the authority of its certificate with --ca';
   return 'see that the node runs, and that scheme and address are those of "http" in its configuration';
 }
