@@ -42,6 +42,13 @@ it('connections that are made anew for a newer version are not reported as lost'
   expect(new Set(events())).toEqual(new Set(['peer-connected', 'connection-accepted']));
 });
 
+it('a transport that closes while it renews a link connects once more, for what waits there', async () => {
+  const { n1 } = await connectedPair();
+  n1.heardSchema(2);
+  await n1.transport.close();
+  expect(n1.events.filter((type) => type === 'peer-connected')).toHaveLength(2);
+});
+
 it('a peer keeps its connection where its address stays, is followed to a new one, and is refused once it is dropped', async () => {
   const { n1, n2 } = await connectedPair();
   n1.transport.setPeers({ n2: { ...n2.at } });

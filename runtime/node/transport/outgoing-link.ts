@@ -50,6 +50,7 @@ export class OutgoingLink {
   #dialling: Socket | undefined;
   #isOpen = false;
   #isClosed = false;
+  #isRenewing = false;
   #redial: NodeJS.Timeout | undefined;
   #backoffMs: number;
   #flushScheduled = false;
@@ -72,6 +73,11 @@ export class OutgoingLink {
 
   get isConnected(): boolean {
     return this.#isOpen;
+  }
+
+  /** It has given up a sound connection, and neither has the next one yet nor has failed to get it. */
+  get isRenewing(): boolean {
+    return this.#isRenewing;
   }
 
   send(envelope: Envelope): void {
@@ -131,6 +137,7 @@ export class OutgoingLink {
   renew(): void {
     this.#dialling?.destroy(new Error('the connection is made anew'));
     this.#flush();
+    this.#isRenewing ||= this.#isOpen;
     this.#isOpen = false;
     this.#connection?.refuse(refusal('renewing', 'the connection is made anew'));
   }
@@ -177,6 +184,7 @@ export class OutgoingLink {
 
   #open(connection: Connection, peerIncarnation: number): void {
     this.#isOpen = true;
+    this.#isRenewing = false;
     this.#backoffMs = this.setting.limits.minBackoffMs;
     this.#lastComplaint = '';
     connection.establish(true);
@@ -255,6 +263,7 @@ export class OutgoingLink {
   }
 
   #complain(event: Extract<TransportEvent, { type: 'peer-unreachable' | 'refused-by-peer' }>): void {
+    this.#isRenewing = false;
     const complaint = `${event.type} ${event.reason}`;
     if (this.#isClosed || complaint === this.#lastComplaint) return;
     this.#lastComplaint = complaint;

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createServer as createTcpServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:tls';
 import { nodeOf, type NodeId } from '../../address.js';
 import type { Envelope } from '../../envelope.js';
@@ -30,6 +31,9 @@ export interface TcpTransportOptions {
 
 /** How long peers have to come again with the version that the cluster has gone up to, before they are turned away. */
 const RENEWAL_MS = 5000;
+/** A transport that closes waits no longer for a link that it was renewing. */
+const RECONNECT_MS = 2000;
+const LOOK_MS = 10;
 const TICKET_KEY_BYTES = 48;
 /** How many unknown peers are told apart before their messages are dropped without a word. */
 const UNKNOWN_PEERS_NAMED = 64;
@@ -181,6 +185,10 @@ export class TcpTransport implements Network, AcceptorRules {
   async close(graceMs = 500): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    // The last words of a node that stops just as its cluster goes up wait in links that are about to connect again.
+    const untilMs = performance.now() + RECONNECT_MS;
+    const isRenewing = (): boolean => [...this.#links.values()].some((link) => link.isRenewing);
+    while (graceMs > 0 && isRenewing() && performance.now() < untilMs) await sleep(LOOK_MS);
     clearTimeout(this.#renewal);
     for (const link of this.#links.values()) link.close(graceMs);
     for (const connection of this.#connections) connection.end(graceMs);
