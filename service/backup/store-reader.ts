@@ -5,6 +5,7 @@ import { CHANGE_RELAY_ACTOR, type ChangeNews } from './change-relay.js';
 
 /** As long as a cluster may take to elect a leader, and more. */
 const PATIENCE_MS = 20_000;
+const AGAIN_MS = 200;
 
 /** Entries with neighbouring keys, as they were at one revision. */
 export type StorePage = { readonly revision: number; readonly entries: readonly KeyValue[]; readonly more: boolean };
@@ -16,6 +17,8 @@ export class StoreReader {
   #awaited: { readonly holds: (news: ChangeNews) => boolean; readonly end: (error?: Error) => void } | undefined;
   #lost: Error | undefined;
   #heardRevision = 0;
+  #hasStarted = false;
+  #again: NodeJS.Timeout | undefined;
 
   /** `changed` is told all that changes once `follow` has resolved, in order. */
   constructor(
@@ -68,6 +71,8 @@ export class StoreReader {
   }
 
   close(): void {
+    clearTimeout(this.#again);
+    this.#awaited?.end(new Error('nobody reads any more'));
     this.#client.ask(CHANGE_RELAY_ACTOR, { type: 'unfollow-changes' });
     this.#client.close();
   }
@@ -86,6 +91,12 @@ export class StoreReader {
   }
 
   #hear(news: ChangeNews): void {
+    if (news.type === 'watch-ended' && news.error === 'unavailable' && !this.#hasStarted) {
+      // The cluster is only coming up, or between two leaders.
+      this.#again = setTimeout(() => this.#client.ask(CHANGE_RELAY_ACTOR, { type: 'follow-changes' }), AGAIN_MS);
+      return;
+    }
+    this.#hasStarted = true;
     if (news.type === 'watch-ended') {
       this.#lost = new Error(`the changes of the cluster cannot be followed (${news.error}); try again`);
       return this.#awaited?.end(this.#lost);
