@@ -31,7 +31,9 @@ it('a node begins in an empty folder, and every command there speaks with it', a
     await expect.poll(async () => (await orrery('status')).code, { timeout: 60_000, interval: 200 }).toBe(0);
     expect((await orrery('status')).out).toMatch(/^n1: coordinated by raft, .*started once\n$/);
     expect(said).toContain('made orrery.yaml');
-    expect(readFileSync(join(folder, 'orrery.yaml'), 'utf8')).toMatch(/^executors: \{ shell: \{ enabled: true \} \}$/m);
+    expect(readFileSync(join(folder, 'orrery.yaml'), 'utf8')).toMatch(
+      /^executors: \{ shell: \{ enabled: true, directory: \. \} \}$/m,
+    );
     expect((await orrery('task', 'list')).code).toBe(0);
     expect(await orrery('schedule', 'preview')).toEqual({ code: 0, out: expect.stringMatching(/^zone data \S+\n$/) });
     expect(await orrery('node', '--shell')).toEqual({ code: 2, out: expect.stringContaining('--shell is for a new') });

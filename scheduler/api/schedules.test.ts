@@ -139,6 +139,9 @@ test.each([1, 4])(
 
 test('a past span is made up for beside the ticks to come, once the whole cluster can read such a schedule', () => {
   const cluster = new Cluster();
+  // Its clock begins in 1970, and a past is needed.
+  cluster.node.advance(60_000 * 3_600_000_000);
+  cluster.passMs(5_000, 20);
   cluster.submit('one', taskOf('hourly', { ...everyHour('hourly', 0).schedule, overlap: 'allow' } as never));
   const nowMs = Math.floor(cluster.node.nowUs / 1000);
   const backfill = (hours: number, endMs = nowMs): SchedulerAnswer => {
@@ -152,6 +155,7 @@ test('a past span is made up for beside the ticks to come, once the whole cluste
   cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
   cluster.passMs(1_000, 20);
   expect(backfill(5, nowMs + 86_400_000)).toMatchObject({ type: 'rejected', reason: 'the span must be past' });
+  expect(backfill(2e9)).toMatchObject({ type: 'rejected', reason: 'the span must not begin before 1970' });
   expect(backfill(50_000)).toMatchObject({ type: 'rejected', reason: expect.stringContaining('more than 10000') });
   expect(backfill(5)).toEqual({ type: 'backfill-begun', taskId: 'hourly', generation: 2, ticks: 5 });
   cluster.passMs(3_000, 20);

@@ -34,11 +34,13 @@ it('a cluster of one moves to another node without a restart, and bad files on t
   nodes.start('n2');
   await expect.poll(() => nodes.said('n2'), PATIENCE).toContain('n2 is not among the peers of n1');
 
-  nodes.amend('n1', { members: ['n1'], slots: 3, drainSeconds: 1 });
+  nodes.amend('n1', { members: ['n1'], history: { hours: 3 }, drainSeconds: 1 });
   expect(await reload('n1')).toMatch(
-    /"restart-needed","fields":\["slots"\][^]*"configuration-taken","fields":\["peers.n2","drainSeconds"\]/,
+    /"restart-needed","fields":\["history.hours"\][^]*"configuration-taken","fields":\["peers.n2","drainSeconds"\]/,
   );
-  expect(await reload('n1')).toMatch(/"restart-needed","fields":\["slots"\][^]*"configuration-taken","fields":\[\]/);
+  expect(await reload('n1')).toMatch(
+    /"restart-needed","fields":\["history.hours"\][^]*"configuration-taken","fields":\[\]/,
+  );
   await nodes.ask('n1', { verb: 'change-members', add: 'n2', asLearner: true });
   expect((await nodes.orrery('member', 'list', '-c', 'n1.json')).stdout).toBe('n1\nn2\tlearner\n');
   expect((await nodes.orrery('member', 'promote', 'n2', '-c', 'n1.json')).stdout).toBe('members are now n1, n2\n');
