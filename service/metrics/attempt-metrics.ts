@@ -15,7 +15,7 @@ export class AttemptMetrics {
   /** A series that began with its first failure would show no increase. */
   readonly #ended = { succeeded: 0, failed: 0, 'timed-out': 0, lost: 0, cancelled: 0, preempted: 0 };
   readonly #started;
-  readonly #duration;
+  readonly #countDuration;
 
   constructor(library: Prometheus, register: Registry) {
     const metrics = new ScrapedMetrics(library, register);
@@ -33,12 +33,11 @@ export class AttemptMetrics {
         for (const [outcome, count] of Object.entries(ended)) this.inc({ outcome }, count);
       },
     });
-    this.#duration = new library.Histogram({
-      name: 'orrery_attempt_duration_seconds',
-      help: 'From the begin of an attempt to the moment when the store had taken its outcome.',
-      buckets: DURATION_SECONDS,
-      registers,
-    });
+    this.#countDuration = metrics.histogram(
+      'orrery_attempt_duration_seconds',
+      'From the begin of an attempt to the moment when the store had taken its outcome.',
+      DURATION_SECONDS,
+    );
   }
 
   begin({ executionId }: AttemptFields, atUs: number): void {
@@ -54,6 +53,6 @@ export class AttemptMetrics {
     if (sinceUs === undefined) return;
     this.#startedUs.delete(executionId);
     this.#ended[outcome]++;
-    this.#duration.observe((atUs - sinceUs) / 1e6);
+    this.#countDuration((atUs - sinceUs) / 1e6);
   }
 }

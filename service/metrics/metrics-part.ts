@@ -24,8 +24,8 @@ export function metricsPart(
   return {
     part: {
       observed(record) {
-        scheduler(record);
-        raft(record);
+        if (record.observation.type.startsWith('raft-')) raft(record);
+        else scheduler(record);
       },
       started: (node) => nodeMetrics(library, register, node, findOutage),
     },

@@ -10,6 +10,7 @@ import { startConfiguredNode } from '../node/configured-node.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../../scheduler/index.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { schedulerMetrics } from './scheduler-metrics.js';
+import { ScrapedMetrics } from './scraped-metrics.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'orrery-metrics-'));
 
@@ -90,4 +91,20 @@ it('an attempt ends once, also where its report is refused or follows its pre-em
     'orrery_attempts_total{outcome="preempted"}': 2,
     'orrery_attempts_total{outcome="lost"}': 0,
   });
+});
+
+it('a histogram reads as that of the library', async () => {
+  const [own, theirs] = [new prometheus.Registry(), new prometheus.Registry()];
+  const count = new ScrapedMetrics(prometheus, own).histogram('took', 'How long.', [0.5, 1]);
+  const histogram = new prometheus.Histogram({
+    name: 'took',
+    help: 'How long.',
+    buckets: [0.5, 1],
+    registers: [theirs],
+  });
+  for (const value of [0, 0.5, 0.75, 1, 7]) {
+    count(value);
+    histogram.observe(value);
+  }
+  expect(await own.metrics()).toBe(await theirs.metrics());
 });

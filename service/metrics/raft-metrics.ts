@@ -21,12 +21,11 @@ export function raftMetrics(library: Prometheus, register: Registry): (record: O
     () => commitIndex,
   );
   const elections = metrics.tally('orrery_raft_elections_won_total', 'How often this member has become the leader.');
-  const applying = new library.Histogram({
-    name: 'orrery_raft_apply_duration_seconds',
-    help: 'From when an entry came into the log here until it was applied; one entry is timed at a time.',
-    buckets: APPLY_SECONDS,
-    registers: [register],
-  });
+  const countApplying = metrics.histogram(
+    'orrery_raft_apply_duration_seconds',
+    'From when an entry came into the log here until it was applied; one entry is timed at a time.',
+    APPLY_SECONDS,
+  );
   return ({ observation, atUs }) => {
     const told = observation as RaftObservation;
     if (told.type === 'raft-committed') commitIndex = told.index;
@@ -35,7 +34,7 @@ export function raftMetrics(library: Prometheus, register: Registry): (record: O
       // The entry that was being timed may have been overwritten.
       if (timed === undefined || timed.index >= told.fromIndex) timed = { index: lastIndex, sinceUs: atUs };
     } else if (told.type === 'raft-applied' && timed !== undefined && told.index >= timed.index) {
-      applying.observe((atUs - timed.sinceUs) / 1e6);
+      countApplying((atUs - timed.sinceUs) / 1e6);
       timed = undefined;
     } else if (told.type.startsWith('raft-became-')) {
       isLeader = told.type === 'raft-became-leader';
