@@ -21,14 +21,14 @@ function shared(before: unknown, after: unknown): unknown {
       : new Map(entries);
   }
   if (Symbol.iterator in before || Symbol.iterator in after) return before;
-  const fields: Record<string, unknown> = { ...before };
-  const others = after as Record<string, unknown>;
-  let isEqual = hasSameItems(Object.keys(before), Object.keys(after));
-  for (const key in fields) {
-    fields[key] = shared(fields[key], others[key]);
-    isEqual &&= fields[key] === others[key];
-  }
-  return isEqual ? after : fields;
+  // Lists of values are quick to make, and nearly all objects are equal, so that no other is made of them.
+  const keys = Object.keys(before);
+  const isSameForm = hasSameItems(keys, Object.keys(after));
+  const others: unknown[] = isSameForm ? Object.values(after) : keys.map((key) => Reflect.get(after, key));
+  const items = Object.values(before).map((item, index) => shared(item, others[index]));
+  return isSameForm && hasSameItems(items, others)
+    ? after
+    : Object.fromEntries(keys.map((key, index) => [key, items[index]]));
 }
 
 function hasSameItems(first: ArrayLike<unknown>, second: ArrayLike<unknown>): boolean {

@@ -21,7 +21,10 @@ function copyObject(value: object, copies: Map<object, unknown>): unknown {
     value.forEach((item, index) => ((copy as unknown[])[index] = snapshotOf(item, copies)));
   } else if (!ArrayBuffer.isView(value)) {
     const fields = copy as Record<string, unknown>;
-    for (const key of Object.keys(fields)) fields[key] = snapshotOf(fields[key], copies);
+    for (const key in fields) {
+      const field = fields[key];
+      if (typeof field === 'object' && Object.hasOwn(fields, key)) fields[key] = snapshotOf(field, copies);
+    }
   }
   return copy;
 }
