@@ -1,5 +1,6 @@
 import { t, type Infer } from '../../runtime/schema.js';
 import { httpRequestFields } from './http-request.js';
+import { routeType } from './route.js';
 import { startLimitType } from './start-limit.js';
 
 /**
@@ -132,6 +133,7 @@ export const taskDefinitionType = t.object({
   /** Of what is due the highest goes first: 1 to 9, `DEFAULT_PRIORITY` where it is absent. */
   priority: t.optional(t.int),
   limit: t.optional(startLimitType),
+  route: t.optional(routeType),
 });
 export type TaskDefinition = Infer<typeof taskDefinitionType>;
 

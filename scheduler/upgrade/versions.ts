@@ -14,8 +14,10 @@
  * - 7: executions, and the transactions and snapshots of the embedded store, are packed (`PACKING_VERSION`); a door asks
  *   the dispatcher for many slots at once; tasks may name classes of failures and have a circuit breaker; executions may
  *   belong to a trace.
+ * - 8: tasks may be routed to some workers, sharded, belong to a namespace and have versions; work may be a script or a
+ *   call by gRPC, and tell its progress; workflows may hold workflows.
  */
-export const NEWEST_VERSION = 7;
+export const NEWEST_VERSION = 8;
 /** From these on. */
 export const ASSIGNING_VERSION = 3;
 export const DEFINITIONS_VERSION = 4;
@@ -24,3 +26,7 @@ export const QUEUES_VERSION = 5;
 export const COMPOSING_VERSION = 6;
 export const FAILURES_VERSION = 7;
 export const TRACING_VERSION = 7;
+export const ROUTING_VERSION = 8;
+export const EXECUTORS_VERSION = 8;
+export const NESTING_VERSION = 8;
+export const ROLLOUTS_VERSION = 8;
