@@ -1,3 +1,4 @@
+import { checkOfFields, type Check, type FieldList } from './compiled-check.js';
 import { findNotPlain, type Message, type Plain } from './data.js';
 
 /**
@@ -37,16 +38,9 @@ function describeValue(value: unknown): string {
   return typeof value === 'object' ? 'an object' : typeof value;
 }
 
-/** The fields of an object, side by side, as they are looked at for every message and record. */
-interface FieldList {
-  readonly names: readonly string[];
-  readonly types: readonly Type<unknown>[];
-  /** A field that tells objects apart, and has been looked at already; '' for none. */
-  readonly tag: string;
-}
-
-function listFields(fields: Fields, tag = ''): FieldList {
-  return { names: Object.keys(fields), types: Object.values(fields), tag };
+function objectCheck(fields: Fields, tag = ''): Check {
+  const list = { names: Object.keys(fields), types: Object.values(fields), tag };
+  return checkOfFields(list, (value, path) => checkFields(list, value, path));
 }
 
 function checkFields({ names, types, tag }: FieldList, value: unknown, path: string): string | undefined {
@@ -134,8 +128,7 @@ export const t = Object.freeze({
   },
   object<F extends Fields>(fields: F): Type<InferFields<F>> {
     requireTypes(fields, 't.object');
-    const list = listFields(fields);
-    return { describes: 'an object', check: (value, path) => checkFields(list, value, path) };
+    return { describes: 'an object', check: objectCheck(fields) };
   },
   optional<T>(type: Type<T>): Type<T> & { readonly optional: true } {
     requireType(type, 't.optional');
@@ -148,17 +141,17 @@ export const t = Object.freeze({
   /** A union told apart by the field `kind`. */
   variants<C extends Readonly<Record<string, Fields>>>(cases: C): Type<Variants<C>> {
     const names = Object.keys(cases).join(', ');
-    const lists = new Map<unknown, FieldList>();
+    const checks = new Map<unknown, Check>();
     for (const [kind, fields] of Object.entries(cases)) {
       requireTypes(fields, `t.variants.${kind}`);
-      lists.set(kind, listFields(fields, 'kind'));
+      checks.set(kind, objectCheck(fields, 'kind'));
     }
     return {
       describes: `an object whose kind is one of ${names}`,
       check(value, path) {
-        const list = lists.get((value as { kind?: unknown } | null)?.kind);
-        if (list === undefined) return `${path}.kind: expected one of ${names}`;
-        return checkFields(list, value, path);
+        const check = checks.get((value as { kind?: unknown } | null)?.kind);
+        if (check === undefined) return `${path}.kind: expected one of ${names}`;
+        return check(value, path);
       },
     };
   },
@@ -192,18 +185,20 @@ export function messages<const F extends MessageFields>(
   name: string,
   fieldsOf: F,
 ): MessageSet<{ [K in keyof F & string]: Simplify<{ readonly type: K } & InferFields<F[K]>> }[keyof F & string]> {
-  const lists = new Map<unknown, FieldList>();
+  const checks = new Map<unknown, Check>();
   for (const [type, fields] of Object.entries(fieldsOf)) {
     requireTypes(fields, `${name}.${type}`);
-    lists.set(type, listFields(fields, 'type'));
+    checks.set(type, objectCheck(fields, 'type'));
   }
   return {
     name,
     types: new Set(Object.keys(fieldsOf)),
     check(message) {
       const type = (message as { type?: unknown } | null)?.type;
-      const list = lists.get(type);
-      return list === undefined ? unknownType(name, type) : checkFields(list, message, `${name}.${String(type)}`);
+      const check = checks.get(type);
+      if (check === undefined) return unknownType(name, type);
+      const fault = check(message, '');
+      return fault === undefined ? undefined : `${name}.${String(type)}${fault}`;
     },
   };
 }
