@@ -15,7 +15,8 @@ export function listHead(length: number): Uint8Array {
   return Uint8Array.of(0xdd, length >>> 24, length >>> 16, length >>> 8, length);
 }
 
-/** `bin 32`: the head of 65,536 bytes or more. */
+/** `bin 16` or `bin 32`: the head of 256 bytes or more. */
 export function largeBytesHead(length: number): Uint8Array {
+  if (length < 0x1_0000) return Uint8Array.of(0xc5, length >>> 8, length);
   return Uint8Array.of(0xc6, length >>> 24, length >>> 16, length >>> 8, length);
 }

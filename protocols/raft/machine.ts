@@ -33,8 +33,11 @@ export interface StateMachine<State> {
 export interface ImageInParts<State> {
   /** What `toImage` gives now, but that one list among its own fields, of `length` items, is left empty. */
   begin(state: State): { readonly image: PlainObject; readonly list: string; readonly length: number };
-  /** The next items of that list, about `most`, as they were when it was begun; none where all were read. */
-  next(state: State, most: number): readonly Plain[];
+  /**
+   * The next items of that list, about `most`, as they were when it was begun; none where all were read. They may come
+   * `encoded`, as a list in MessagePack whose bytes nobody changes.
+   */
+  next(state: State, most: number): readonly Plain[] | { readonly encoded: Uint8Array; readonly length: number };
   /** All were read, or nobody wants the rest. */
   end(state: State): void;
 }

@@ -4,6 +4,7 @@ import type { ImageInParts, StateMachine } from '../raft/index.js';
 import {
   applyCommand,
   checkpointLeases,
+  countEntries,
   emptyStore,
   freezeEntries,
   imageOfStore,
@@ -13,6 +14,7 @@ import {
   packEntry,
   packOutcome,
   readFrozen,
+  readFrozenPage,
   readStore,
   storeOfImage,
   thawEntries,
@@ -92,11 +94,12 @@ export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMach
 const storeInParts: ImageInParts<Store> = Object.freeze({
   begin(store: Store) {
     freezeEntries(store);
-    return { image: imageWithoutEntries(store), list: 'entries', length: store.entries.size };
+    return { image: imageWithoutEntries(store), list: 'entries', length: countEntries(store) };
   },
   next(store: Store, most: number) {
-    const entries = readFrozen(store, most);
-    return store.frozen?.mayPack === true ? entries.map(packEntry) : entries;
+    if (store.frozen?.mayPack !== true) return readFrozen(store, most);
+    const page = readFrozenPage(store);
+    return page === undefined ? [] : { encoded: page.bytes, length: page.keyHashes.length };
   },
   end: thawEntries,
 });

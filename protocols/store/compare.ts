@@ -1,16 +1,17 @@
 import type { Plain } from '../../runtime/data.js';
 import type { Compare, KeyValue } from '../coordinator/index.js';
+import { entriesWithin, entryOf } from './entries.js';
 import { comparePlain, plainEqual } from './plain-value.js';
-import { keysWithin, type Span } from './sorted-keys.js';
+import type { Span } from './sorted-keys.js';
 import type { Store } from './store.js';
 
 /** Whether a comparison holds now; over a range, whether it holds for each key there, or for a missing one where there is none. */
 export function compareHolds(store: Store, compare: Compare): boolean {
   const span = spanOfCompare(compare);
-  if (span === undefined) return entryMeets(store.entries.get(compare.key), compare);
-  const keys = keysWithin(store.keys, span);
-  if (keys.length === 0) return entryMeets(undefined, compare);
-  return keys.every((key) => entryMeets(store.entries.get(key), compare));
+  if (span === undefined) return entryMeets(entryOf(store, compare.key), compare);
+  const entries = entriesWithin(store, span);
+  if (entries.length === 0) return entryMeets(undefined, compare);
+  return entries.every((entry) => entryMeets(entry, compare));
 }
 
 export function spanOfCompare({ key, end, prefix }: Compare): Span | undefined {

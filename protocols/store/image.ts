@@ -1,10 +1,12 @@
 import type { KeyValue } from '../coordinator/index.js';
 import type { Outcome } from './command.js';
+import { entriesWithin } from './entries.js';
 import { firstKeptRevision } from './history.js';
 import type { StoreLimits } from './limits.js';
 import { unpackEntry, type PackedEntry } from './packing/packed-entry.js';
-import { digestHex, digestPlain, newDigest } from './plain-value.js';
-import { appendKey, keysWithin } from './sorted-keys.js';
+import { addPage, encodePage, PAGE_BYTES, PAGE_ENTRIES } from './pages.js';
+import { digestHex, digestPlain, newDigest, plainSizeBytes } from './plain-value.js';
+import { appendKey } from './sorted-keys.js';
 import { emptyStore, type Change, type PastVersion, type Store } from './store.js';
 import { indexPast, supersede } from './versions.js';
 
@@ -30,8 +32,7 @@ export type StoreImage = {
 };
 
 export function imageOfStore(store: Store): StoreImage {
-  const entries = keysWithin(store.keys, { prefix: '' }).map((key) => store.entries.get(key) as KeyValue);
-  return imageWith(store, entries);
+  return imageWith(store, entriesWithin(store, { prefix: '' }));
 }
 
 /** The image but for its entries, which are read part by part (`readFrozen`): there may be millions. */
@@ -66,12 +67,7 @@ export function storeOfImage(image: StoreImage, entries: Iterable<KeyValue | Pac
   for (const { leaseId, ttlMs, remainingMs } of image.leases) {
     store.leases.set(leaseId, { ttlMs, remainingMs, keys: new Set() });
   }
-  for (const item of entries) {
-    const entry = unpackEntry(item);
-    store.entries.set(entry.key, entry);
-    appendKey(store.keys, entry.key);
-    if (entry.leaseId !== '') store.leases.get(entry.leaseId)?.keys.add(entry.key);
-  }
+  restoreEntries(store, entries);
   store.history = [...image.history];
   store.historyEvents = image.history.reduce((sum, change) => sum + change.events.length, 0);
   restorePast(store, image.past);
@@ -80,6 +76,26 @@ export function storeOfImage(image: StoreImage, entries: Iterable<KeyValue | Pac
     store.requests.clients.set(client, { forgotten, results: known });
   }
   return store;
+}
+
+/** What comes packed goes into pages. */
+function restoreEntries(store: Store, items: Iterable<KeyValue | PackedEntry>): void {
+  const unsealed: KeyValue[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    const entry = unpackEntry(item);
+    if (entry.leaseId !== '') store.leases.get(entry.leaseId)?.keys.add(entry.key);
+    unsealed.push(entry);
+    if (!Array.isArray(item)) continue;
+    bytes += plainSizeBytes(entry.value);
+    if (unsealed.length < PAGE_ENTRIES && bytes < PAGE_BYTES) continue;
+    addPage(store, encodePage(unsealed.splice(0)));
+    bytes = 0;
+  }
+  for (const entry of unsealed) {
+    store.entries.set(entry.key, entry);
+    appendKey(store.keys, entry.key);
+  }
 }
 
 /** In key order. At most one of each key: what is older still is compacted. */

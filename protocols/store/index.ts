@@ -12,7 +12,7 @@ export {
   type LeaseTimes,
 } from './deadlines.js';
 export { changeIndexFrom, compactChanges, recordChange } from './history.js';
-export { freezeEntries, readFrozen, thawEntries } from './frozen-entries.js';
+export { freezeEntries, readFrozen, readFrozenPage, thawEntries } from './frozen-entries.js';
 export { imageOfStore, imageWithoutEntries, stateHash, storeOfImage, type StoreImage } from './image.js';
 export { fingerprintOf, plainEqual, plainSizeBytes } from './plain-value.js';
 export { checkpointLeases, type LeaseCheckpoint, type StoreEntry } from './leases.js';
@@ -45,7 +45,8 @@ export {
 export { addKey, emptyKeys, isWithin, keysWithin, removeKey, type SortedKeys, type Span } from './sorted-keys.js';
 export { versionBefore } from './versions.js';
 export { boundsInto, compareOutOf, eventsOutOf, operationsInto, resultsOutOf, transactionInto } from './namespace.js';
-export { mayPack, packEntry, type PackedEntry } from './packing/packed-entry.js';
+export { countEntries, mayPack } from './entries.js';
+export { packEntry, type PackedEntry } from './packing/packed-entry.js';
 export { packOutcome, unpackOutcome, type PackedOutcome } from './packing/packed-outcome.js';
 export { packedText } from './packing/packed-text.js';
 export { packTransaction, unpackTransaction, type PackedTransaction } from './packing/packed-transaction.js';

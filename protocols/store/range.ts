@@ -1,8 +1,9 @@
 import { assert } from '../../runtime/assert.js';
 import type { KeyValue, Operation, OperationResult, Sort } from '../coordinator/index.js';
 import { failed, type Outcome } from './command.js';
+import { countEntriesWithin, entriesWithin, entriesWithNewest, entryOf } from './entries.js';
 import { comparePlain } from './plain-value.js';
-import { countWithin, keysWithin, type Span } from './sorted-keys.js';
+import type { Span } from './sorted-keys.js';
 import type { Store } from './store.js';
 import { entriesAt, versionAt } from './versions.js';
 
@@ -13,7 +14,7 @@ type Range = Extract<Operation, { kind: 'range' }>;
 export function readOne(store: Store, operation: ReadOperation): OperationResult {
   if (operation.kind === 'get') {
     const { key, revision = 0, keysOnly } = operation;
-    const found = revision === 0 ? store.entries.get(key) : versionAt(store, key, revision);
+    const found = revision === 0 ? entryOf(store, key) : versionAt(store, key, revision);
     return { kind: 'get', found: found === undefined ? null : keysOnly === true ? withoutValue(found) : found };
   }
   const isPlain = operation.sort === undefined && !isFiltered(operation) && (operation.revision ?? 0) === 0;
@@ -35,12 +36,12 @@ function isFiltered(range: Range): boolean {
 function readPresent(store: Store, range: Range): OperationResult {
   const span = spanOf(range);
   const { limit } = range;
-  const counted = isCounted(range) ? { count: countWithin(store.keys, span) } : {};
+  const counted = isCounted(range) ? { count: countEntriesWithin(store, span) } : {};
   if (range.countOnly === true) return { kind: 'range', found: [], more: false, ...counted };
-  const keys = keysWithin(store.keys, span, limit === 0 ? 0 : limit + 1);
-  const more = limit > 0 && keys.length > limit;
-  if (more) keys.length = limit;
-  return { kind: 'range', found: keys.map((key) => shown(range, entryOf(store, key))), more, ...counted };
+  const found = entriesWithin(store, span, limit === 0 ? 0 : limit + 1);
+  const more = limit > 0 && found.length > limit;
+  if (more) found.length = limit;
+  return { kind: 'range', found: found.map((entry) => shown(range, entry)), more, ...counted };
 }
 
 function isCounted(range: Range): boolean {
@@ -55,18 +56,10 @@ function withoutValue(entry: KeyValue): KeyValue {
   return { ...entry, value: null };
 }
 
-function entryOf(store: Store, key: string): KeyValue {
-  const entry = store.entries.get(key);
-  assert(entry !== undefined, 'every key in order has its entry');
-  return entry;
-}
-
 /** As etcd does it: all of the range at its revision, then the filters, then the order, and last the limit. */
 function readSelected(store: Store, range: Range): OperationResult {
-  const { limit, sort, revision = 0 } = range;
-  const span = spanOf(range);
-  const all =
-    revision === 0 ? keysWithin(store.keys, span).map((key) => entryOf(store, key)) : entriesAt(store, span, revision);
+  const { limit, sort } = range;
+  const all = contendersOf(store, range);
   const counted = isCounted(range) ? { count: all.length } : {};
   if (range.countOnly === true) return { kind: 'range', found: [], more: false, ...counted };
   const passing = isFiltered(range) ? all.filter((entry) => passes(range, entry)) : all;
@@ -74,6 +67,17 @@ function readSelected(store: Store, range: Range): OperationResult {
   const more = limit > 0 && chosen.length > limit;
   if (more) chosen.length = limit;
   return { kind: 'range', found: chosen.map((entry) => shown(range, entry)), more, ...counted };
+}
+
+/** The whole range, but where a list asks for its next page, newest first. */
+function contendersOf(store: Store, range: Range): KeyValue[] {
+  const { maxCreateRevision = 0, ...unbounded } = range;
+  const { limit, sort, revision = 0 } = range;
+  const span = spanOf(range);
+  if (revision !== 0) return entriesAt(store, span, revision);
+  const isOfNewest = sort?.by === 'create' && sort.order === 'descending' && limit > 0;
+  if (!isOfNewest || isCounted(range) || isFiltered(unbounded)) return entriesWithin(store, span);
+  return entriesWithNewest(store, span, limit + 1, maxCreateRevision === 0 ? Infinity : maxCreateRevision);
 }
 
 function passes(range: Range, { modRevision, createRevision }: KeyValue): boolean {

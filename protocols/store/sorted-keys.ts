@@ -100,7 +100,7 @@ export function hasPrefix(key: string, prefix: string): boolean {
 }
 
 /** The least that a key of the span can be. */
-function leastOf({ prefix, from }: Span): string {
+export function leastOf({ prefix, from }: Span): string {
   return from !== undefined && from > prefix ? from : prefix;
 }
 

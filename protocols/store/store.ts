@@ -18,9 +18,14 @@ export interface Store {
   revision: number;
   /** What was before this revision is gone: its events, and the states in between. 0: nothing is. */
   compactedRevision: number;
+  /** Those of `entries`. */
   readonly keys: SortedKeys;
-  /** Entries are never changed in place: events and answers share them. */
+  /** The entries that are in no page. They are never changed in place: events and answers share them. */
   readonly entries: Map<string, KeyValue>;
+  /** In key order; no two overlap. `entries.ts` reads them and `entries` as one. */
+  readonly pages: Page[];
+  /** Entries in all pages together. */
+  pagedCount: number;
   /** Superseded versions by key, oldest first; no list is empty. */
   readonly past: Map<string, PastVersion[]>;
   /** The keys of `past` that are not there now. */
@@ -36,6 +41,18 @@ export interface Store {
   readonly requests: Requests;
   /** Not part of what the store holds: where its entries are being read as of an earlier moment. */
   frozen: FrozenEntries | undefined;
+}
+
+/** Neighbouring entries as the bytes that a snapshot has of them. Newer keys may lie between them, outside the page. */
+export interface Page {
+  readonly firstKey: string;
+  readonly lastKey: string;
+  /** An encoded list of packed entries, in key order. */
+  readonly bytes: Uint8Array;
+  /** One for each entry: they tell without decoding that a key is not here. */
+  readonly keyHashes: Int32Array;
+  readonly minCreateRevision: number;
+  readonly maxCreateRevision: number;
 }
 
 /**
@@ -99,6 +116,8 @@ export function emptyStore(limits: Partial<StoreLimits> = {}): Store {
     compactedRevision: 0,
     keys: emptyKeys(),
     entries: new Map(),
+    pages: [],
+    pagedCount: 0,
     past: new Map(),
     pastKeys: emptyKeys(),
     superseded: [],

@@ -2,10 +2,11 @@ import { assert } from '../../runtime/assert.js';
 import type { KeyValue, NestedTransaction, Operation, OperationResult, WatchEvent } from '../coordinator/index.js';
 import { failed, type Outcome, type Transaction } from './command.js';
 import { compareHolds } from './compare.js';
+import { entriesWithin, entryOf } from './entries.js';
 import { noteBeforeChange } from './frozen-entries.js';
 import { commitEvents } from './history.js';
 import { findRevisionFault, readOne, spanOf } from './range.js';
-import { addKey, keysWithin, removeKey } from './sorted-keys.js';
+import { addKey, removeKey } from './sorted-keys.js';
 import type { Store } from './store.js';
 import { noteCreated, supersede } from './versions.js';
 
@@ -70,7 +71,7 @@ function findPutFailure(store: Store, { key, leaseId, ignoreValue, ignoreLease }
     return failed('lease-not-found', `leaseId: there is no lease "${leaseId}"; it has ended or never was`);
   }
   const keeps = ignoreValue === true ? 'value' : ignoreLease === true ? 'lease' : undefined;
-  if (keeps === undefined || store.entries.has(key)) return undefined;
+  if (keeps === undefined || entryOf(store, key) !== undefined) return undefined;
   return failed('key-not-found', `key: "${key}" is not there, and has no ${keeps} to keep; put it with one`);
 }
 
@@ -104,7 +105,7 @@ function carryOut(
 
 function putKey(store: Store, put: Put, revision: number, events: WatchEvent[]): OperationResult {
   const { key } = put;
-  const before = store.entries.get(key);
+  const before = entryOf(store, key);
   noteBeforeChange(store, key, before);
   if (before === undefined) {
     addKey(store.keys, key);
@@ -130,9 +131,9 @@ function putKey(store: Store, put: Put, revision: number, events: WatchEvent[]):
 }
 
 function deleteKeys(store: Store, operation: Delete, revision: number, events: WatchEvent[]): OperationResult {
-  const keys = operation.kind === 'delete' ? [operation.key] : keysWithin(store.keys, spanOf(operation));
+  const named = operation.kind === 'delete' ? [operation] : entriesWithin(store, spanOf(operation));
   const previous: KeyValue[] = [];
-  for (const key of keys) {
+  for (const { key } of named) {
     const before = deleteKey(store, key, revision, events);
     if (before !== undefined) previous.push(before);
   }
@@ -142,7 +143,7 @@ function deleteKeys(store: Store, operation: Delete, revision: number, events: W
 
 /** Deletes a key, and answers with what it was. */
 export function deleteKey(store: Store, key: string, revision: number, events: WatchEvent[]): KeyValue | undefined {
-  const before = store.entries.get(key);
+  const before = entryOf(store, key);
   if (before === undefined) return undefined;
   noteBeforeChange(store, key, before);
   detach(store, before);

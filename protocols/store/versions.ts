@@ -1,4 +1,5 @@
 import type { KeyValue, WatchEvent } from '../coordinator/index.js';
+import { entriesWithin, entryOf } from './entries.js';
 import { addKey, keysWithin, removeKey, type Span } from './sorted-keys.js';
 import type { Change, PastVersion, Store } from './store.js';
 
@@ -8,14 +9,15 @@ export function supersede(store: Store, entry: KeyValue, until: number): void {
 }
 
 /** Files by key what was superseded since the past was last asked for. Most stores are never asked, and save that. */
-export function indexPast({ superseded, past, pastKeys, entries }: Store): void {
+export function indexPast(store: Store): void {
+  const { superseded, past, pastKeys } = store;
   if (superseded.length === 0) return;
   for (const version of superseded.splice(0)) {
     const { key } = version.entry;
     const known = past.get(key);
     if (known === undefined) past.set(key, [version]);
     else known.push(version);
-    if (!entries.has(key)) addKey(pastKeys, key);
+    if (entryOf(store, key) === undefined) addKey(pastKeys, key);
   }
 }
 
@@ -26,7 +28,10 @@ export function noteCreated(store: Store, key: string): void {
 
 /** What a key was at a revision that is not compacted. */
 export function versionAt(store: Store, key: string, revision: number): KeyValue | undefined {
-  const present = store.entries.get(key);
+  return versionOf(store, key, entryOf(store, key), revision);
+}
+
+function versionOf(store: Store, key: string, present: KeyValue | undefined, revision: number): KeyValue | undefined {
   if (present !== undefined && present.modRevision <= revision) return present;
   indexPast(store);
   const version = endingAfter(store.past.get(key) ?? [], revision);
@@ -48,17 +53,17 @@ function endingAfter(versions: readonly PastVersion[], revision: number): PastVe
 /** The entries of a span as they were at a revision that is not compacted, in key order. */
 export function entriesAt(store: Store, span: Span, revision: number): KeyValue[] {
   indexPast(store);
-  const present = keysWithin(store.keys, span);
+  const present = entriesWithin(store, span);
   const past = keysWithin(store.pastKeys, span);
   const found: KeyValue[] = [];
   let next = 0;
-  const take = (key: string): void => {
-    const entry = versionAt(store, key, revision);
+  const take = (key: string, now?: KeyValue): void => {
+    const entry = versionOf(store, key, now, revision);
     if (entry !== undefined) found.push(entry);
   };
-  for (const key of present) {
-    for (; next < past.length && (past[next] as string) < key; next++) take(past[next] as string);
-    take(key);
+  for (const now of present) {
+    for (; next < past.length && (past[next] as string) < now.key; next++) take(past[next] as string);
+    take(now.key, now);
   }
   for (; next < past.length; next++) take(past[next] as string);
   return found;

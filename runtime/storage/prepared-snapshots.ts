@@ -8,7 +8,7 @@ import { snapshotName } from './file-names.js';
 import type { PreparedState } from './prepared-state.js';
 import type { RecordCodec } from './record-codec.js';
 import { putRecordHeader, putUint32, RECORD_HEADER_BYTES, ZERO_SECTORS_UNKNOWN } from './record-header.js';
-import { payloadInPieces } from './snapshot-payload.js';
+import { inPartsOf, payloadInPieces } from './snapshot-payload.js';
 
 /** What is handed to the disk at once: the node does other things between two of them. */
 const PART_BYTES = 262_144;
@@ -100,17 +100,14 @@ function* writeInParts(
   let crc = putRecordHeader(head, at, { lsn, durableLsn: lsn - 1, zeroSectors: ZERO_SECTORS_UNKNOWN, length });
   yield* append(file, head);
   let unsyncedBytes = 0;
-  for (const piece of pieces) {
-    for (let from = 0; from < piece.length; from += PART_BYTES) {
-      if (!isWanted()) return;
-      const part = piece.subarray(from, from + PART_BYTES);
-      crc = crc32c(part, 0, part.length, crc);
-      yield* append(file, part);
-      unsyncedBytes += part.length;
-      if (unsyncedBytes < SYNC_EVERY_BYTES) continue;
-      yield* sync(file);
-      unsyncedBytes = 0;
-    }
+  for (const part of inPartsOf(PART_BYTES, pieces)) {
+    if (!isWanted()) return;
+    crc = crc32c(part, 0, part.length, crc);
+    yield* append(file, part);
+    unsyncedBytes += part.length;
+    if (unsyncedBytes < SYNC_EVERY_BYTES) continue;
+    yield* sync(file);
+    unsyncedBytes = 0;
   }
   const end = new Uint8Array(4);
   putUint32(end, 0, crc);

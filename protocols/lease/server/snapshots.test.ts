@@ -41,7 +41,7 @@ describe('a snapshot beside the work', () => {
     expectToSurviveCrash(node);
     const { log, snapshot } = durableOf(node).get('lease-store')!;
     const pages = (snapshot as ServerSnapshot | undefined)?.pages?.length;
-    expect([pages, log.entries.length]).toEqual(state === 'ready' ? [3, 10] : [undefined, 90]);
+    expect([pages, log.entries.length]).toEqual(state === 'ready' ? [10, 10] : [undefined, 90]);
     expect(serverOf(node).taking).toBeUndefined();
   });
 

@@ -1,15 +1,12 @@
 import type { Context } from '../../../runtime/context.js';
-import { RecordCodec } from '../../../runtime/storage/record-codec.js';
 import {
+  countEntries,
   freezeEntries,
   imageOfStore,
   imageWithoutEntries,
   mayPack,
-  packEntry,
-  plainSizeBytes,
-  readFrozen,
+  readFrozenPage,
   thawEntries,
-  type PackedEntry,
   type Store,
 } from '../../store/index.js';
 import type { StoreObservation } from '../observations.js';
@@ -21,8 +18,7 @@ import type { ServerSnapshot } from './stored.js';
 const LARGE_ENTRIES = 10_000;
 const LOG_BYTES_PER_ENTRY = 100;
 
-const PAGE_BYTES = 512 * 1024;
-const READ_AT_ONCE = 32;
+const STEP_BYTES = 256 * 1024;
 /** Between two steps, so that the store has time for its clients. */
 const PAUSE_MS = 5;
 
@@ -49,7 +45,7 @@ export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseSer
 }
 
 function isLong({ logged, loggedBytes, options, store }: LeaseServer): boolean {
-  const { size } = store.entries;
+  const size = countEntries(store);
   const isWorthwhile = size < LARGE_ENTRIES || loggedBytes >= size * LOG_BYTES_PER_ENTRY;
   return logged >= options.snapshotEvery && isWorthwhile;
 }
@@ -60,9 +56,7 @@ export function continueSnapshot(context: Context<ServerMessage>, server: LeaseS
   if (taking === undefined) return;
   const { snapshot, lastLsn } = taking;
   if (store.frozen !== undefined) {
-    const entries = nextPage(store);
-    if (entries.length > 0) snapshot.pages.push(new RecordCodec().encodePlain(entries));
-    else {
+    if (addPages(store, snapshot.pages)) {
       thawEntries(store);
       context.storage.prepareSnapshot(snapshot);
     }
@@ -75,15 +69,15 @@ export function continueSnapshot(context: Context<ServerMessage>, server: LeaseS
   if (progress === 'ready') replaceLog(context, snapshot);
 }
 
-function nextPage(store: Store): readonly PackedEntry[] {
-  const page: PackedEntry[] = [];
-  for (let bytes = 0; bytes < PAGE_BYTES;) {
-    const entries = readFrozen(store, READ_AT_ONCE).map(packEntry);
-    if (entries.length === 0) break;
-    for (const entry of entries) page.push(entry);
-    bytes += plainSizeBytes(entries);
+/** Answers whether those were the last. */
+function addPages(store: Store, pages: Uint8Array[]): boolean {
+  for (let bytes = 0; bytes < STEP_BYTES;) {
+    const page = readFrozenPage(store);
+    if (page === undefined) return true;
+    pages.push(page.bytes);
+    bytes += page.bytes.length;
   }
-  return page;
+  return false;
 }
 
 function goOnSoon(context: Context<ServerMessage>): void {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/data.js';
+import { RecordCodec } from '../../../runtime/storage/record-codec.js';
 import { CLUSTER_VERSION_KEY, PACKING_VERSION } from '../../coordinator/index.js';
 import { replicatedStore } from '../../replicated-store/index.js';
 import { imageOfStore } from '../../store/index.js';
@@ -29,5 +30,6 @@ it.each([
   expect(imageOfStore(machine.ofImage!(image))).toEqual(imageOfStore(member.store));
   machine.inParts!.begin(member.store);
   write(`${CLUSTER_VERSION_KEY}/later`, 1);
-  expect(machine.inParts!.next(member.store, 10)).toEqual(image.entries);
+  const items = machine.inParts!.next(member.store, 10);
+  expect('encoded' in items ? new RecordCodec().decodePlain(items.encoded) : items).toEqual(image.entries);
 });

@@ -53,7 +53,7 @@ it('makes the very bytes that the whole makes at once, while other commands are 
           steps += 1;
         }
         machine.inParts!.end(store);
-        expect(Buffer.concat(writing.pieces).equals(whole)).toBe(true);
+        expect(Buffer.concat(writing.pieces.flat()).equals(whole)).toBe(true);
         expect(writing.size).toBe(whole.length);
       },
     ),
@@ -66,5 +66,5 @@ it('keeps its steps short where a list of heavy items follows one of light ones'
   const heavy = Array.from({ length: 100 }, () => 'x'.repeat(30_000));
   const writing = beginImage({ entries: [] }, { name: 'entries', length: 0 }, { light, heavy });
   while (!continueImage(writing, machine, emptyStore(), 100_000));
-  expect(Math.max(...writing.pieces.map(({ length }) => length))).toBeLessThan(131_000);
+  expect(Math.max(...writing.pieces.map((step) => Buffer.concat(step).length))).toBeLessThan(131_000);
 });

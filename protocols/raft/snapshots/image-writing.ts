@@ -2,7 +2,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Plain, PlainObject } from '../../../runtime/data.js';
 import { listHead, objectHead } from '../../../runtime/message-pack-heads.js';
 import { RecordCodec } from '../../../runtime/storage/record-codec.js';
-import type { AnyStateMachine } from '../machine.js';
+import type { AnyStateMachine, ImageInParts } from '../machine.js';
 
 /** What is still to be encoded, in order. `read`: items that the machine gives when they are due. */
 type ImagePart =
@@ -18,7 +18,8 @@ type ImagePart =
 export interface ImageWriting {
   /** The next one last. */
   readonly parts: ImagePart[];
-  readonly pieces: Uint8Array[];
+  /** Those of each step. They may be bytes that the machine holds anyway, so they are not copied yet. */
+  readonly pieces: (readonly Uint8Array[])[];
   /** Bytes of all pieces. */
   size: number;
 }
@@ -83,7 +84,7 @@ function addObjectHead(parts: ImagePart[], object: PlainObject): void {
 /** Items that are encoded together at most; more where they are small, so that a step does not go far beyond its bytes. */
 const ITEMS_MAX = 64;
 
-/** Encodes about `stepBytes` more, as one piece. Answers whether all is done. */
+/** Encodes about `stepBytes` more. Answers whether all is done. */
 export function continueImage(
   writing: ImageWriting,
   machine: AnyStateMachine,
@@ -105,7 +106,7 @@ export function continueImage(
     const fitting = next.isWhole ? 1 : Math.floor(((stepBytes - bytes) * next.items) / next.bytes.length);
     most = Math.max(1, Math.min(fitting, 2 * most, ITEMS_MAX));
   }
-  writing.pieces.push(concatenated(encoded, bytes));
+  writing.pieces.push(encoded);
   writing.size += bytes;
   return writing.parts.length === 0;
 }
@@ -137,16 +138,7 @@ function encodeNext(
 }
 
 /** Items as they stand in a list, without its head. */
-function encodeItems(codec: RecordCodec, items: readonly Plain[]): Uint8Array {
-  return codec.encodePlain(items).subarray(listHead(items.length).length);
-}
-
-export function concatenated(parts: readonly Uint8Array[], length: number): Uint8Array {
-  const whole = new Uint8Array(length);
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
+function encodeItems(codec: RecordCodec, items: ReturnType<ImageInParts<unknown>['next']>): Uint8Array {
+  const list = 'encoded' in items ? items.encoded : codec.encodePlain(items);
+  return list.subarray(listHead(items.length).length);
 }

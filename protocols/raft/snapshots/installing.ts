@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../runtime/address.js';
 import { assert } from '../../../runtime/assert.js';
+import { concatenated } from '../../../runtime/storage/snapshot-payload.js';
 import { followConfiguration, replaceConfigurations } from '../configuration/active.js';
 import { countingMark } from '../identity/identity.js';
 import { follow, isEcho, observeTerm } from '../election/roles.js';
@@ -11,7 +12,6 @@ import { answerAppliedReads } from '../reads/reads.js';
 import { commitUpTo } from '../replication/commit.js';
 import { memberAddress, sendingMember, type RaftTurn } from '../state.js';
 import { tellRestored } from '../status.js';
-import { concatenated } from './image-writing.js';
 import { saveSnapshot, storedAt } from './log-replacement.js';
 import { isIntact, replicaOf } from './snapshot.js';
 import { abandonTaking } from './taking.js';

@@ -15,7 +15,7 @@ const PAUSE_PER_STEP = 2;
 const DISK_PAUSE_MS = 20;
 
 /** To put together is so much quicker than to encode. */
-const JOINED_PIECES = 8;
+const JOINED_STEPS = 8;
 
 export function beginTaking(turn: RaftTurn, head: SnapshotTaking['head']): void {
   const { context, state, machine } = turn;
@@ -76,7 +76,7 @@ function beginJoining(size: number): NonNullable<SnapshotTaking['joining']> {
 /** Answers whether that was all. */
 function joinPieces({ pieces }: ImageWriting, joining: NonNullable<SnapshotTaking['joining']>): boolean {
   const digest = Digest.resumed(joining.lanes);
-  for (const piece of pieces.splice(0, JOINED_PIECES)) {
+  for (const piece of pieces.splice(0, JOINED_STEPS).flat()) {
     joining.image.set(piece, joining.at);
     joining.at += piece.length;
     digest.octets(piece);

@@ -1,6 +1,5 @@
 import type { Plain } from '../../../runtime/data.js';
-import { CLUSTER_VERSION_KEY, clusterVersionOf, PACKING_VERSION, type KeyValue } from '../../coordinator/index.js';
-import type { Store } from '../store.js';
+import type { KeyValue } from '../../coordinator/index.js';
 
 /** An entry in a snapshot, without the names of its fields. Most were put once and have no lease, and end early. */
 export type PackedEntry = [
@@ -22,9 +21,4 @@ export function unpackEntry(entry: PackedEntry | KeyValue): KeyValue {
   if (!Array.isArray(entry)) return entry;
   const [key, value, createRevision, modRevision = createRevision, version = 1, leaseId = ''] = entry;
   return { key, value, createRevision, modRevision, version, leaseId };
-}
-
-/** Whether the store says that every node of its cluster reads what is packed. */
-export function mayPack({ entries }: Store): boolean {
-  return clusterVersionOf(entries.get(CLUSTER_VERSION_KEY)?.value ?? null) >= PACKING_VERSION;
 }

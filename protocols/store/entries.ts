@@ -1,0 +1,79 @@
+import { assert } from '../../runtime/assert.js';
+import { CLUSTER_VERSION_KEY, clusterVersionOf, PACKING_VERSION, type KeyValue } from '../coordinator/index.js';
+import { decodePage, isAllWithin, openPage, pagesWithin, pageWith } from './pages.js';
+import { countWithin, isWithin, keysWithin, type Span } from './sorted-keys.js';
+import type { Page, Store } from './store.js';
+
+/* The present entries of a store, whether they lie in pages or not. */
+
+/** Afterwards the entry is in no page, so that it can be changed. */
+export function entryOf(store: Store, key: string): KeyValue | undefined {
+  const entry = store.entries.get(key);
+  if (entry !== undefined || store.pagedCount === 0) return entry;
+  const page = pageWith(store, key);
+  if (page === undefined) return undefined;
+  openPage(store, page);
+  return store.entries.get(key);
+}
+
+/**
+ * The first `limit` entries of a span, 0 being all, in key order. Pages stay sealed, so that a walk through everything
+ * leaves nothing behind.
+ */
+export function entriesWithin(
+  store: Store,
+  span: Span,
+  limit = 0,
+  pages: Iterable<Page> = pagesWithin(store, span),
+): KeyValue[] {
+  const found = keysWithin(store.keys, span, limit).map((key) => {
+    const entry = store.entries.get(key);
+    assert(entry !== undefined, 'every key in order has its entry');
+    return entry;
+  });
+  const most = limit === 0 ? Infinity : limit;
+  const unpaged = found.length;
+  const lastWanted = unpaged === most ? found.at(-1)?.key : undefined;
+  for (const page of pages) {
+    if (found.length - unpaged >= most || (lastWanted !== undefined && page.firstKey > lastWanted)) break;
+    found.push(...partOf(page, span));
+  }
+  return found.length === unpaged ? found : found.sort(byKey).slice(0, most);
+}
+
+export function countEntriesWithin(store: Store, span: Span): number {
+  let count = countWithin(store.keys, span);
+  for (const page of pagesWithin(store, span)) {
+    count += isAllWithin(span, page) ? page.keyHashes.length : partOf(page, span).length;
+  }
+  return count;
+}
+
+export function countEntries({ entries, pagedCount }: Store): number {
+  return entries.size + pagedCount;
+}
+
+/** Entries of a span, in key order, among which are the `count` that were created last, up to a revision. */
+export function entriesWithNewest(store: Store, span: Span, count: number, upToRevision: number): KeyValue[] {
+  const pages = [...pagesWithin(store, span)].filter((page) => page.minCreateRevision <= upToRevision);
+  const whole = pages.filter((page) => page.maxCreateRevision <= upToRevision && isAllWithin(span, page));
+  whole.sort((left, right) => right.minCreateRevision - left.minCreateRevision);
+  let missing = count;
+  const fromRevision = whole.find((page) => (missing -= page.keyHashes.length) <= 0)?.minCreateRevision ?? 0;
+  const contenders = pages.filter((page) => page.maxCreateRevision >= fromRevision);
+  return entriesWithin(store, span, 0, contenders);
+}
+
+/** Whether the store says that every node of its cluster reads what is packed. */
+export function mayPack(store: Store): boolean {
+  return clusterVersionOf(entryOf(store, CLUSTER_VERSION_KEY)?.value ?? null) >= PACKING_VERSION;
+}
+
+function partOf(page: Page, span: Span): KeyValue[] {
+  const entries = decodePage(page);
+  return isAllWithin(span, page) ? entries : entries.filter(({ key }) => isWithin(span, key));
+}
+
+function byKey(left: KeyValue, right: KeyValue): number {
+  return left.key < right.key ? -1 : 1;
+}

@@ -1,0 +1,109 @@
+import { RecordCodec } from '../../runtime/storage/record-codec.js';
+import type { KeyValue } from '../coordinator/index.js';
+import { packEntry, unpackEntry, type PackedEntry } from './packing/packed-entry.js';
+import { plainSizeBytes } from './plain-value.js';
+import { addKey, isWithin, leastOf, removeKey, type Span } from './sorted-keys.js';
+import type { Page, Store } from './store.js';
+
+/*
+ * Most entries of a large store lie untouched from one snapshot to the next. As objects they would keep the garbage
+ * collector busy and be encoded again and again, so the store keeps the bytes of the last snapshot in their place. A
+ * page is opened when one of its keys is used, and only a snapshot seals it again: whatever the pattern of use, that
+ * happens once between two snapshots.
+ */
+
+/** A page is full with so many entries, or with values of this weight. */
+export const PAGE_ENTRIES = 128;
+export const PAGE_BYTES = 128 * 1024;
+/** An emptier one would save less than it costs. */
+const LEAST_FILL = 1 / 8;
+
+export function isWorthAPage(entries: readonly KeyValue[]): boolean {
+  if (entries.length >= LEAST_FILL * PAGE_ENTRIES) return true;
+  return plainSizeBytes(entries) >= LEAST_FILL * PAGE_BYTES;
+}
+
+/** Of at least one entry, in key order. */
+export function encodePage(entries: readonly KeyValue[]): Page {
+  const created = entries.map(({ createRevision }) => createRevision);
+  return {
+    firstKey: entries[0]!.key,
+    lastKey: entries.at(-1)!.key,
+    bytes: new RecordCodec().encodePlain(entries.map(packEntry)),
+    keyHashes: new Int32Array(entries.map(({ key }) => hashOf(key))),
+    minCreateRevision: Math.min(...created),
+    maxCreateRevision: Math.max(...created),
+  };
+}
+
+export function decodePage({ bytes }: Page): KeyValue[] {
+  return (new RecordCodec().decodePlain(bytes) as PackedEntry[]).map(unpackEntry);
+}
+
+/** Adds a page whose entries the store does not have. */
+export function addPage(store: Store, page: Page): void {
+  store.pages.splice(pageIndexFrom(store, page.firstKey), 0, page);
+  store.pagedCount += page.keyHashes.length;
+}
+
+/** Puts a page in the place of its entries. */
+export function sealPage(store: Store, page: Page, entries: readonly KeyValue[]): void {
+  for (const { key } of entries) {
+    store.entries.delete(key);
+    removeKey(store.keys, key);
+  }
+  addPage(store, page);
+}
+
+/** Puts its entries in the place of a page. */
+export function openPage(store: Store, page: Page): void {
+  store.pages.splice(pageIndexFrom(store, page.firstKey), 1);
+  store.pagedCount -= page.keyHashes.length;
+  for (const entry of decodePage(page)) {
+    store.entries.set(entry.key, entry);
+    addKey(store.keys, entry.key);
+  }
+}
+
+/** The first page that has keys from this one on. */
+export function pageFrom(store: Store, key: string): Page | undefined {
+  return store.pages[pageIndexFrom(store, key)];
+}
+
+/** The page that holds a key or, once in many millions, another key of the same hash. */
+export function pageWith(store: Store, key: string): Page | undefined {
+  const page = pageFrom(store, key);
+  return page !== undefined && page.firstKey <= key && page.keyHashes.includes(hashOf(key)) ? page : undefined;
+}
+
+/** The pages that may hold keys of a span, in order. */
+export function* pagesWithin(store: Store, span: Span): Generator<Page> {
+  const least = leastOf(span);
+  for (let index = pageIndexFrom(store, least); index < store.pages.length; index++) {
+    const page = store.pages[index]!;
+    if (page.firstKey >= least && !isWithin(span, page.firstKey)) return;
+    yield page;
+  }
+}
+
+export function isAllWithin(span: Span, { firstKey, lastKey }: Page): boolean {
+  return isWithin(span, firstKey) && isWithin(span, lastKey);
+}
+
+function pageIndexFrom({ pages }: Store, key: string): number {
+  let low = 0;
+  let high = pages.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (pages[middle]!.lastKey < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** FNV-1a. */
+function hashOf(key: string): number {
+  let hash = 0x811c9dc5 | 0;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
+  return hash;
+}
