@@ -8,6 +8,7 @@ const HELP = `Measures what tasks that wait cost those that run, memory, a resta
 
   --pending N,N,...  tasks that wait (10000,100000)
   --held             they are due, and held back by a limit; otherwise they are due in days
+  --queued           the tasks that run have three priorities and ten limits
   --input-bytes N    so much more input each of them has (0)
   --seconds N        how long the speed of others is measured (10)
   --coordinator C    ${COORDINATORS.join(', ')} (raft)
@@ -18,6 +19,7 @@ const { values } = parseArgs({
   options: {
     pending: { type: 'string', default: '10000,100000' },
     held: { type: 'boolean', default: false },
+    queued: { type: 'boolean', default: false },
     'input-bytes': { type: 'string', default: '0' },
     seconds: { type: 'string', default: '10' },
     coordinator: { type: 'string', default: 'raft' },
@@ -62,7 +64,16 @@ function planOfFlags(): Plan {
   const [inputBytes = 0] = wholeNumbers('input-bytes', values['input-bytes'], 0, 400_000);
   const [seconds = 10] = wholeNumbers('seconds', values.seconds, 1, 600);
   const [nodes = 1] = wholeNumbers('nodes', values.nodes, 1, 3);
-  return { coordinator, nodes, pending, waiting: values.held ? 'held' : 'delayed', inputBytes, seconds, inFlight: 50 };
+  return {
+    coordinator,
+    nodes,
+    pending,
+    waiting: values.held ? 'held' : 'delayed',
+    inputBytes,
+    seconds,
+    inFlight: 50,
+    isQueued: values.queued,
+  };
 }
 
 async function main(): Promise<void> {

@@ -12,6 +12,8 @@ export interface Plan {
   readonly inputBytes: number;
   readonly seconds: number;
   readonly inFlight: number;
+  /** Whether the tasks that run have priorities and limits. */
+  readonly isQueued: boolean;
 }
 
 export interface Figures {
@@ -53,16 +55,16 @@ export async function measureBacklog(plan: Plan, tell: (what: string) => void): 
 
 async function measureWork(
   cluster: Cluster,
-  { waiting, inputBytes, inFlight, seconds }: Plan,
+  { waiting, inputBytes, inFlight, isQueued, seconds }: Plan,
   from: number,
   pending: number,
 ): Promise<Pick<Figures, 'tasksPerSecond' | 'loopDelayMs' | 'snapshots' | 'losses'>> {
   const first = cluster.members[0]!;
-  await first.order({ kind: 'run', inFlight, seconds: WARM_UP_SECONDS });
+  await first.order({ kind: 'run', inFlight, isQueued, seconds: WARM_UP_SECONDS });
   const [snapshotsBefore, lossesBefore] = [cluster.count(isSnapshot), cluster.count(isLoss)];
   await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'watch-loop' })));
   await first.order({ kind: 'fill', from, count: pending - from, waiting, inputBytes });
-  const tasksPerSecond = await first.order({ kind: 'run', inFlight, seconds });
+  const tasksPerSecond = await first.order({ kind: 'run', inFlight, isQueued, seconds });
   const delayMs = async (percentile: number): Promise<number> =>
     Math.max(...(await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'loop-delay', percentile })))));
   return {

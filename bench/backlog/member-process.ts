@@ -34,12 +34,13 @@ async function fill({ from, count, waiting, inputBytes }: Extract<Order, { kind:
   }
 }
 
-async function tasksPerSecond(inFlight: number, seconds: number): Promise<number> {
+async function tasksPerSecond({ inFlight, seconds, isQueued }: Extract<Order, { kind: 'run' }>): Promise<number> {
   const untilMs = performance.now() + 1000 * seconds;
   let done = 0;
   const submitOn = async (): Promise<void> => {
     while (performance.now() < untilMs) {
-      await (await now.submit(null)).result();
+      const queue = { priority: 4 + (done % 3), limit: { key: `customer-${done % 10}`, atOnce: inFlight } };
+      await (await now.submit(null, isQueued ? queue : {})).result();
       done += 1;
     }
   };
@@ -68,7 +69,7 @@ async function obey(order: Order): Promise<number> {
       await fill(order);
       return order.count;
     case 'run':
-      return tasksPerSecond(order.inFlight, order.seconds);
+      return tasksPerSecond(order);
     case 'probe':
       return probe();
     case 'watch-loop':

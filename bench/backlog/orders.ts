@@ -12,7 +12,7 @@ export type Order =
       readonly inputBytes: number;
     }
   /** Keeps so many tasks in flight; answers how many it did in a second. */
-  | { readonly kind: 'run'; readonly inFlight: number; readonly seconds: number }
+  | { readonly kind: 'run'; readonly inFlight: number; readonly seconds: number; readonly isQueued: boolean }
   /** Submits a task every moment until one of them has its result; answers how many it submitted. */
   | { readonly kind: 'probe' }
   /** Collects garbage; answers the id of the process. */

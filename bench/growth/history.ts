@@ -1,0 +1,105 @@
+/**
+ * `npm run bench:history -- [--hours 24]`: one member on Raft in the simulator, with the usual limits of its history,
+ * does 100 tasks a second. Ends with 1 where it falls behind, or keeps more than those limits allow.
+ */
+import { parseArgs } from 'node:util';
+import { formatNumber, processOutput, renderTable } from '../../cli/output.js';
+import { schedulerRaftScenario } from '../../props/scenarios/scheduler.js';
+import { factOf } from '../../props/scheduler/index.js';
+import { task } from '../../props/scheduler/users/default-tasks.js';
+import type { RaftState } from '../../protocols/raft/index.js';
+import { countEntriesWithin } from '../../protocols/store/entries.js';
+import type { Store } from '../../protocols/store/index.js';
+import { actor, type Program } from '../../runtime/actor.js';
+import { addressOf } from '../../runtime/address.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { messages, t } from '../../runtime/schema.js';
+import { SCHEDULER_ACTOR, type SchedulerRequest } from '../../scheduler/api/messages.js';
+import { DEFAULT_SCHEDULER_OPTIONS } from '../../scheduler/options.js';
+import { KEYS } from '../../scheduler/store/keys.js';
+import { NEWEST_VERSION } from '../../scheduler/upgrade/versions.js';
+import type { Monitor } from '../../sim/index.js';
+import { RunInProgress } from '../../sim/world/run-in-progress.js';
+import { wholeNumbers } from '../flags.js';
+
+const PER_SECOND = 100;
+const HOUR_MS = 3_600_000;
+const START_MS = 15_000;
+const LOOK_EVERY_MS = 5_000;
+const BRIEF = task('brief', {
+  schedule: { kind: 'now' },
+  simulate: { minDurationMs: 5, maxDurationMs: 5, effect: false },
+});
+/** What is kept, and what ends until the next removal has come to it. */
+const { retentionCount, pruneEveryMs } = DEFAULT_SCHEDULER_OPTIONS;
+const KEPT_MAX = retentionCount + (PER_SECOND * (pruneEveryMs + LOOK_EVERY_MS)) / 1000;
+
+const accepted = {
+  submissionId: t.string,
+  taskId: t.string,
+  executionId: t.string,
+  generation: t.int,
+  isDuplicate: t.bool,
+};
+const submitter = actor(messages('submitter', { second: {}, accepted }), {
+  init: () => ({ submitted: 0 }),
+  start: (context) => context.setTimer('second', START_MS, { type: 'second' }),
+  on: {
+    second(context, state) {
+      const door = addressOf<SchedulerRequest>(context.node, SCHEDULER_ACTOR);
+      for (let n = 0; n < PER_SECOND; n++) {
+        context.send(door, { type: 'submit', submissionId: `s${state.submitted++}`, task: BRIEF });
+      }
+      context.setTimer('second', 1000, { type: 'second' });
+    },
+    accepted: () => undefined,
+  },
+});
+
+function begin(forMs: number, monitor: Monitor): RunInProgress {
+  const { gauge: _, ...usual } = schedulerRaftScenario;
+  const member: Program = (node, params) => [
+    ...usual.programs['member']!(node, params),
+    { name: 'submitter', definition: submitter, params: null },
+  ];
+  const options = { scheduler: { slots: PER_SECOND, auditsExecutions: false }, coordinator: null };
+  const params = { members: ['n1'], options, newestVersion: NEWEST_VERSION };
+  const setup = { nodes: [{ id: 'n1', program: 'member', params, role: 'server' as const }], workload: [] };
+  const scenario = {
+    ...usual,
+    programs: { member },
+    faultMs: forMs,
+    properties: { always: { counted: () => monitor } },
+  };
+  const spec = { seed: 1, setup, plan: { faults: [] } };
+  return RunInProgress.begin(scenario, spec, { maxSteps: 1e12 }, { calendar: createCalendar() });
+}
+
+function liveThrough(run: RunInProgress, fromMs: number): { readonly kept: number; readonly diskBytes: number } {
+  const { actorNode, disk } = run.insideOf(0)!;
+  let kept = 0;
+  for (let ms = LOOK_EVERY_MS; ms <= HOUR_MS; ms += LOOK_EVERY_MS) {
+    run.advance({ atMs: fromMs + ms });
+    const store = (actorNode?.stateOf('raft') as RaftState).replica.machine as Store;
+    kept = Math.max(kept, countEntriesWithin(store, { prefix: KEYS.doneExecutions }));
+  }
+  return { kept, diskBytes: [...disk.snapshotBytes().values()].reduce((sum, { length }) => sum + length, 0) };
+}
+
+const { values } = parseArgs({ options: { hours: { type: 'string', default: '24' } } });
+const [hours = 0] = wholeNumbers('hours', values.hours, 1, 1000);
+const output = processOutput();
+let done = 0;
+const run = begin(START_MS + hours * HOUR_MS, {
+  observe: (record) => void (done += Number(factOf(record, 'attempt-reported') !== undefined)),
+});
+run.advance({ atMs: START_MS });
+const rows = Array.from({ length: hours }, (_, hour) => {
+  done = 0;
+  const { kept, diskBytes } = liveThrough(run, START_MS + hour * HOUR_MS);
+  output.note(`hour ${hour + 1} of ${hours}: ${formatNumber(done)} tasks, at most ${formatNumber(kept)} kept`);
+  if (kept > KEPT_MAX || done < (0.99 * PER_SECOND * HOUR_MS) / 1000) process.exitCode = 1;
+  return [hour + 1, done, kept, Math.round(diskBytes / 1e6)].map((figure) => formatNumber(figure));
+});
+const heads = ['hour', 'tasks done', `most kept, of ${formatNumber(KEPT_MAX)}`, 'MB on disk'];
+output.print(renderTable(output, heads, rows, [...heads.keys()]));
