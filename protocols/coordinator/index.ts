@@ -13,7 +13,7 @@ export {
   type CoordinatorRequest,
   type WatchEvent,
 } from './messages.js';
-export { CLUSTER_VERSION_KEY, clusterVersionOf, PACKING_VERSION } from './cluster-version.js';
+export { CLUSTER_VERSION_KEY, clusterVersionOf, FULLNESS_VERSION, PACKING_VERSION } from './cluster-version.js';
 export {
   compareType,
   coordinatorErrorType,

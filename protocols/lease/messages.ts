@@ -61,7 +61,8 @@ export const storeAnswers = messages('store-answer', {
    * applied everything up to `revision`.
    */
   'store-watching': { session: t.string, round: t.int, leader: t.string, revision: t.int },
-  'store-executed': { requestId: t.string, outcome: outcomeType },
+  /** `isFull`: the store has come to `maxStateBytes`. It takes everything all the same, but new work should wait. */
+  'store-executed': { requestId: t.string, outcome: outcomeType, isFull: t.optional(t.bool) },
   'store-read-done': { readId: t.string, revision: t.int, results: t.array(operationResultType) },
   'store-read-failed': { readId: t.string, detail: t.string },
   /** The lease lives for `ttlMs` from when the store took the question, which is not before it was sent. */

@@ -89,6 +89,8 @@ export type StoreObservation =
     }
   | { readonly type: 'history-compacted'; readonly revision: number }
   | { readonly type: 'store-snapshot'; readonly revision: number; readonly logIndex: number }
+  /** With a snapshot: the store has `size` bytes, and comes near those from which on no new work is taken. */
+  | { readonly type: 'store-state-large'; readonly size: number; readonly maxStateBytes: number }
   /** A session's watch that the store did not know at this place goes on from there: after a loss, a restart, or as a new one. */
   | {
       readonly type: 'watch-resumed';

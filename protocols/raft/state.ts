@@ -91,6 +91,8 @@ export interface RaftState {
   applied: number;
   /** Estimated bytes of the entries that were applied since the last snapshot was begun. */
   appliedBytes: number;
+  /** Since when the state has seemed full without a snapshot being begun (monotonic); null while it does not. */
+  fullSinceMs: number | null;
   readonly replica: Replica;
   /** The last one taken or installed, as it is on disk. */
   snapshot: Snapshot | undefined;
@@ -166,6 +168,7 @@ export function initialState(parameters: RaftParameters, machine: AnyStateMachin
     commit: 0,
     applied: 0,
     appliedBytes: 0,
+    fullSinceMs: null,
     replica: { machine: machine.init(), requests: new Map(), sessions: noSessions(), stateHash: 0 },
     snapshot: undefined,
     taking: undefined,

@@ -66,7 +66,11 @@ export function entriesWithNewest(store: Store, span: Span, count: number, upToR
 
 /** Whether the store says that every node of its cluster reads what is packed. */
 export function mayPack(store: Store): boolean {
-  return clusterVersionOf(entryOf(store, CLUSTER_VERSION_KEY)?.value ?? null) >= PACKING_VERSION;
+  return clusterVersionIn(store) >= PACKING_VERSION;
+}
+
+export function clusterVersionIn(store: Store): number {
+  return clusterVersionOf(entryOf(store, CLUSTER_VERSION_KEY)?.value ?? null);
 }
 
 function partOf(page: Page, span: Span): KeyValue[] {

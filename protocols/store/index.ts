@@ -45,7 +45,7 @@ export {
 export { addKey, emptyKeys, isWithin, keysWithin, removeKey, type SortedKeys, type Span } from './sorted-keys.js';
 export { versionBefore } from './versions.js';
 export { boundsInto, compareOutOf, eventsOutOf, operationsInto, resultsOutOf, transactionInto } from './namespace.js';
-export { countEntries, mayPack } from './entries.js';
+export { clusterVersionIn, countEntries, mayPack } from './entries.js';
 export { packEntry, type PackedEntry } from './packing/packed-entry.js';
 export { packOutcome, unpackOutcome, type PackedOutcome } from './packing/packed-outcome.js';
 export { packedText } from './packing/packed-text.js';

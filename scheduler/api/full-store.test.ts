@@ -1,37 +1,56 @@
 import { expect, it } from 'vitest';
+import { leaseCoordinator } from '../../protocols/lease/index.js';
+import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
-import type { Coordinator } from '../../protocols/coordinator/index.js';
+import { CLUSTER_VERSION_KEY, FULLNESS_VERSION, type Coordinator } from '../../protocols/coordinator/index.js';
+import type { Plain } from '../../runtime/data.js';
 import { LonelyNode, taskOf } from '../lonely-node.fixture.js';
 import { schedulerActors } from '../program.js';
+import { put } from '../store/operations.js';
 
-/** A store that is full soon, and takes snapshots often enough to see that it has room again. */
-const small: Coordinator = {
-  ...raftCoordinator,
-  memberActors: (node, cluster) =>
-    raftCoordinator.memberActors(node, cluster, { maxStateBytes: 60_000, compactAfterEntries: 20, keepEntries: 0 }),
-};
+/** Stores that are full soon, long before their logs are long. */
+const maxStateBytes = 60_000;
+const raft = { keepEntries: 0 };
+const SMALL: readonly (readonly [string, Coordinator, Plain])[] = [
+  ['raft', raftCoordinator, { maxStateBytes, ...raft }],
+  ['lease', leaseCoordinator, { store: { maxStateBytes } }],
+  ['replicated lease', replicatedLeaseCoordinator, { store: { maxStateBytes, raft, limits: { historyEvents: 20 } } }],
+];
 
-it('takes no new task while the store is full, and takes them again when it has room', () => {
-  const node = new LonelyNode(small, ...schedulerActors(raftCoordinator.guarantees));
-  node.passMs(3_000, 20);
-  let submissions = 0;
-  const submit = () => {
-    const submissionId = `s${++submissions}`;
-    const task = { ...taskOf('mail', { kind: 'delay', delayMs: 3_600_000 }), description: 'x'.repeat(200) };
-    return node.ask('n1/scheduler', { type: 'submit', submissionId, task } as never);
-  };
-  let answer = submit();
-  while (answer?.type === 'accepted' && submissions < 500) answer = submit();
-  expect(answer).toMatchObject({
-    type: 'rejected',
-    reason: expect.stringMatching(/as many tasks as it can.*maxStateBytes/),
-  });
-  expect(submissions).toBeGreaterThan(20);
-  // What is there can be looked at, and removed.
-  expect(node.ask('n1/scheduler', { type: 'list', limit: 1 } as never)?.type).toBe('listed');
-  node.write([{ kind: 'delete-prefix', prefix: 'scheduler/executions/' }]);
-  for (let n = 0; n < 60; n++) node.write([{ kind: 'put', key: `other/${n % 2}`, value: n, leaseId: '' }]);
-  node.passMs(2_000, 20);
-  submit();
-  expect(submit()?.type).toBe('accepted');
-});
+function alone(coordinator: Coordinator, options: Plain): LonelyNode {
+  const cluster = { members: ['n1'], stores: coordinator.name === 'lease' ? ['n1'] : [] };
+  const stores = cluster.stores.flatMap((id) => coordinator.storeActors(id, cluster, options));
+  const actors = [...stores, ...coordinator.memberActors('n1', cluster, options)];
+  return new LonelyNode({ ...coordinator, memberActors: () => actors }, ...schedulerActors(coordinator.guarantees));
+}
+
+it.each(SMALL)(
+  'takes no new task while the store of %s is full, and again when it has room',
+  (_, coordinator, options) => {
+    const node = alone(coordinator, options);
+    node.passMs(3_000, 20);
+    if (coordinator.name === 'lease') node.write([put(CLUSTER_VERSION_KEY, { version: FULLNESS_VERSION })]);
+    let submissions = 0;
+    const submit = () => {
+      const submissionId = `s${++submissions}`;
+      const task = { ...taskOf('mail', { kind: 'delay', delayMs: 3_600_000 }), description: 'x'.repeat(200) };
+      return node.ask('n1/scheduler', { type: 'submit', submissionId, task } as never);
+    };
+    let answer = submit();
+    while (answer?.type === 'accepted' && submissions < 500) answer = submit();
+    expect(answer).toMatchObject({
+      type: 'rejected',
+      reason: expect.stringMatching(/as many tasks as it can.*maxStateBytes/),
+    });
+    expect(submissions).toBeGreaterThan(20);
+    // What is there can be looked at, and removed.
+    expect(node.ask('n1/scheduler', { type: 'list', limit: 1 } as never)?.type).toBe('listed');
+    node.write(['scheduler/executions/', 'scheduler/due/'].map((prefix) => ({ kind: 'delete-prefix', prefix })));
+    for (let second = 0; second < 70; second++) {
+      node.passMs(1_000, 100);
+      for (const prepared of node.node.storage.prepared.values()) prepared.state = 'ready';
+    }
+    submit();
+    expect(submit()?.type).toBe('accepted');
+  },
+);

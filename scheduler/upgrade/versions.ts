@@ -15,7 +15,7 @@
  *   the dispatcher for many slots at once; tasks may name classes of failures and have a circuit breaker; executions may
  *   belong to a trace.
  * - 8: tasks may be routed to some workers, sharded, belong to a namespace and have versions; work may be a script or a
- *   call by gRPC, and tell its progress; workflows may hold workflows.
+ *   call by gRPC, and tell its progress; workflows may hold workflows; a lease store says when it is full.
  */
 export const NEWEST_VERSION = 8;
 /** From these on. */

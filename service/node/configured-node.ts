@@ -127,7 +127,7 @@ async function clusterPartsOf(
   { log, functions = new Map() }: ConfiguredNodeOptions,
 ): Promise<readonly NodePart[]> {
   const parts: NodePart[] = [];
-  if (config.stores.includes(config.node)) parts.push(storePart(config));
+  if (config.stores.includes(config.node)) parts.push(storePart(config, log));
   if (config.etcd !== undefined) parts.push(etcdPart(config, config.etcd, log));
   if (isMember(config)) {
     parts.push(memberPart(config, log), definitionsPart(config, log), await schedulerPart(config, functions, log));

@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8';
 import type { Coordinator } from '../../protocols/coordinator/index.js';
-import type { Plain } from '../../runtime/data.js';
+import type { Plain, PlainObject } from '../../runtime/data.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { changeRelayActor } from '../backup/change-relay.js';
@@ -10,9 +10,9 @@ import type { Log } from './log.js';
 import type { NodePart } from './part.js';
 
 /** A store of the cluster's coordinator. */
-export function storePart(config: NodeConfig): NodePart {
+export function storePart(config: NodeConfig, log: Log): NodePart {
   const { storeActors, farewell } = coordinatorOf(config);
-  return { actors: storeActors(...coordinationOf(config)), farewell: farewell.store };
+  return { actors: storeActors(...coordinationOf(config)), farewell: farewell.store, observed: warnOfSize(log) };
 }
 
 /** A member of the cluster's coordinator. Throws NodeSetupError where the coordinator cannot use its options. */
@@ -20,7 +20,7 @@ export function memberPart(config: NodeConfig, log: Log): NodePart {
   const { memberActors, farewell } = coordinatorOf(config);
   try {
     const actors = [...memberActors(...coordinationOf(config)), changeRelayActor];
-    return { actors, farewell: farewell.member, observed: warnOfSize(log) };
+    return { actors, farewell: farewell.member, ...(config.coordinator === 'raft' && { observed: warnOfSize(log) }) };
   } catch (error) {
     throw new NodeSetupError(`coordinatorOptions: ${error instanceof Error ? error.message : String(error)}`);
   }
@@ -29,7 +29,7 @@ export function memberPart(config: NodeConfig, log: Log): NodePart {
 /** Before the cluster takes no new work. */
 function warnOfSize(log: Log): (record: ObservedRecord) => void {
   return ({ observation }) => {
-    if (observation.type !== 'raft-state-large') return;
+    if (observation.type !== 'raft-state-large' && observation.type !== 'store-state-large') return;
     const { size, maxStateBytes } = observation;
     const remedy = 'keep less history, cancel what is not needed, or raise maxStateBytes in coordinatorOptions';
     log('warn', 'state-large', { bytes: size, newWorkRefusedFromBytes: maxStateBytes, remedy });
@@ -43,9 +43,11 @@ function coordinationOf(config: NodeConfig): Parameters<Coordinator['memberActor
   const cluster = { members: membersOf(config), stores: config.stores };
   const options = (config.coordinatorOptions ?? null) as Plain;
   const { etcd, cluster: name } = config;
-  if (config.coordinator === 'raft') {
-    const maxStateBytes = Math.floor(getHeapStatistics().heap_size_limit / HEAP_PER_STATE);
-    return [config.node, cluster, { maxStateBytes, ...(options as object | null) }];
+  const maxStateBytes = Math.floor(getHeapStatistics().heap_size_limit / HEAP_PER_STATE);
+  if (config.coordinator === 'raft') return [config.node, cluster, { maxStateBytes, ...(options as object | null) }];
+  if (config.coordinator === 'lease') {
+    const given = options as { readonly store?: PlainObject | null } | null;
+    return [config.node, cluster, { ...given, store: { maxStateBytes, ...given?.store } }];
   }
   if (etcd === undefined) return [config.node, cluster, options];
   return [config.node, cluster, { ...(options as object | null), prefix: etcd.prefix ?? `orrery/${name}/` }];

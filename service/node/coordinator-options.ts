@@ -9,7 +9,7 @@ import { unknownFieldMessage } from '../files/issue-message.js';
 import type { Path } from '../files/source-text.js';
 
 const RAFT = Object.freeze({ ...RAFT_DEFAULTS, leaseReads: { maxDriftPpm: 0 } });
-const LEASE_STORE = Object.freeze({ ...defaultServerOptions, limits: defaultStoreLimits });
+const LEASE_STORE = Object.freeze({ ...defaultServerOptions, limits: defaultStoreLimits, maxStateBytes: 0 });
 const REPLICA = Object.freeze({ extendMs: 0, raftTimeoutMs: 0, raft: RAFT });
 
 /** Every option of each coordinator, with a value of its type. In an empty map, the user chooses the names. */

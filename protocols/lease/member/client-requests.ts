@@ -93,6 +93,7 @@ export function settleChange(
   { options: { namespace } }: Member,
   purpose: ClientPurpose,
   outcome: Outcome,
+  isFull: boolean,
 ): void {
   const { requestId, replies, verb } = purpose;
   if (outcome.kind === 'txn-done' && verb === 'txn') {
@@ -100,7 +101,14 @@ export function settleChange(
     const results = resultsOutOf(namespace, outcome.results);
     const acknowledged: MemberObservation = { type: 'txn-acknowledged', requestId, revision, succeeded };
     context.observe(acknowledged);
-    answerAll(context, replies, { type: 'txn-done', requestId, succeeded, revision, results });
+    answerAll(context, replies, {
+      type: 'txn-done',
+      requestId,
+      succeeded,
+      revision,
+      results,
+      ...(isFull && { isFull }),
+    });
   } else if (outcome.kind === 'lease-granted' && verb === 'lease-grant') {
     answerAll(context, replies, {
       type: 'lease-granted',

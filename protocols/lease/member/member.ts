@@ -229,13 +229,13 @@ function onTimers(): Handlers {
 function settleExecuted(
   context: MemberContext,
   member: Member,
-  { requestId, outcome }: Extract<StoreAnswer, { type: 'store-executed' }>,
+  { requestId, outcome, isFull = false }: Extract<StoreAnswer, { type: 'store-executed' }>,
 ): void {
   const pending = takePending(member, requestId);
   const purpose = pending?.purpose;
   switch (purpose?.for) {
     case 'client':
-      if (!settleProclaim(context, purpose, outcome)) settleChange(context, member, purpose, outcome);
+      if (!settleProclaim(context, purpose, outcome)) settleChange(context, member, purpose, outcome, isFull);
       return;
     case 'session':
       return settleSession(context, member, pending as NonNullable<typeof pending>, outcome);

@@ -1,3 +1,4 @@
+import { CLUSTER_VERSION_KEY, clusterVersionOf, type KeyValue } from '../../coordinator/index.js';
 import { learnNotice, learnSummary, type StoreNotice, type StoreSummary } from '../../replicated-store/index.js';
 import { observedEvents } from '../observations.js';
 import { observeApplied, observeCheckpoint } from '../server/observing.js';
@@ -15,6 +16,7 @@ export function takeNotice(context: ReplicaContext, server: ReplicaServer, notic
   // Who was told all that there was for it loses nothing by a compaction: it must not be taken for one that is behind.
   if (applied.outcome.kind === 'compacted') publishAll(context, server);
   learnNotice(context, server, notice);
+  for (const { entry } of applied.events) learnVersion(server, entry);
   observeApplied(context, { command, applied }, true, index);
   if (applied.events.length > 0) publish(context, server, applied.events);
 }
@@ -27,8 +29,13 @@ export function takeSummary(
   summary: StoreSummary,
 ): void {
   learnSummary(server, summary);
+  for (const entry of summary.entries) learnVersion(server, entry);
   const { revision, history, leases } = summary;
   const changes = history.map((change) => ({ revision: change.revision, events: observedEvents(change.events) }));
   observe(context, { type: 'replica-restored', logIndex, revision, leases, changes });
   publishAll(context, server);
+}
+
+function learnVersion(server: ReplicaServer, { key, value }: KeyValue): void {
+  if (key === CLUSTER_VERSION_KEY) server.clusterVersion = clusterVersionOf(value);
 }

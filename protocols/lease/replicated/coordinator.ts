@@ -11,7 +11,10 @@ import { replicatedLeaseServer } from './server.js';
 import { replicaDefaults, type ReplicaOptions } from './state.js';
 
 /** In `options.store`: what the servers are set up with, and raft's parameters. The same at all of them. */
-type ReplicatedStoreOptions = Partial<ReplicaOptions> & { readonly raft?: Partial<RaftParameters> };
+type ReplicatedStoreOptions = Partial<ReplicaOptions> & {
+  readonly raft?: Partial<RaftParameters>;
+  readonly maxStateBytes?: number;
+};
 
 /** Coordination by leases on a store that Raft replicates among the nodes of `cluster.stores`: etcd's semantics and its fault tolerance. */
 export const replicatedLeaseCoordinator: Coordinator = Object.freeze({
@@ -30,9 +33,10 @@ export const replicatedLeaseCoordinator: Coordinator = Object.freeze({
 function storeActors({ stores }: CoordinatorCluster, options: Plain): readonly ActorSpec[] {
   assert(stores.length > 0, 'a replicated lease store needs its nodes; name 3 or 5 in `stores`');
   const { store = null } = (options ?? {}) as LeaseCoordinatorOptions;
-  const { raft = {}, ...given } = (store ?? {}) as ReplicatedStoreOptions;
+  const { raft = {}, maxStateBytes, ...given } = (store ?? {}) as ReplicatedStoreOptions;
   const limits = (given.limits ?? replicaDefaults.limits) as ReplicaOptions['limits'];
-  const member = raftMember(replicatedLeaseStore(limits), { ...raft, members: stores });
+  const size = maxStateBytes === undefined ? {} : { maxStateBytes };
+  const member = raftMember(replicatedLeaseStore(limits), { ...size, ...raft, members: stores });
   const { electionTimeoutMs, forwardTimeoutMs } = member.params as RaftParameters;
   const params: Partial<ReplicaOptions> = {
     extendMs: electionTimeoutMs.max,

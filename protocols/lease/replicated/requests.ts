@@ -1,4 +1,5 @@
 import type { ReplyTo } from '../../../runtime/context.js';
+import { FULLNESS_VERSION } from '../../coordinator/index.js';
 import { keepAlive, mindLeases, propose, query, type QueryAnswer } from '../../replicated-store/index.js';
 import { findCommandFault, timeLeftMs, type Outcome, type StoreCommand } from '../../store/index.js';
 import type { StoreAnswer } from '../messages.js';
@@ -39,6 +40,7 @@ function answerExecuted(context: ReplicaContext, replyTo: ReplyTo, requestId: st
 /** The request was applied, now or as `index` says before it was asked this time. */
 export function afterExecute(
   context: ReplicaContext,
+  server: ReplicaServer,
   purpose: Extract<Purpose, { for: 'execute' }>,
   index: number,
   outcome: Outcome,
@@ -49,7 +51,8 @@ export function afterExecute(
     context.observe(repeated);
     if (kind === 'txn' && outcome.kind === 'txn-done') observeAgain(context, requestId, outcome, index);
   }
-  answerExecuted(context, replyTo, requestId, outcome);
+  const isFull = server.isFull && server.clusterVersion >= FULLNESS_VERSION;
+  answer(context, replyTo, { type: 'store-executed', requestId, outcome, ...(isFull && { isFull }) });
 }
 
 /** What the log had before this life of the server is told by nobody else if all who applied it crashed before they could. */

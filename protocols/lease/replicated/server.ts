@@ -55,7 +55,8 @@ export const replicatedLeaseServer: Actor<ReplicaServer, ServerMessage, Plain> =
     'store-watch': onWatch,
     'store-watch-next': (context, server, message) => takeNext(context, server, message),
     'raft-status': (context, server, status) => takeStatus(context, server, status),
-    'raft-applied'(context, server, { index, notices }) {
+    'raft-applied'(context, server, { index, notices, isFull = false }) {
+      server.isFull = isFull;
       for (const notice of notices) takeNotice(context, server, notice as StoreNotice);
       server.applied = index;
     },
@@ -89,7 +90,7 @@ function onProposed(context: ReplicaContext, server: ReplicaServer, message: Ser
   const purpose = purposeOf(context.answerTag);
   switch (purpose?.for) {
     case 'execute':
-      return afterExecute(context, purpose, message.index, message.result as Outcome);
+      return afterExecute(context, server, purpose, message.index, message.result as Outcome);
     case 'keep-alive':
     case 'note':
       return lessorProposed(context, server, purpose, memberAnswers);

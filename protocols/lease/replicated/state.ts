@@ -20,6 +20,9 @@ export interface ReplicaServer extends WatchServer, Lessor {
   readonly store: Lessor['store'];
   /** Watches from "now on" for which raft was asked where that is. */
   readonly asking: Set<string>;
+  /** As the replica last said. */
+  isFull: boolean;
+  clusterVersion: number;
 }
 
 export type ReplicaContext = Context<ServerMessage>;
@@ -58,5 +61,7 @@ export function newReplicaServer(options: ReplicaOptions): ReplicaServer {
     hub: emptyHub(),
     sessions: new Map(),
     asking: new Set(),
+    isFull: false,
+    clusterVersion: 1,
   };
 }

@@ -26,6 +26,7 @@ import { findReadFault } from './reading.js';
 import { serverMessages, type ServerMessage } from './server-messages.js';
 import { forgetIdleSessions, takeNext, takeRound } from './sessions.js';
 import { continueSnapshot, snapshotIfLong } from './snapshots.js';
+import { bytesOfEntries, isFull } from './state-size.js';
 import {
   defaultServerOptions,
   newServer,
@@ -54,7 +55,8 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
       const detail = `${command.kind}: a request needs an id of its own, and "lease-expire" is for the store alone`;
       const outcome =
         requestId === '' ? ({ kind: 'failed', error: 'invalid', detail } as const) : execute(context, server, command);
-      context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome });
+      const fullness = isFull(server) && { isFull: true };
+      context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...fullness });
     },
     'store-read'(context, server, message) {
       mindLeases(context, server);
@@ -158,7 +160,10 @@ function recoverServer(durable: Durable, options: LeaseServerOptions): LeaseServ
       replayed.push({ command, applied: applyCommand(store, command) });
     }
   });
-  return serverOf(options, store, replayed);
+  return {
+    ...serverOf(options, store, replayed),
+    snapshotBytes: snapshot === undefined ? 0 : bytesOfEntries(snapshot),
+  };
 }
 
 /** What is in the log was accepted, and may have been answered: limits that would refuse it now must not lose it without a word. */

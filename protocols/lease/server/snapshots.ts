@@ -11,12 +11,18 @@ import {
 } from '../../store/index.js';
 import type { StoreObservation } from '../observations.js';
 import type { ServerMessage } from './server-messages.js';
+import { estimatedStateBytes, fillOf, noteSnapshot } from './state-size.js';
 import type { LeaseServer } from './state.js';
 import type { ServerSnapshot } from './stored.js';
 
 /** A larger store waits until its log weighs a good part of it: otherwise most of its work would be snapshots. */
 const LARGE_ENTRIES = 10_000;
 const LOG_BYTES_PER_ENTRY = 100;
+/** Only the next snapshot shows whether a store that seems nearly full has room. */
+const NEARLY_FULL = 0.9;
+const LOG_BYTES_PER_ENTRY_WHEN_FULL = 10;
+/** A full store takes no new work, so its log may never become long. */
+const WEIGH_FULL_EVERY_MS = 60_000;
 
 const STEP_BYTES = 256 * 1024;
 /** Between two steps, so that the store has time for its clients. */
@@ -29,24 +35,30 @@ const PAUSE_MS = 5;
  */
 export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseServer): void {
   if (server.logged === 0 || server.taking !== undefined) return;
-  if (!isLong(server) && !context.faultPoint('lease.snapshot-early')) return;
+  server.fullSinceMs = fillOf(server) >= 1 ? (server.fullSinceMs ?? context.nowMs()) : null;
+  const mayHaveRoom = server.fullSinceMs !== null && context.nowMs() - server.fullSinceMs >= WEIGH_FULL_EVERY_MS;
+  if (!isLong(server) && !mayHaveRoom && !context.faultPoint('lease.snapshot-early')) return;
   const { store, lastLsn } = server;
   const logIndex = context.storage.lastIndex();
   if (mayPack(store)) {
+    server.snapshotBytes = estimatedStateBytes(server);
     freezeEntries(store);
     server.taking = { snapshot: { logIndex, image: imageWithoutEntries(store), pages: [] }, lastLsn };
     goOnSoon(context);
   } else {
     if (context.storage.durableLsn() < lastLsn && server.logged < 4 * server.options.snapshotEvery) return;
-    replaceLog(context, { logIndex, image: imageOfStore(store) });
+    replaceLog(context, server, { logIndex, image: imageOfStore(store) });
   }
   server.logged = 0;
   server.loggedBytes = 0;
+  server.fullSinceMs = null;
 }
 
-function isLong({ logged, loggedBytes, options, store }: LeaseServer): boolean {
+function isLong(server: LeaseServer): boolean {
+  const { logged, loggedBytes, options, store } = server;
+  const perEntry = fillOf(server) >= NEARLY_FULL ? LOG_BYTES_PER_ENTRY_WHEN_FULL : LOG_BYTES_PER_ENTRY;
   const size = countEntries(store);
-  const isWorthwhile = size < LARGE_ENTRIES || loggedBytes >= size * LOG_BYTES_PER_ENTRY;
+  const isWorthwhile = size < LARGE_ENTRIES || loggedBytes >= size * perEntry;
   return logged >= options.snapshotEvery && isWorthwhile;
 }
 
@@ -66,7 +78,7 @@ export function continueSnapshot(context: Context<ServerMessage>, server: LeaseS
   if (progress === 'under-way' || context.storage.durableLsn() < lastLsn) return goOnSoon(context);
   server.taking = undefined;
   // Where the disk did not take it, the log stays as it is, and grows until the next.
-  if (progress === 'ready') replaceLog(context, snapshot);
+  if (progress === 'ready') replaceLog(context, server, snapshot);
 }
 
 /** Answers whether those were the last. */
@@ -84,10 +96,11 @@ function goOnSoon(context: Context<ServerMessage>): void {
   context.setTimer('snapshot', PAUSE_MS, { type: 'snapshot-due' });
 }
 
-function replaceLog(context: Context<ServerMessage>, snapshot: ServerSnapshot): void {
+function replaceLog(context: Context<ServerMessage>, server: LeaseServer, snapshot: ServerSnapshot): void {
   const { logIndex, image } = snapshot;
   context.storage.snapshot(snapshot);
   context.storage.compact(logIndex);
   const taken: StoreObservation = { type: 'store-snapshot', revision: image.revision, logIndex };
   context.observe(taken);
+  noteSnapshot(context, server, snapshot);
 }

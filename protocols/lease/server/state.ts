@@ -36,6 +36,8 @@ export interface LeaseServerOptions extends WatchOptions {
   readonly limits: Partial<StoreLimits>;
   /** Log entries after which a snapshot takes their place; more of them where the store is large. */
   readonly snapshotEvery: number;
+  /** From about so many bytes on, encoded, the store tells its members that it is full. Default 1 GiB. */
+  readonly maxStateBytes?: number;
   /**
    * How much of a lease's time a restart may forget. What leases have left is noted in the log often enough for that; a lease that is kept
    * alive more often than twice in that time needs no note.
@@ -71,6 +73,10 @@ export interface LeaseServer extends WatchServer, LeaseTimes {
   logged: number;
   /** About what they weigh. */
   loggedBytes: number;
+  /** The encoded entries before those: of the last snapshot, or estimated while the next is taken. */
+  snapshotBytes: number;
+  /** Since when it has seemed full without a snapshot being begun (monotonic); null while it does not. */
+  fullSinceMs: number | null;
   /** A snapshot that is taken beside the work, and the LSN of the last entry in it. */
   taking: { readonly snapshot: Required<ServerSnapshot>; readonly lastLsn: Lsn } | undefined;
   /** LSN of the last entry of this life; a snapshot waits until it is durable. */
@@ -108,6 +114,8 @@ export function serverOf(options: LeaseServerOptions, store: Store, replayed: Re
     sessions: new Map(),
     logged: replayed.length,
     loggedBytes: replayed.reduce((sum, { command }) => sum + plainSizeBytes(command), 0),
+    snapshotBytes: 0,
+    fullSinceMs: null,
     taking: undefined,
     lastLsn: 0,
     replayed,

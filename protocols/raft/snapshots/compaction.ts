@@ -3,7 +3,7 @@ import { prefixHashAt, termAt } from '../log/log.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import { firstToKeep, replaceLog, storedAt } from './log-replacement.js';
 import { makeSnapshot } from './snapshot.js';
-import { estimatedStateBytes } from './state-size.js';
+import { estimatedStateBytes, isFull } from './state-size.js';
 import { beginTaking } from './taking.js';
 
 /**
@@ -11,14 +11,16 @@ import { beginTaking } from './taking.js';
  * that are a little behind. Only what is durable is dropped; snapshot, and the end of what it stands for, are one record.
  */
 export function compactWhenDue(turn: RaftTurn): void {
-  const { state } = turn;
+  const { context, state } = turn;
   const { applied } = state;
+  state.fullSinceMs = isFull(state) && state.taking === undefined ? (state.fullSinceMs ?? context.nowMs()) : null;
   if (state.taking !== undefined || !isDue(turn) || state.durableIndex < applied) return;
   const { index, configuration } = configurationAt(state, applied);
   const term = termAt(state.log, applied);
   assert(term !== undefined, `the log has the entry ${applied} that was applied`);
   const prefixHash = prefixHashAt(state.log, applied);
   state.appliedBytes = 0;
+  state.fullSinceMs = null;
   const head = { index: applied, term, prefixHash, configurationIndex: index, configuration };
   if (estimatedStateBytes(state) > state.parameters.snapshotStepBytes) return beginTaking(turn, head);
   const snapshot = makeSnapshot(turn.machine, state.replica, head);
@@ -31,6 +33,8 @@ const GROWTH_PER_SIZE = 1 / 3;
 /** Only the next one shows whether a state that seems nearly full has room. */
 const NEARLY_FULL = 0.9;
 const GROWTH_PER_SIZE_WHEN_FULL = 1 / 32;
+/** The log of a full state hardly grows, and a few bytes of it may have removed most of that state. */
+const WEIGH_FULL_EVERY_MS = 60_000;
 
 /** A log of large entries is put into a snapshot before there are many of them. */
 const LONG_LOG_BYTES = 32 * 1024 * 1024;
@@ -46,6 +50,8 @@ function isDue({ context, state }: RaftTurn): boolean {
   const isWorthwhile = size < LARGE_BYTES || grownBytes >= size * growth;
   const isLong = since >= parameters.compactAfterEntries || (since > 0 && grownBytes >= LONG_LOG_BYTES);
   if (isLong && isWorthwhile && applied >= nextSnapshotIndex) return true;
+  if (since > 0 && state.fullSinceMs !== null && context.nowMs() - state.fullSinceMs >= WEIGH_FULL_EVERY_MS)
+    return true;
   return since > 0 && context.faultPoint('raft.compact-early');
 }
 

@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { CLUSTER_VERSION_KEY, FULLNESS_VERSION } from '../../coordinator/index.js';
+import { execute, put, replicated, single } from '../replicated/stores.fixture.js';
+
+it.each([single, replicated])('a $name says that it is full only where all members can read that', (kind) => {
+  const node = kind.make({ maxStateBytes: 1 });
+  const answerAt = (version: number): unknown => {
+    const then = [{ kind: 'put', key: CLUSTER_VERSION_KEY, value: { version }, leaseId: '' } as const];
+    execute(node, { kind: 'txn', requestId: `step-${version}`, compare: [], then, else: [] });
+    return execute(node, put(`put-${version}`, 'key'));
+  };
+  expect(answerAt(FULLNESS_VERSION - 1)).not.toHaveProperty('isFull');
+  expect(answerAt(FULLNESS_VERSION)).toMatchObject({ isFull: true, outcome: { succeeded: true } });
+});

@@ -1,0 +1,40 @@
+import type { Context } from '../../../runtime/context.js';
+import { FULLNESS_VERSION } from '../../coordinator/index.js';
+import { clusterVersionIn, plainSizeBytes } from '../../store/index.js';
+import type { StoreObservation } from '../observations.js';
+import type { ServerMessage } from './server-messages.js';
+import type { LeaseServer } from './state.js';
+import type { ServerSnapshot } from './stored.js';
+
+const DEFAULT_MAX_STATE_BYTES = 1024 * 1024 * 1024;
+/** Whoever looks after the store has time to do something from this share of its limit on. */
+const WARNED_FROM = 0.7;
+/** `plainSizeBytes` counts two bytes for a character, which mostly takes one when encoded. */
+const WEIGHT_PER_BYTE = 2;
+
+/** Rather too many: what was logged since the last snapshot may have taken something away. */
+export function estimatedStateBytes({ snapshotBytes, loggedBytes }: LeaseServer): number {
+  return snapshotBytes + loggedBytes / WEIGHT_PER_BYTE;
+}
+
+/** The share of its limit that the store seems to have come to. */
+export function fillOf(server: LeaseServer): number {
+  return estimatedStateBytes(server) / (server.options.maxStateBytes ?? DEFAULT_MAX_STATE_BYTES);
+}
+
+/** Never where a member could not read an answer that says so. */
+export function isFull(server: LeaseServer): boolean {
+  return fillOf(server) >= 1 && clusterVersionIn(server.store) >= FULLNESS_VERSION;
+}
+
+export function bytesOfEntries({ image, pages }: ServerSnapshot): number {
+  return pages?.reduce((sum, page) => sum + page.length, 0) ?? plainSizeBytes(image.entries) / WEIGHT_PER_BYTE;
+}
+
+export function noteSnapshot(context: Context<ServerMessage>, server: LeaseServer, snapshot: ServerSnapshot): void {
+  const { maxStateBytes = DEFAULT_MAX_STATE_BYTES } = server.options;
+  const size = Math.ceil(bytesOfEntries(snapshot));
+  server.snapshotBytes = size;
+  const warning: StoreObservation = { type: 'store-state-large', size, maxStateBytes };
+  if (size > WARNED_FROM * maxStateBytes) context.observe(warning);
+}
