@@ -8,8 +8,8 @@ import { runIdOf, submittedExecutionId } from '../store/keys.js';
 import { foundIn, readExecution } from '../store/operations.js';
 import type { Execution } from '../store/records.js';
 import { executionIn } from '../store/stored-execution.js';
-import { stepsToRetry } from '../workflows/progress.js';
-import { stepsToUndo } from '../workflows/undoing.js';
+import { stepsToRetry } from '../workflows/retrying.js';
+import { findForgottenStep, stepsToUndo } from '../workflows/undoing.js';
 import { answer, type Asked } from './answers.js';
 import { create } from './creating.js';
 import type { ApiContext, ApiState, SchedulerRequest, SubmissionPurpose } from './messages.js';
@@ -68,10 +68,10 @@ function mendedTask(run: Execution, { task: mended = run.task, input }: Wishes):
   return input === undefined || executor.kind !== 'function' ? task : { ...task, executor: { ...executor, input } };
 }
 
-function goingOn(next: Execution, { undo, steps = [] }: Execution): Execution {
+function goingOn(next: Execution, { task, undo, steps = [] }: Execution): Execution {
   return undo?.state === 'UNDO_FAILED'
     ? { ...next, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } }
-    : { ...next, steps: stepsToRetry(next.task, steps) };
+    : { ...next, steps: stepsToRetry(next.task, steps, task) };
 }
 
 function findRefusal(run: Execution, task: TaskDefinition, { input }: Wishes): string | undefined {
@@ -83,13 +83,6 @@ function findRefusal(run: Execution, task: TaskDefinition, { input }: Wishes): s
   if (input !== undefined && task.executor.kind !== 'function') {
     return 'only a function takes an input; give a mended definition instead';
   }
-  return findLeftStep(run, task);
-}
-
-/** A step that is still to be undone, and that a mended workflow says nothing of. */
-function findLeftStep({ undo, steps = [] }: Execution, { id, executor }: TaskDefinition): string | undefined {
-  if (undo?.state !== 'UNDO_FAILED' || executor.kind !== 'workflow') return undefined;
-  const known = new Set(executor.steps.filter((step) => step.undo !== undefined).map((step) => step.id));
-  const left = steps.find((step) => step.undo !== undefined && step.undo.state !== 'SUCCEEDED' && !known.has(step.id));
-  return left === undefined ? undefined : `step ${left.id} is still to be undone, and ${id} no longer says how`;
+  const left = run.undo?.state === 'UNDO_FAILED' ? findForgottenStep(run, task) : undefined;
+  return left === undefined ? undefined : `step ${left} is still to be undone, and ${task.id} no longer says how`;
 }

@@ -4,8 +4,9 @@ import { findClassFault } from './failure-classes.js';
 import { findRequestFault } from './http-request.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { findLimitFault } from './start-limit.js';
-import { findOverlapFault, findSizeFault, findStepFaults } from './step-faults.js';
-import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition } from './task.js';
+import { findOverlapFault, findRangeFault, findSizeFault, findStepFaults } from './step-faults.js';
+import { namesToldBelow } from './sub-workflows.js';
+import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition, type WorkExecutor } from './task.js';
 
 /**
  * The first fault of a definition that came as data (by message or from code), as `field: reason`, or undefined. Everything
@@ -29,14 +30,23 @@ function findWorkflowFault({ retry, schedule }: TaskDefinition, steps: readonly 
     return 'retry.maxAttempts: is 1 for a workflow; its steps are tried again each by itself';
   const overlap = findOverlapFault(schedule, steps);
   if (overlap !== undefined) return `schedule.overlap: ${overlap}`;
+  return findStepsFault(steps, undefined);
+}
+
+/** `outer`: the names of the results that a sub-workflow is told. */
+function findStepsFault(steps: readonly Step[], outer: readonly string[] | undefined): string | undefined {
   const size = findSizeFault(steps);
   if (size !== undefined) return `executor.steps: ${size}`;
-  const [order] = findStepFaults(steps);
+  const [order] = findStepFaults(steps, outer);
   if (order !== undefined) return `executor.steps[${order.step}].${order.field}: ${order.message}`;
   for (const [index, step] of steps.entries()) {
     const place = `executor.steps[${index}]`;
     if (step.id === '') return `${place}.id: use ${ID_FORM}`;
-    const fault = findExecutorFault(step.executor) ?? findNumberFault(step);
+    const workFault =
+      step.executor.kind === 'workflow'
+        ? findStepsFault(step.executor.steps, namesToldBelow(step, outer ?? []))
+        : findExecutorFault(step.executor);
+    const fault = workFault ?? findNumberFault(step);
     if (fault !== undefined) return `${place}.${fault}`;
     const undoFault =
       step.undo === undefined ? undefined : (findExecutorFault(step.undo.executor) ?? findNumberFault(step.undo));
@@ -45,7 +55,7 @@ function findWorkflowFault({ retry, schedule }: TaskDefinition, steps: readonly 
   return undefined;
 }
 
-function findExecutorFault(executor: Step['executor']): string | undefined {
+function findExecutorFault(executor: WorkExecutor): string | undefined {
   if (executor.kind === 'function' && plainSizeBytes(executor.input) > LIMITS.inputBytes) {
     return `input: takes more than about ${LIMITS.inputBytes / 2} characters; keep large data elsewhere, and give its place`;
   }
@@ -82,11 +92,6 @@ export function findNumberFault(
     findRangeFault('simulate.exitCode', exitCode, 0, LIMITS.exitCode) ??
     findRangeFault('simulate.failFirst', failFirst, 0, LIMITS.maxAttempts)
   );
-}
-
-function findRangeFault(name: string, value: number, min: number, max: number): string | undefined {
-  const isBroken = value < min || value > max;
-  return isBroken ? `${name}: ${value} is out of range; allowed is ${min} to ${max}` : undefined;
 }
 
 function findScheduleFault({ schedule }: TaskDefinition, calendar: Calendar): string | undefined {

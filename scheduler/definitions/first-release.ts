@@ -4,10 +4,12 @@ import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
   FAILURES_VERSION,
+  NESTING_VERSION,
   QUEUES_VERSION,
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
+import { needsNesting } from './sub-workflows.js';
 import type { Retry, TaskDefinition } from './task.js';
 
 /** A definition as the first release reads it. Whatever else one holds, that release takes its record for damaged. */
@@ -48,6 +50,7 @@ const firstReleaseType = t.object({
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
   const { schedule, executor, priority, limit } = task;
+  if (needsNesting(task)) return NESTING_VERSION;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {
     const isNewer = executor.steps.some(({ undo, forEach }) => (undo ?? forEach) !== undefined);

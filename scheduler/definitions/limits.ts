@@ -12,6 +12,10 @@ export const LIMITS = Object.freeze({
   /** Each character of a text counts two. What the runs add to the task has to fit into the same record. */
   inputBytes: 900_000,
   stepsPerWorkflow: 100,
+  /** Workflows within each other, the outermost counted. */
+  workflowDepth: 4,
+  /** In the condition of one step. */
+  comparisons: 20,
   /** Of all steps of a workflow together; what its runs add has to fit into the same record. */
   stepsBytes: 400_000,
   /** Characters of JSON that a step hands on: what an environment variable takes, whatever they are. */

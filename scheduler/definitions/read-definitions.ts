@@ -1,9 +1,10 @@
 import type { Calendar } from '../../runtime/ports.js';
 import { readClasses, RETRY_TIMES } from './failure-classes.js';
+import { FAN_OUT_FIELDS } from './fan-out.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
-import { readWorkflow, WORK_FIELDS, type Work } from './read-steps.js';
+import { readTaskWork, WORK_FIELDS, type Work } from './read-steps.js';
 import { readLimit } from './start-limit.js';
 import { readDayTexts, readSchedule, SCHEDULE_FORM, type NamedDays } from './read-schedule.js';
 import type { DefinitionFault, SourceNode } from './source.js';
@@ -33,6 +34,7 @@ export const TASK_FIELDS = [
   'description',
   'schedule',
   'steps',
+  ...FAN_OUT_FIELDS,
   ...WORK_FIELDS,
   'dedupeKey',
   'priority',
@@ -114,11 +116,9 @@ function readTasks(reader: FieldReader, list: Field, calendar: Calendar, named: 
 function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: NamedDays): TaskDefinition {
   const fields = reader.map(task, TASK_FIELDS);
   const schedule = reader.required(task, fields, 'schedule', `write ${SCHEDULE_FORM}`);
-  const steps = fields.get('steps');
-  const { executor, retry, timeoutMs, leaseMs, simulate } =
-    steps === undefined
-      ? readWork(reader, task, fields, WORK_FORM)
-      : readWorkflow(reader, fields, steps, (step, ofStep) => readWork(reader, step, ofStep, RUN_FORM));
+  const { executor, retry, timeoutMs, leaseMs, simulate } = readTaskWork(reader, task, fields, (owner, ofOwner) =>
+    readWork(reader, owner, ofOwner, owner === task ? WORK_FORM : RUN_FORM),
+  );
   const id = readId(reader, reader.required(task, fields, 'id', 'give the task a name of its own'));
   const limit = fields.get('limit');
   const priorities = { min: 1, max: LIMITS.priority };

@@ -1,34 +1,65 @@
 import type { Plain } from '../../runtime/data.js';
+import { readCondition } from './condition.js';
+import { FAN_OUT_FIELDS, fannedOut, readFanOut, workflowOf } from './fan-out.js';
 import { describe, type Field, type FieldReader } from './field-reader.js';
 import { LIMITS } from './limits.js';
+import { TOO_DEEP } from './nesting.js';
 import { readTexts } from './read-schedule.js';
-import { findSizeFault, findStepFaults } from './step-faults.js';
-import {
-  DEFAULT_ELEMENTS_AT_ONCE,
-  DEFAULT_LEASE_MS,
-  DEFAULT_RETRY,
-  DEFAULT_SIMULATE,
-  DEFAULT_WORKFLOW_TIMEOUT_MS,
-  STEP_CONDITIONS,
-  type Step,
-  type TaskDefinition,
-} from './task.js';
+import { findSizeFault, findStepFaults, type StepFault } from './step-faults.js';
+import { namesToldBelow, stepsIn } from './sub-workflows.js';
+import { DEFAULT_ELEMENTS_AT_ONCE, DEFAULT_WORKFLOW_TIMEOUT_MS, STEP_CONDITIONS, type Step } from './task.js';
 
 /** What steps have in common with tasks. */
 export const WORK_FIELDS = ['run', 'retry', 'timeout', 'lease', 'simulate'] as const;
-export const STEP_FIELDS = ['id', 'after', 'when', 'forEach', 'undo', ...WORK_FIELDS] as const;
+export const STEP_FIELDS = [
+  'id',
+  'after',
+  'when',
+  'if',
+  'forEach',
+  ...FAN_OUT_FIELDS,
+  'steps',
+  'plannedBy',
+  'route',
+  'undo',
+  ...WORK_FIELDS,
+] as const;
 
-export type Work = Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>;
+export type Work = NonNullable<Step['undo']>;
 type Fields = ReadonlyMap<string, Field>;
 type ReadWork = (owner: Field, fields: Fields) => Work;
 
-/** Reads the steps that a task has in place of `run`. */
-export function readWorkflow(
+/** Where in a task a list of steps is read. */
+interface Level {
+  readonly reader: FieldReader;
+  readonly readWork: ReadWork;
+  /** 1 for the steps of the task itself. */
+  readonly depth: number;
+  /** The names of the results that a sub-workflow is told; undefined for the outermost. */
+  readonly outer: readonly string[] | undefined;
+}
+
+/** Reads what a task does: `run` or `steps`, once, for each shard or on each worker. */
+export function readTaskWork(
   reader: FieldReader,
+  task: Field,
   fields: Fields,
-  list: Field,
   readWork: ReadWork,
-): Pick<TaskDefinition, keyof Work> {
+): Pick<Step, keyof Work> {
+  const fanOut = readFanOut(reader, fields);
+  const fansOut = (fanOut.shards ?? fanOut.broadcast) !== undefined;
+  const level = fansOut ? { reader, readWork, depth: 2, outer: [] } : { reader, readWork, depth: 1, outer: undefined };
+  const work = readWorkOrSteps(level, task, fields, DEFAULT_WORKFLOW_TIMEOUT_MS);
+  if (!fansOut) return work;
+  const whole = fannedOut(work, fanOut);
+  for (const fault of findStepFaults(stepsIn(whole))) report(reader, task, fields, fault);
+  return whole;
+}
+
+function readWorkOrSteps(level: Level, owner: Field, fields: Fields, defaultTimeoutMs: number): Pick<Step, keyof Work> {
+  const { reader, readWork } = level;
+  const list = fields.get('steps');
+  if (list === undefined) return readWork(owner, fields);
   for (const name of WORK_FIELDS) {
     const field = fields.get(name);
     if (field !== undefined && name !== 'timeout') {
@@ -36,51 +67,58 @@ export function readWorkflow(
     }
   }
   const longest = { min: 1, max: LIMITS.workflowTimeoutMs };
-  return {
-    executor: { kind: 'workflow', steps: readSteps(reader, list, readWork) },
-    retry: { ...DEFAULT_RETRY, maxAttempts: 1 },
-    timeoutMs: reader.durationMs(fields.get('timeout'), DEFAULT_WORKFLOW_TIMEOUT_MS, longest),
-    leaseMs: DEFAULT_LEASE_MS,
-    simulate: DEFAULT_SIMULATE,
-  };
+  return workflowOf(readSteps(level, list), reader.durationMs(fields.get('timeout'), defaultTimeoutMs, longest));
 }
 
-function readSteps(reader: FieldReader, { node, path }: Field, readWork: ReadWork): readonly Step[] {
-  if (node.kind !== 'list') {
-    reader.fault(node.at, path, `expected a list of steps, found ${describe(node)}`);
+function readSteps(level: Level, { node, path }: Field): readonly Step[] {
+  const { reader, depth, outer } = level;
+  if (node.kind !== 'list' || depth > LIMITS.workflowDepth) {
+    reader.fault(node.at, path, node.kind === 'list' ? TOO_DEEP : `expected a list of steps, found ${describe(node)}`);
     return [];
   }
   const items = node.items.map((item, index): Field => ({ node: item, path: `${path}[${index}]` }));
   const found = items.map((item) => {
     const fields = reader.map(item, STEP_FIELDS);
-    return { item, fields, step: readStep(reader, item, fields, readWork) };
+    return { item, fields, step: readStep(level, item, fields) };
   });
   const steps = found.map(({ step }) => step);
-  for (const { step, field, entry, message } of findStepFaults(steps)) {
-    const { item, fields } = found[step]!;
-    const at = fields.get(field) ?? item;
-    const isInList = entry !== undefined && at.node.kind === 'list';
-    const place = isInList ? (at.node.items[entry]?.at ?? at.node.at) : at.node.at;
-    reader.fault(place, isInList ? `${at.path}[${entry}]` : at.path, message);
+  for (const fault of findStepFaults(steps, outer)) {
+    const { item, fields } = found[fault.step]!;
+    report(reader, item, fields, fault);
   }
   const size = findSizeFault(steps);
   if (size !== undefined) reader.fault(node.at, path, size);
   return steps;
 }
 
-function readStep(reader: FieldReader, item: Field, fields: Fields, readWork: ReadWork): Step {
-  const after = fields.get('after');
+function report(reader: FieldReader, item: Field, fields: Fields, { field, entry, message }: StepFault): void {
+  const at = fields.get(field) ?? item;
+  const isInList = entry !== undefined && at.node.kind === 'list';
+  const place = isInList ? (at.node.items[entry]?.at ?? at.node.at) : at.node.at;
+  reader.fault(place, isInList ? `${at.path}[${entry}]` : at.path, message);
+}
+
+function readStep(level: Level, item: Field, fields: Fields): Step {
+  const { reader, readWork, depth, outer = [] } = level;
   const id = reader.required(item, fields, 'id', 'give the step a name of its own');
-  const undo = fields.get('undo');
-  const forEach = fields.get('forEach');
+  const { after, undo, forEach, plannedBy, if: condition } = Object.fromEntries(fields);
   const isEmpty = after?.node.kind === 'list' && after.node.items.length === 0;
-  return {
+  const step = {
     id: reader.text(id, '', LIMITS.idLength),
     after: after === undefined || isEmpty ? [] : readTexts(reader, after, 'name a step'),
     when: reader.oneOf(fields.get('when'), STEP_CONDITIONS, 'succeeded'),
-    ...readWork(item, fields),
-    ...(forEach === undefined ? {} : { forEach: readForEach(reader, forEach) }),
+  };
+  const each = forEach === undefined ? {} : { forEach: readForEach(reader, forEach) };
+  const below = { ...level, depth: depth + 1, outer: namesToldBelow({ ...step, ...each }, outer) };
+  return {
+    ...step,
+    // A sub-workflow that says nothing has the deadline of the one above.
+    ...readWorkOrSteps(below, item, fields, LIMITS.workflowTimeoutMs),
+    ...each,
     ...(undo === undefined ? {} : { undo: readWork(undo, reader.map(undo, WORK_FIELDS)) }),
+    ...(condition === undefined ? {} : { if: readCondition(reader, condition) }),
+    ...(plannedBy === undefined ? {} : { plannedBy: reader.text(plannedBy, '', LIMITS.idLength) }),
+    ...readFanOut(reader, fields),
   };
 }
 

@@ -1,22 +1,37 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
+import { findConditionFault } from './condition.js';
 import { ID_FORM, isTaskId, LIMITS } from './limits.js';
+import { hasUndo, stepsIn } from './sub-workflows.js';
 import type { Schedule, Step } from './task.js';
 
 /** A fault of a workflow: in which step, by its place in the list, and in which of its fields. */
 export interface StepFault {
   readonly step: number;
-  readonly field: 'id' | 'after' | 'when' | 'forEach' | 'undo';
+  readonly field: keyof Step;
   /** Which entry of `after` is wrong, where it is one. */
   readonly entry?: number;
   readonly message: string;
 }
 
-type Ordered = Pick<Step, 'id' | 'after' | 'when' | 'forEach' | 'undo'>;
+type Ordered = Pick<Step, 'id' | 'after' | 'when'>;
 
-/** All faults of what steps are called and how they follow each other. */
-export function findStepFaults(steps: readonly Ordered[]): readonly StepFault[] {
-  const faults = [...findNameFaults(steps), ...findOrderFaults(steps), ...findElementFaults(steps)];
+/**
+ * All faults of what the steps of one workflow are called, how they follow each other and how they fan out. `outer`: of
+ * a sub-workflow, the names of the results that it is told.
+ */
+export function findStepFaults(steps: readonly Step[], outer?: readonly string[]): readonly StepFault[] {
+  const own = steps.flatMap((definition, step) =>
+    Object.entries(findFieldFaults(definition, [...(outer ?? []), ...definition.after])).flatMap(([field, message]) =>
+      message === undefined ? [] : [{ step, field: field as keyof Step, message }],
+    ),
+  );
+  const faults = [...findNameFaults(steps, outer), ...findOrderFaults(steps), ...own];
   return faults.length > 0 ? faults : findCycle(steps);
+}
+
+/** The first fault of steps that a plan has asked for. */
+export function findPlanFault(steps: readonly Ordered[], outer: readonly string[]): StepFault | undefined {
+  return findNameFaults(steps, outer)[0] ?? findOrderFaults(steps)[0] ?? findCycle(steps)[0];
 }
 
 /** Why a workflow as a whole cannot be taken, or undefined. */
@@ -24,17 +39,17 @@ export function findSizeFault(steps: readonly Step[]): string | undefined {
   if (steps.length === 0) return 'has no step, so there is nothing to run; give at least one';
   const { stepsPerWorkflow, stepsBytes } = LIMITS;
   if (steps.length > stepsPerWorkflow) {
-    return `${steps.length} steps; at most ${stepsPerWorkflow} are allowed, let a step submit another workflow`;
+    return `${steps.length} steps; at most ${stepsPerWorkflow} are allowed, put some into a step with "steps" of its own`;
   }
   if (plainSizeBytes(steps) <= stepsBytes) return undefined;
   return `the steps take more than about ${stepsBytes / 2} characters; keep large data elsewhere, and give its place`;
 }
 
 /** Why a workflow cannot have this schedule, or undefined. */
-export function findOverlapFault(schedule: Schedule, steps: readonly Pick<Step, 'undo'>[]): string | undefined {
+export function findOverlapFault(schedule: Schedule, steps: readonly Step[]): string | undefined {
   if (schedule.kind !== 'cron') return undefined;
   const { overlap } = schedule;
-  if ((overlap === 'replace' || overlap === 'cancel-running') && steps.some(({ undo }) => undo !== undefined)) {
+  if ((overlap === 'replace' || overlap === 'cancel-running') && steps.some(hasUndo)) {
     return 'what a run has done must be undone before the next one begins; use queue-one or skip';
   }
   if (overlap !== 'cancel-running') return undefined;
@@ -46,11 +61,14 @@ export function variableOf(stepId: string): string {
   return stepId.toUpperCase().replace(/[^A-Z0-9]/g, '_');
 }
 
-function findNameFaults(steps: readonly Ordered[]): readonly StepFault[] {
-  const known = new Map<string, string>();
+function findNameFaults(steps: readonly Ordered[], outer: readonly string[] | undefined): readonly StepFault[] {
+  const known = new Map(outer?.map((id) => [variableOf(id), id]));
   return steps.flatMap(({ id }, step): readonly StepFault[] => {
     if (id === '') return [];
     if (!isTaskId(id)) return [{ step, field: 'id', message: `"${id}" cannot be an id; use ${ID_FORM}` }];
+    if (outer !== undefined && id === 'undo') {
+      return [{ step, field: 'id', message: '"undo" would read as what undoes the step above; use another' }];
+    }
     const other = known.get(variableOf(id));
     known.set(variableOf(id), id);
     if (other === undefined) return [];
@@ -83,25 +101,73 @@ function findOrderFaults(steps: readonly Ordered[]): readonly StepFault[] {
   });
 }
 
-function findElementFaults(steps: readonly Ordered[]): readonly StepFault[] {
-  return steps.flatMap(({ after, forEach, undo }, step): readonly StepFault[] => {
-    if (forEach === undefined) return [];
-    const { step: source, list, atOnce } = forEach;
-    const faults: StepFault[] = [];
-    const fault = (message: string): unknown => faults.push({ step, field: 'forEach', message });
-    if (source !== '' && !after.includes(source)) {
-      fault(`the elements of "${source}" must be there before; name it under "after" as well`);
-    }
-    if (list.length > LIMITS.elements) fault(`${list.length} elements; at most ${LIMITS.elements} are allowed`);
-    if (atOnce < 1 || atOnce > LIMITS.elementsAtOnce) {
-      fault(`atOnce: ${atOnce} is out of range; allowed is 1 to ${LIMITS.elementsAtOnce}`);
-    }
-    if (undo !== undefined) {
-      const message = 'cannot stand beside "forEach"; let a step before it undo them all, which is undone after it';
-      faults.push({ step, field: 'undo', message });
-    }
-    return faults;
-  });
+/** `told`: the names of the results that the step knows. */
+function findFieldFaults(step: Step, told: readonly string[]): Partial<Record<keyof Step, string | undefined>> {
+  const isTriedAgain = step.executor.kind === 'workflow' && step.retry.maxAttempts !== 1;
+  return {
+    if: step.if === undefined ? undefined : findConditionFault(step.if, told),
+    forEach: findListFault(step, told),
+    shards: findShardsFault(step),
+    broadcast: findBroadcastFault(step),
+    plannedBy: findPlannerFault(step, told),
+    undo: findUndoFault(step),
+    retry: isTriedAgain ? 'maxAttempts is 1 for a workflow; its steps are tried again each by itself' : undefined,
+  };
+}
+
+function findListFault({ forEach }: Step, told: readonly string[]): string | undefined {
+  if (forEach === undefined) return undefined;
+  const { step: source, list, atOnce } = forEach;
+  if (source !== '' && !told.includes(source)) {
+    return `the elements of "${source}" must be there before; name it under "after" as well`;
+  }
+  if (list.length > LIMITS.elements) return `${list.length} elements; at most ${LIMITS.elements} are allowed`;
+  return findRangeFault('atOnce', atOnce, 1, LIMITS.elementsAtOnce);
+}
+
+const ONE_FAN_OUT = 'only one of "forEach", "shards" and "broadcast" can stand here; put the other under "steps"';
+
+function findShardsFault({ shards, forEach }: Step): string | undefined {
+  if (shards === undefined) return undefined;
+  if (forEach !== undefined) return ONE_FAN_OUT;
+  return (
+    findRangeFault('count', shards.count, 1, LIMITS.elements) ??
+    findRangeFault('atOnce', shards.atOnce, 1, LIMITS.elementsAtOnce)
+  );
+}
+
+function findBroadcastFault(step: Step): string | undefined {
+  const { broadcast, shards, forEach } = step;
+  if (broadcast === undefined) return undefined;
+  if ((forEach ?? shards) !== undefined) return ONE_FAN_OUT;
+  if (hasUndo(step))
+    return 'a worker that has left could not undo its part; remove "undo", and clean up in a step with "when: failed"';
+  return (
+    findRangeFault('atOnce', broadcast.atOnce, 1, LIMITS.elementsAtOnce) ??
+    findRangeFault('graceMs', broadcast.graceMs, 0, LIMITS.timeoutMs)
+  );
+}
+
+function findPlannerFault(step: Step, told: readonly string[]): string | undefined {
+  const { plannedBy, executor } = step;
+  if (plannedBy === undefined) return undefined;
+  if (executor.kind !== 'workflow') return 'a plan chooses among "steps"; write those in place of "run"';
+  if (!told.includes(plannedBy))
+    return `the plan of "${plannedBy}" must be there before; name it under "after" as well`;
+  const ordered = stepsIn(step).find(({ after }) => after.length > 0);
+  return ordered === undefined ? undefined : `the plan says what comes after what; remove "after" from ${ordered.id}`;
+}
+
+function findUndoFault({ undo, executor, forEach, shards }: Step): string | undefined {
+  if (undo === undefined) return undefined;
+  if (executor.kind === 'workflow') return 'stands beside "steps"; each step has its own, so move it there';
+  if ((forEach ?? shards) === undefined) return undefined;
+  return `cannot stand beside "${shards === undefined ? 'forEach' : 'shards'}"; put "run" and "undo" into a step under "steps"`;
+}
+
+export function findRangeFault(name: string, value: number, min: number, max: number): string | undefined {
+  const isBroken = value < min || value > max;
+  return isBroken ? `${name}: ${value} is out of range; allowed is ${min} to ${max}` : undefined;
 }
 
 /** Steps that wait for each other would never begin. */

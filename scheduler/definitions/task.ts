@@ -1,5 +1,7 @@
-import { t, type Infer } from '../../runtime/schema.js';
+import { t, type Infer, type InferFields } from '../../runtime/schema.js';
+import { conditionType } from './condition.js';
 import { httpRequestFields } from './http-request.js';
+import { nestedType } from './nesting.js';
 import { routeType } from './route.js';
 import { startLimitType } from './start-limit.js';
 
@@ -88,8 +90,8 @@ export const simulateType = t.object({
 });
 export type Simulate = Infer<typeof simulateType>;
 
-/** When a step runs, once all steps that it comes after have ended: all have succeeded, one has not, or in any case. */
-export const STEP_CONDITIONS = ['succeeded', 'failed', 'always'] as const;
+/** When a step runs, once all steps that it comes after have ended: all have succeeded, one has not, in any case, or none has failed. */
+export const STEP_CONDITIONS = ['succeeded', 'failed', 'always', 'not-failed'] as const;
 
 const workOfStep = {
   executor: t.variants(workFields),
@@ -99,8 +101,7 @@ const workOfStep = {
   simulate: simulateType,
 };
 
-/** One task of a workflow. */
-export const stepType = t.object({
+const stepFields = {
   id: t.string,
   /** Ids of the steps that must have ended before. */
   after: t.array(t.string),
@@ -110,8 +111,27 @@ export const stepType = t.object({
   forEach: t.optional(t.object({ step: t.string, list: t.array(t.plain), atOnce: t.int })),
   /** What undoes the step, where its run does not succeed. */
   undo: t.optional(t.object(workOfStep)),
-});
-export type Step = Infer<typeof stepType>;
+  if: t.optional(conditionType),
+  /** The step whose answer says which of the steps of this one run, how often and in which order. */
+  plannedBy: t.optional(t.string),
+  /** The step runs once for each shard, at the worker that owns it. */
+  shards: t.optional(t.object({ count: t.int, atOnce: t.int })),
+  /** The step runs once on each worker; one that is gone for `graceMs` is left out. */
+  broadcast: t.optional(t.object({ atOnce: t.int, graceMs: t.int })),
+  /** Beside that of its workflow. */
+  route: t.optional(routeType),
+};
+
+/** What a worker does. */
+export type WorkExecutor = Infer<typeof workOfStep.executor>;
+
+/** One task of a workflow, which may be a workflow itself. */
+export type Step = Omit<InferFields<typeof stepFields>, 'executor'> & {
+  readonly executor: WorkExecutor | { readonly kind: 'workflow'; readonly steps: readonly Step[] };
+};
+export const stepType = nestedType<Step>((steps) =>
+  t.object({ ...stepFields, executor: t.variants({ ...workFields, workflow: { steps } }) }),
+);
 
 /** What a worker does, or the steps of a workflow, which are tasks themselves. */
 export const executorType = t.variants({ ...workFields, workflow: { steps: t.array(stepType) } });

@@ -4,6 +4,7 @@ import type { Random } from '../../runtime/ports.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { untilRetryMs, type RetryAdvice } from './retry.js';
 import type { StepRun } from '../workflows/steps.js';
+import { isAnyToUndo } from '../workflows/tree.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
 
 /** The state machine of an execution: which state may follow which. RUNNING to PENDING is a retry. */
@@ -54,7 +55,14 @@ export function newExecution(fields: NewExecution): Execution {
 /** A worker takes it: one attempt more. */
 export function claimed(execution: Execution, claim: Claim): Execution {
   assertMayFollow(execution, 'RUNNING');
+  if (execution.deadlineMs !== undefined) execution = withTimeLeft(execution, execution.deadlineMs - claim.claimedMs);
   return { ...execution, state: 'RUNNING', attempt: execution.attempt + 1, claim };
+}
+
+/** So the worker ends the attempt at its deadline, also where nobody can reach it to cancel. */
+function withTimeLeft(execution: Execution, leftMs: number): Execution {
+  const { task } = execution;
+  return { ...execution, task: { ...task, timeoutMs: Math.max(1, Math.min(task.timeoutMs, leftMs)) } };
 }
 
 /** The attempt succeeded. */
@@ -76,6 +84,7 @@ export function attemptFailed(
 ): Execution {
   const delayMs = untilRetryMs(execution.task.retry, execution.attempt, advice, random);
   if (delayMs === undefined) return ended(execution, 'FAILED', outcome, atMs, detail);
+  if (atMs + delayMs >= (execution.deadlineMs ?? Infinity)) return ended(execution, 'FAILED', outcome, atMs, detail);
   return { ...ended(execution, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
 }
 
@@ -103,8 +112,7 @@ export function undoing(run: Execution, outcome: AttemptOutcome, detail: string)
   const { executor } = run.task;
   if (executor.kind !== 'workflow') return undefined;
   // Of a step that runs nobody knows yet what it will have done.
-  const begun = new Set((run.steps ?? []).filter(isPerhapsDone).map(({ id }) => id));
-  const isLeft = executor.steps.some(({ id, undo }) => undo !== undefined && begun.has(id));
+  const isLeft = isAnyToUndo(executor.steps, run.steps ?? [], isPerhapsDone);
   return isLeft ? { ...run, undo: { state: 'UNDOING', outcome, detail } } : undefined;
 }
 

@@ -1,7 +1,7 @@
 import { t, type Infer, type Type } from '../../runtime/schema.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../definitions/task.js';
-import { stepEndType, stepRunType } from '../workflows/steps.js';
+import { shardType, stepEndType, stepRunType } from '../workflows/steps.js';
 import { traceHeadersType } from './trace.js';
 
 /** What became of one attempt. `lost`: its worker's lease ended before it could report. */
@@ -70,6 +70,10 @@ export const executionType = t.object({
   stepsBefore: t.optional(t.record(stepEndType)),
   /** Of a step that runs for each element of a list: the one that this is for. */
   element: t.optional(t.plain),
+  /** Of sharded work: the shard that this is for. */
+  shard: t.optional(shardType),
+  /** Of a step: the earliest deadline of the workflows above it. No attempt is given time beyond it. */
+  deadlineMs: t.optional(t.int),
   /** Of a step of a workflow: its run can undo it. */
   canBeUndone: t.optional(t.bool),
   /** Of a run whose steps are undone, or were: how that stands, and why. */

@@ -4,7 +4,7 @@ import { executorType, simulateType, type TaskDefinition } from '../definitions/
 import type { Execution } from '../store/records.js';
 import type { RetryAdvice } from '../store/retry.js';
 import { traceHeadersType } from '../store/trace.js';
-import { stepEndType } from '../workflows/steps.js';
+import { shardType, stepEndType } from '../workflows/steps.js';
 
 /**
  * The edge ends what takes longer than its task allows, and tells what it has written. Where nothing has come so long
@@ -36,6 +36,8 @@ export const workInputType = t.object({
   stepsBefore: t.optional(t.record(stepEndType)),
   /** Of a step that runs for each element of a list: the one that this is for. */
   element: t.optional(t.plain),
+  /** Of sharded work: the shard that this is for. */
+  shard: t.optional(shardType),
   trace: t.optional(traceHeadersType),
 });
 export type WorkInput = Infer<typeof workInputType>;
@@ -51,6 +53,7 @@ export function workInput(execution: Execution, fencingToken: number): WorkInput
     ...(trace === undefined ? {} : { trace }),
     ...(stepsBefore === undefined ? {} : { stepsBefore }),
     ...(element === undefined ? {} : { element }),
+    ...(execution.shard === undefined ? {} : { shard: execution.shard }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
   };
 }

@@ -49,23 +49,30 @@ function isCancelled(
   const left = cancelling.get(runId);
   if (left !== undefined) return left.size === 0;
   cancelling.set(runId, new Set(open));
+  askToCancel(context, runId, open);
+  return false;
+}
+
+function askToCancel(context: ConductorContext, runId: string, open: readonly string[]): void {
   const door = addressOf<SchedulerRequest>(context.node, SCHEDULER_ACTOR);
   for (const executionId of open) {
     const tag: CancelTag = { cancels: executionId, runId };
     context.ask(door, { type: 'cancel', executionId }, { timeoutMs: CANCEL_TIMEOUT_MS, tag });
   }
-  return false;
 }
 
-/** A run undoes what it has done, for which its steps must be at rest. */
+/** Brings to rest all steps of a run that undoes what it has done, and of any other run the parts that are stopping. */
 export function cancelOpenSteps(
   context: ConductorContext,
-  state: ConductorState,
-  { executionId, steps }: Execution,
+  { stopping }: ConductorState,
+  { executionId, steps = [], undo }: Execution,
 ): void {
-  const open = openExecutionsOf(executionId, steps ?? []);
-  if (open.length === 0) state.cancelling.delete(executionId);
-  else isCancelled(context, state, executionId, open);
+  const open = openExecutionsOf(executionId, steps, undo === undefined ? 'stopping' : 'all');
+  const asked = stopping.get(executionId);
+  const unasked = open.filter((step) => asked?.has(step) !== true);
+  askToCancel(context, executionId, unasked);
+  if (open.length === 0) stopping.delete(executionId);
+  else stopping.set(executionId, new Set(open));
 }
 
 /** The door has answered, or has not. What is not over for certain is asked for again. */
@@ -75,6 +82,7 @@ export function cancelAnswered(state: ConductorState, tag: Plain, isOver: boolea
   const left = state.cancelling.get(runId);
   if (isOver) left?.delete(cancels);
   else state.cancelling.delete(runId);
+  if (!isOver) state.stopping.get(runId)?.delete(cancels);
   state.toLookAt.add(runId);
   return true;
 }

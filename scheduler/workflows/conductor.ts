@@ -14,12 +14,13 @@ import { followVersion, hasReached } from '../upgrade/cluster-version.js';
 import { WORKFLOWS_VERSION } from '../upgrade/versions.js';
 import { cancelAnswered, forgetNews, noteNews } from './clearing.js';
 import { moveSettled, reviewRuns } from './moving.js';
-import { deadlineMsOf } from './progress.js';
+import { nextDeadlineMsOf } from './progress.js';
 import type { MovePurpose } from './sending.js';
 import {
   conductorMessages,
   MIRRORS,
   newConductorState,
+  WORKERS_MIRROR,
   type ConductorContext,
   type ConductorMessage,
   type ConductorState,
@@ -91,9 +92,10 @@ function leaveOffice(context: ConductorContext, state: ConductorState): void {
   if (state.office !== null) context.observe(observed.conductorInactive(state.office.token));
   state.office = null;
   forgetRequests(context, state.store);
-  for (const name of Object.values(MIRRORS)) closeMirror(context, state.store, name);
+  for (const name of [...Object.values(MIRRORS), WORKERS_MIRROR]) closeMirror(context, state.store, name);
   context.cancelTimer('review');
-  for (const known of [state.toLookAt, state.moves, state.news, state.cancelling]) known.clear();
+  for (const known of [state.toLookAt, state.moves, state.news, state.cancelling, state.stopping, state.broadcasting])
+    known.clear();
   forgetAllDue(state.deadlines);
 }
 
@@ -106,6 +108,7 @@ function onStore(context: ConductorContext, state: ConductorState, event: StoreE
   if (event.kind === 'settled') {
     return moveSettled(context, state, event.settled.purpose as MovePurpose, event.settled);
   }
+  if (event.mirror === WORKERS_MIRROR) for (const runId of state.broadcasting) state.toLookAt.add(runId);
   for (const change of event.changes) noteChange(state, event.mirror, change);
   reviewRuns(context, state);
 }
@@ -118,8 +121,9 @@ function noteChange(state: ConductorState, mirror: string, { key, after }: Chang
   } else if (mirror === MIRRORS.runs) {
     state.toLookAt.add(executionId);
     const run = after === undefined ? undefined : decodePlaced(after)?.value.execution;
+    if (run === undefined) state.stopping.delete(executionId);
     if (run === undefined || run.undo !== undefined) forgetDue(state.deadlines, executionId);
-    else setDue(state.deadlines, executionId, deadlineMsOf(run));
+    else setDue(state.deadlines, executionId, nextDeadlineMsOf(run));
   }
 }
 

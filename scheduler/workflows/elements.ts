@@ -1,94 +1,126 @@
-import type { Plain } from '../../runtime/data.js';
 import { LIMITS } from '../definitions/limits.js';
+import { hasChildren, hasUndo } from '../definitions/sub-workflows.js';
 import type { Step } from '../definitions/task.js';
-import type { Execution } from '../store/records.js';
+import { stepExecutionId } from '../store/keys.js';
+import { followWorker, resultsByNode, skippedIfLeft } from './broadcasts.js';
+import { elementsOf, scopesOfElements } from './lists.js';
 import { withinLength } from './news.js';
-import { executionOf, type Started } from './starting.js';
-import { elementExecutionId, type ElementRun, type StepRun } from './steps.js';
+import { bytesOfElements } from './room.js';
+import type { Scope } from './scope.js';
+import { executionOfStep } from './starting.js';
+import { ENDED_BEFORE, hasFailed, isOpen, WAITING, type ElementRun, type StepRun } from './steps.js';
+import { beginSubRun, moveSubRun } from './sub-runs.js';
+import type { Turn } from './turn.js';
 
 /*
- * A step that runs once for each element of a list, so many at once. It has succeeded when all have, with their results
- * in the order of the list; once one has failed for good no other begins.
+ * A step that runs once for each element of a list, for each shard or on each worker, so many at once. It has succeeded
+ * when all have. Once an element of a list has failed for good no other begins; shards and workers each have their turn.
  */
 
-/** An output of which the beginning was left out says so in its first line. */
-const LEFT_OUT = /^\[\d+ bytes left out\]\n/;
-
-/** What a step runs for each of, or why it cannot. */
-function elementsOf({ forEach }: Step, steps: ReadonlyMap<string, StepRun>): readonly Plain[] | string {
-  if (forEach === undefined || forEach.step === '') return forEach?.list ?? [];
-  const found = listIn(steps.get(forEach.step)?.result ?? null);
-  if (typeof found === 'string') return `${forEach.step} ${found}`;
-  if (found.length <= LIMITS.elements) return found;
-  return `${forEach.step} answered ${found.length} elements; at most ${LIMITS.elements} are taken`;
+/** The turn of the step has come: all its elements wait. It stays as it is without room, or without any worker. */
+export function beginElements(turn: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
+  // A run that goes on from another one has them already.
+  if (step.elements !== undefined) return { ...step, state: 'RUNNING' };
+  const elements = waitingElements(turn, scope, definition);
+  if (typeof elements === 'string') return { ...step, state: 'FAILED', reason: elements };
+  if (elements === undefined || !turn.room.reserve(bytesOfElements(scope.id, elements))) return step;
+  return { ...step, state: 'RUNNING', elements };
 }
 
-/** A list as it is; of a command or a request the lines of what it wrote or answered. */
-function listIn(result: Plain): readonly Plain[] | string {
-  if (Array.isArray(result)) return result as readonly Plain[];
-  const isObject = typeof result === 'object' && result !== null;
-  if (isObject && 'notKept' in result) return `has no list to hand on: ${String(result.notKept)}`;
-  const text = isObject && 'output' in result ? result.output : result;
-  if (typeof text !== 'string') return 'answered no list; let it answer one, or write a line for each element';
-  if (LEFT_OUT.test(text)) return 'wrote more than is kept; raise maxOutputBytes, or write less';
-  return text.split(/\r?\n/).filter((line) => line !== '');
-}
-
-/** The turn of the step has come: all its elements wait. */
-export function beginElements(
-  definition: Step,
-  step: StepRun,
-  steps: ReadonlyMap<string, StepRun>,
-  nowMs: number,
-): StepRun {
-  const found = elementsOf(definition, steps);
-  if (typeof found === 'string') return { ...step, state: 'FAILED', reason: found, startedMs: nowMs, endedMs: nowMs };
-  const elements = found.map((): ElementRun => ({ state: 'PENDING', result: null, reason: '' }));
-  return { ...step, state: 'RUNNING', startedMs: nowMs, elements };
+function waitingElements(turn: Turn, scope: Scope, definition: Step): readonly ElementRun[] | string | undefined {
+  const { shards, broadcast } = definition;
+  if (shards !== undefined) return Array.from({ length: shards.count }, () => WAITING);
+  if (broadcast === undefined) {
+    const found = elementsOf(definition, scope.told);
+    return typeof found === 'string' ? found : found.map(() => WAITING);
+  }
+  const nodes = turn.liveWorkers(scope.route) ?? [];
+  if (nodes.length > LIMITS.elements) return `${nodes.length} workers fit; at most ${LIMITS.elements} are taken`;
+  return nodes.length === 0 ? undefined : nodes.map((node) => ({ ...WAITING, node }));
 }
 
 /** Begins the elements whose turn it is, and ends the step when none is left. */
-export function moveElements(
-  run: Execution,
-  definition: Step,
-  step: StepRun,
-  steps: ReadonlyMap<string, StepRun>,
-  started: Started,
-  nowMs: number,
-): StepRun {
-  const { id, after, forEach } = definition;
-  const elements = [...(step.elements ?? [])];
-  const values = elementsOf(definition, steps);
+export function moveElements(turn: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
+  const { forEach, shards, broadcast } = definition;
+  const atOnce = (forEach ?? shards ?? broadcast)?.atOnce ?? 1;
+  const scopeOf = scopesOfElements(scope, definition, step);
+  const moveOn = (element: ElementRun, index: number): ElementRun => {
+    const isSubRun = element.state === 'RUNNING' && element.steps !== undefined;
+    return skippedIfLeft(isSubRun ? moveSubRun(turn, scopeOf(index), definition, element) : element);
+  };
+  const endsAll = (element: ElementRun): boolean => forEach !== undefined && hasFailed(element);
+  const elements = withWorkers(turn, scope, definition, step.elements ?? []).map(moveOn);
   let running = elements.filter(({ state }) => state === 'RUNNING').length;
-  const isBroken = elements.some(hasFailed);
+  let isBroken = scope.isStopping || elements.some(endsAll);
   for (const [index, element] of elements.entries()) {
-    if (isBroken || started.isFull || running >= (forEach?.atOnce ?? 1)) break;
+    if (isBroken || turn.started.isFull || running >= atOnce) break;
     if (element.state !== 'PENDING') continue;
-    const before = after.flatMap((earlier) => steps.get(earlier) ?? []);
-    const part = { name: `${id}+${index + 1}`, work: definition, canBeUndone: false, before, notBeforeMs: nowMs };
-    started.add(executionOf(run, { ...part, element: values[index] ?? null }, nowMs));
-    elements[index] = { ...element, state: 'RUNNING' };
-    running++;
+    const begun = moveOn(beginElement(turn, scopeOf(index), definition, element, running > 0), index);
+    if (begun.state === 'PENDING') break;
+    elements[index] = begun;
+    if (begun.state === 'RUNNING') running++;
+    isBroken = endsAll(begun);
   }
-  const isOver = running === 0 && (isBroken || elements.every(({ state }) => state === 'SUCCEEDED'));
-  return isOver ? endElements(run, step, nowMs) : { ...step, elements };
+  const isOver = running === 0 && (isBroken || !elements.some(isOpen));
+  return isOver ? endElements(turn, scope, definition, { ...step, elements }) : { ...step, elements };
 }
 
-/** None of its elements runs any more, and no other will. */
-export function endElements({ executionId }: Execution, step: StepRun, nowMs: number): StepRun {
-  const { elements = [], ...rest } = step;
+function withWorkers(
+  turn: Turn,
+  scope: Scope,
+  { broadcast }: Step,
+  elements: readonly ElementRun[],
+): readonly ElementRun[] {
+  if (broadcast === undefined) return elements;
+  const nodes = turn.liveWorkers(scope.route);
+  if (nodes === undefined) return elements;
+  const live = new Set(nodes);
+  return elements.map((element) => followWorker(element, live, broadcast.graceMs, turn.nowMs));
+}
+
+function beginElement(
+  turn: Turn,
+  scope: Scope,
+  definition: Step,
+  element: ElementRun,
+  isBesideOthers: boolean,
+): ElementRun {
+  if (definition.executor.kind === 'workflow') return beginSubRun(turn, scope, definition, element, isBesideOthers);
+  turn.started.add(executionOfStep(scope, definition, turn.nowMs));
+  return { ...element, state: 'RUNNING' };
+}
+
+/** None of its elements runs any more, and no other will. They stay where a retry, an undo or an operator needs them. */
+function endElements({ room }: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
+  const { elements: last = [], ...bare } = step;
+  const elements = last.map((element): ElementRun => (isOpen(element) ? { ...element, state: 'UNREACHED' } : element));
+  const unfinished = hasChildren(definition) ? { ...bare, elements } : bare;
   const broken = elements.findIndex(hasFailed);
-  const ended = { ...rest, endedMs: nowMs };
   if (broken >= 0) {
-    const reason = `element ${broken + 1}: ${elements[broken]?.reason ?? ''}`;
-    return { ...ended, state: 'FAILED', reason, executionId: elementExecutionId(executionId, step.id, broken) };
+    const reason = `${nameOfElement(definition, elements, broken)}: ${elements[broken]?.reason ?? ''}`;
+    const executionId = definition.executor.kind === 'workflow' ? '' : stepExecutionId(scope.id, String(broken + 1));
+    return { ...unfinished, state: 'FAILED', reason, executionId };
   }
-  if (elements.some(({ state }) => state === 'PENDING')) {
-    return { ...ended, state: 'CANCELLED', reason: 'its run was ended before' };
-  }
-  return { ...ended, state: 'SUCCEEDED', result: withinLength(elements.map(({ result }) => result)) };
+  if (last.some(isOpen)) return { ...unfinished, state: 'CANCELLED', reason: ENDED_BEFORE };
+  const left = elements.filter(({ state }) => state === 'SKIPPED').length;
+  if (left > 0 && left === elements.length)
+    return { ...unfinished, state: 'FAILED', reason: 'all its workers have left' };
+  const isKept = left > 0 || hasUndo(definition);
+  const results = definition.broadcast === undefined ? elements.map(({ result }) => result) : resultsByNode(elements);
+  return {
+    ...(isKept ? step : bare),
+    state: 'SUCCEEDED',
+    result: room.keep(withinLength(results), isKept ? [] : elements),
+  };
 }
 
-function hasFailed({ state }: ElementRun): boolean {
-  return state === 'FAILED' || state === 'CANCELLED';
+/** `element 1`, `shard 0` or `worker n1`. */
+export function nameOfElement(
+  { shards }: Pick<Step, 'shards'>,
+  elements: readonly ElementRun[],
+  index: number,
+): string {
+  const node = elements[index]?.node;
+  if (node !== undefined) return `worker ${node}`;
+  return shards === undefined ? `element ${index + 1}` : `shard ${index}`;
 }

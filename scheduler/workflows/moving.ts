@@ -2,7 +2,7 @@ import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/i
 import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
 import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import { TRANSACTIONS_MAX } from '../../protocols/recipes/client/lanes.js';
-import { entriesOf } from '../../protocols/recipes/client/mirror.js';
+import { closeMirror, entriesOf } from '../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { nextDue, setDue, takeDue } from '../planner/due-times.js';
 import { lastPartOf, openKey, runKey, waitsUntilMs } from '../store/keys.js';
@@ -11,11 +11,12 @@ import { isUnchanged } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace, type StoredPlaced } from '../store/places.js';
 import { decode } from '../store/records.js';
 import { cancelOpenSteps, clearUp } from './clearing.js';
+import { liveWorkersFor } from './live-workers.js';
 import { workflowNewsType } from './news.js';
 import { beginRun, moveRun, type EndedStep } from './progress.js';
 import { sendMove, type MovePurpose } from './sending.js';
 import type { Progress } from './starting.js';
-import { isReady, MIRRORS, type ConductorContext, type ConductorState } from './state.js';
+import { isReady, MIRRORS, WORKERS_MIRROR, type ConductorContext, type ConductorState } from './state.js';
 
 /** Pause before a run is looked at again whose transaction was refused: the copies are behind. */
 const AGAIN_MS = 100;
@@ -41,6 +42,7 @@ export function reviewRuns(context: ConductorContext, state: ConductorState): vo
       if (isMoving(context, state, runId)) toLookAt.add(runId);
       else lookAt(context, state, office, runId, nowMs);
     }
+    if (state.broadcasting.size === 0) closeMirror(context, state.store, WORKERS_MIRROR);
     if (toLookAt.size > 0) wakeInMs = Math.min(wakeInMs, AGAIN_MS);
     const nextMs = Math.min(beginDue(context, state, office, nowMs), nextDue(deadlines) ?? Infinity);
     wakeInMs = Math.min(wakeInMs, nextMs - nowMs);
@@ -74,11 +76,13 @@ function beginDue(context: ConductorContext, state: ConductorState, office: Offi
 function lookAt(context: ConductorContext, state: ConductorState, office: Office, runId: string, nowMs: number): void {
   const entry = entriesOf(state.store, MIRRORS.runs).get(runKey(runId));
   const news = [...(state.news.get(runId)?.values() ?? [])].slice(0, NEWS_AT_ONCE);
+  state.broadcasting.delete(runId);
   if (entry === undefined) return clearUp(context, state, office, runId, news);
   const before = decodePlaced(entry);
   if (before === undefined) return;
-  if (before.value.execution.undo !== undefined) cancelOpenSteps(context, state, before.value.execution);
-  const progress = moveRun(before.value.execution, endsIn(news), nowMs, context.random('retry-jitter'));
+  cancelOpenSteps(context, state, before.value.execution);
+  const workers = liveWorkersFor(context, state, runId);
+  const progress = moveRun(before.value.execution, endsIn(news), nowMs, context.random('retry-jitter'), workers);
   if (progress !== undefined) move(context, state, office, before, progress, news);
 }
 

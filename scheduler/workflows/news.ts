@@ -7,7 +7,7 @@ import { workflowNewsKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import type { Attempt, Execution } from '../store/records.js';
 import { isInDoubt } from './doubt.js';
-import { openExecutionsOf, stepEndType } from './steps.js';
+import { openExecutionsOf, shortened, stepEndType } from './steps.js';
 
 /** Lies in the store until the conductor has dealt with it, so that no end is forgotten, whoever dies. */
 export const workflowNewsType = t.variants({
@@ -17,9 +17,6 @@ export const workflowNewsType = t.variants({
   'run-ended': { open: t.array(t.string) },
 });
 type WorkflowNews = Infer<typeof workflowNewsType>;
-
-/** Longest text that says why a step has not succeeded. */
-const REASON_LENGTH = 500;
 
 /** What is written with the end of an execution that belongs to a workflow; nothing with that of any other. */
 export function newsOfEnd(after: Execution): readonly Operation[] {
@@ -38,7 +35,7 @@ function endOf({ state, result, history, canBeUndone }: Execution): Infer<typeof
   const last = history.at(-1);
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
   const isUncertain = canBeUndone === true && history.some(mayHaveHappened);
-  return { state, result: null, reason: reason.slice(0, REASON_LENGTH), ...(isUncertain ? { isUncertain } : {}) };
+  return { state, result: null, reason: shortened(reason), ...(isUncertain ? { isUncertain } : {}) };
 }
 
 /** Whoever says that he has failed has done nothing, or has undone it. */

@@ -4,7 +4,9 @@ import { DEFAULT_RETRY, type Step } from '../definitions/task.js';
 import { taskOf } from '../lonely-node.fixture.js';
 import { newExecution } from '../store/execution.js';
 import type { Execution } from '../store/records.js';
-import { beginRun, deadlineMsOf, moveRun, stepsToRetry } from './progress.js';
+import { beginRun, moveRun } from './progress.js';
+import { stepsToRetry } from './retrying.js';
+import { deadlineMsOf } from './scope.js';
 import type { Progress } from './starting.js';
 import type { StepEnd } from './steps.js';
 

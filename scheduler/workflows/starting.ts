@@ -1,10 +1,11 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
-import type { Plain } from '../../runtime/data.js';
+import { hasChildren, stepsIn } from '../definitions/sub-workflows.js';
 import type { Step } from '../definitions/task.js';
 import { newExecution } from '../store/execution.js';
-import { stepExecutionId, stepTaskId } from '../store/keys.js';
+import { stepTaskId } from '../store/keys.js';
 import type { Execution } from '../store/records.js';
-import type { StepEnd, StepRun } from './steps.js';
+import type { Scope } from './scope.js';
+import type { StepEnd } from './steps.js';
 
 /** A run after a move, and the executions of the steps that begin with it: to be written in one transaction. */
 export interface Progress {
@@ -21,8 +22,11 @@ export class Started {
   readonly executions: Execution[] = [];
   #bytes = 0;
 
+  /** `allowed`: how many more the run may have open. */
+  constructor(private readonly allowed: number) {}
+
   get isFull(): boolean {
-    return this.executions.length === STARTED_AT_ONCE || this.#bytes > STARTED_BYTES;
+    return this.executions.length >= Math.min(STARTED_AT_ONCE, this.allowed) || this.#bytes > STARTED_BYTES;
   }
 
   add(execution: Execution): void {
@@ -31,27 +35,28 @@ export class Started {
   }
 }
 
-/** What is done within a run: a step, or what undoes one. */
-export interface Part {
-  /** Its own within the run. */
-  readonly name: string;
-  readonly work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>;
-  readonly canBeUndone: boolean;
-  /** The steps of which it is told how they ended. */
-  readonly before: readonly StepRun[];
-  readonly notBeforeMs: number;
-  /** Of the list of a step that runs for each. */
-  readonly element?: Plain;
-  /** Where others know it under another id than its own. */
-  readonly idempotencyKey?: string;
+/** The execution of a step, or of one of its elements. */
+export function executionOfStep(scope: Scope, definition: Step, nowMs: number): Execution {
+  // A run without children may be in a cluster whose nodes know no deadline of an execution.
+  const hasDeadline = stepsIn(scope.run.task).some(hasChildren);
+  return {
+    ...executionOf(scope, definition, nowMs),
+    ...(definition.undo === undefined ? {} : { canBeUndone: true }),
+    ...(hasDeadline ? { deadlineMs: scope.deadlineMs } : {}),
+  };
 }
 
-export function executionOf(run: Execution, part: Part, nowMs: number): Execution {
-  const { name, work, canBeUndone, before, notBeforeMs, element, idempotencyKey } = part;
+/** What is done within a run: a step, or what undoes one. */
+export function executionOf(
+  { run, id, told, route, element, shard }: Scope,
+  work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>,
+  nowMs: number,
+): Execution {
   const { executor, retry, timeoutMs, leaseMs, simulate } = work;
   const { executionId, task, generation, nominalMs } = run;
+  const name = id.slice(executionId.length + 1);
   const execution = newExecution({
-    executionId: stepExecutionId(executionId, name),
+    executionId: id,
     task: {
       id: stepTaskId(task.id, name),
       description: '',
@@ -65,19 +70,22 @@ export function executionOf(run: Execution, part: Part, nowMs: number): Executio
       // What is said of the whole holds for each step.
       ...(task.priority === undefined ? {} : { priority: task.priority }),
       ...(task.limit === undefined ? {} : { limit: task.limit }),
+      ...(route === undefined ? {} : { route }),
     },
     generation,
     nominalMs,
     createdMs: nowMs,
-    notBeforeMs,
+    notBeforeMs: nowMs,
   });
-  const ends = before.map(({ id, state, result, reason }): [string, StepEnd] => [id, { state, result, reason }]);
+  const ends = [...told].map(([step, { state, result, reason }]): [string, StepEnd] => [
+    step,
+    { state, result, reason },
+  ]);
   return {
     ...execution,
     stepsBefore: Object.fromEntries(ends),
     ...(run.trace === undefined ? {} : { trace: run.trace }),
-    ...(canBeUndone ? { canBeUndone } : {}),
     ...(element === undefined ? {} : { element }),
-    ...(idempotencyKey === undefined || idempotencyKey === execution.executionId ? {} : { idempotencyKey }),
+    ...(shard === undefined ? {} : { shard }),
   };
 }

@@ -44,10 +44,14 @@ export interface ConductorState extends KnowsTime {
   readonly moves: Map<string, Move>;
   /** What has ended and its run does not know of yet: by run, and then by execution. */
   readonly news: Map<string, Map<string, KeyValue>>;
-  /** When each run under way is to have ended. */
+  /** When each run under way, or the next part of it, is to have ended. */
   readonly deadlines: DueTimes;
   /** Steps of ended runs that are being cancelled, by run. */
   readonly cancelling: Map<string, Set<string>>;
+  /** Steps of runs under way that the door was asked to cancel, by run. */
+  readonly stopping: Map<string, Set<string>>;
+  /** Runs that go by which workers there are. */
+  readonly broadcasting: Set<string>;
 }
 
 export function newConductorState(options: SchedulerOptions): ConductorState {
@@ -61,11 +65,15 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     news: new Map(),
     deadlines: newDueTimes(),
     cancelling: new Map(),
+    stopping: new Map(),
+    broadcasting: new Set(),
   };
 }
 
 /** Names of the conductor's mirrors. */
 export const MIRRORS = Object.freeze({ due: 'due', runs: 'runs', news: 'news' });
+/** Open only while a broadcast is under way. */
+export const WORKERS_MIRROR = 'workers';
 
 export function isReady({ office, store, epochMs }: ConductorState): boolean {
   return office !== null && epochMs !== null && Object.values(MIRRORS).every((name) => isFilled(store, name));

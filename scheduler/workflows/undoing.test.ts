@@ -6,7 +6,8 @@ import { attemptFailed, cancelled, claimed, newExecution, succeeded } from '../s
 import type { Execution } from '../store/records.js';
 import { DOUBT } from './doubt.js';
 import { workflowNewsType, newsOfEnd } from './news.js';
-import { beginRun, moveRun, stepsToRetry, type EndedStep } from './progress.js';
+import { beginRun, moveRun, type EndedStep } from './progress.js';
+import { stepsToRetry } from './retrying.js';
 import type { Progress } from './starting.js';
 import { stepsToUndo } from './undoing.js';
 

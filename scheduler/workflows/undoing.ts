@@ -1,15 +1,22 @@
-import { assert } from '../../runtime/assert.js';
-import type { Step } from '../definitions/task.js';
+import { plainEqual } from '../../protocols/store/index.js';
+import type { Plain } from '../../runtime/data.js';
+import { stepsIn } from '../definitions/sub-workflows.js';
+import type { Step, TaskDefinition } from '../definitions/task.js';
 import { undone } from '../store/execution.js';
 import { undoId } from '../store/keys.js';
 import type { Execution } from '../store/records.js';
-import { endElements } from './elements.js';
-import { executionOf, Started, type Progress } from './starting.js';
-import type { StepRun } from './steps.js';
+import { nameOfElement } from './elements.js';
+import { scopesOfElements } from './lists.js';
+import { scopeOfRun, scopeOfStep, type Scope } from './scope.js';
+import { executionOf } from './starting.js';
+import { hasFailed, isOpen, shortened, type Branch, type StepRun } from './steps.js';
+import { definitionsBelow, isAnyToUndo, mapBranches } from './tree.js';
+import type { Turn } from './turn.js';
 
 /*
  * A run that has not succeeded undoes what it has done, where its steps say how: each step after all those that came
- * after it, so in the reverse of the order in which they were done, and side by side what was done so.
+ * after it, so in the reverse of the order in which they were done, and side by side what was done so. A
+ * sub-workflow is undone in its turn, by undoing its steps in the same way.
  */
 
 /** Whether a step is to be undone: it is done, or nobody knows. */
@@ -17,37 +24,12 @@ function isDone({ state, isUncertain }: StepRun): boolean {
   return state === 'SUCCEEDED' || isUncertain === true;
 }
 
-/** Moves a run on that is being undone. Undefined where nothing changes. */
-export function moveUndoing(
-  run: Execution,
-  definitions: readonly Step[],
-  steps: Map<string, StepRun>,
-  isMoved: boolean,
-  nowMs: number,
-): Progress | undefined {
-  for (const step of steps.values()) {
-    // No other element begins.
-    if (step.elements?.every(({ state }) => state !== 'RUNNING') === true) {
-      steps.set(step.id, endElements(run, step, nowMs));
-      isMoved = true;
-    }
-    if (step.state !== 'PENDING') continue;
-    steps.set(step.id, { ...step, state: 'UNREACHED', reason: 'its run was ended before', endedMs: nowMs });
-    isMoved = true;
-  }
-  const isAtRest = [...steps.values()].every(({ state }) => state !== 'RUNNING');
+/** Moves a run on that is being undone. */
+export function moveUndoing(turn: Turn, run: Execution): Execution {
   // What still runs is being cancelled, and may yet turn out to be done.
-  const started = isAtRest ? undoNext(run, definitions, steps, nowMs) : [];
-  const after: Execution = { ...run, steps: [...steps.values()] };
-  const left = definitions.filter((definition) => isToUndo(definition, steps));
-  const isOver = left.every(({ id }) => isEnded(steps.get(id)?.undo));
-  if (isAtRest && isOver) return { run: undone(after, nowMs, findFault(after)), started: [] };
-  return isMoved || started.length > 0 ? { run: after, started } : undefined;
-}
-
-function isToUndo({ id, undo }: Step, steps: ReadonlyMap<string, StepRun>): boolean {
-  const step = steps.get(id);
-  return undo !== undefined && step !== undefined && isDone(step);
+  if (run.steps?.some(isOpen) === true) return run;
+  const { steps, isOver } = undoNext(turn, scopeOfRun(run), stepsIn(run.task), run.steps ?? []);
+  return isOver ? undone({ ...run, steps }, turn.nowMs, findFault(steps)) : { ...run, steps };
 }
 
 function isEnded(undo: StepRun['undo']): boolean {
@@ -56,18 +38,19 @@ function isEnded(undo: StepRun['undo']): boolean {
 
 /** Begins to undo the steps whose turn it is; where a later one could not be undone, what it rests on stays. */
 function undoNext(
-  run: Execution,
+  turn: Turn,
+  outer: Scope,
   definitions: readonly Step[],
-  steps: Map<string, StepRun>,
-  nowMs: number,
-): readonly Execution[] {
-  const started = new Started();
-  for (const definition of latestFirst(definitions)) {
-    const { id, undo, after, leaseMs } = definition;
+  before: readonly StepRun[],
+): { readonly steps: readonly StepRun[]; readonly isOver: boolean } {
+  const { started } = turn;
+  const steps = new Map(before.map((step) => [step.id, step]));
+  const toUndo = latestFirst(definitions).filter((definition) => isAnyToUndo([definition], before, isDone));
+  for (const definition of toUndo) {
+    const { id, undo } = definition;
     const step = steps.get(id);
-    if (undo === undefined || step?.undo !== undefined || !isToUndo(definition, steps)) continue;
-    assert(step !== undefined, `${run.executionId} has no step ${id}`);
-    const later = laterThan(id, definitions).filter((other) => isToUndo(other, steps));
+    if (step === undefined || isEnded(step.undo) || (undo !== undefined && step.undo !== undefined)) continue;
+    const later = laterThan(id, definitions).filter((other) => toUndo.includes(other));
     const undos = later.map((other) => ({ id: other.id, undo: steps.get(other.id)?.undo }));
     const broken = undos.find((other) => isEnded(other.undo) && other.undo?.state !== 'SUCCEEDED');
     if (broken !== undefined) {
@@ -76,17 +59,57 @@ function undoNext(
       continue;
     }
     if (started.isFull || !undos.every((other) => isEnded(other.undo))) continue;
-    const before = [id, ...after].flatMap((other) => steps.get(other) ?? []);
-    // A worker that was given up stops no later than its lease ends; until then the step may yet have its effect.
-    const notBeforeMs = step.isUncertain === true ? nowMs + leaseMs : nowMs;
-    // That of the step, which another run may have done that this one goes on for.
-    const idempotencyKey = undoId(step.executionId);
-    const part = { name: undoId(id), work: undo, canBeUndone: false, before, notBeforeMs, idempotencyKey };
-    const execution = executionOf(run, part, nowMs);
-    started.add(execution);
-    steps.set(id, { ...step, undo: { executionId: execution.executionId, state: 'RUNNING', reason: '' } });
+    steps.set(id, undoStep(turn, scopeOfStep(outer, definition, steps), definition, step));
   }
-  return started.executions;
+  return { steps: [...steps.values()], isOver: toUndo.every(({ id }) => isEnded(steps.get(id)?.undo)) };
+}
+
+function undoStep(turn: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
+  const { undo, leaseMs } = definition;
+  if (undo === undefined)
+    return (step.elements === undefined ? undoSubRun : undoElements)(turn, scope, definition, step);
+  const { nowMs, started } = turn;
+  const executionId = undoId(scope.id);
+  // A template knows itself by its own name, whatever a plan has called the step.
+  const told = new Map([...scope.told, [step.planned?.use ?? step.id, step]]);
+  // A worker that was given up stops no later than its lease ends; until then the step may yet have its effect.
+  const notBeforeMs = step.isUncertain === true ? nowMs + leaseMs : nowMs;
+  // That of the step, which another run may have done that this one goes on for.
+  const idempotencyKey = undoId(step.executionId);
+  const execution = executionOf({ ...scope, id: executionId, told }, undo, nowMs);
+  started.add({ ...execution, notBeforeMs, ...(idempotencyKey === executionId ? {} : { idempotencyKey }) });
+  return { ...step, undo: { executionId, state: 'RUNNING', reason: '' } };
+}
+
+function undoSubRun<B extends Branch>(turn: Turn, scope: Scope, definition: Step, branch: B): B {
+  const { steps: before = [] } = branch;
+  const { steps, isOver } = undoNext(turn, scope, definitionsBelow(definition, before), before);
+  return { ...branch, steps, undo: summedUp(isOver, findFault(steps)) };
+}
+
+/** The last first, and no more at once than were done so. None rests on another, so each has its turn. */
+function undoElements(turn: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
+  const atOnce = (definition.forEach ?? definition.shards)?.atOnce ?? 1;
+  const scopeOf = scopesOfElements(scope, definition, step);
+  const elements = [...(step.elements ?? [])];
+  let running = 0;
+  for (const [index, element] of [...elements.entries()].reverse()) {
+    if (running >= atOnce) break;
+    const { undo, steps = [] } = element;
+    if (isEnded(undo) || !isAnyToUndo(definitionsBelow(definition, steps), steps, isDone)) continue;
+    const moved = undoSubRun(turn, scopeOf(index), definition, element);
+    elements[index] = moved;
+    if (!isEnded(moved.undo)) running++;
+  }
+  const broken = elements.findIndex(({ undo }) => undo !== undefined && hasFailed(undo));
+  const fault =
+    broken < 0 ? undefined : `${nameOfElement(definition, elements, broken)}: ${elements[broken]?.undo?.reason ?? ''}`;
+  return { ...step, elements, undo: summedUp(running === 0, fault) };
+}
+
+function summedUp(isOver: boolean, fault: string | undefined): NonNullable<Branch['undo']> {
+  if (!isOver) return { executionId: '', state: 'RUNNING', reason: '' };
+  return { executionId: '', state: fault === undefined ? 'SUCCEEDED' : 'FAILED', reason: shortened(fault ?? '') };
 }
 
 /** Each step behind all that come after it. */
@@ -106,15 +129,40 @@ function laterThan(id: string, definitions: readonly Step[]): readonly Step[] {
 }
 
 /** The first step that could not be undone, in words. */
-function findFault({ steps = [] }: Execution): string | undefined {
+function findFault(steps: readonly StepRun[]): string | undefined {
   const broken = steps.find(({ undo }) => undo?.state === 'FAILED' || undo?.state === 'CANCELLED');
   return broken === undefined ? undefined : `undo of ${broken.id} failed: ${broken.undo?.reason ?? ''}`;
 }
 
 /** The steps of a run that goes on with undoing where another one could not. */
 export function stepsToUndo(before: readonly StepRun[]): readonly StepRun[] {
-  return before.map((step) => {
-    const { undo, ...rest } = step;
-    return undo?.state === 'SUCCEEDED' ? step : rest;
+  return mapBranches('', before, (branch) => {
+    const { undo, ...rest } = branch;
+    return undo?.state === 'SUCCEEDED' ? branch : (rest as typeof branch);
+  });
+}
+
+/** A step that is still to be undone, and that a mended workflow would not undo, or would for another element. */
+export function findForgottenStep(run: Execution, mended: TaskDefinition): string | undefined {
+  const leftBy = (task: TaskDefinition): readonly Left[] => leftToUndo(scopeOfRun(run), stepsIn(task), run.steps ?? []);
+  const known = new Map(leftBy(mended));
+  const [id] = leftBy(run.task).find(([step, given]) => !plainEqual(given, known.get(step) ?? null)) ?? [];
+  return id?.slice(run.executionId.length + 1);
+}
+
+type Left = readonly [id: string, given: Plain];
+
+function leftToUndo(outer: Scope, definitions: readonly Step[], before: readonly StepRun[]): readonly Left[] {
+  const steps = new Map(before.map((step) => [step.id, step]));
+  return definitions.flatMap((definition): readonly Left[] => {
+    const step = steps.get(definition.id);
+    if (step === undefined || step.undo?.state === 'SUCCEEDED') return [];
+    const scope = scopeOfStep(outer, definition, steps);
+    if (definition.undo !== undefined)
+      return isDone(step) ? [[scope.id, [scope.element ?? null, scope.shard ?? null]]] : [];
+    const scopeOf = step.elements === undefined ? () => scope : scopesOfElements(scope, definition, step);
+    return (step.elements ?? [step]).flatMap(({ steps: below = [] }, index) =>
+      leftToUndo(scopeOf(index), definitionsBelow(definition, below), below),
+    );
   });
 }

@@ -92,6 +92,7 @@ function drawUndos(random: Random, steps: readonly Step[]): readonly Step[] {
     if (random.between(0, 3) === 0 || step.forEach !== undefined) return step;
     const ending = [{}, {}, { failFirst: 1 }, { exitCode: random.between(0, 3) === 0 ? 3 : 0 }][random.between(0, 3)]!;
     const { executor, retry, leaseMs } = step;
+    if (executor.kind === 'workflow') return step;
     const simulate = { ...DEFAULT_SIMULATE, ...ending };
     return { ...step, undo: { executor, retry, timeoutMs: 10_000, leaseMs, simulate } };
   });

@@ -1,0 +1,84 @@
+import type { Field, FieldReader } from './field-reader.js';
+import { LIMITS } from './limits.js';
+import {
+  DEFAULT_LEASE_MS,
+  DEFAULT_RETRY,
+  DEFAULT_SIMULATE,
+  DEFAULT_WORKFLOW_TIMEOUT_MS,
+  type Step,
+  type TaskDefinition,
+} from './task.js';
+
+/** Work that runs once for each shard, or once on each worker. */
+export type FanOut = Pick<Step, 'shards' | 'broadcast'>;
+export const FAN_OUT_FIELDS = ['shards', 'broadcast'] as const;
+
+/** Enough for a node to be started again. */
+export const DEFAULT_BROADCAST_GRACE_MS = 30_000;
+
+/** The only step of a task that fans out is called so. */
+function stepIdOf({ shards }: FanOut): string {
+  return shards === undefined ? 'worker' : 'shard';
+}
+
+/** What a task or a step has in place of work of its own where it is a workflow. */
+export function workflowOf(
+  steps: readonly Step[],
+  timeoutMs: number,
+): Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'> {
+  return {
+    executor: { kind: 'workflow', steps },
+    retry: { ...DEFAULT_RETRY, maxAttempts: 1 },
+    timeoutMs,
+    leaseMs: DEFAULT_LEASE_MS,
+    simulate: DEFAULT_SIMULATE,
+  };
+}
+
+/**
+ * A sharded or broadcast task is a workflow of one step, so that a tick or a submission stays one execution: to be
+ * deduplicated, waited for, cancelled and retried as a whole.
+ */
+export function fannedOut(work: ReturnType<typeof workflowOf>, fanOut: FanOut): ReturnType<typeof workflowOf> {
+  const { executor, retry, timeoutMs, leaseMs, simulate } = work;
+  const own = { executor, retry, timeoutMs, leaseMs, simulate };
+  const step: Step = { id: stepIdOf(fanOut), after: [], when: 'succeeded', ...own, ...fanOut };
+  if (executor.kind === 'workflow') return workflowOf([step], timeoutMs);
+  const allAttemptsMs = Math.min(timeoutMs * retry.maxAttempts, LIMITS.workflowTimeoutMs);
+  return workflowOf([step], Math.max(DEFAULT_WORKFLOW_TIMEOUT_MS, allAttemptsMs));
+}
+
+/** The one step of a sharded or broadcast task; undefined for any other task. */
+export function fannedStepOf({ executor }: Pick<TaskDefinition, 'executor'>): Step | undefined {
+  const step = executor.kind === 'workflow' && executor.steps.length === 1 ? executor.steps[0] : undefined;
+  return step !== undefined && (step.shards ?? step.broadcast) !== undefined && step.id === stepIdOf(step)
+    ? step
+    : undefined;
+}
+
+/** `shards: 8` or `{ count, atOnce }`; `broadcast: true` or `{ atOnce, grace }`. */
+export function readFanOut(reader: FieldReader, fields: ReadonlyMap<string, Field>): FanOut {
+  return { ...readShards(reader, fields.get('shards')), ...readBroadcast(reader, fields.get('broadcast')) };
+}
+
+function readShards(reader: FieldReader, field: Field | undefined): FanOut {
+  if (field === undefined) return {};
+  const fields = field.node.kind === 'map' ? reader.map(field, ['count', 'atOnce']) : undefined;
+  const given = fields === undefined ? field : reader.required(field, fields, 'count', 'say how many shards there are');
+  const count = reader.integer(given, 1, { min: 1, max: LIMITS.elements });
+  return { shards: { count, atOnce: readAtOnce(reader, fields?.get('atOnce')) } };
+}
+
+function readBroadcast(reader: FieldReader, field: Field | undefined): FanOut {
+  const fields = field?.node.kind === 'map' ? reader.map(field, ['atOnce', 'grace']) : undefined;
+  if (fields === undefined && !reader.boolean(field, false)) return {};
+  const graceMs = reader.durationMs(fields?.get('grace'), DEFAULT_BROADCAST_GRACE_MS, {
+    min: 0,
+    max: LIMITS.timeoutMs,
+  });
+  return { broadcast: { atOnce: readAtOnce(reader, fields?.get('atOnce')), graceMs } };
+}
+
+function readAtOnce(reader: FieldReader, field: Field | undefined): number {
+  return reader.integer(field, LIMITS.elementsAtOnce, { min: 1, max: LIMITS.elementsAtOnce });
+}

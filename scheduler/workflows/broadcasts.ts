@@ -1,0 +1,30 @@
+import type { Plain } from '../../runtime/data.js';
+import { hasFailed, isOpen, type ElementRun } from './steps.js';
+
+/**
+ * Keeps up with the worker of an element of a broadcast. One that is gone has `graceMs` to come back; then what was
+ * meant for it is cancelled.
+ */
+export function followWorker(
+  element: ElementRun,
+  live: ReadonlySet<string>,
+  graceMs: number,
+  nowMs: number,
+): ElementRun {
+  if (!isOpen(element) || element.stopping !== undefined) return element;
+  const { awaitedUntilMs = nowMs + graceMs, ...rest } = element;
+  if (live.has(element.node ?? '')) return rest;
+  return nowMs < awaitedUntilMs ? { ...rest, awaitedUntilMs } : { ...rest, stopping: 'left' };
+}
+
+/** A worker that has left is no failure of the broadcast, which is for those that are there. */
+export function skippedIfLeft(element: ElementRun): ElementRun {
+  const isOver = element.stopping === 'left' && (element.state === 'PENDING' || hasFailed(element));
+  return isOver ? { ...element, state: 'SKIPPED', reason: 'its worker has left' } : element;
+}
+
+/** What each worker has answered that did the work, by its node. */
+export function resultsByNode(elements: readonly ElementRun[]): Plain {
+  const done = elements.filter(({ state }) => state === 'SUCCEEDED');
+  return Object.fromEntries(done.map(({ node = '', result }) => [node, result]));
+}

@@ -1,0 +1,86 @@
+import type { Step } from '../definitions/task.js';
+import { judgeCondition } from './conditions.js';
+import { beginElements, moveElements } from './elements.js';
+import { scopeOfStep, type Scope } from './scope.js';
+import { executionOfStep } from './starting.js';
+import { ENDED_BEFORE, isOpen, shortened, type StepRun, type StepState } from './steps.js';
+import { beginSubRun, moveSubRun } from './sub-runs.js';
+import type { Turn } from './turn.js';
+
+type StepsById = ReadonlyMap<string, StepRun>;
+
+/** Begins the steps whose turn it is, and crosses out those whose turn will not come, which may decide on others. */
+export function moveSteps(
+  turn: Turn,
+  scope: Scope,
+  definitions: readonly Step[],
+  before: readonly StepRun[],
+): readonly StepRun[] {
+  const steps = new Map(before.map((step) => [step.id, step]));
+  // Once a step runs, nothing that happens beside it concerns it.
+  const undecided = new Set(definitions);
+  for (let size = Infinity; undecided.size < size;) {
+    size = undecided.size;
+    for (const definition of undecided) {
+      const step = steps.get(definition.id);
+      if (step !== undefined && isOpen(step)) steps.set(step.id, moveStep(turn, scope, definition, step, steps));
+      if (steps.get(definition.id)?.state !== 'PENDING') undecided.delete(definition);
+    }
+  }
+  return [...steps.values()];
+}
+
+function moveStep(turn: Turn, outer: Scope, definition: Step, before: StepRun, steps: StepsById): StepRun {
+  let step = before.state === 'PENDING' ? decide(turn, outer, definition, before, steps) : before;
+  if (step.state === 'RUNNING' && (step.elements ?? step.steps) !== undefined) {
+    const moveBelow = step.elements === undefined ? moveSubRun : moveElements;
+    step = moveBelow(turn, scopeOfStep(outer, definition, steps), definition, step);
+  }
+  return isOpen(step) ? step : { ...step, endedMs: turn.nowMs };
+}
+
+function decide(turn: Turn, outer: Scope, definition: Step, step: StepRun, steps: StepsById): StepRun {
+  if (outer.isStopping) return { ...step, state: 'UNREACHED', reason: ENDED_BEFORE };
+  const next = judge(definition, steps);
+  if (next === undefined) return step;
+  if (next !== 'RUNNING') return { ...step, state: next, reason: whyNot(definition, steps) };
+  const scope = scopeOfStep(outer, definition, steps);
+  const holds = definition.if === undefined || judgeCondition(definition.if, scope.told);
+  if (holds === false) return { ...step, state: 'SKIPPED', reason: 'its condition does not hold' };
+  if (holds !== true)
+    return { ...step, state: 'FAILED', reason: shortened(`its condition cannot be decided: ${holds}`) };
+  const begun = begin(turn, scope, definition, step);
+  return begun.state === 'PENDING' ? begun : { ...begun, startedMs: turn.nowMs };
+}
+
+function begin(turn: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
+  const { forEach, shards, broadcast, executor } = definition;
+  if ((forEach ?? shards ?? broadcast) !== undefined) return beginElements(turn, scope, definition, step);
+  if (turn.started.isFull) return step;
+  if (executor.kind === 'workflow') return beginSubRun(turn, scope, definition, step);
+  turn.started.add(executionOfStep(scope, definition, turn.nowMs));
+  return { ...step, state: 'RUNNING', executionId: scope.id };
+}
+
+const HAS_FAILED: readonly StepState[] = Object.freeze(['FAILED', 'CANCELLED', 'UNREACHED']);
+
+/** What becomes of a step that has not begun; undefined as long as something before it has not ended. */
+function judge({ after, when }: Step, steps: StepsById): StepState | undefined {
+  const states = after.map((id) => steps.get(id)?.state);
+  if (states.some((state) => state === 'PENDING' || state === 'RUNNING')) return undefined;
+  const isBroken = states.some((state) => state !== undefined && HAS_FAILED.includes(state));
+  if (when === 'always') return 'RUNNING';
+  if (when === 'failed') return isBroken ? 'RUNNING' : 'SKIPPED';
+  if (isBroken) return 'UNREACHED';
+  return when === 'not-failed' || states.every((state) => state === 'SUCCEEDED') ? 'RUNNING' : 'SKIPPED';
+}
+
+/** The first cause, whatever lies between. */
+function whyNot({ after }: Step, steps: StepsById): string {
+  for (const id of after) {
+    const step = steps.get(id);
+    if (step?.state === 'UNREACHED') return step.reason;
+    if (step !== undefined && HAS_FAILED.includes(step.state)) return `${id}: ${step.reason}`;
+  }
+  return '';
+}

@@ -1,0 +1,48 @@
+import type { Plain } from '../../runtime/data.js';
+import { LIMITS } from '../definitions/limits.js';
+import type { Step } from '../definitions/task.js';
+import { stepExecutionId } from '../store/keys.js';
+import { LEFT_OUT, WROTE_TOO_MUCH } from './answers.js';
+import { narrowed, type Scope } from './scope.js';
+import type { StepRun, Told } from './steps.js';
+
+/** Gives each element of a step, by its index, what it is told and where it runs. */
+export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun): (index: number) => Scope {
+  const { run, route, told } = ofStep;
+  const values = elementsOf(definition, told);
+  return (index) => {
+    const scope = { ...ofStep, id: stepExecutionId(ofStep.id, String(index + 1)) };
+    const node = step.elements?.[index]?.node;
+    if (node !== undefined) return { ...scope, route: narrowed(route, { node }) };
+    if (definition.shards !== undefined) {
+      // Neither the run nor the step is in the key, so a shard finds at its worker what it has left there.
+      const key = `${route?.shard ?? run.task.id}:${index}`;
+      return { ...scope, shard: { index, count: definition.shards.count }, route: { ...route, shard: key } };
+    }
+    const element = typeof values === 'string' ? null : (values[index] ?? null);
+    if (definition.executor.kind !== 'workflow') return { ...scope, element };
+    // Under a name as well: conditions below go by names, and a list below has elements of its own.
+    const end = { state: 'SUCCEEDED', result: element, reason: '' } as const;
+    return { ...scope, element, told: new Map(told).set(step.planned?.use ?? step.id, end) };
+  };
+}
+
+/** What a step runs for each of, or why it cannot. */
+export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | string {
+  if (forEach === undefined || forEach.step === '') return forEach?.list ?? [];
+  const found = listIn(told.get(forEach.step)?.result ?? null);
+  if (typeof found === 'string') return `${forEach.step} ${found}`;
+  if (found.length <= LIMITS.elements) return found;
+  return `${forEach.step} answered ${found.length} elements; at most ${LIMITS.elements} are taken`;
+}
+
+/** A list as it is; of a command or a request the lines of what it wrote or answered. */
+function listIn(result: Plain): readonly Plain[] | string {
+  if (Array.isArray(result)) return result as readonly Plain[];
+  const isObject = typeof result === 'object' && result !== null;
+  if (isObject && 'notKept' in result) return `has no list to hand on: ${String(result.notKept)}`;
+  const text = isObject && 'output' in result ? result.output : result;
+  if (typeof text !== 'string') return 'answered no list; let it answer one, or write a line for each element';
+  if (LEFT_OUT.test(text)) return WROTE_TOO_MUCH;
+  return text.split(/\r?\n/).filter((line) => line !== '');
+}

@@ -1,0 +1,42 @@
+import { isPlain } from '../../runtime/data.js';
+import { t, type Infer } from '../../runtime/schema.js';
+import { ID_FORM, LIMITS } from '../definitions/limits.js';
+import { findPlanFault } from '../definitions/step-faults.js';
+import type { Step } from '../definitions/task.js';
+import { answerIn } from './answers.js';
+import { notBegun, type StepRun, type Told } from './steps.js';
+
+/*
+ * A plan is the answer of a step that says which further steps are to run. It may come from anywhere, such as a server
+ * that a request has asked. So it holds no work: it chooses among templates that the definition has, and gives them data.
+ */
+
+const planType = t.array(
+  t.object({ id: t.string, use: t.string, after: t.optional(t.array(t.string)), element: t.optional(t.plain) }),
+);
+
+/** The steps that `planner` has asked for, or why they cannot be run. */
+export function plannedSteps(planner: string, templates: readonly Step[], told: Told): readonly StepRun[] | string {
+  const answer = answerIn(told.get(planner)?.result ?? null);
+  if (typeof answer === 'string') return `${planner} ${answer}`;
+  const shape = planType.check(answer.value, 'plan');
+  if (shape !== undefined) return `${planner} answered no list of { id, use, after, element }: ${shape}`;
+  const plan = answer.value as Infer<typeof planType>;
+  const fault = findFault(plan, templates, told);
+  if (fault !== undefined) return `${planner} answered a plan that cannot be run: ${fault}`;
+  return plan.map(({ id, after = [], ...rest }) => ({ ...notBegun(id), planned: { ...rest, after } }));
+}
+
+function findFault(plan: Infer<typeof planType>, templates: readonly Step[], told: Told): string | undefined {
+  const { stepsPerWorkflow, inputDepth } = LIMITS;
+  if (plan.length > stepsPerWorkflow) return `${plan.length} steps; at most ${stepsPerWorkflow} are allowed`;
+  const names = templates.map(({ id }) => id);
+  for (const [index, { id, use, element = null }] of plan.entries()) {
+    if (id === '') return `plan[${index}].id: use ${ID_FORM}`;
+    if (!names.includes(use)) return `plan[${index}].use: there is no step "${use}"; there are ${names.join(', ')}`;
+    if (!isPlain(element, inputDepth)) return `plan[${index}].element: has more than ${inputDepth} levels`;
+  }
+  const ordered = plan.map(({ id, after = [] }) => ({ id, after, when: 'succeeded' as const }));
+  const fault = findPlanFault(ordered, [...told.keys()]);
+  return fault === undefined ? undefined : `plan[${fault.step}].${fault.field}: ${fault.message}`;
+}

@@ -1,0 +1,74 @@
+import { plainEqual } from '../../protocols/store/index.js';
+import type { Plain } from '../../runtime/data.js';
+import { hasChildren, stepsIn } from '../definitions/sub-workflows.js';
+import type { Step, TaskDefinition } from '../definitions/task.js';
+import { notBegun, WAITING, type Branch, type ElementRun, type StepRun } from './steps.js';
+import { definitionsBelow } from './tree.js';
+
+/**
+ * The steps of a run that goes on from another one, which ran `earlier`: what was done stays done, at any depth, unless
+ * something before it is to be done again.
+ */
+export function stepsToRetry(task: TaskDefinition, before: readonly StepRun[], earlier = task): readonly StepRun[] {
+  return keptSteps(stepsIn(task), stepsIn(earlier), before);
+}
+
+function keptSteps(
+  definitions: readonly Step[],
+  earlier: readonly Step[],
+  before: readonly StepRun[],
+): readonly StepRun[] {
+  const done = new Map(before.filter(isDone).map((step) => [step.id, step]));
+  const earlierOf = new Map(earlier.map((step) => [step.id, step]));
+  for (const { id, if: condition = null } of definitions) {
+    if (done.get(id)?.state === 'SKIPPED' && !plainEqual(condition, earlierOf.get(id)?.if ?? null)) done.delete(id);
+  }
+  const restsOnDone = ({ after }: Step): boolean => after.every((other) => done.has(other));
+  for (let isLess = true; isLess;) {
+    const again = definitions.filter((step) => done.has(step.id) && !restsOnDone(step));
+    for (const step of again) done.delete(step.id);
+    isLess = again.length > 0;
+  }
+  return definitions.map((definition) => {
+    const { id } = definition;
+    const [step, was] = [before.find((other) => other.id === id), earlierOf.get(id)];
+    if (step === undefined || done.has(id)) return step ?? notBegun(id);
+    const isResumed = was !== undefined && restsOnDone(definition) && plainEqual(shapeOf(definition), shapeOf(was));
+    return {
+      ...notBegun(id),
+      ...(step.planned === undefined ? {} : { planned: step.planned }),
+      ...(isResumed ? keptBelow(definition, was, step) : {}),
+    };
+  });
+}
+
+function isDone({ state, undo }: Branch): boolean {
+  return (state === 'SUCCEEDED' && undo === undefined) || state === 'SKIPPED';
+}
+
+/** What decides which children a step has. Where a mended definition changes it, they are others. */
+function shapeOf(step: Step): Plain {
+  const { executor, forEach, shards, broadcast, plannedBy } = step;
+  return [
+    executor.kind === 'workflow',
+    forEach === undefined ? null : [forEach.step, forEach.list],
+    shards?.count ?? null,
+    broadcast !== undefined,
+    plannedBy === undefined ? null : [plannedBy, ...stepsIn(step).map(({ id }) => id)],
+  ];
+}
+
+/** A broadcast begins anew, since other workers may be there by now. */
+function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 'steps' | 'elements'> {
+  if (!hasChildren(definition) || definition.broadcast !== undefined) return {};
+  const stepsOf = ({ steps }: Branch): Pick<Branch, 'steps'> =>
+    steps === undefined
+      ? {}
+      : { steps: keptSteps(definitionsBelow(definition, steps), definitionsBelow(was, steps), steps) };
+  if (step.elements === undefined) return stepsOf(step);
+  return {
+    elements: step.elements.map((element): ElementRun =>
+      isDone(element) ? element : { ...WAITING, ...stepsOf(element) },
+    ),
+  };
+}

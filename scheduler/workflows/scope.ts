@@ -1,0 +1,52 @@
+import type { Plain } from '../../runtime/data.js';
+import type { Route } from '../definitions/route.js';
+import type { Step } from '../definitions/task.js';
+import { stepExecutionId } from '../store/keys.js';
+import type { Execution } from '../store/records.js';
+import type { Shard, StepRun, Told } from './steps.js';
+
+/** A place in the tree of a run, with what is handed down to it from above. */
+export interface Scope {
+  readonly run: Execution;
+  /** That of the run, then the steps and elements that lead here: `import=7+shops+2+load`. */
+  readonly id: string;
+  readonly told: Told;
+  readonly route: Route | undefined;
+  /** The earliest of all workflows above. */
+  readonly deadlineMs: number;
+  /** Nothing begins any more, and what runs is being cancelled. */
+  readonly isStopping: boolean;
+  readonly element?: Plain;
+  readonly shard?: Shard;
+}
+
+/** When a run is ended that has not ended by itself. */
+export function deadlineMsOf({ task, claim }: Execution): number {
+  return (claim?.claimedMs ?? 0) + task.timeoutMs;
+}
+
+export function scopeOfRun(run: Execution): Scope {
+  const { executionId: id, task, undo } = run;
+  return { run, id, told: new Map(), route: task.route, deadlineMs: deadlineMsOf(run), isStopping: undo !== undefined };
+}
+
+/** `steps` are those of its workflow, by their ids. */
+export function scopeOfStep(outer: Scope, { id, after, route }: Step, steps: ReadonlyMap<string, StepRun>): Scope {
+  const before = after.flatMap((earlier) => steps.get(earlier) ?? []);
+  const element = steps.get(id)?.planned?.element;
+  return {
+    ...outer,
+    id: stepExecutionId(outer.id, id),
+    told: new Map([...outer.told, ...before.map((step) => [step.id, step] as const)]),
+    route: narrowed(outer.route, route),
+    ...(element === undefined ? {} : { element }),
+  };
+}
+
+/** Labels add up. A node or a shard chooses one worker, so the innermost of these counts alone. */
+export function narrowed(outer: Route | undefined, inner: Route | undefined): Route | undefined {
+  if (outer === undefined || inner === undefined) return outer ?? inner;
+  const labels = [...new Set([...(outer.labels ?? []), ...(inner.labels ?? [])])].sort();
+  const choice = (inner.node ?? inner.shard) === undefined ? outer : inner;
+  return labels.length === 0 ? choice : { ...choice, labels };
+}

@@ -1,0 +1,71 @@
+import type { Plain } from '../../runtime/data.js';
+import { hasUndo, stepsIn } from '../definitions/sub-workflows.js';
+import type { Step } from '../definitions/task.js';
+import { withinLength } from './news.js';
+import { plannedSteps } from './plans.js';
+import { bytesOfSteps } from './room.js';
+import type { Scope } from './scope.js';
+import { ENDED_BEFORE, findFailure, isOpen, notBegun, shortened, type Branch, type StepRun } from './steps.js';
+import { branchesOf, definitionsBelow } from './tree.js';
+import type { Turn } from './turn.js';
+
+/* A step, or an element of one, that is a workflow itself. It has no execution: its steps lie in the record of the run. */
+
+/** Its turn has come. It stays as it is where the run has no room for its steps yet. */
+export function beginSubRun<B extends Branch>(
+  turn: Turn,
+  scope: Scope,
+  definition: Step,
+  branch: B,
+  isBesideOthers = false,
+): B {
+  const { plannedBy, timeoutMs } = definition;
+  const fresh =
+    plannedBy === undefined
+      ? stepsIn(definition).map(({ id }) => notBegun(id))
+      : plannedSteps(plannedBy, stepsIn(definition), scope.told);
+  if (typeof fresh === 'string') return { ...branch, state: 'FAILED', reason: shortened(fresh) };
+  // A run that goes on from another one has them already.
+  if (branch.steps === undefined && !turn.room.reserve(bytesOfSteps(scope.id, fresh), isBesideOthers)) return branch;
+  const deadlineMs = Math.min(scope.deadlineMs, turn.nowMs + timeoutMs);
+  return { ...branch, state: 'RUNNING', steps: branch.steps ?? fresh, deadlineMs };
+}
+
+/** Moves its steps on. It ends when none of them is open, also at its deadline, so what comes after it meets none. */
+export function moveSubRun<B extends Branch>(turn: Turn, outer: Scope, definition: Step, branch: B): B {
+  const { steps: before = [], deadlineMs = outer.deadlineMs } = branch;
+  const isOverdue =
+    turn.nowMs >= deadlineMs &&
+    !outer.isStopping &&
+    before.some(({ state }) => state !== 'SUCCEEDED' && state !== 'SKIPPED');
+  const stopping = branch.stopping ?? (isOverdue ? 'deadline' : undefined);
+  const scope = { ...outer, deadlineMs, isStopping: outer.isStopping || stopping !== undefined };
+  const steps = turn.moveSteps(turn, scope, definitionsBelow(definition, before), before);
+  const moved: B = { ...branch, steps, ...(stopping === undefined ? {} : { stopping }) };
+  if (steps.some(isOpen)) return moved;
+  const failure = findFailure(steps);
+  if (failure === undefined && steps.every(({ state }) => state !== 'UNREACHED'))
+    return succeeded(turn, definition, moved);
+  if (stopping === 'deadline') {
+    return {
+      ...moved,
+      state: 'FAILED',
+      reason: `took longer than ${definition.timeoutMs} ms; its steps were cancelled`,
+    };
+  }
+  if (failure === undefined || scope.isStopping) return { ...moved, state: 'CANCELLED', reason: ENDED_BEFORE };
+  return { ...moved, state: 'FAILED', reason: shortened(failure) };
+}
+
+/** Of an element that will never be undone the result is all that is needed, which leaves room for the next. */
+function succeeded<B extends Branch>({ room }: Turn, definition: Step, branch: B): B {
+  const { steps = [], ...rest } = branch;
+  const isKept = 'id' in branch || hasUndo(definition);
+  const result = room.keep(resultOf(steps), isKept ? [] : branchesOf(steps));
+  return { ...(isKept ? branch : (rest as B)), state: 'SUCCEEDED', result };
+}
+
+/** What each step has answered, by its id. */
+function resultOf(steps: readonly StepRun[]): Plain {
+  return withinLength(Object.fromEntries(steps.map(({ id, result }) => [id, result])));
+}

@@ -1,0 +1,24 @@
+import type { Route } from '../definitions/route.js';
+import type { Step } from '../definitions/task.js';
+import type { Room } from './room.js';
+import type { Scope } from './scope.js';
+import type { Started } from './starting.js';
+import type { StepRun } from './steps.js';
+
+/** The nodes whose workers are alive and fit a route, in the order of their names; undefined while that is not known. */
+export type LiveWorkers = (route: Route | undefined) => readonly string[] | undefined;
+
+/** What all steps of a run share while it is moved on once. */
+export interface Turn {
+  readonly nowMs: number;
+  readonly started: Started;
+  readonly room: Room;
+  readonly liveWorkers: LiveWorkers;
+  /** Moves the steps of a sub-workflow on, as those of the run itself. */
+  readonly moveSteps: (
+    turn: Turn,
+    scope: Scope,
+    definitions: readonly Step[],
+    steps: readonly StepRun[],
+  ) => readonly StepRun[];
+}
