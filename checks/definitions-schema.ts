@@ -12,6 +12,7 @@ import type {
 import type { HTTP_FIELDS } from '../scheduler/definitions/read-http.js';
 import type { SCHEDULE_FIELDS } from '../scheduler/definitions/read-schedule.js';
 import type { STEP_FIELDS } from '../scheduler/definitions/read-steps.js';
+import { LABEL, ROUTE_LIMITS, type ROUTE_FIELDS } from '../scheduler/definitions/route.js';
 import type { BREAKER_FIELDS, LIMIT_FIELDS } from '../scheduler/definitions/start-limit.js';
 import {
   MISFIRE_POLICIES,
@@ -141,6 +142,16 @@ const limit = fields<typeof LIMIT_FIELDS>({
   }),
 });
 
+const route = fields<typeof ROUTE_FIELDS>({
+  labels: z
+    .array(z.string().regex(LABEL))
+    .max(ROUTE_LIMITS.labels)
+    .describe('The worker has all of them: gpu, region=eu.'),
+  queue: id.describe('The worker subscribes to this queue.'),
+  node: id.describe('The worker is that of this node.'),
+  shard: text(ROUTE_LIMITS.textLength).min(1).describe('Tasks with one key go to one worker.'),
+});
+
 const task = fields<typeof TASK_FIELDS>(
   {
     id,
@@ -151,6 +162,7 @@ const task = fields<typeof TASK_FIELDS>(
     dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
     priority: count(1, LIMITS.priority).describe('Of what is due the highest goes first.'),
     limit,
+    route,
   },
   'id',
   'schedule',

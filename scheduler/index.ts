@@ -48,6 +48,7 @@ export {
   type SourceNode,
 } from './definitions/source.js';
 export { formatDuration, parseDurationMs } from '../runtime/duration.js';
+export type { Route } from './definitions/route.js';
 export { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './definitions/limits.js';
 
 export {

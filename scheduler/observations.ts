@@ -23,6 +23,8 @@ export type SchedulerObservation =
     }
   /** The dispatcher is about to give this attempt to a worker, and not sooner: its limit has a rate or a breaker. */
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
+  /** The dispatcher is about to give work of a shard to its owner among the workers that fit. */
+  | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
   | BreakerChanged
   /** The store has taken from the dispatcher that the breakers of these limits are open. */
   | { readonly type: 'breakers-stored'; readonly open: readonly string[] }
@@ -190,6 +192,12 @@ export const observed = Object.freeze({
     token,
     revision,
     count,
+  }),
+  shardRouted: (shard: string, owner: string, among: readonly string[]): SchedulerObservation => ({
+    type: 'shard-routed',
+    shard,
+    owner,
+    among,
   }),
   pacedStartSent: (executionId: string, attempt: number): SchedulerObservation => ({
     type: 'paced-start-sent',

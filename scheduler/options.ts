@@ -1,10 +1,13 @@
 import { DEFAULT_STORE_OPTIONS, type StoreOptions } from '../protocols/recipes/client/client.js';
+import type { Offer } from './routing/offer.js';
 
 /** How the scheduler of a node behaves. All times in milliseconds. */
 export type SchedulerOptions = {
   readonly store: StoreOptions;
   /** Attempts that a worker runs at once. */
   readonly slots: number;
+  /** The labels of this node's worker, its queues and its types of work. Default: any work without a route. */
+  readonly offer?: Offer;
   /**
    * Whether an elected dispatcher hands the work out once the cluster has reached version 3; else workers claim it for
    * ever. Not on coordinators whose transactions are not linearizable. The same on all nodes.

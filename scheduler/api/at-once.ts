@@ -8,10 +8,13 @@ import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { DISPATCHER_ACTOR, SLOT_WAIT_MS, type SlotRequest, type Slots } from '../dispatcher/slot-messages.js';
 import { dispatcherNode } from '../dispatcher/whereabouts.js';
 import { observed } from '../observations.js';
+import { workTypeOf } from '../routing/offer.js';
+import { isRouted } from '../routing/route-class.js';
 import { scheduleKey } from '../store/keys.js';
 import { isAbsent } from '../store/operations.js';
 import { claimOf, placeClaimed, POSITIONS } from '../store/places.js';
 import { hasReached } from '../upgrade/cluster-version.js';
+import { ROUTING_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
 import { create, readingsFor } from './creating.js';
 
@@ -33,8 +36,8 @@ export function createNow(context: ApiContext, state: ApiState, purpose: Submiss
   const { execution } = purpose;
   // A workflow needs no worker: its steps do.
   const needsWorker = execution.task.executor.kind !== 'workflow';
-  // How many run under a limit only the dispatcher can say, who gives out what waits.
-  const isFree = execution.task.limit === undefined;
+  // How many run under a limit, and where a route leads, only the dispatcher can say, who gives out what waits.
+  const isFree = execution.task.limit === undefined && !isRouted(execution.task);
   const mayAsk = needsWorker && isFree && state.options.assigns && hasReached(state.store, PACKING_VERSION);
   if (!mayAsk || context.nowMs() < state.slots.noneUntilMs) return create(context, state, purpose);
   const { slots } = state;
@@ -56,7 +59,13 @@ export function askForSlots(context: ApiContext, { slots, store }: ApiState): vo
   const waitMs = Math.max(0, Math.min(...first.map(({ untilMs }) => untilMs)) - context.nowMs());
   slots.askedNode = dispatcherNode(store) ?? context.node;
   const options = { timeoutMs: waitMs + ANSWER_MS, tag: SLOTS_TAG };
-  context.ask(dispatcherOf(slots.askedNode), { type: 'reserve-slots', executionIds, waitMs }, options);
+  const request = { type: 'reserve-slots', executionIds, waitMs } as const;
+  const types = [...new Set(first.map(({ purpose }) => workTypeOf(purpose.execution.task.executor)))];
+  context.ask(
+    dispatcherOf(slots.askedNode),
+    hasReached(store, ROUTING_VERSION) ? { ...request, types } : request,
+    options,
+  );
 }
 
 function dispatcherOf(node: NodeId): Address<SlotRequest> {

@@ -1,6 +1,7 @@
 import { neededVersion } from '../definitions/first-release.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
+import { isRouted } from '../routing/route-class.js';
 import { followVersion, isVersionKnown, knownVersion, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import type { ApiContext, ApiState } from './messages.js';
 
@@ -25,9 +26,10 @@ export function awaitsVersion(
 ): boolean {
   const needed = neededVersion(task);
   if (needed === 1) return false;
-  if ((task.priority ?? task.limit) !== undefined && !state.options.assigns) {
+  const routed = task.route === undefined ? 'namespace' : 'route';
+  if (((task.priority ?? task.limit) !== undefined || isRouted(task)) && !state.options.assigns) {
     const reason =
-      `${task.limit === undefined ? 'priority' : 'limit'}: nobody here could keep to it, since workers claim for ` +
+      `${isRouted(task) ? routed : task.limit === undefined ? 'priority' : 'limit'}: nobody here could keep to it, since workers claim for ` +
       'themselves; leave it out, or use the ' +
       'coordinator raft, lease or etcd, with a dispatcher';
     context.observe(observed.taskRejected(submissionId, reason));

@@ -1,8 +1,10 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import type { Calendar, TickRules } from '../../runtime/ports.js';
+import { findForeignLimit, FULL_ID_FORM, isFullTaskId } from '../namespaces/names.js';
 import { findClassFault } from './failure-classes.js';
 import { findRequestFault } from './http-request.js';
-import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
+import { ID_FORM, isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
+import { findRouteFault } from './route.js';
 import { findLimitFault } from './start-limit.js';
 import { findOverlapFault, findSizeFault, findStepFaults } from './step-faults.js';
 import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition } from './task.js';
@@ -14,7 +16,9 @@ import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition } 
 export function findDefinitionFault(task: TaskDefinition, calendar: Calendar): string | undefined {
   const shape = taskDefinitionType.check(task, 'task');
   if (shape !== undefined) return shape;
-  if (!isTaskId(task.id)) return `id: use ${ID_FORM}`;
+  if (!isFullTaskId(task.id)) return `id: use ${FULL_ID_FORM}`;
+  const routingFault = findRouteFault(task.route) ?? findForeignLimit(task);
+  if (routingFault !== undefined) return routingFault;
   if (task.dedupeKey !== '' && !isSubmissionKey(task.dedupeKey)) return `dedupeKey: use ${KEY_FORM}`;
   if (task.description.length > LIMITS.descriptionLength) return `description: longer than ${LIMITS.descriptionLength}`;
   const { executor } = task;

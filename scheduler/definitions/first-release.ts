@@ -1,10 +1,12 @@
 import { readTickSources } from '../../runtime/cron/tick-sources.js';
 import { t } from '../../runtime/schema.js';
+import { isRouted } from '../routing/route-class.js';
 import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
   FAILURES_VERSION,
   QUEUES_VERSION,
+  ROUTING_VERSION,
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
@@ -47,6 +49,7 @@ const firstReleaseType = t.object({
 
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
+  if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {

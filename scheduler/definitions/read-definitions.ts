@@ -4,6 +4,7 @@ import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
 import { readWorkflow, WORK_FIELDS, type Work } from './read-steps.js';
+import { readRoute } from './route.js';
 import { readLimit } from './start-limit.js';
 import { readDayTexts, readSchedule, SCHEDULE_FORM, type NamedDays } from './read-schedule.js';
 import type { DefinitionFault, SourceNode } from './source.js';
@@ -37,6 +38,7 @@ export const TASK_FIELDS = [
   'dedupeKey',
   'priority',
   'limit',
+  'route',
 ] as const;
 export const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
 const RUN_FORM = '{ shell: "a command" }, { function: name } or { http: address }';
@@ -121,6 +123,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
       : readWorkflow(reader, fields, steps, (step, ofStep) => readWork(reader, step, ofStep, RUN_FORM));
   const id = readId(reader, reader.required(task, fields, 'id', 'give the task a name of its own'));
   const limit = fields.get('limit');
+  const route = fields.get('route');
   const priorities = { min: 1, max: LIMITS.priority };
   const priority = reader.integer(fields.get('priority'), DEFAULT_PRIORITY, priorities);
   return {
@@ -138,6 +141,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     simulate,
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit: readLimit(reader, limit, id) }),
+    ...(route === undefined ? {} : { route: readRoute(reader, route) }),
   };
 }
 

@@ -3,20 +3,23 @@ import type { Part, Settled } from '../../protocols/recipes/client/client.js';
 import { isLaneFree, transactAll, TRANSACTIONS_MAX } from '../../protocols/recipes/client/lanes.js';
 import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
+import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
+import { workTypeOf } from '../routing/offer.js';
 import { claimed } from '../store/execution.js';
-import { KEYS, lastPartOf, workPrefix } from '../store/keys.js';
+import { isQueueOfClass, KEYS, lastPartOf, workPrefix } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import type { Office } from '../store/offices.js';
-import { claimOf, decodePlaced, moveOn, POSITIONS } from '../store/places.js';
-import { announcementType, decode, type Announcement } from '../store/records.js';
+import { claimOf, decodePlaced, moveOn, POSITIONS, setAside, type StoredPlaced } from '../store/places.js';
+import { releaseQueues } from './heads.js';
 import { countStart, startSettled, unsettledStart } from './limits.js';
-import { readQueue, releaseQueues } from './queues.js';
-import { isReady, MIRRORS, type DispatcherContext, type DispatcherState } from './state.js';
-import { beginTurns, nextTurn, takeTurn, untilNextMs } from './turns.js';
+import { readQueue } from './queues.js';
+import { candidatesFor, fittingWorkers, releaseAwaiting, takesPlain } from './roster.js';
+import { isReady, MIRRORS, type DispatcherContext, type DispatcherState, type FreeWorker } from './state.js';
+import { beginTurns, extendTurns, nextTurn, takeTurn, untilNextMs } from './turns.js';
 
 export type AssignPurpose = {
-  readonly kind: 'assign';
+  readonly kind: 'assign' | 'set-aside';
   readonly executionId: string;
   /** The queue that it was taken from, '' for none. */
   readonly queue: string;
@@ -29,27 +32,23 @@ const ASSIGNED_MAX = 4 * TRANSACTIONS_MAX;
 /** Pause before an execution is given out again whose transaction was refused: the mirrors are behind. */
 const AGAIN_MS = 100;
 
-export interface FreeWorker {
-  readonly name: string;
-  readonly entry: KeyValue;
-  readonly announcement: Announcement;
-  slotsFree: number;
-}
-
 /** Gives what is due to workers with free slots, and wakes again when the next is due. */
 export function dispatch(context: DispatcherContext, state: DispatcherState): void {
   const { office } = state;
   if (office === null || !isReady(state)) return;
-  const workers = isLaneFree(state.store, LANE) ? findFreeWorkers(state) : [];
+  const maySend = isLaneFree(state.store, LANE);
+  const free = maySend || state.roster.awaited.size > 0 ? findFreeWorkers(state) : [];
+  // Also while nothing can be sent, or a door would get the slot that they have waited for.
+  releaseAwaiting(state, free);
+  const workers = maySend ? free : [];
   const slotsFree = workers.reduce((sum, worker) => sum + worker.slotsFree, 0);
-  const due = beginTurns(state, clusterMs(context, state), Math.min(slotsFree, ASSIGNED_MAX));
+  const due = beginTurns(state, clusterMs(context, state), workers, Math.min(slotsFree, ASSIGNED_MAX));
   const parts: Part[] = [];
   let turn = nextTurn(context, state, due);
-  while (turn !== undefined && parts.length < ASSIGNED_MAX) {
-    const worker = takeSlot(workers);
-    if (worker === undefined) break;
+  for (let turns = 1; turn !== undefined && parts.length < ASSIGNED_MAX && workers.some(hasSlot); turns++) {
+    if (turns === slotsFree + 1) extendTurns(state, due, ASSIGNED_MAX);
     const entry = takeTurn(context, state, due, turn);
-    const part = entry === undefined ? undefined : assign(context, state, office, { entry, worker, queue: turn.queue });
+    const part = entry && giveOut(context, state, office, { entry, workers, queue: turn.queue });
     if (part !== undefined) parts.push(part);
     turn = nextTurn(context, state, due);
   }
@@ -74,74 +73,132 @@ export function findFreeWorkers(state: DispatcherState): FreeWorker[] {
     promised.set(worker, (promised.get(worker) ?? 0) + 1);
   }
   const free: FreeWorker[] = [];
-  for (const entry of entriesOf(state.store, MIRRORS.workers).values()) {
-    const name = lastPartOf(entry.key);
-    const announcement = decode<Announcement>(announcementType, entry)?.value;
-    if (announcement === undefined || announcement.session === '') continue;
+  for (const { name, entry, announcement, plainTypes } of state.roster.workers) {
     const slotsFree = announcement.slots - (state.held.get(name) ?? 0) - (promised.get(name) ?? 0);
-    if (slotsFree > 0) free.push({ name, entry, announcement, slotsFree });
+    if (slotsFree > 0) free.push({ name, entry, announcement, plainTypes, slotsFree });
   }
   return free;
 }
 
-/** A slot of the worker that has most of them free. */
-export function takeSlot(workers: readonly FreeWorker[]): FreeWorker | undefined {
+function hasSlot({ slotsFree }: FreeWorker): boolean {
+  return slotsFree > 0;
+}
+
+/** A slot of the worker that has most of them free, among those that fit. */
+export function takeSlot(
+  workers: readonly FreeWorker[],
+  isFit?: (worker: FreeWorker) => boolean,
+): FreeWorker | undefined {
   let freest: FreeWorker | undefined;
-  for (const worker of workers) if (worker.slotsFree > (freest?.slotsFree ?? 0)) freest = worker;
+  for (const worker of workers) {
+    if (worker.slotsFree > (freest?.slotsFree ?? 0) && isFit?.(worker) !== false) freest = worker;
+  }
   if (freest !== undefined) freest.slotsFree--;
   return freest;
+}
+
+function fitnessFor({ roster }: DispatcherState, task: TaskDefinition, queue: string): (worker: FreeWorker) => boolean {
+  if (isQueueOfClass(queue)) {
+    const candidates = candidatesFor(roster, task);
+    return ({ name }) => candidates.includes(name);
+  }
+  const type = workTypeOf(task.executor);
+  return (worker) => takesPlain(worker, type);
+}
+
+/**
+ * Gives an execution to a worker. One that none of the free workers fits is set aside into the queue of its class, where
+ * it is in nobody's way; the first of such a queue has its turn only when one does.
+ */
+function giveOut(
+  context: DispatcherContext,
+  state: DispatcherState,
+  office: Office,
+  {
+    entry,
+    workers,
+    queue,
+  }: { readonly entry: KeyValue; readonly workers: readonly FreeWorker[]; readonly queue: string },
+): Part | undefined {
+  const before = decodePlaced(entry);
+  // What this build cannot carry on is left to another dispatcher.
+  if (before === undefined) return undefined;
+  const { executionId, task } = before.value.execution;
+  const earlier = state.assignments.get(executionId);
+  // For a moment the copies may show what was set aside in both places.
+  if (earlier !== undefined && (earlier.revision === 0 || earlier.fromRevision > entry.modRevision)) {
+    readAgainSoon(context, queue);
+    return undefined;
+  }
+  const worker = takeSlot(workers, fitnessFor(state, task, queue));
+  state.assignments.set(executionId, {
+    worker: worker?.name ?? '',
+    queue,
+    fromRevision: entry.modRevision,
+    revision: 0,
+    untilMs: Infinity,
+    hasReturned: false,
+  });
+  const purpose: AssignPurpose = { kind: worker === undefined ? 'set-aside' : 'assign', executionId, queue };
+  if (worker === undefined) return { transaction: setAside(before, office.guard), purpose };
+  return assign(context, state, office, { before, worker, purpose });
 }
 
 function assign(
   context: DispatcherContext,
   state: DispatcherState,
   { guard, token }: Office,
-  { entry, worker, queue }: { readonly entry: KeyValue; readonly worker: FreeWorker; readonly queue: string },
-): Part | undefined {
+  {
+    before,
+    worker,
+    purpose,
+  }: { readonly before: StoredPlaced; readonly worker: FreeWorker; readonly purpose: AssignPurpose },
+): Part {
   const { name, entry: workerEntry, announcement } = worker;
-  const before = decodePlaced(entry);
-  const executionId = lastPartOf(entry.key);
-  // What this build cannot carry on is left to another dispatcher.
-  if (before === undefined) return undefined;
+  const { execution } = before.value;
+  const { executionId, task } = execution;
   const claim = claimOf({ worker: name, session: announcement.session, token }, clusterMs(context, state), before.form);
   const isThere = isUnchanged(workerEntry.key, workerEntry.modRevision);
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
-  const transaction = moveOn(before, claimed(before.value.execution, claim), state.position, [guard, isThere]);
-  state.assignments.set(executionId, {
-    worker: name,
-    fromRevision: entry.modRevision,
-    revision: 0,
-    untilMs: Infinity,
-    hasReturned: false,
-  });
-  const purpose: AssignPurpose = { kind: 'assign', executionId, queue };
-  const part: Part = { transaction, purpose };
-  const isPaced = countStart(state, entry, name, part, context.nowMs());
-  if (isPaced) context.observe(observed.pacedStartSent(executionId, before.value.execution.attempt + 1));
+  const part: Part = {
+    transaction: moveOn(before, claimed(execution, claim), state.position, [guard, isThere]),
+    purpose,
+  };
+  const isPaced = countStart(state, execution, name, part, context.nowMs());
+  if (isPaced) context.observe(observed.pacedStartSent(executionId, execution.attempt + 1));
+  const shard = task.route?.shard;
+  if (shard !== undefined) context.observe(observed.shardRouted(shard, name, fittingWorkers(state.roster, task)));
   return part;
+}
+
+function readAgainSoon(context: DispatcherContext, queue: string): void {
+  if (queue !== '') context.setTimer(`again/${queue}`, AGAIN_MS, { type: 'read-queue', queue });
 }
 
 export function assignmentSettled(
   context: DispatcherContext,
   state: DispatcherState,
   { token }: Office,
-  { executionId, queue }: AssignPurpose,
+  { kind, executionId, queue }: AssignPurpose,
   settled: Settled,
 ): void {
-  const unsettled = unsettledStart(state, executionId, settled);
+  const isStart = kind === 'assign';
+  const unsettled = isStart ? unsettledStart(state, executionId, settled) : undefined;
   if (unsettled !== undefined) return transactAll(context, state.store, LANE, [unsettled]);
-  releaseQueues(state.queues, startSettled(state, executionId, settled, context.nowMs()));
+  if (isStart) releaseQueues(state.queues, startSettled(state, executionId, settled, context.nowMs()));
   const assignment = state.assignments.get(executionId);
   if (assignment !== undefined && settled.kind === 'done') {
     assignment.revision = settled.revision;
+    // The copy of what workers hold will never show it.
+    if (!isStart) assignment.untilMs = context.nowMs() + AGAIN_MS;
     if (assignment.hasReturned) readQueue(context, state, queue);
   } else if (assignment !== undefined) {
     const untilMs = context.nowMs() + AGAIN_MS;
     state.assignments.set(executionId, { ...assignment, worker: '', revision: Number.MAX_SAFE_INTEGER, untilMs });
-    if (queue !== '') context.setTimer(`again/${queue}`, AGAIN_MS, { type: 'read-queue', queue });
+    readAgainSoon(context, queue);
   }
-  if (settled.kind === 'done') state.assigned++;
+  if (isStart && settled.kind === 'done') state.assigned++;
   if (settled.left > 0) return;
   if (settled.kind !== 'failed' && state.assigned > 0) {
     context.observe(observed.executionsAssigned(token, settled.revision, state.assigned));

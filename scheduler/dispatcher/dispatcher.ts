@@ -19,7 +19,10 @@ import {
   type StoredBreakersPurpose,
 } from './breakers/stored.js';
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
+import { releaseQueues } from './heads.js';
 import { countShown } from './limits.js';
+import { QUOTAS_MIRROR, quotasChanged } from './quotas.js';
+import { updateRoster } from './roster.js';
 import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot, withdrawQuestion } from './reserving.js';
 import {
   forgetQueues,
@@ -28,7 +31,6 @@ import {
   queuesUnwatched,
   queuesWatched,
   readQueue,
-  releaseQueues,
   watchQueues,
   type ReadQueuesPurpose,
 } from './queues.js';
@@ -38,6 +40,7 @@ import {
   MIRRORS,
   newDispatcherState,
   noBreakers,
+  noRoster,
   noStarts,
   readingOfClaimable,
   type DispatcherContext,
@@ -157,7 +160,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   if (state.office !== null) context.observe(observed.dispatcherInactive(state.office.token));
   state.office = null;
   forgetRequests(context, state.store);
-  for (const name of Object.values(MIRRORS)) closeMirror(context, state.store, name);
+  for (const name of [...Object.values(MIRRORS), QUOTAS_MIRROR]) closeMirror(context, state.store, name);
   for (const timer of ['dispatch', 'take-back', 'place', 'whereabouts']) context.cancelTimer(timer);
   state.assignments.clear();
   state.reserved.clear();
@@ -167,6 +170,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   state.abandoned.clear();
   state.returning.clear();
   forgetQueues(context, state);
+  state.roster = noRoster();
   state.starts = noStarts(0);
   state.breakers = noBreakers();
   Object.assign(state.search, { reading: readingOfClaimable(), found: 0 });
@@ -178,6 +182,8 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
     if (isAssigning(state.store) && !context.hasTimer('campaign')) campaign(candidate, context, state);
     return;
   }
+  if (event.mirror === MIRRORS.workers && event.changes.length > 0) updateRoster(state);
+  if (event.mirror === QUOTAS_MIRROR) quotasChanged(state, event.changes);
   if (event.mirror === MIRRORS.work) {
     countHeld(state, event.changes);
     countFreed(context, state, event.changes);
@@ -209,6 +215,7 @@ function onSettled(context: DispatcherContext, state: DispatcherState, settled: 
   if (office === null) return;
   switch (purpose.kind) {
     case 'assign':
+    case 'set-aside':
       assignmentSettled(context, state, office, purpose, settled);
       if (settled.left === 0) fillSlots(context, state);
       return;

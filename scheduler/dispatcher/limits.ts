@@ -1,14 +1,20 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { Part, Settled } from '../../protocols/recipes/client/client.js';
-import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js';
+import type { Change } from '../../protocols/recipes/client/mirror.js';
 import type { StartLimit } from '../definitions/start-limit.js';
-import { KEYS, lastPartOf, workPrefix } from '../store/keys.js';
+import type { TaskDefinition } from '../definitions/task.js';
+import { namespaceOf } from '../namespaces/names.js';
+import { isRouted } from '../routing/route-class.js';
+import { KEYS, lastPartOf } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import { mayHaveLimit } from '../store/packed-execution.js';
 import { decodePlaced, placeIn, type Placed } from '../store/places.js';
+import type { Execution } from '../store/records.js';
 import { countProbe, untilProbeMs } from './breakers/circuits.js';
 import { knowsBreakers } from './breakers/stored.js';
 import { beginOne, hasBegun, paceOf } from './pace.js';
+import { namespaceGate, quotaAsLimit } from './quotas.js';
+import { shardKeys } from './shards.js';
 import { MIRRORS, type DispatcherContext, type DispatcherState, type StartCounts } from './state.js';
 
 /*
@@ -46,29 +52,62 @@ export function untilBreakerLetsMs(context: DispatcherContext, state: Dispatcher
   return untilProbeMs(circuits.get(key), breaker, underWay, context.nowMs());
 }
 
-/** To be called before it is sent. Answers whether its limit has a rate or a breaker. */
+/** The keys under which an attempt at this worker counts. */
+function keysOf(task: TaskDefinition, worker: string): readonly string[] {
+  const namespace = namespaceOf(task.id);
+  return [
+    ...(task.limit === undefined ? [] : [task.limit.key]),
+    ...(namespace === '' ? [] : [namespaceGate(namespace)]),
+    ...shardKeys(task, worker),
+  ];
+}
+
+const NO_KEYS: readonly string[] = Object.freeze([]);
+
+/** The same of what lies with a worker. Most count nowhere, which is known without unpacking them. */
+function keysIn(entry: KeyValue | undefined): readonly string[] {
+  if (entry === undefined) return NO_KEYS;
+  const { key, value } = entry;
+  const isFree = typeof value === 'string' && !mayHaveLimit(value) && !value.includes('"shard":');
+  if (isFree && namespaceOf(lastPartOf(key)) === '') return NO_KEYS;
+  const execution = (typeof value === 'string' ? decodePlaced(entry)?.value : (value as Partial<Placed> | null))
+    ?.execution;
+  return execution === undefined ? NO_KEYS : keysOf(execution.task, execution.claim?.worker ?? '');
+}
+
+/** To be called before it is sent. Answers whether it is under a rate or a breaker. */
 export function countStart(
-  { starts, breakers }: DispatcherState,
-  entry: KeyValue,
+  state: DispatcherState,
+  { executionId, task }: Execution,
   worker: string,
   part: Part,
   nowMs: number,
 ): boolean {
-  const limit = limitOf(entry);
-  if (limit === undefined) return false;
-  const limitKey = limit.key;
-  const pace = paceOf(limit);
-  if (pace !== undefined) beginOne(starts, limitKey, pace);
-  const executionId = lastPartOf(entry.key);
-  starts.starting.set(executionId, { limitKey, worker, shownFrom: 0, part });
-  countRunning(starts, limitKey, executionId);
-  if (limit.breaker !== undefined) countProbe(breakers.circuits, limitKey, nowMs);
-  return (pace ?? limit.breaker) !== undefined;
+  const { limit } = task;
+  if (limit === undefined && !isRouted(task)) return false;
+  const { starts, breakers } = state;
+  const namespace = namespaceOf(task.id);
+  const pacedKeys: string[] = [];
+  for (const bound of [limit, namespace === '' ? undefined : quotaAsLimit(state, namespace)]) {
+    const pace = bound && paceOf(bound);
+    if (bound === undefined || pace === undefined) continue;
+    beginOne(starts, bound.key, pace);
+    pacedKeys.push(bound.key);
+  }
+  const keys = keysOf(task, worker);
+  countRunning(starts, keys, executionId);
+  // Its last attempt may have ended before the copy has shown it.
+  forget(starts, starts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
+  starts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, part });
+  if (limit?.breaker !== undefined) countProbe(breakers.circuits, limit.key, nowMs);
+  return pacedKeys.length > 0 || limit?.breaker !== undefined;
 }
 
-function countRunning({ running }: StartCounts, limitKey: string, executionId: string): void {
-  const ofKey = running.get(limitKey) ?? new Set<string>();
-  running.set(limitKey, ofKey.add(executionId));
+function countRunning({ running }: StartCounts, keys: readonly string[], executionId: string): void {
+  for (const key of keys) {
+    const ofKey = running.get(key) ?? new Map<string, number>();
+    running.set(key, ofKey.set(executionId, (ofKey.get(executionId) ?? 0) + 1));
+  }
 }
 
 /**
@@ -90,8 +129,8 @@ export function startSettled(
   const start = state.starts.starting.get(executionId);
   if (start === undefined) return [];
   start.shownFrom = settled.kind === 'failed' ? 1 : settled.kind === 'done' ? settled.revision : workingSince(settled);
-  const isPaced = hasBegun(state.starts, start.limitKey, nowMs);
-  return [...startsShown(state), ...(isPaced ? [start.limitKey] : [])];
+  const paced = start.pacedKeys.filter((key) => hasBegun(state.starts, key, nowMs));
+  return [...startsShown(state), ...paced];
 }
 
 /** An earlier try may have taken effect, though its answer was lost. */
@@ -107,40 +146,34 @@ export function countShown(state: DispatcherState, changes: readonly Change[]): 
   const freed: string[] = [];
   for (const { key, before, after } of changes) {
     const executionId = lastPartOf(key);
-    const limitKey = limitOf(after ?? before ?? NOTHING)?.key;
-    if (limitKey === undefined) continue;
-    if (after !== undefined) countRunning(starts, limitKey, executionId);
-    // It may be on its way to another worker by now.
-    else if (!starts.starting.has(executionId)) freed.push(...forget(starts, limitKey, executionId));
+    countRunning(starts, keysIn(after), executionId);
+    freed.push(...forget(starts, keysIn(before), executionId));
   }
   return [...freed, ...startsShown(state)];
 }
 
-const NOTHING: KeyValue = Object.freeze({
-  key: '',
-  value: null,
-  createRevision: 0,
-  modRevision: 0,
-  version: 0,
-  leaseId: '',
-});
-
 function startsShown({ starts, store }: DispatcherState): readonly string[] {
   if (starts.starting.size === 0) return [];
   const shown = store.mirrors.get(MIRRORS.work)?.revision ?? 0;
-  const work = entriesOf(store, MIRRORS.work);
   const freed: string[] = [];
-  for (const [executionId, { limitKey, worker, shownFrom }] of starts.starting) {
+  for (const [executionId, { keys, shownFrom }] of starts.starting) {
     if (shownFrom === 0 || shownFrom > shown) continue;
     starts.starting.delete(executionId);
-    if (!work.has(workPrefix(worker) + executionId)) freed.push(...forget(starts, limitKey, executionId));
+    freed.push(...forget(starts, keys, executionId));
   }
   return freed;
 }
 
-function forget({ running }: StartCounts, limitKey: string, executionId: string): readonly string[] {
-  const ofKey = running.get(limitKey);
-  if (ofKey?.delete(executionId) !== true) return [];
-  if (ofKey.size === 0) running.delete(limitKey);
-  return [limitKey];
+/** Counts an execution once less. Answers the keys under which it counts no more. */
+function forget({ running }: StartCounts, keys: readonly string[], executionId: string): readonly string[] {
+  const freed: string[] = [];
+  for (const key of keys) {
+    const ofKey = running.get(key);
+    if (ofKey === undefined) continue;
+    const left = (ofKey.get(executionId) ?? 0) - 1;
+    if (left > 0) ofKey.set(executionId, left);
+    else if (ofKey.delete(executionId)) freed.push(key);
+    if (ofKey.size === 0) running.delete(key);
+  }
+  return freed;
 }

@@ -1,14 +1,13 @@
 import type { KeyValue, OperationResult, WatchEvent } from '../../protocols/coordinator/index.js';
 import { askCoordinator, readStore, tellCoordinator, type Settled } from '../../protocols/recipes/client/client.js';
 import { FIRST_PAGE, nextPageSize, weighBytes } from '../../protocols/recipes/client/page-size.js';
-import { addKey, keysWithin, removeKey } from '../../protocols/store/index.js';
-import { LIMITS } from '../definitions/limits.js';
-import { endOfQueue, inKey, KEYS, lastPartOf, queueOf, queuePrefix, TIME_DIGITS } from '../store/keys.js';
+import { endOfQueue, KEYS, lastPartOf, queueOf } from '../store/keys.js';
+import { moveHead } from './heads.js';
 import { noQueues, type DispatcherContext, type DispatcherState, type Queue, type Queues } from './state.js';
 
 /*
- * Tasks with a priority or a limit wait in queues. Of each the dispatcher holds the first entries, however long it is,
- * and one watch tells it what comes to any of them. All this only hints, as mirrors do: what is given out in vain makes
+ * Tasks with a priority, a limit or a route wait in queues. Of each the dispatcher holds the first entries, however long
+ * it is, and one watch tells it what comes to any of them. All this only hints, as mirrors do: what is given out in vain makes
  * the dispatcher read that queue again.
  */
 
@@ -144,7 +143,16 @@ function queueAt(queues: Queues, prefix: string): Queue {
   const known = byPrefix.get(prefix);
   if (known !== undefined) return known;
   const pageSize = Math.min(FIRST_PAGE, heldOf(queues));
-  const queue: Queue = { entries: [], endKey: '', isReading: false, isHeldBack: false, pageSize, head: '' };
+  const queue: Queue = {
+    entries: [],
+    endKey: '',
+    isReading: false,
+    pageSize,
+    firstKey: '',
+    head: '',
+    heldBy: '',
+    releasedBy: '',
+  };
   byPrefix.set(prefix, queue);
   return queue;
 }
@@ -153,6 +161,8 @@ function queueAt(queues: Queues, prefix: string): Queue {
 function isLeaving(context: DispatcherContext, { assignments }: DispatcherState, entry: KeyValue): boolean {
   const assignment = assignments.get(lastPartOf(entry.key));
   if (assignment === undefined) return false;
+  // It was set aside, and has arrived.
+  if (entry.modRevision > assignment.fromRevision && queueOf(entry.key) !== assignment.queue) return false;
   if (assignment.revision > 0) return assignment.revision > entry.modRevision && assignment.untilMs > context.nowMs();
   if (entry.modRevision > assignment.fromRevision) assignment.hasReturned = true;
   return true;
@@ -187,59 +197,6 @@ function removeEntry(queues: Queues, prefix: string, { key, modRevision }: KeyVa
   if (queue === undefined || place < 0) return;
   queue.entries.splice(place, 1);
   moveHead(queues, prefix, queue);
-}
-
-/** Sees to it that a queue stands where its first entry belongs; one in which nothing waits is forgotten. */
-function moveHead({ byPrefix, heads }: Queues, prefix: string, queue: Queue): void {
-  const [first] = queue.entries;
-  const head = first === undefined || queue.isHeldBack ? '' : headOf(prefix, first);
-  if (head !== queue.head) {
-    if (queue.head !== '') removeKey(heads, queue.head);
-    if (head !== '') addKey(heads, head);
-    queue.head = head;
-  }
-  if (first === undefined && queue.endKey === '' && !queue.isReading) byPrefix.delete(prefix);
-}
-
-/** By priority, which is the digit at the end of the prefix, then by time. */
-function headOf(prefix: string, { key }: KeyValue): string {
-  return `${prefix.at(-2) ?? ''}/${key.slice(prefix.length, prefix.length + TIME_DIGITS)}/${prefix}`;
-}
-
-/** A queue in which something waits, and from when on its first entry may run. */
-export interface QueueHead {
-  readonly prefix: string;
-  readonly dueMs: number;
-}
-
-/** Of a priority the queue whose first entry is due first, or is so after `afterMs`. */
-export function firstQueue({ heads }: Queues, priority: number, afterMs = -1): QueueHead | undefined {
-  const ofPriority = `${priority}/`;
-  const [head] = keysWithin(heads, { prefix: ofPriority, from: ofPriority + inKey(afterMs + 1) }, 1);
-  if (head === undefined) return undefined;
-  const timeEnd = ofPriority.length + TIME_DIGITS;
-  return { prefix: head.slice(timeEnd + 1), dueMs: Number(head.slice(ofPriority.length, timeEnd)) };
-}
-
-/** The limit of a queue lets none begin, until `releaseQueues`. */
-export function holdBack(queues: Queues, prefix: string): void {
-  const queue = queues.byPrefix.get(prefix);
-  if (queue === undefined) return;
-  queue.isHeldBack = true;
-  moveHead(queues, prefix, queue);
-}
-
-/** Under these limits fewer run than before. */
-export function releaseQueues(queues: Queues, limitKeys: readonly string[]): void {
-  for (const limitKey of limitKeys) {
-    for (let priority = 1; priority <= LIMITS.priority; priority++) {
-      const prefix = queuePrefix(limitKey, priority);
-      const queue = queues.byPrefix.get(prefix);
-      if (queue?.isHeldBack !== true) continue;
-      queue.isHeldBack = false;
-      moveHead(queues, prefix, queue);
-    }
-  }
 }
 
 /** Takes the first entry of a queue, which is read on where few are left. */

@@ -1,11 +1,12 @@
 import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import type { Change } from '../../protocols/recipes/client/mirror.js';
-import { nodeOf, type NodeId } from '../../runtime/address.js';
+import { nodeOf } from '../../runtime/address.js';
 import type { ReplyTo } from '../../runtime/context.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { dueMsOf } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
-import { findFreeWorkers, takeSlot, type FreeWorker } from './assigning.js';
+import { findFreeWorkers, takeSlot } from './assigning.js';
+import { takesPlain } from './roster.js';
 import { SLOT_WAIT_MS, type SlotRequest, type Slots } from './slot-messages.js';
 import {
   DUE_IN_MEMORY,
@@ -13,6 +14,8 @@ import {
   MIRRORS,
   type DispatcherContext,
   type DispatcherState,
+  type FreeWorker,
+  type KnownWorker,
   type SlotQuestion,
 } from './state.js';
 
@@ -30,15 +33,26 @@ const IN_VAIN_MS = 500;
 export function askedForSlots(
   context: DispatcherContext,
   state: DispatcherState,
-  { executionIds, waitMs }: Extract<SlotRequest, { type: 'reserve-slots' }>,
+  { executionIds, waitMs, types }: Extract<SlotRequest, { type: 'reserve-slots' }>,
 ): void {
-  const question = { replyTo: context.replyTo(), executionIds, untilMs: context.nowMs() + waitMs };
+  const question = {
+    replyTo: context.replyTo(),
+    executionIds,
+    types: types ?? null,
+    untilMs: context.nowMs() + waitMs,
+  };
   if (!noteQuestion(state, question.replyTo)) return;
   if (!isReady(state)) return refuse(context, question, ELSEWHERE_MS);
   if (state.slotQuestions.length === 0 && reserve(context, state, question)) return;
-  if (waitMs === 0 || !isSlotNear(context, state)) return refuse(context, question, BUSY_MS);
+  // A question that only some workers fit would keep those behind it from the slots of the others.
+  const mayWait = waitMs > 0 && state.roster.workers.every((worker) => takesAll(worker, question));
+  if (!mayWait || !isSlotNear(context, state)) return refuse(context, question, BUSY_MS);
   state.slotQuestions.push(question);
   answerSlotQuestions(context, state);
+}
+
+function takesAll(worker: KnownWorker, { types }: SlotQuestion): boolean {
+  return types === null ? worker.plainTypes === null : types.every((type) => takesPlain(worker, type));
 }
 
 /** False for a question that comes twice, or late: nobody would hear the answer, and its slots would lie idle. */
@@ -69,14 +83,15 @@ function refuse(context: DispatcherContext, { replyTo }: SlotQuestion, pauseMs: 
 }
 
 /** Answers with the slots that are free; false, and no answer, where there is none. */
-function reserve(context: DispatcherContext, state: DispatcherState, { replyTo, executionIds }: SlotQuestion): boolean {
+function reserve(context: DispatcherContext, state: DispatcherState, question: SlotQuestion): boolean {
+  const { replyTo, executionIds } = question;
   const { office, options } = state;
   if (office === null) return false;
   // The door has given up by then.
   const untilMs = context.nowMs() + options.store.giveUpMs;
   const left = [...executionIds];
   const reserved: Slots[] = [];
-  for (const [{ name, entry, announcement }, count] of takeSlots(state, left.length, nodeOf(replyTo.to))) {
+  for (const [{ name, entry, announcement }, count] of takeSlots(state, question)) {
     for (const executionId of left.splice(0, count)) state.reserved.set(executionId, { worker: name, untilMs });
     const guards = [office.guard, isUnchanged(entry.key, entry.modRevision)];
     reserved.push({ count, worker: name, session: announcement.session, token: office.token, guards });
@@ -107,13 +122,14 @@ function isSlotNear(context: DispatcherContext, state: DispatcherState): boolean
   return state.queues.heads.blocks.length === 0 && (beyond === undefined || dueMsOf(beyond.key) > timeMs);
 }
 
-/** How many slots each worker gives, up to `wanted` in all. What is due already comes first. */
-function takeSlots(state: DispatcherState, wanted: number, asker: NodeId): ReadonlyMap<FreeWorker, number> {
-  const workers = state.isBehind ? [] : findFreeWorkers(state);
+/** How many slots each worker gives, up to as many as are asked for. What is due already comes first. */
+function takeSlots(state: DispatcherState, question: SlotQuestion): ReadonlyMap<FreeWorker, number> {
+  const workers = state.isBehind ? [] : findFreeWorkers(state).filter((worker) => takesAll(worker, question));
+  const asker = nodeOf(question.replyTo.to);
   // Of workers that are equally free, the one beside the door is known to live, and nearest to who waits for a result.
   workers.sort((left, right) => Number(right.name === asker) - Number(left.name === asker));
   const counts = new Map<FreeWorker, number>();
-  for (let taken = 0; taken < wanted; taken++) {
+  for (let taken = 0; taken < question.executionIds.length; taken++) {
     const worker = takeSlot(workers);
     if (worker === undefined) break;
     counts.set(worker, (counts.get(worker) ?? 0) + 1);

@@ -22,8 +22,11 @@ export type Slots = Infer<typeof slotsType>;
 
 /** What the door of any node may ask of the dispatcher. */
 export const slotRequests = messages('slot-request', {
-  /** Answer: `slots-reserved`; within `waitMs` where no slot is free yet and some are about to be. */
-  'reserve-slots': { executionIds: t.array(t.string), waitMs: t.number },
+  /**
+   * Asks for slots of workers that can do all these `types` of work, which are named from version 8 on. Answer:
+   * `slots-reserved`; within `waitMs` where no slot is free yet and some are about to be.
+   */
+  'reserve-slots': { executionIds: t.array(t.string), waitMs: t.number, types: t.optional(t.array(t.string)) },
   /** The door has stopped waiting for the answer to that question, which may have been given, or not have arrived yet. */
   'slots-unwanted': { incarnation: t.int, questionId: t.int, executionIds: t.array(t.string) },
   /** The execution was not made with the slot that it had. */

@@ -6,9 +6,11 @@ import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
+import type { Ring } from '../routing/ring.js';
 import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { beginReading, type Reading } from '../store/pages.js';
+import type { Announcement } from '../store/records.js';
 import type { Circuits } from './breakers/circuits.js';
 import { slotRequests } from './slot-messages.js';
 
@@ -40,7 +42,10 @@ export type DispatcherContext = Context<DispatcherMessage>;
 
 /** What a transaction of this dispatcher has done to an execution, or is doing. */
 export interface Assignment {
+  /** '' where it goes to none. */
   readonly worker: string;
+  /** The queue that it was taken from, '' for none. */
+  readonly queue: string;
   /** The revision at which the execution lay where it was taken from. */
   readonly fromRevision: number;
   /** The revision of that transaction, 0 while it is under way. Copies from before it are out of date. */
@@ -51,18 +56,22 @@ export interface Assignment {
   hasReturned: boolean;
 }
 
-/** What waits of one priority and one limit, as far as this dispatcher holds it. */
+/** What waits of one priority, one limit and one class of route, as far as this dispatcher holds it. */
 export interface Queue {
   /** In the order of their keys. What is being given out is not among them. */
   entries: KeyValue[];
   /** Keys from this one on are not held; '' where all are. */
   endKey: string;
   isReading: boolean;
-  /** Its limit lets none begin: it stands nowhere until one has ended. */
-  isHeldBack: boolean;
   pageSize: number;
-  /** Where it stands in `heads`, '' for nowhere. */
+  /** The key of the entry by which it stands where it does. */
+  firstKey: string;
+  /** Where it stands in `heads` or at its gate, '' for nowhere. */
   head: string;
+  /** The gate at which it waits, '' for none. */
+  heldBy: string;
+  /** The gate that has let it go, and at which the next one waits for it to move on; '' for none. */
+  releasedBy: string;
 }
 
 export interface Queues {
@@ -71,6 +80,31 @@ export interface Queues {
   readonly byPrefix: Map<string, Queue>;
   /** Their prefixes by priority and by when their first entry is due. */
   readonly heads: SortedKeys;
+  /** The same of those that are held back, by their gates. */
+  readonly held: SortedKeys;
+}
+
+/** A worker that takes work. */
+export interface KnownWorker {
+  readonly name: string;
+  readonly entry: KeyValue;
+  readonly announcement: Announcement;
+  /** The types of work that it takes of tasks without a route; null for all. */
+  readonly plainTypes: ReadonlySet<string> | null;
+}
+
+export interface FreeWorker extends KnownWorker {
+  slotsFree: number;
+}
+
+export interface Roster {
+  workers: readonly KnownWorker[];
+  /** Rises when a worker comes, goes or offers something else. */
+  edition: number;
+  /** The names of the workers for which queues wait, by their gate. */
+  readonly awaited: Map<string, readonly string[]>;
+  /** By the names of their members. */
+  readonly rings: Map<string, Ring>;
 }
 
 /** A slot that an execution has which is about to be made. */
@@ -84,14 +118,19 @@ export interface Reservation {
 export interface SlotQuestion {
   readonly replyTo: ReplyTo;
   readonly executionIds: readonly string[];
+  /** The types of work among them; null where the door does not say. */
+  readonly types: readonly string[] | null;
   /** Monotonic. */
   readonly untilMs: number;
 }
 
 /** What runs under limits, as far as the dispatcher knows. */
 export interface StartCounts {
-  /** Executions that run or may do so, by the key of their limit. */
-  readonly running: Map<string, Set<string>>;
+  /**
+   * Executions that run or may do so, by the key of their limit, namespace or shard. Each counts once while it is being
+   * given out, and once while the copy of the store shows it.
+   */
+  readonly running: Map<string, Map<string, number>>;
   /** Those whose way to their worker the copy of the store may not show yet, by id. */
   readonly starting: Map<string, Starting>;
   /** When the last ones began, by the key of a limit with a rate (monotonic; Infinity: it is being given out). */
@@ -104,8 +143,9 @@ export interface StartCounts {
 
 /** An execution that is being given out, under a limit. */
 export interface Starting {
-  readonly limitKey: string;
-  readonly worker: string;
+  /** All that it counts under, and those of them that have a rate. */
+  readonly keys: readonly string[];
+  readonly pacedKeys: readonly string[];
   /** The copy shows what became of it from this revision on; 0 as long as nobody knows. */
   shownFrom: number;
   /** What gives it out, to be sent again as long as nobody knows whether it has taken effect. */
@@ -152,6 +192,7 @@ export interface DispatcherState extends KnowsTime {
   readonly returning: Set<string>;
   /** What waits in queues. */
   queues: Queues;
+  roster: Roster;
   starts: StartCounts;
   breakers: Breakers;
   /** The search for executions that workers used to claim. */
@@ -159,7 +200,11 @@ export interface DispatcherState extends KnowsTime {
 }
 
 export function noQueues(): Queues {
-  return { watchId: '', byPrefix: new Map(), heads: emptyKeys() };
+  return { watchId: '', byPrefix: new Map(), heads: emptyKeys(), held: emptyKeys() };
+}
+
+export function noRoster(): Roster {
+  return { workers: [], edition: 0, awaited: new Map(), rings: new Map() };
 }
 
 export function noStarts(sinceMs: number): StartCounts {
@@ -195,6 +240,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     abandoned: new Map(),
     returning: new Set(),
     queues: noQueues(),
+    roster: noRoster(),
     starts: noStarts(0),
     breakers: noBreakers(),
     search: { reading: readingOfClaimable(), found: 0, isOver: false },

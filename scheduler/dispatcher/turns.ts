@@ -3,9 +3,10 @@ import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { dueMsOf, lastPartOf } from '../store/keys.js';
 import { POSITIONS } from '../store/places.js';
-import { limitOf, untilBreakerLetsMs, untilMayStartMs } from './limits.js';
-import { firstQueue, holdBack, takeFirst, type QueueHead } from './queues.js';
-import { MIRRORS, type DispatcherContext, type DispatcherState } from './state.js';
+import { findGate } from './gates.js';
+import { firstQueue, holdBack, type QueueHead } from './heads.js';
+import { takeFirst } from './queues.js';
+import { MIRRORS, type DispatcherContext, type DispatcherState, type FreeWorker } from './state.js';
 
 /*
  * Whose turn it is among what is due: that of the highest priority and, within one, of what has been due the longest.
@@ -20,7 +21,8 @@ const PRIORITIES = Object.freeze([9, 8, 7, 6, 5, 4, 3, 2, 1]);
 export interface Due {
   readonly timeMs: number;
   /** Of tasks without a priority or a limit the first, in the order of time, also those that are not due yet. */
-  readonly ordinary: readonly KeyValue[];
+  ordinary: readonly KeyValue[];
+  readonly workers: readonly FreeWorker[];
   taken: number;
   /** How long until something else may be given out. */
   wakeInMs: number;
@@ -34,9 +36,14 @@ export interface Turn {
 }
 
 /** `most`: so many turns are taken at most. */
-export function beginTurns(state: DispatcherState, timeMs: number, most: number): Due {
+export function beginTurns(state: DispatcherState, timeMs: number, workers: readonly FreeWorker[], most: number): Due {
   const ordinary = firstEntries(state.store, MIRRORS.due, state.assignments.size + most + 1);
-  return { timeMs, ordinary, taken: 0, wakeInMs: state.options.planEveryMs };
+  return { timeMs, ordinary, workers, taken: 0, wakeInMs: state.options.planEveryMs };
+}
+
+/** Turns have been taken that used no slot: so many more may follow. */
+export function extendTurns(state: DispatcherState, due: Due, most: number): void {
+  due.ordinary = firstEntries(state.store, MIRRORS.due, due.ordinary.length + most);
 }
 
 /** Whether a turn is that of what has been due the longest, by the position that its transaction will have. */
@@ -51,7 +58,7 @@ export function nextTurn(context: DispatcherContext, state: DispatcherState, due
   if (queues.heads.blocks.length === 0) return next;
   const isOfLongest = isOfLongestDue((state.position + 1) % POSITIONS);
   for (const priority of PRIORITIES) {
-    const head = firstFree(context, state, priority, due.timeMs);
+    const head = firstFree(context, state, priority, due);
     if (head === undefined) continue;
     const turn = { priority, dueMs: head.dueMs, queue: head.prefix };
     if (next === undefined || isBefore(turn, next, isOfLongest)) next = turn;
@@ -59,25 +66,23 @@ export function nextTurn(context: DispatcherContext, state: DispatcherState, due
   return next;
 }
 
-/** Of a priority the first queue that is due and that no limit holds back. */
+/** Of a priority the first queue that is due and that nothing holds back. */
 function firstFree(
   context: DispatcherContext,
   state: DispatcherState,
   priority: number,
-  timeMs: number,
+  { timeMs, workers }: Due,
 ): QueueHead | undefined {
   const { queues } = state;
   for (;;) {
     const head = firstQueue(queues, priority);
     if (head === undefined || head.dueMs > timeMs) return undefined;
-    const [entry] = queues.byPrefix.get(head.prefix)?.entries ?? [];
-    const limit = entry === undefined ? undefined : limitOf(entry);
-    if (limit === undefined) return head;
-    const waitMs = Math.max(untilMayStartMs(state, limit, context.nowMs()), untilBreakerLetsMs(context, state, limit));
-    if (waitMs === 0) return head;
-    holdBack(queues, head.prefix);
-    if (waitMs === Infinity) continue;
-    context.setTimer(`limit/${limit.key}`, Math.ceil(waitMs), { type: 'release-limit', limitKey: limit.key });
+    const { prefix } = head;
+    const queue = queues.byPrefix.get(prefix);
+    const entry = queue?.entries[0];
+    const gate = entry && findGate(context, state, { prefix, entry }, workers);
+    if (queue === undefined || gate === undefined) return head;
+    holdBack(queues, queue, gate);
   }
 }
 

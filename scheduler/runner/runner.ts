@@ -25,6 +25,7 @@ import {
   leaseRefused,
   leave,
   offerSlots,
+  offerWork,
   takeNoMore,
   type AnnouncePurpose,
 } from './session.js';
@@ -75,6 +76,10 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
       if (!state.isDraining && slots !== state.slots) offerSlots(context, state, slots);
       tellFigures(context, state);
     },
+    'offer-work'(context, state, { offer }) {
+      offerWork(context, state, offer);
+      tellFigures(context, state);
+    },
     drain(context, state) {
       const isClosed = takeNoMore(context, state);
       const left = [...state.attempts.values()].filter(({ phase }) => phase !== 'over');
@@ -107,5 +112,5 @@ function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent):
   } else if (isAssigning(state.store) && !state.store.mirrors.has(WORK_MIRROR)) {
     openMirror(context, state.store, WORK_MIRROR, workPrefix(context.node));
     keepSession(context, state);
-  }
+  } else offerWork(context, state, state.offer);
 }

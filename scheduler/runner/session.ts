@@ -1,8 +1,12 @@
 import { tellCoordinator, transact, type Settled } from '../../protocols/recipes/client/client.js';
-import type { Operation } from '../../protocols/coordinator/index.js';
+import type { Compare, Operation } from '../../protocols/coordinator/index.js';
 import { readMirror } from '../../protocols/recipes/client/mirror.js';
+import { plainEqual } from '../../protocols/store/index.js';
+import type { Offer } from '../routing/offer.js';
 import { workerKey } from '../store/keys.js';
 import type { Announcement } from '../store/records.js';
+import { hasReached, VERSION_MIRROR } from '../upgrade/cluster-version.js';
+import { ROUTING_VERSION } from '../upgrade/versions.js';
 import {
   dropLease,
   leaseDue as ownLeaseDue,
@@ -19,6 +23,7 @@ export type AnnouncePurpose = {
   readonly kind: 'announce';
   readonly leaseId: string;
   readonly slots: number;
+  readonly offer: Offer | null;
 };
 
 /** Sees to it that this worker is announced under a lease that lives as long as its tasks want. */
@@ -27,22 +32,42 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   if (lease === undefined || lease.leaseId === state.announcedUnder) return;
   state.announcedUnder = lease.leaseId;
   const { session, slots } = state;
-  const announcement: Announcement = { session, slots };
+  const offer = readableOffer(state);
+  state.announcedOffer = offer;
+  const announcement: Announcement = offer === null ? { session, slots } : { session, slots, offer };
   const put: Operation = { kind: 'put', key: workerKey(context.node), value: announcement, leaseId: lease.leaseId };
-  const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId, slots };
-  transact(context, state.store, { compare: [], then: [put], else: [] }, purpose);
+  const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId, slots, offer };
+  transact(context, state.store, { compare: [isNotOvertaken(context, state)], then: [put], else: [] }, purpose);
+}
+
+/** An announcement that reaches the store late must not replace a newer one: what that offers would wait for ever. */
+function isNotOvertaken({ node }: RunnerContext, { store, announcedRevision }: RunnerState): Compare {
+  const known = Math.max(announcedRevision, store.mirrors.get(VERSION_MIRROR)?.revision ?? 0);
+  return { key: workerKey(node), target: 'mod', operator: '<', operand: known + 1 };
+}
+
+function readableOffer({ store, offer }: RunnerState): Offer | null {
+  return hasReached(store, ROUTING_VERSION) ? offer : null;
+}
+
+/** Announces an offer where it is news. Also to be called when the cluster has gone up, and may be able to read it. */
+export function offerWork(context: RunnerContext, state: RunnerState, offer: Offer): void {
+  state.offer = offer;
+  if (!plainEqual(readableOffer(state), state.announcedOffer)) offerSlots(context, state, state.slots);
 }
 
 export function announcementSettled(
   context: RunnerContext,
   state: RunnerState,
-  { leaseId, slots }: AnnouncePurpose,
+  { leaseId, slots, offer }: AnnouncePurpose,
   settled: Settled,
 ): void {
+  if (settled.kind !== 'failed') state.announcedRevision = Math.max(state.announcedRevision, settled.revision);
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (state.announcedUnder !== leaseId) return;
-  // One with fewer or more slots may have overtaken this one, and is then made again.
-  if (settled.kind === 'done' && slots === state.slots) return endOtherLeases(context, state, leaseId);
+  // A newer one is under way, which is made again if this one has come between.
+  if (slots !== state.slots || !plainEqual(offer, state.announcedOffer)) return;
+  if (settled.kind === 'done') return endOtherLeases(context, state, leaseId);
   state.announcedUnder = '';
   if (settled.kind === 'failed' && settled.error === 'lease-not-found') dropLease(state, leaseId);
   keepSession(context, state);

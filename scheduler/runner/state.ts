@@ -5,6 +5,7 @@ import { combineMessages, messages, t, type Infer, type MessageOf } from '../../
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { DEFAULT_LEASE_MS } from '../definitions/task.js';
 import type { SchedulerOptions } from '../options.js';
+import { offerType, type Offer } from '../routing/offer.js';
 import type { StoredPlaced } from '../store/places.js';
 import type { Execution } from '../store/records.js';
 import { leaseTimers, type HoldsLeases } from '../worker/leases.js';
@@ -18,6 +19,8 @@ export const runnerRequests = messages('runner-request', {
   drain: {},
   /** Takes so many attempts at once from now on, unless it drains; what runs goes on. Answer: `runner-figures`. */
   'offer-slots': { slots: t.int },
+  /** Announces these labels, queues and types of work from now on; what runs goes on. Answer: `runner-figures`. */
+  'offer-work': { offer: offerType },
   /** Answer: `runner-figures`. */
   'tell-figures': {},
 });
@@ -82,6 +85,11 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   session: string;
   /** How many attempts it takes at once. */
   slots: number;
+  offer: Offer;
+  /** What it has last announced of that; null while the cluster could not read it. */
+  announcedOffer: Offer | null;
+  /** The revision at which the store has last answered an announcement. */
+  announcedRevision: number;
   isDraining: boolean;
   delays: Infer<typeof delaysType>;
   /** The time to live of its lease: the shortest that a task has asked for. */
@@ -103,6 +111,9 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     leases: new Map(),
     session: '',
     slots: options.slots,
+    offer: options.offer ?? {},
+    announcedOffer: null,
+    announcedRevision: 0,
     isDraining: false,
     delays: { sinceDueMs: 0, sinceGivenMs: 0 },
     ttlMs: DEFAULT_LEASE_MS,

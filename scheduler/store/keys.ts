@@ -22,6 +22,10 @@ export const KEYS = Object.freeze({
   dispatcher: 'scheduler/dispatcher',
   /** The keys of the limits whose circuit breakers are open. */
   openBreakers: 'scheduler/open-breakers',
+  /** The quotas of namespaces. */
+  quotas: 'scheduler/quotas/',
+  /** By namespace, a key that is written whenever executions are admitted under its quota. */
+  admissions: 'scheduler/admissions/',
   /** Workers that are there; each key is attached to its worker's lease. */
   workers: 'scheduler/workers/',
   /** Runs of workflows that wait for their time, under it. */
@@ -92,8 +96,21 @@ export function dueKey(notBeforeMs: number, executionId: string): string {
 }
 
 /** What waits of one priority and one limit. `-` cannot name a limit, and stands for none. */
-export function queuePrefix(limitKey: string, priority: number): string {
-  return `${KEYS.queued}${limitKey === '' ? '-' : limitKey}/${priority}/`;
+export function queuePrefix(limitKey: string, priority: number, routeClass = ''): string {
+  return `${KEYS.queued}${limitKey === '' ? '-' : limitKey}${routeClass === '' ? '' : '|'}${routeClass}/${priority}/`;
+}
+
+/** Whether all that waits in a queue is of one class of route. */
+export function isQueueOfClass(queue: string): boolean {
+  return queue.includes('|');
+}
+
+export function quotaKey(namespace: string): string {
+  return `${KEYS.quotas}${namespace}`;
+}
+
+export function admissionKey(namespace: string): string {
+  return `${KEYS.admissions}${namespace}`;
 }
 
 export function queuedKey(queue: string, notBeforeMs: number, executionId: string): string {

@@ -3,6 +3,7 @@ import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { assert } from '../../runtime/assert.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
+import { isRouted, routeClassOf } from '../routing/route-class.js';
 import { claimed, isTerminal } from './execution.js';
 import { newsOfEnd } from '../workflows/news.js';
 import {
@@ -79,15 +80,17 @@ export function claimOf(
 }
 
 /** Where an open execution belongs. */
-export function placeOf({ executionId, task, state, claim, notBeforeMs }: Execution): string {
+export function placeOf({ executionId, task, state, claim, notBeforeMs, isSetAside }: Execution): string {
   assert(!isTerminal(state), `${executionId} has ended and has no place`);
   if (task.executor.kind === 'workflow') {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
   }
   if (claim !== null) return `${workPrefix(claim.worker)}${executionId}`;
   const { priority = DEFAULT_PRIORITY, limit } = task;
-  if (priority === DEFAULT_PRIORITY && limit === undefined) return dueKey(notBeforeMs, executionId);
-  return queuedKey(queuePrefix(limit?.key ?? '', priority), notBeforeMs, executionId);
+  const routeClass = isSetAside === true || isRouted(task) ? routeClassOf(task) : '';
+  if (priority === DEFAULT_PRIORITY && limit === undefined && routeClass === '')
+    return dueKey(notBeforeMs, executionId);
+  return queuedKey(queuePrefix(limit?.key ?? '', priority, routeClass), notBeforeMs, executionId);
 }
 
 /** Creates an execution unless one of that id exists or existed. */
@@ -132,6 +135,13 @@ export function moveOn(
     then: [leave, ...(isTerminal(after.state) ? end(after, form) : putInPlace(after, writes + 1, position, form))],
     else: otherwise,
   };
+}
+
+/** Moves an execution that waits among all others into the queue of its class. That is no step of it. */
+export function setAside(before: StoredPlaced, guard: Compare): Transaction {
+  const { execution } = before.value;
+  const move = moveOn(before, { ...execution, isSetAside: true }, 0, [guard]);
+  return { ...move, then: [{ kind: 'delete', key: placeOf(execution) }, ...move.then] };
 }
 
 /**

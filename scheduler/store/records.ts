@@ -1,6 +1,7 @@
 import { t, type Infer, type Type } from '../../runtime/schema.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../definitions/task.js';
+import { offerType } from '../routing/offer.js';
 import { stepEndType, stepRunType } from '../workflows/steps.js';
 import { traceHeadersType } from './trace.js';
 
@@ -62,6 +63,8 @@ export const executionType = t.object({
   history: t.array(attemptType),
   result: t.plain,
   finishedMs: t.int,
+  /** No free worker fitted it when its turn came: since then it waits among those of its type of work. */
+  isSetAside: t.optional(t.bool),
   /** Of a run of a workflow that has begun: how far its steps are, in the order of the definition. */
   steps: t.optional(t.array(stepRunType)),
   /** What its requests tell as their idempotency key, where that is not its id. */
@@ -136,6 +139,8 @@ export const announcementType = t.object({
   /** Unique for each life of the worker. '' from one that ends: what it holds is free. */
   session: t.string,
   slots: t.int,
+  /** From version 8 on. */
+  offer: t.optional(offerType),
 });
 export type Announcement = Infer<typeof announcementType>;
 

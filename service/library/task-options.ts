@@ -7,6 +7,7 @@ import {
   DEFAULT_TIMEOUT_MS,
   type CronSchedule,
   type Retry,
+  type Route,
   type Schedule,
   type StartLimit,
   type TaskDefinition,
@@ -32,6 +33,11 @@ export interface TaskOptions {
    * most `starts` begin in any `perMs`. With a `breaker` they wait while one after the other fails.
    */
   readonly limit?: StartLimit;
+  /**
+   * Which workers may run it: those with all `labels`, that subscribe to `queue`, of `node`, and of these the owner of the
+   * key `shard`. Default: any of the queue `default` that has its handler. It waits as long as there is none.
+   */
+  readonly route?: Route;
 }
 
 /** When a submission runs, and what makes it one with another. */
@@ -45,6 +51,8 @@ export interface SubmitOptions {
   /** That of this submission alone, in place of its task's. */
   readonly priority?: number;
   readonly limit?: StartLimit;
+  /** What it names takes the place of the same field in the route of its task. */
+  readonly route?: Route;
 }
 
 /** When a schedule is due, and what becomes of ticks that are late or overlap. */
@@ -78,14 +86,22 @@ export interface ScheduleOptions {
   readonly repeatedTimes?: TickRules['repeatedTimes'];
 }
 
-const SUBMIT_OPTIONS = { delayMs: true, at: true, key: true, priority: true, limit: true } satisfies Record<
-  keyof SubmitOptions,
-  true
->;
-const TASK_OPTIONS = { retry: true, timeoutMs: true, leaseMs: true, priority: true, limit: true } satisfies Record<
-  keyof TaskOptions,
-  true
->;
+const SUBMIT_OPTIONS = {
+  delayMs: true,
+  at: true,
+  key: true,
+  priority: true,
+  limit: true,
+  route: true,
+} satisfies Record<keyof SubmitOptions, true>;
+const TASK_OPTIONS = {
+  retry: true,
+  timeoutMs: true,
+  leaseMs: true,
+  priority: true,
+  limit: true,
+  route: true,
+} satisfies Record<keyof TaskOptions, true>;
 const SCHEDULE_OPTIONS = {
   cron: true,
   timeZone: true,
@@ -126,6 +142,7 @@ export function definitionOf(
     leaseMs = DEFAULT_LEASE_MS,
     priority = DEFAULT_PRIORITY,
     limit,
+    route,
   }: TaskOptions,
   dedupeKey = '',
 ): TaskDefinition {
@@ -141,6 +158,7 @@ export function definitionOf(
     simulate: DEFAULT_SIMULATE,
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit }),
+    ...(route === undefined ? {} : { route }),
   };
 }
 

@@ -33,6 +33,7 @@ export class Task<Input, Result> {
       ...this.options,
       ...(priority === undefined ? {} : { priority }),
       ...(limit === undefined ? {} : { limit }),
+      ...(options.route === undefined ? {} : { route: { ...this.options.route, ...options.route } }),
     };
     const schedule = scheduleOfSubmission(options, Date.now());
     const executionId = await submitTask(

@@ -13,6 +13,7 @@ export const ROUTINE_OBSERVATIONS: ReadonlySet<string> = new Set<ObservationType
   'revision-made',
   'task-accepted',
   'executions-assigned',
+  'shard-routed',
   'attempt-claimed',
   'attempt-started',
   'attempt-reported',

@@ -5,7 +5,7 @@ import { findExecution, readingOf } from '../../store/finding.js';
 import { decodePlaced } from '../../store/places.js';
 import type { Execution } from '../../store/records.js';
 import { limitOf } from '../limits.js';
-import { releaseQueues } from '../queues.js';
+import { releaseQueues } from '../heads.js';
 import type { DispatcherContext, DispatcherState } from '../state.js';
 import { countFailure, countSuccess, type Circuits } from './circuits.js';
 import { breakersChanged, knowsBreakers } from './stored.js';

@@ -4,7 +4,7 @@ import { observed, type BreakerChanged } from '../../observations.js';
 import { KEYS } from '../../store/keys.js';
 import { foundIn, isUnchanged, put } from '../../store/operations.js';
 import { decode, openBreakersType } from '../../store/records.js';
-import { releaseQueues } from '../queues.js';
+import { releaseQueues } from '../heads.js';
 import type { DispatcherContext, DispatcherState } from '../state.js';
 import { closeIdle, IDLE_MS, openKeysOf } from './circuits.js';
 

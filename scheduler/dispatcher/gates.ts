@@ -1,0 +1,61 @@
+import type { KeyValue } from '../../protocols/coordinator/index.js';
+import type { StartLimit } from '../definitions/start-limit.js';
+import type { TaskDefinition } from '../definitions/task.js';
+import { namespaceOf } from '../namespaces/names.js';
+import { isQueueOfClass } from '../store/keys.js';
+import { decodePlaced } from '../store/places.js';
+import { limitOf, untilBreakerLetsMs, untilMayStartMs } from './limits.js';
+import { knowsQuotas, quotaAsLimit, QUOTAS_UNREAD } from './quotas.js';
+import { awaitWorkers, candidatesFor } from './roster.js';
+import { findHandOver } from './shards.js';
+import type { DispatcherContext, DispatcherState, FreeWorker } from './state.js';
+
+/** The gate at which the first entry of a queue has to wait, or undefined where it may begin. */
+export function findGate(
+  context: DispatcherContext,
+  state: DispatcherState,
+  { prefix, entry }: { readonly prefix: string; readonly entry: KeyValue },
+  workers: readonly FreeWorker[],
+): string | undefined {
+  if (!isQueueOfClass(prefix)) return findLimitGate(context, state, limitOf(entry));
+  const task = decodePlaced(entry)?.value.execution.task;
+  if (task === undefined) return undefined;
+  return (
+    findLimitGate(context, state, task.limit) ??
+    findQuotaGate(context, state, namespaceOf(task.id)) ??
+    findWorkerGate(state, task, workers)
+  );
+}
+
+function findLimitGate(
+  context: DispatcherContext,
+  state: DispatcherState,
+  limit: StartLimit | undefined,
+): string | undefined {
+  if (limit === undefined) return undefined;
+  const waitMs = Math.max(untilMayStartMs(state, limit, context.nowMs()), untilBreakerLetsMs(context, state, limit));
+  if (waitMs === 0) return undefined;
+  if (waitMs < Infinity) {
+    context.setTimer(`limit/${limit.key}`, Math.ceil(waitMs), { type: 'release-limit', limitKey: limit.key });
+  }
+  return limit.key;
+}
+
+function findQuotaGate(context: DispatcherContext, state: DispatcherState, namespace: string): string | undefined {
+  if (namespace === '') return undefined;
+  if (!knowsQuotas(context, state)) return QUOTAS_UNREAD;
+  return findLimitGate(context, state, quotaAsLimit(state, namespace));
+}
+
+function findWorkerGate(
+  { roster, starts }: DispatcherState,
+  task: TaskDefinition,
+  workers: readonly FreeWorker[],
+): string | undefined {
+  const candidates = candidatesFor(roster, task);
+  const [first] = candidates;
+  const free = workers.filter(({ slotsFree }) => slotsFree > 0);
+  // Where no slot at all is free it keeps its place in the line, and is in nobody's way.
+  const isInTheWay = free.length > 0 && !free.some(({ name }) => candidates.includes(name));
+  return first === undefined || isInTheWay ? awaitWorkers(roster, candidates) : findHandOver(starts, task, first);
+}
