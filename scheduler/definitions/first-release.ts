@@ -1,11 +1,13 @@
 import { readTickSources } from '../../runtime/cron/tick-sources.js';
 import { t } from '../../runtime/schema.js';
+import { isRouted } from '../routing/route-class.js';
 import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
   FAILURES_VERSION,
   NESTING_VERSION,
   QUEUES_VERSION,
+  ROUTING_VERSION,
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
@@ -49,6 +51,7 @@ const firstReleaseType = t.object({
 
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
+  if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
   if (needsNesting(task)) return NESTING_VERSION;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
