@@ -9,6 +9,7 @@ import type {
   SIMULATE_FIELDS,
   TASK_FIELDS,
 } from '../scheduler/definitions/read-definitions.js';
+import type { COMPARISON_FIELDS } from '../scheduler/definitions/condition.js';
 import type { HTTP_FIELDS } from '../scheduler/definitions/read-http.js';
 import type { SCHEDULE_FIELDS } from '../scheduler/definitions/read-schedule.js';
 import type { STEP_FIELDS } from '../scheduler/definitions/read-steps.js';
@@ -116,7 +117,32 @@ const work = {
 };
 
 const elements = z.union([id, z.array(z.unknown())]);
-const step = fields<typeof STEP_FIELDS>(
+const atOnce = count(1, LIMITS.elementsAtOnce);
+const fanOut = {
+  shards: z
+    .union([count(1, LIMITS.elements), fields({ count: count(1, LIMITS.elements), atOnce }, 'count')])
+    .describe('Runs once for each of so many shards.'),
+  broadcast: z
+    .union([z.boolean(), fields({ atOnce, grace: duration('A worker that is gone for so long is left out.') })])
+    .describe('Runs once on each worker that fits.'),
+};
+const comparisons = oneOrMore(
+  fields<typeof COMPARISON_FIELDS>(
+    {
+      step: id,
+      path: text(LIMITS.expressionLength).describe('A part of its result, such as rows.0.price.'),
+      equals: z.unknown(),
+      notEquals: z.unknown(),
+      in: z.array(z.unknown()),
+      contains: z.unknown(),
+      above: z.number(),
+      below: z.number(),
+      exists: z.boolean(),
+    },
+    'step',
+  ).meta({ id: 'comparison' }),
+);
+const step: z.ZodType = fields<typeof STEP_FIELDS>(
   {
     id,
     after: oneOrMore(id).describe('The steps that must have ended before.'),
@@ -124,12 +150,16 @@ const step = fields<typeof STEP_FIELDS>(
     forEach: z
       .union([elements, fields({ of: elements, atOnce: count(1, LIMITS.elementsAtOnce) }, 'of')])
       .describe('A list, or a step that answers one.'),
+    if: z.union([comparisons, fields({ any: comparisons }, 'any')]).describe('What must hold of their results.'),
+    ...fanOut,
+    steps: z.lazy(() => z.array(step).max(LIMITS.stepsPerWorkflow)).describe('A sub-workflow, in place of "run".'),
+    plannedBy: id.describe('The step that answers which of "steps" are to run.'),
+    route: z.lazy(() => route),
     undo: fields(work, 'run').describe('What undoes the step where its run does not succeed.'),
     ...work,
   },
   'id',
-  'run',
-);
+).meta({ id: 'step', oneOf: [{ required: ['run'] }, { required: ['steps'] }] });
 
 const limit = fields<typeof LIMIT_FIELDS>({
   key: key.describe('Tasks with the same key share the limit. Default: the id of the task.'),
@@ -158,6 +188,7 @@ const task = fields<typeof TASK_FIELDS>(
     description: text(LIMITS.descriptionLength),
     schedule: z.union([z.literal('now'), schedule]),
     steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, in place of "run".'),
+    ...fanOut,
     ...work,
     dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
     priority: count(1, LIMITS.priority).describe('Of what is due the highest goes first.'),

@@ -1,8 +1,13 @@
 import { stripVTControlCharacters } from 'node:util';
+import { fannedStepOf } from '../../scheduler/definitions/fan-out.js';
 import type { Executor } from '../../scheduler/definitions/task.js';
 
 /** What a task does, in a line. */
 export function shownWork(executor: Executor): string {
+  const fanned = fannedStepOf({ executor });
+  if (fanned !== undefined) {
+    return `${fanned.shards === undefined ? 'on each worker' : `${fanned.shards.count} shards`}: ${shownWork(fanned.executor)}`;
+  }
   switch (executor.kind) {
     case 'shell':
       return `shell ${shownText(executor.command.trim())}`;

@@ -1,24 +1,14 @@
+import { stepsIn } from '../../scheduler/definitions/sub-workflows.js';
 import type { Execution } from '../../scheduler/index.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
-import type { StepRun, StepState } from '../../scheduler/workflows/steps.js';
 import { stepsOf } from '../../service/scheduler/shown-steps.js';
 import { EXIT } from '../exit-code.js';
-import { formatDuration, renderTable, type Output } from '../output.js';
+import { renderTable, type Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
 import { colouredState } from '../task/list-tasks.js';
 import { shownText } from '../task/shown-text.js';
 import { REFUSED, withNode, type Result } from '../task/with-node.js';
-
-/** What somebody who looks wants to know first. */
-const ORDER: readonly StepState[] = Object.freeze([
-  'FAILED',
-  'CANCELLED',
-  'RUNNING',
-  'UNREACHED',
-  'PENDING',
-  'SUCCEEDED',
-  'SKIPPED',
-]);
+import { rowsOfSteps, type Row } from './step-rows.js';
 
 const UNDO_WORDS = Object.freeze({ UNDOING: 'being undone', UNDONE: 'undone', UNDO_FAILED: 'not undone as a whole' });
 
@@ -38,35 +28,14 @@ export async function showWorkflow(runId: string, flags: TaskFlags): Promise<num
   });
 }
 
-function progressOf(elements: StepRun['elements']): string {
-  if (elements === undefined) return '';
-  return `${elements.filter(({ state }) => state === 'SUCCEEDED').length} of ${elements.length} elements`;
-}
-
 function printRun(output: Output, run: Execution): void {
   const { executionId, task, history } = run;
-  const definitions = new Map(
-    (task.executor.kind === 'workflow' ? task.executor.steps : []).map((step) => [step.id, step]),
-  );
   const undo = run.undo === undefined ? '' : `, ${UNDO_WORDS[run.undo.state]}`;
   output.print(`${executionId}  ${colouredState(output, run)}${undo}`);
   for (const attempt of history) if (attempt.detail !== '') output.print(`  ${shownText(reasonOf(attempt))}`);
-  const steps = [...stepsOf(run)].sort((left, right) => ORDER.indexOf(left.state) - ORDER.indexOf(right.state));
-  const undoColumn = run.undo === undefined ? [] : ['UNDO'];
-  const rows = steps.map(
-    ({ id, state, undo: undoOfStep, elements, startedMs, endedMs, executionId: ofStep, reason }) => [
-      id,
-      state,
-      ...undoColumn.map(() => undoOfStep?.state ?? ''),
-      definitions.get(id)?.after.join(' ') ?? '',
-      startedMs > 0 && endedMs > 0 ? formatDuration(Math.max(0, endedMs - startedMs)) : '',
-      ofStep,
-      shownText(
-        [progressOf(elements), reason, undoOfStep?.reason ?? ''].filter((text) => text !== '').join('; '),
-      ).replace(/\s+/g, ' '),
-    ],
-  );
-  const columns = ['STEP', 'STATE', ...undoColumn, 'AFTER', 'TOOK', 'EXECUTION', 'REASON'];
+  const undoColumn = run.undo === undefined ? [] : (['UNDO'] as const);
+  const columns: (keyof Row)[] = ['STEP', 'STATE', ...undoColumn, 'AFTER', 'TOOK', 'EXECUTION', 'REASON'];
+  const rows = rowsOfSteps(executionId, stepsIn(task), stepsOf(run)).map((row) => columns.map((name) => row[name]));
   output.print(renderTable(output, columns, rows, [columns.indexOf('TOOK')]));
   if (run.state !== 'FAILED' && run.state !== 'CANCELLED') return;
   const purpose =

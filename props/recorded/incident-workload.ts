@@ -1,4 +1,5 @@
 import type { Simulate, TaskDefinition, WorkInput } from '../../scheduler/index.js';
+import type { Step } from '../../scheduler/definitions/task.js';
 import { stepTaskId } from '../../scheduler/store/keys.js';
 import type { WorkItem } from '../../sim/index.js';
 import type { LifeTraffic, Span } from '../../sim/recording/life-traffic.js';
@@ -76,17 +77,28 @@ function behavioursOf(work: LifeTraffic['work']): ReadonlyMap<string, Simulate> 
 function simulated(task: TaskDefinition, behaviours: ReadonlyMap<string, Simulate>): TaskDefinition {
   const bare = { ...task, description: '', simulate: behaviours.get(task.id) ?? task.simulate };
   if (task.executor.kind !== 'workflow') return { ...bare, executor: NO_WORK };
-  const steps = task.executor.steps.map(({ undo, forEach, ...step }) => ({
+  return { ...bare, executor: { kind: 'workflow', steps: simulatedSteps(task.id, task.executor.steps, behaviours) } };
+}
+
+/** Simulated work answers nothing to go by: conditions are left out, and each template of a plan runs once. */
+function simulatedSteps(
+  taskId: string,
+  steps: readonly Step[],
+  behaviours: ReadonlyMap<string, Simulate>,
+): readonly Step[] {
+  return steps.map(({ undo, forEach, executor, if: _condition, plannedBy: _planner, ...step }) => ({
     ...step,
-    executor: NO_WORK,
-    simulate: behaviours.get(stepTaskId(task.id, step.id)) ?? step.simulate,
+    executor:
+      executor.kind === 'workflow'
+        ? { ...executor, steps: simulatedSteps(stepTaskId(taskId, step.id), executor.steps, behaviours) }
+        : NO_WORK,
+    simulate: behaviours.get(stepTaskId(taskId, step.id)) ?? step.simulate,
     ...(undo && { undo: { ...undo, executor: NO_WORK } }),
     // Simulated work answers no list, so a step that would take one gets as many elements as may run at once.
     ...(forEach && {
       forEach: { ...forEach, step: '', list: numbers(forEach.step === '' ? forEach.list.length : forEach.atOnce) },
     }),
   }));
-  return { ...bare, executor: { kind: 'workflow', steps } };
 }
 
 function numbers(length: number): readonly number[] {

@@ -1,15 +1,14 @@
-import type { Step } from '../../scheduler/definitions/task.js';
+import { hasUndo, stepsIn } from '../../scheduler/definitions/sub-workflows.js';
 import { isTerminal, type ExecutionChanged, type TaskDefinition } from '../../scheduler/index.js';
 import { isUndoId, runIdOf, stepExecutionId, undoId } from '../../scheduler/store/keys.js';
 import type { Lookout, Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
 import { watching } from '../watching.js';
+import { ancestryOf } from './ancestry.js';
 import { tasksOf } from './users/workload.js';
 
 /** What was seen of the executions of one run, itself among them, by their ids. */
 type Seen = Map<string, { first: number; newest: ExecutionChanged }>;
-
-const undoOf = (runId: string, stepId: string): string => stepExecutionId(runId, undoId(stepId));
 
 /**
  * A run whose steps can be undone ends with all of them done or with all of them undone, each after those that came after
@@ -27,7 +26,8 @@ export function sagasEndWhole(setup: Setup): Monitor {
         return undefined;
       }
       const { executionId, taskId, revision } = fact;
-      if (undoableSteps(tasks.get(runIdOf(taskId))).length === 0) return undefined;
+      const task = tasks.get(runIdOf(taskId));
+      if (task === undefined || !stepsIn(task).some(hasUndo)) return undefined;
       const seen: Seen = runs.get(runIdOf(executionId)) ?? new Map();
       runs.set(runIdOf(executionId), seen);
       const known = seen.get(executionId);
@@ -39,7 +39,7 @@ export function sagasEndWhole(setup: Setup): Monitor {
       for (const [runId, seen] of runs) {
         const run = seen.get(runId)?.newest;
         if (run === undefined || !isTerminal(run.state)) continue;
-        const fault = findHalf(runId, run, undoableSteps(tasks.get(run.taskId)), seen, effects);
+        const fault = findHalf(run, tasks, seen, effects);
         if (fault !== undefined) return `${runId} is ${run.state}, but ${fault}`;
       }
       return undefined;
@@ -47,35 +47,33 @@ export function sagasEndWhole(setup: Setup): Monitor {
   };
 }
 
-function undoableSteps(task: TaskDefinition | undefined): readonly Step[] {
-  return task?.executor.kind === 'workflow' ? task.executor.steps.filter(({ undo }) => undo !== undefined) : [];
-}
-
 function findHalf(
-  runId: string,
   run: ExecutionChanged,
-  steps: readonly Step[],
+  tasks: ReadonlyMap<string, TaskDefinition>,
   seen: Seen,
   effects: ReadonlySet<string>,
 ): string | undefined {
-  const undos = new Map(steps.map(({ id }) => [id, seen.get(undoOf(runId, id))]));
-  const hasFailed = [...undos.values()].some((undo) => undo !== undefined && undo.newest.state !== 'SUCCEEDED');
-  for (const { id, after } of steps) {
-    const undo = undos.get(id);
-    if (run.state === 'SUCCEEDED') {
-      if (undo !== undefined) return `${id} was undone`;
-      continue;
-    }
-    const stepId = stepExecutionId(runId, id);
-    const isDone = seen.get(stepId)?.newest.state === 'SUCCEEDED' || effects.has(stepId);
-    if (isDone && undo === undefined && !hasFailed) return `${id} is done and was not undone`;
-    const early = after.find((earlier) => {
-      const before = undos.get(earlier);
-      return before !== undefined && undo !== undefined && before.first <= undo.newest.revision;
-    });
-    if (early !== undefined) return `${early} was undone before ${id}, which came after it`;
+  const { executionId: runId, taskId } = run;
+  const nameOf = (id: string): string => id.slice(runId.length + 1).replace(/\+undo$/, '');
+  const undos = [...seen].filter(([id]) => isUndoId(id));
+  for (const [id, { newest }] of undos) {
+    if (run.state === 'SUCCEEDED') return `${nameOf(id)} was undone`;
+    const earlier = ancestryOf(tasks, newest).flatMap(({ step, workflowId }) =>
+      step.after.map((other) => `${stepExecutionId(workflowId, other)}+`),
+    );
+    const early = undos.find(
+      ([other, { first }]) => first <= newest.revision && earlier.some((prefix) => other.startsWith(prefix)),
+    );
+    if (early !== undefined) return `${nameOf(early[0])} was undone before ${nameOf(id)}, which came after it`;
   }
-  return undefined;
+  if (run.state === 'SUCCEEDED' || undos.some(([, { newest }]) => newest.state !== 'SUCCEEDED')) return undefined;
+  const succeeded = [...seen.keys()].filter((id) => seen.get(id)?.newest.state === 'SUCCEEDED');
+  const done = [...succeeded, ...effects].filter((id) => runIdOf(id) === runId && !isUndoId(id));
+  const left = done.find(
+    (executionId) =>
+      ancestryOf(tasks, { executionId, taskId }).at(-1)?.step.undo !== undefined && !seen.has(undoId(executionId)),
+  );
+  return left === undefined ? undefined : `${nameOf(left)} is done and was not undone`;
 }
 
 /** A run has undone what it had done. */

@@ -1,9 +1,9 @@
-import type { Step, TaskDefinition } from '../../scheduler/definitions/task.js';
 import { isTerminal, type ExecutionChanged } from '../../scheduler/index.js';
 import { isUndoId, runIdOf, stepExecutionId } from '../../scheduler/store/keys.js';
 import type { Lookout, Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
 import { watching } from '../watching.js';
+import { ancestryOf, fanOutOf, type Ancestor } from './ancestry.js';
 import { findTooMany, type Span } from './spans.js';
 import { OWED_BEFORE_END_MS } from './progress.js';
 import { tasksOf } from './users/workload.js';
@@ -30,36 +30,29 @@ function rememberNewest(seen: Map<string, Seen>, fact: ExecutionChanged, atUs: n
   } else seen.set(fact.executionId, { fact, sinceRevision, atMs: Math.floor(atUs / 1000) });
 }
 
-/** No step begins before those that it comes after have ended as it asks, by the revisions of the store. */
+/**
+ * No step begins before those that it comes after have ended as it asks, by the revisions of the store. Of a sub-workflow
+ * that is said of all below it.
+ */
 export function stepsComeInOrder(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
-  // By the step, since one may have an execution for each element of a list.
-  const seen = new Map<string, Map<string, Seen>>();
+  const seen = new Map<string, Seen>();
   return {
     ...watching(['execution-changed'], (fact, { atUs }) => {
-      const { executionId } = fact;
-      if (!isStep(executionId) || isUndoId(executionId)) return undefined;
-      const ofStep = seen.get(stepOf(executionId)) ?? new Map<string, Seen>();
-      seen.set(stepOf(executionId), ofStep);
-      rememberNewest(ofStep, fact, atUs);
+      if (isStep(fact.executionId) && !isUndoId(fact.executionId)) rememberNewest(seen, fact, atUs);
       return undefined;
     }),
     end() {
-      for (const [executionId, { fact, sinceRevision }] of [...seen.values()].flatMap((ofStep) => [...ofStep])) {
-        const step = definitionOf(tasks, fact.taskId);
-        const early = step?.after.find((id) => {
-          const before = [...(seen.get(stepExecutionId(runIdOf(executionId), id))?.values() ?? [])];
-          // One that was passed over has no execution, and lets only those begin that do not ask for its success.
-          if (before.length === 0) {
-            return (
-              step.when === 'succeeded' && definitionOf(tasks, `${runIdOf(fact.taskId)}+${id}`)?.forEach === undefined
-            );
-          }
-          return before.some(({ fact: earlier }) => {
-            const hasEnded = isTerminal(earlier.state) && earlier.revision < sinceRevision;
-            return !hasEnded || (step.when === 'succeeded' && earlier.state !== 'SUCCEEDED');
-          });
-        });
+      const below = new Map<string, Below[]>();
+      for (const { fact } of seen.values()) {
+        let isOwed = true;
+        for (const { step, stepId } of ancestryOf(tasks, fact).toReversed()) {
+          isOwed &&= step.broadcast === undefined;
+          below.set(stepId, [...(below.get(stepId) ?? []), { fact, isOwed }]);
+        }
+      }
+      for (const [executionId, { fact, sinceRevision }] of seen) {
+        const [early] = ancestryOf(tasks, fact).flatMap((ancestor) => unmetBy(ancestor, sinceRevision, below));
         if (early !== undefined)
           return `${executionId} began at revision ${sinceRevision}, before ${early} had ended so`;
       }
@@ -68,33 +61,54 @@ export function stepsComeInOrder(setup: Setup): Monitor {
   };
 }
 
-/** The step that an execution or a task belongs to, without the element of its list. */
-function stepOf(id: string): string {
-  return id.split('+').slice(0, 2).join('+');
+/** An execution of a step. Its success is not owed where it is that of a broadcast, whose worker may have left. */
+interface Below {
+  readonly fact: ExecutionChanged;
+  readonly isOwed: boolean;
 }
 
-function definitionOf(tasks: ReadonlyMap<string, TaskDefinition>, stepTaskId: string): Step | undefined {
-  const executor = tasks.get(runIdOf(stepTaskId))?.executor;
-  if (executor?.kind !== 'workflow') return undefined;
-  return executor.steps.find(({ id }) => stepOf(stepTaskId).endsWith(`+${id}`));
+/** Those of the steps before one that had not ended at a revision as it asks. */
+function unmetBy(
+  { step, siblings, workflowId }: Ancestor,
+  revision: number,
+  below: ReadonlyMap<string, readonly Below[]>,
+): readonly string[] {
+  const needsSuccess = step.when === 'succeeded' || step.when === 'not-failed';
+  return step.after.filter((id) => {
+    const before = below.get(stepExecutionId(workflowId, id));
+    // One that was passed over has no execution, and lets only those begin that do not ask for its success.
+    if (before === undefined) {
+      const earlier = siblings.find((other) => other.id === id);
+      return step.when === 'succeeded' && earlier?.forEach === undefined && earlier?.executor.kind !== 'workflow';
+    }
+    return before.some(({ fact, isOwed }) => {
+      const hasEnded = isTerminal(fact.state) && fact.revision < revision;
+      return !hasEnded || (needsSuccess && isOwed && fact.state !== 'SUCCEEDED');
+    });
+  });
 }
 
-/** Of a step that runs for each element of a list no more are open at any revision than it allows. */
+/** Of the elements, shards or workers of a step no more are open at any revision than it allows. */
 export function elementsKeepTheirNumber(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
-  const spans = new Map<string, { readonly most: number; readonly elements: Map<string, Span> }>();
+  const seen = new Map<string, Seen>();
   return {
-    ...watching(['execution-changed'], ({ executionId, taskId, state, revision }) => {
-      const forEach = isStep(executionId) ? definitionOf(tasks, taskId)?.forEach : undefined;
-      if (forEach === undefined) return undefined;
-      const { elements } = spans.get(stepOf(executionId)) ?? { elements: new Map<string, Span>() };
-      spans.set(stepOf(executionId), { most: forEach.atOnce, elements });
-      const { from = Infinity, to = Infinity } = elements.get(executionId) ?? {};
-      const end = isTerminal(state) ? revision : to;
-      elements.set(executionId, { executionId, from: Math.min(from, revision), to: end });
+    ...watching(['execution-changed'], (fact, { atUs }) => {
+      if (isStep(fact.executionId) && !isUndoId(fact.executionId)) rememberNewest(seen, fact, atUs);
       return undefined;
     }),
     end() {
+      const spans = new Map<string, { readonly most: number; readonly elements: Map<string, Span> }>();
+      for (const { fact, sinceRevision } of seen.values()) {
+        for (const { step, stepId, branchId } of ancestryOf(tasks, fact)) {
+          const elements = spans.get(stepId)?.elements ?? new Map<string, Span>();
+          spans.set(stepId, { most: fanOutOf(step)?.atOnce ?? 1, elements });
+          // A sub-workflow is open from its first execution to its last.
+          const { from = Infinity, to = 0 } = elements.get(branchId) ?? {};
+          const end = isTerminal(fact.state) ? fact.revision : Infinity;
+          elements.set(branchId, { executionId: branchId, from: Math.min(from, sinceRevision), to: Math.max(to, end) });
+        }
+      }
       for (const [step, { most, elements }] of spans) {
         const tooMany = findTooMany([...elements.values()], most);
         if (tooMany !== undefined) return `elements of ${step}: ${tooMany}`;

@@ -7,7 +7,7 @@ import { ID_FORM, isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
 import { findRouteFault } from './route.js';
 import { findLimitFault } from './start-limit.js';
 import { findOverlapFault, findRangeFault, findSizeFault, findStepFaults } from './step-faults.js';
-import { namesToldBelow } from './sub-workflows.js';
+import { enclosingOf, type Enclosing } from './sub-workflows.js';
 import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition, type WorkExecutor } from './task.js';
 
 /**
@@ -37,20 +37,19 @@ function findWorkflowFault({ retry, schedule }: TaskDefinition, steps: readonly 
   return findStepsFault(steps, undefined);
 }
 
-/** `outer`: the names of the results that a sub-workflow is told. */
-function findStepsFault(steps: readonly Step[], outer: readonly string[] | undefined): string | undefined {
+function findStepsFault(steps: readonly Step[], outer: Enclosing | undefined): string | undefined {
   const size = findSizeFault(steps);
   if (size !== undefined) return `executor.steps: ${size}`;
-  const [order] = findStepFaults(steps, outer);
+  const [order] = findStepFaults(steps, outer?.told);
   if (order !== undefined) return `executor.steps[${order.step}].${order.field}: ${order.message}`;
   for (const [index, step] of steps.entries()) {
     const place = `executor.steps[${index}]`;
     if (step.id === '') return `${place}.id: use ${ID_FORM}`;
     const workFault =
       step.executor.kind === 'workflow'
-        ? findStepsFault(step.executor.steps, namesToldBelow(step, outer ?? []))
+        ? findStepsFault(step.executor.steps, enclosingOf(step, outer))
         : findExecutorFault(step.executor);
-    const fault = workFault ?? findNumberFault(step);
+    const fault = workFault ?? findRouteFault(step.route) ?? findNumberFault(step);
     if (fault !== undefined) return `${place}.${fault}`;
     const undoFault =
       step.undo === undefined ? undefined : (findExecutorFault(step.undo.executor) ?? findNumberFault(step.undo));

@@ -16,16 +16,10 @@ export const FAN_OUT_FIELDS = ['shards', 'broadcast'] as const;
 /** Enough for a node to be started again. */
 export const DEFAULT_BROADCAST_GRACE_MS = 30_000;
 
-/** The only step of a task that fans out is called so. */
-function stepIdOf({ shards }: FanOut): string {
-  return shards === undefined ? 'worker' : 'shard';
-}
+type AnyWork = Pick<TaskDefinition, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>;
 
 /** What a task or a step has in place of work of its own where it is a workflow. */
-export function workflowOf(
-  steps: readonly Step[],
-  timeoutMs: number,
-): Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'> {
+export function workflowOf(steps: readonly Step[], timeoutMs: number): AnyWork {
   return {
     executor: { kind: 'workflow', steps },
     retry: { ...DEFAULT_RETRY, maxAttempts: 1 },
@@ -39,21 +33,19 @@ export function workflowOf(
  * A sharded or broadcast task is a workflow of one step, so that a tick or a submission stays one execution: to be
  * deduplicated, waited for, cancelled and retried as a whole.
  */
-export function fannedOut(work: ReturnType<typeof workflowOf>, fanOut: FanOut): ReturnType<typeof workflowOf> {
+export function fannedOut(work: AnyWork, fanOut: FanOut): AnyWork {
   const { executor, retry, timeoutMs, leaseMs, simulate } = work;
   const own = { executor, retry, timeoutMs, leaseMs, simulate };
-  const step: Step = { id: stepIdOf(fanOut), after: [], when: 'succeeded', ...own, ...fanOut };
-  if (executor.kind === 'workflow') return workflowOf([step], timeoutMs);
+  const id = fanOut.shards === undefined ? 'worker' : 'shard';
+  const steps: readonly Step[] = [{ id, after: [], when: 'succeeded', ...own, ...fanOut }];
   const allAttemptsMs = Math.min(timeoutMs * retry.maxAttempts, LIMITS.workflowTimeoutMs);
-  return workflowOf([step], Math.max(DEFAULT_WORKFLOW_TIMEOUT_MS, allAttemptsMs));
+  const wholeMs = executor.kind === 'workflow' ? timeoutMs : Math.max(DEFAULT_WORKFLOW_TIMEOUT_MS, allAttemptsMs);
+  return { ...workflowOf(steps, wholeMs), executor: { kind: 'workflow', steps, isFanOut: true } };
 }
 
 /** The one step of a sharded or broadcast task; undefined for any other task. */
 export function fannedStepOf({ executor }: Pick<TaskDefinition, 'executor'>): Step | undefined {
-  const step = executor.kind === 'workflow' && executor.steps.length === 1 ? executor.steps[0] : undefined;
-  return step !== undefined && (step.shards ?? step.broadcast) !== undefined && step.id === stepIdOf(step)
-    ? step
-    : undefined;
+  return executor.kind === 'workflow' && executor.isFanOut === true ? executor.steps[0] : undefined;
 }
 
 /** `shards: 8` or `{ count, atOnce }`; `broadcast: true` or `{ atOnce, grace }`. */

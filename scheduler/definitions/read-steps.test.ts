@@ -4,6 +4,7 @@ import { parseYamlText, toSourceNode } from '../../service/files/yaml-text.js';
 import { findDefinitionFault } from './definition-fault.js';
 import { neededVersion } from './first-release.js';
 import { readDefinitions, type DefinitionsRead } from './read-definitions.js';
+import type { Work } from './read-steps.js';
 import { formatFault } from './source.js';
 import type { Step, TaskDefinition } from './task.js';
 
@@ -150,7 +151,7 @@ test.each([
   [
     'beside undo',
     `forEach: [1], undo: { ${RUN} }`,
-    'tasks[0].steps[0].undo: cannot stand beside "forEach"; let a step before it',
+    'tasks[0].steps[0].undo: cannot stand beside "forEach"; put "run" and "undo" into a step',
   ],
 ])('a list that cannot be one is refused with place and remedy: %s', (_what, field, fault) => {
   expect(faultsOf(`      - { id: a, ${field}, ${RUN} }\n`).join()).toContain(fault);
@@ -167,7 +168,7 @@ test('no tick takes the place of a run whose steps can be undone', () => {
 
 test('definitions that come as data are held to the same', () => {
   const [task] = read(`      - { id: a, ${RUN} }\n      - { id: b, after: a, ${RUN} }\n`).tasks as [TaskDefinition];
-  const steps = (task.executor.kind === 'workflow' ? task.executor.steps : []) as readonly [Step, Step];
+  const steps = (task.executor.kind === 'workflow' ? task.executor.steps : []) as readonly [Step & Work, Step];
   const faultOf = (changed: readonly Step[]): string | undefined =>
     findDefinitionFault({ ...task, executor: { kind: 'workflow', steps: changed } }, calendar);
   expect(faultOf([{ ...steps[0], after: ['b'] }, steps[1]])).toContain('executor.steps[0].after: a waits for b');

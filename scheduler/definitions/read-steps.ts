@@ -5,8 +5,9 @@ import { describe, type Field, type FieldReader } from './field-reader.js';
 import { LIMITS } from './limits.js';
 import { TOO_DEEP } from './nesting.js';
 import { readTexts } from './read-schedule.js';
+import { readRoute } from './route.js';
 import { findSizeFault, findStepFaults, type StepFault } from './step-faults.js';
-import { namesToldBelow, stepsIn } from './sub-workflows.js';
+import { enclosingOf, stepsIn, type Enclosing } from './sub-workflows.js';
 import { DEFAULT_ELEMENTS_AT_ONCE, DEFAULT_WORKFLOW_TIMEOUT_MS, STEP_CONDITIONS, type Step } from './task.js';
 
 /** What steps have in common with tasks. */
@@ -35,8 +36,8 @@ interface Level {
   readonly readWork: ReadWork;
   /** 1 for the steps of the task itself. */
   readonly depth: number;
-  /** The names of the results that a sub-workflow is told; undefined for the outermost. */
-  readonly outer: readonly string[] | undefined;
+  /** Undefined for the outermost. */
+  readonly outer: Enclosing | undefined;
 }
 
 /** Reads what a task does: `run` or `steps`, once, for each shard or on each worker. */
@@ -48,7 +49,9 @@ export function readTaskWork(
 ): Pick<Step, keyof Work> {
   const fanOut = readFanOut(reader, fields);
   const fansOut = (fanOut.shards ?? fanOut.broadcast) !== undefined;
-  const level = fansOut ? { reader, readWork, depth: 2, outer: [] } : { reader, readWork, depth: 1, outer: undefined };
+  const level = fansOut
+    ? { reader, readWork, depth: 2, outer: { told: [], isPlanned: false } }
+    : { reader, readWork, depth: 1, outer: undefined };
   const work = readWorkOrSteps(level, task, fields, DEFAULT_WORKFLOW_TIMEOUT_MS);
   if (!fansOut) return work;
   const whole = fannedOut(work, fanOut);
@@ -82,7 +85,7 @@ function readSteps(level: Level, { node, path }: Field): readonly Step[] {
     return { item, fields, step: readStep(level, item, fields) };
   });
   const steps = found.map(({ step }) => step);
-  for (const fault of findStepFaults(steps, outer)) {
+  for (const fault of findStepFaults(steps, outer?.told)) {
     const { item, fields } = found[fault.step]!;
     report(reader, item, fields, fault);
   }
@@ -99,25 +102,25 @@ function report(reader: FieldReader, item: Field, fields: Fields, { field, entry
 }
 
 function readStep(level: Level, item: Field, fields: Fields): Step {
-  const { reader, readWork, depth, outer = [] } = level;
+  const { reader, readWork, depth, outer } = level;
   const id = reader.required(item, fields, 'id', 'give the step a name of its own');
-  const { after, undo, forEach, plannedBy, if: condition } = Object.fromEntries(fields);
+  const { after, undo, forEach, plannedBy, route, if: condition } = Object.fromEntries(fields);
   const isEmpty = after?.node.kind === 'list' && after.node.items.length === 0;
   const step = {
     id: reader.text(id, '', LIMITS.idLength),
     after: after === undefined || isEmpty ? [] : readTexts(reader, after, 'name a step'),
     when: reader.oneOf(fields.get('when'), STEP_CONDITIONS, 'succeeded'),
+    ...(forEach === undefined ? {} : { forEach: readForEach(reader, forEach) }),
+    ...(plannedBy === undefined ? {} : { plannedBy: reader.text(plannedBy, '', LIMITS.idLength) }),
   };
-  const each = forEach === undefined ? {} : { forEach: readForEach(reader, forEach) };
-  const below = { ...level, depth: depth + 1, outer: namesToldBelow({ ...step, ...each }, outer) };
+  const below = { ...level, depth: depth + 1, outer: enclosingOf(step, outer) };
   return {
     ...step,
     // A sub-workflow that says nothing has the deadline of the one above.
     ...readWorkOrSteps(below, item, fields, LIMITS.workflowTimeoutMs),
-    ...each,
     ...(undo === undefined ? {} : { undo: readWork(undo, reader.map(undo, WORK_FIELDS)) }),
     ...(condition === undefined ? {} : { if: readCondition(reader, condition) }),
-    ...(plannedBy === undefined ? {} : { plannedBy: reader.text(plannedBy, '', LIMITS.idLength) }),
+    ...(route === undefined ? {} : { route: readRoute(reader, route) }),
     ...readFanOut(reader, fields),
   };
 }

@@ -69,6 +69,11 @@ function findNameFaults(steps: readonly Ordered[], outer: readonly string[] | un
     if (outer !== undefined && id === 'undo') {
       return [{ step, field: 'id', message: '"undo" would read as what undoes the step above; use another' }];
     }
+    if (outer?.includes(id) === true) {
+      return [
+        { step, field: 'id', message: `"${id}" would hide what its workflow is told under that name; use another` },
+      ];
+    }
     const other = known.get(variableOf(id));
     known.set(variableOf(id), id);
     if (other === undefined) return [];

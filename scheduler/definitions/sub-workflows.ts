@@ -15,12 +15,22 @@ export function hasUndo(step: Step): boolean {
   return step.undo !== undefined || stepsIn(step).some(hasUndo);
 }
 
-/** The names under which a step and all below it are told results: `outer` are those that its workflow is told. */
-export function namesToldBelow(
-  { id, after, forEach }: Pick<Step, 'id' | 'after' | 'forEach'>,
-  outer: readonly string[],
-): readonly string[] {
-  return [...outer, ...after, ...(forEach === undefined ? [] : [id])];
+/** What the steps of a sub-workflow have from above. */
+export interface Enclosing {
+  /** The names under which they are told results. */
+  readonly told: readonly string[];
+  /** They are templates, to which a plan gives elements. */
+  readonly isPlanned: boolean;
+}
+
+/** What a step gives those below it. `outer` is what it has from above itself. */
+export function enclosingOf(
+  step: Pick<Step, 'id' | 'after' | 'forEach' | 'plannedBy'>,
+  outer: Enclosing | undefined,
+): Enclosing {
+  const { id, after, forEach, plannedBy } = step;
+  const hasElement = forEach !== undefined || outer?.isPlanned === true;
+  return { told: [...(outer?.told ?? []), ...after, ...(hasElement ? [id] : [])], isPlanned: plannedBy !== undefined };
 }
 
 /** Whether a step has children other than the elements of a list. */
@@ -30,7 +40,11 @@ export function hasChildren({ executor, shards, broadcast }: Step): boolean {
 
 /** Whether a task has steps that a cluster before `NESTING_VERSION` cannot read. */
 export function needsNesting(task: Pick<Step, 'executor'>): boolean {
-  return stepsIn(task).some(
-    (step) => hasChildren(step) || (step.if ?? step.route) !== undefined || step.when === 'not-failed',
+  if (task.executor.kind !== 'workflow') return false;
+  return (
+    'isFanOut' in task.executor ||
+    stepsIn(task).some(
+      (step) => hasChildren(step) || (step.if ?? step.route) !== undefined || step.when === 'not-failed',
+    )
   );
 }

@@ -134,7 +134,11 @@ export const stepType = nestedType<Step>((steps) =>
 );
 
 /** What a worker does, or the steps of a workflow, which are tasks themselves. */
-export const executorType = t.variants({ ...workFields, workflow: { steps: t.array(stepType) } });
+export const executorType = t.variants({
+  ...workFields,
+  /** With `isFanOut` it was written as a sharded or broadcast task, which is its only step. */
+  workflow: { steps: t.array(stepType), isFanOut: t.optional(t.bool) },
+});
 export type Executor = Infer<typeof executorType>;
 
 export const taskDefinitionType = t.object({

@@ -1,5 +1,15 @@
 import type { Plain } from '../../runtime/data.js';
+import type { Route } from '../definitions/route.js';
+import type { Step } from '../definitions/task.js';
+import type { Demand } from '../routing/offer.js';
+import { narrowed } from './scope.js';
 import { hasFailed, isOpen, type ElementRun } from './steps.js';
+
+/** What a worker must be able to do for a step with this route: of a sub-workflow, all of it. */
+export function demandsOf({ executor }: Step, route: Route | undefined): readonly Demand[] {
+  if (executor.kind !== 'workflow') return [{ executor, route }];
+  return executor.steps.flatMap((step) => demandsOf(step, narrowed(route, step.route)));
+}
 
 /**
  * Keeps up with the worker of an element of a broadcast. One that is gone has `graceMs` to come back; then what was

@@ -2,7 +2,7 @@ import { LIMITS } from '../definitions/limits.js';
 import { hasChildren, hasUndo } from '../definitions/sub-workflows.js';
 import type { Step } from '../definitions/task.js';
 import { stepExecutionId } from '../store/keys.js';
-import { followWorker, resultsByNode, skippedIfLeft } from './broadcasts.js';
+import { demandsOf, followWorker, resultsByNode, skippedIfLeft } from './broadcasts.js';
 import { elementsOf, scopesOfElements } from './lists.js';
 import { withinLength } from './news.js';
 import { bytesOfElements } from './room.js';
@@ -34,7 +34,7 @@ function waitingElements(turn: Turn, scope: Scope, definition: Step): readonly E
     const found = elementsOf(definition, scope.told);
     return typeof found === 'string' ? found : found.map(() => WAITING);
   }
-  const nodes = turn.liveWorkers(scope.route) ?? [];
+  const nodes = turn.liveWorkers(demandsOf(definition, scope.route)) ?? [];
   if (nodes.length > LIMITS.elements) return `${nodes.length} workers fit; at most ${LIMITS.elements} are taken`;
   return nodes.length === 0 ? undefined : nodes.map((node) => ({ ...WAITING, node }));
 }
@@ -68,11 +68,12 @@ export function moveElements(turn: Turn, scope: Scope, definition: Step, step: S
 function withWorkers(
   turn: Turn,
   scope: Scope,
-  { broadcast }: Step,
+  definition: Step,
   elements: readonly ElementRun[],
 ): readonly ElementRun[] {
+  const { broadcast } = definition;
   if (broadcast === undefined) return elements;
-  const nodes = turn.liveWorkers(scope.route);
+  const nodes = turn.liveWorkers(demandsOf(definition, scope.route));
   if (nodes === undefined) return elements;
   const live = new Set(nodes);
   return elements.map((element) => followWorker(element, live, broadcast.graceMs, turn.nowMs));

@@ -3,7 +3,7 @@ import { LIMITS } from '../definitions/limits.js';
 import type { Step } from '../definitions/task.js';
 import { stepExecutionId } from '../store/keys.js';
 import { LEFT_OUT, WROTE_TOO_MUCH } from './answers.js';
-import { narrowed, type Scope } from './scope.js';
+import { toldOfElement, type Scope } from './scope.js';
 import type { StepRun, Told } from './steps.js';
 
 /** Gives each element of a step, by its index, what it is told and where it runs. */
@@ -13,7 +13,11 @@ export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun)
   return (index) => {
     const scope = { ...ofStep, id: stepExecutionId(ofStep.id, String(index + 1)) };
     const node = step.elements?.[index]?.node;
-    if (node !== undefined) return { ...scope, route: narrowed(route, { node }) };
+    if (node !== undefined) {
+      // A shard has one owner at a time, so with it the workers would wait for each other.
+      const { shard: _shard, ...others } = route ?? {};
+      return { ...scope, route: { ...others, node } };
+    }
     if (definition.shards !== undefined) {
       // Neither the run nor the step is in the key, so a shard finds at its worker what it has left there.
       const key = `${route?.shard ?? run.task.id}:${index}`;
@@ -21,9 +25,7 @@ export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun)
     }
     const element = typeof values === 'string' ? null : (values[index] ?? null);
     if (definition.executor.kind !== 'workflow') return { ...scope, element };
-    // Under a name as well: conditions below go by names, and a list below has elements of its own.
-    const end = { state: 'SUCCEEDED', result: element, reason: '' } as const;
-    return { ...scope, element, told: new Map(told).set(step.planned?.use ?? step.id, end) };
+    return { ...scope, element, told: toldOfElement(told, step.planned?.use ?? step.id, element) };
   };
 }
 

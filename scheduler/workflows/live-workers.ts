@@ -1,4 +1,5 @@
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
+import { fits } from '../routing/offer.js';
 import { KEYS, lastPartOf } from '../store/keys.js';
 import { announcementType, decode } from '../store/records.js';
 import { WORKERS_MIRROR, type ConductorContext, type ConductorState } from './state.js';
@@ -7,14 +8,19 @@ import type { LiveWorkers } from './turn.js';
 /** Tells a run which workers there are, and has it looked at again when they change. They are watched only for those that ask. */
 export function liveWorkersFor(context: ConductorContext, state: ConductorState, runId: string): LiveWorkers {
   const { store, broadcasting } = state;
-  return (route) => {
+  return (demands) => {
     broadcasting.add(runId);
     if (!store.mirrors.has(WORKERS_MIRROR)) openMirror(context, store, WORKERS_MIRROR, KEYS.workers);
     if (!isFilled(store, WORKERS_MIRROR)) return undefined;
-    const fitting = [...entriesOf(store, WORKERS_MIRROR).values()].filter((entry) => {
+    const nodes: string[] = [];
+    for (const entry of entriesOf(store, WORKERS_MIRROR).values()) {
       const worker = decode(announcementType, entry)?.value;
-      return worker !== undefined && worker.session !== '' && route !== null;
-    });
-    return fitting.map(({ key }) => lastPartOf(key)).sort();
+      if (worker === undefined || worker.session === '') continue;
+      // It has only just begun, or the cluster has only just gone up; it must not be left out for that.
+      if (worker.offer === undefined) return undefined;
+      const node = lastPartOf(entry.key);
+      if (demands.every((demand) => fits(node, worker, demand))) nodes.push(node);
+    }
+    return nodes.sort();
   };
 }

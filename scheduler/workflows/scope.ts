@@ -31,22 +31,31 @@ export function scopeOfRun(run: Execution): Scope {
 }
 
 /** `steps` are those of its workflow, by their ids. */
-export function scopeOfStep(outer: Scope, { id, after, route }: Step, steps: ReadonlyMap<string, StepRun>): Scope {
+export function scopeOfStep(
+  outer: Scope,
+  { id, after, route, executor }: Step,
+  steps: ReadonlyMap<string, StepRun>,
+): Scope {
   const before = after.flatMap((earlier) => steps.get(earlier) ?? []);
-  const element = steps.get(id)?.planned?.element;
+  const told = new Map([...outer.told, ...before.map((step) => [step.id, step] as const)]);
+  const { use, element } = steps.get(id)?.planned ?? {};
   return {
     ...outer,
     id: stepExecutionId(outer.id, id),
-    told: new Map([...outer.told, ...before.map((step) => [step.id, step] as const)]),
+    told: use !== undefined && executor.kind === 'workflow' ? toldOfElement(told, use, element ?? null) : told,
     route: narrowed(outer.route, route),
     ...(element === undefined ? {} : { element }),
   };
 }
 
-/** Labels add up. A node or a shard chooses one worker, so the innermost of these counts alone. */
+/** A sub-workflow is told its element under its own name too: conditions go by names, and a list in it has other elements. */
+export function toldOfElement(told: Told, name: string, element: Plain): Told {
+  return new Map(told).set(name, { state: 'SUCCEEDED', result: element, reason: '' });
+}
+
+/** Labels add up; of anything else the inner one counts. */
 export function narrowed(outer: Route | undefined, inner: Route | undefined): Route | undefined {
   if (outer === undefined || inner === undefined) return outer ?? inner;
-  const labels = [...new Set([...(outer.labels ?? []), ...(inner.labels ?? [])])].sort();
-  const choice = (inner.node ?? inner.shard) === undefined ? outer : inner;
-  return labels.length === 0 ? choice : { ...choice, labels };
+  const labels = [...new Set([...(outer.labels ?? []), ...(inner.labels ?? [])])];
+  return { ...outer, ...inner, ...(labels.length === 0 ? {} : { labels }) };
 }

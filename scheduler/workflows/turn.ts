@@ -1,12 +1,12 @@
-import type { Route } from '../definitions/route.js';
 import type { Step } from '../definitions/task.js';
+import type { Demand } from '../routing/offer.js';
 import type { Room } from './room.js';
 import type { Scope } from './scope.js';
 import type { Started } from './starting.js';
 import type { StepRun } from './steps.js';
 
-/** The nodes whose workers are alive and fit a route, in the order of their names; undefined while that is not known. */
-export type LiveWorkers = (route: Route | undefined) => readonly string[] | undefined;
+/** The nodes whose workers are alive and fit all demands, in the order of their names; undefined while that is not known. */
+export type LiveWorkers = (demands: readonly Demand[]) => readonly string[] | undefined;
 
 /** What all steps of a run share while it is moved on once. */
 export interface Turn {

@@ -6,7 +6,11 @@
  */
 export { Scheduler, type AttemptEnd, type SchedulerEvents, type SchedulerSettings } from './scheduler.js';
 export { Task } from './task.js';
-export { Workflow, type EachOptions, type StepHandler, type StepOptions } from './workflow.js';
+export { Workflow } from './workflow.js';
+export type { EachOptions, PlannedStep, StepHandler, StepOptions } from './workflow-types.js';
+export type { StepComparison, StepCondition } from './step-conditions.js';
+export type { BroadcastOptions, Shards } from './fan-out.js';
+export type { Shard } from '../../scheduler/workflows/steps.js';
 export type { Run } from './runs.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';

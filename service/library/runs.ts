@@ -1,5 +1,6 @@
 import { isTerminal, schedulerObservation, type Execution } from '../../scheduler/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
+import { fannedStepOf } from '../../scheduler/definitions/fan-out.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskFailed } from './failures.js';
@@ -105,7 +106,8 @@ export class Runs {
   }
 }
 
-function resultOf({ executionId, state, result, history, steps }: Execution): Execution['result'] {
+function resultOf({ executionId, task, state, result, history, steps }: Execution): Execution['result'] {
+  if (state === 'SUCCEEDED' && fannedStepOf(task) !== undefined) return steps?.[0]?.result ?? null;
   // That of a workflow is what each of its steps has answered.
   if (state === 'SUCCEEDED' && steps !== undefined)
     return Object.fromEntries(steps.map((step) => [step.id, step.result]));

@@ -119,7 +119,7 @@ const SCHEDULE_OPTIONS = {
 } satisfies Record<keyof ScheduleOptions, true>;
 
 /** What nobody reads would be left out without a word, where a program is not checked by types. */
-function requireKnown(options: object, known: object): void {
+export function requireKnown(options: object, known: object): void {
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(known, name));
   if (unknown === undefined) return;
   throw new TaskRejected(`${unknown}: there is no such option; there are ${Object.keys(known).join(', ')}`);

@@ -1,9 +1,13 @@
+import { fannedOut, type FanOut } from '../../scheduler/definitions/fan-out.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
 import type { Run, Runs } from './runs.js';
 import { plainOf, submitTask } from './submitting.js';
 import {
   cronOf,
   definitionOf,
+  requireKnown,
   scheduleOfSubmission,
   type ScheduleOptions,
   type SubmitOptions,
@@ -21,7 +25,23 @@ export class Task<Input, Result> {
     private readonly options: TaskOptions,
     private readonly client: () => SchedulerClient,
     private readonly runs: Runs,
+    private readonly fanOut?: FanOut,
   ) {}
+
+  /** The same work once for each shard, which the handler finds in `context.shard`. The result is a list by their indexes. */
+  sharded(shards: Shards): Task<Input, Result[]> {
+    return new Task(this.name, this.options, this.client, this.runs, shardsOf(shards));
+  }
+
+  /** The same work once on each live worker that fits. The result has theirs by the names of their nodes. */
+  broadcast(options: BroadcastOptions = {}): Task<Input, Readonly<Record<string, Result>>> {
+    requireKnown(options, { atOnce: true, graceMs: true });
+    return new Task(this.name, this.options, this.client, this.runs, broadcastOf(options)[0]);
+  }
+
+  #submit(task: TaskDefinition): Promise<string> {
+    return submitTask(this.client, this.fanOut === undefined ? task : { ...task, ...fannedOut(task, this.fanOut) });
+  }
 
   /**
    * Hands in one piece of work. Resolves when it is durable: from then on it is done, whoever dies. Rejects with
@@ -36,8 +56,7 @@ export class Task<Input, Result> {
       ...(options.route === undefined ? {} : { route: { ...this.options.route, ...options.route } }),
     };
     const schedule = scheduleOfSubmission(options, Date.now());
-    const executionId = await submitTask(
-      this.client,
+    const executionId = await this.#submit(
       definitionOf(this.name, this.name, plainOf(input), schedule, ownOptions, key),
     );
     return this.runs.of(executionId);
@@ -61,6 +80,6 @@ export class Task<Input, Result> {
    * replaces it, and the same one changes nothing, so it can be said at each start. Letters, digits and `. _ -`.
    */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
-    await submitTask(this.client, definitionOf(id, this.name, plainOf(input), cronOf(when), this.options));
+    await this.#submit(definitionOf(id, this.name, plainOf(input), cronOf(when), this.options));
   }
 }

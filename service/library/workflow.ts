@@ -1,62 +1,61 @@
 import type { Plain } from '../../runtime/data.js';
-import type { Schedule, TaskDefinition } from '../../scheduler/index.js';
-import { DEFAULT_ELEMENTS_AT_ONCE, DEFAULT_WORKFLOW_TIMEOUT_MS, type Step } from '../../scheduler/definitions/task.js';
+import { DEFAULT_ELEMENTS_AT_ONCE, DEFAULT_WORKFLOW_TIMEOUT_MS } from '../../scheduler/definitions/task.js';
+import type { Route, Schedule, TaskDefinition } from '../../scheduler/index.js';
+import type { Shard } from '../../scheduler/workflows/steps.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { TaskRejected } from './failures.js';
+import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
 import { taskContextOf, type TaskContext } from './handler.js';
 import type { Run, Runs } from './runs.js';
+import { conditionOf, type StepCondition } from './step-conditions.js';
 import { plainOf, submitTask } from './submitting.js';
 import {
   cronOf,
   definitionOf,
-  requireTaskOptions,
+  requireKnown,
   scheduleOfSubmission,
   type ScheduleOptions,
   type SubmitOptions,
   type TaskOptions,
 } from './task-options.js';
+import { answersOf, functionPart, requireKept, workflowPart, type Part, type Position } from './workflow-parts.js';
+import type {
+  EachOptions,
+  ElementOf,
+  ListsIn,
+  PlannedStep,
+  Results,
+  StepHandler,
+  StepOptions,
+} from './workflow-types.js';
 
-/** Does the work of a step: with the input of the workflow, and what the steps that it comes after have answered. */
-export type StepHandler<Input, Before, Answer> = (
-  input: Input,
-  before: Before,
-  context: TaskContext,
-) => Answer | Promise<Answer>;
+/** The workflow with one step more, which is skipped where one of `Before` is. */
+type With<Input, Answers, Skippable, Id extends string, Before, Answer> = Workflow<
+  Input,
+  Answers & Readonly<Record<Id, Answer>>,
+  Skippable | (Before extends Skippable ? Id : never)
+>;
 
-/** The steps whose answers are lists. */
-type ListsIn<Answers> = {
-  [Id in keyof Answers & string]: Answers[Id] extends readonly unknown[] ? Id : never;
+/** A workflow, as far as it matters to one that runs it as a step. */
+interface Child<Input, Result> {
+  readonly submit: (input: Input) => Promise<Run<Result>>;
+  readonly step: unknown;
+}
+type InputsOf<Children> = {
+  [Name in keyof Children]: Children[Name] extends Child<infer Input, unknown> ? Input : never;
+};
+type ResultOf<One> = One extends Child<never, infer Result> ? Result : never;
+type StepsAnswering<Answers, Answer> = {
+  [Id in keyof Answers & string]: Answers[Id] extends Answer ? Id : never;
 }[keyof Answers & string];
-type ElementOf<List> = List extends readonly (infer Element)[] ? Element : never;
-
-/** How a step runs for each element of a list. */
-export interface EachOptions extends Omit<TaskOptions, 'priority'> {
-  /** So many elements at once, 1 to 100. Default 10. */
-  readonly atOnce?: number;
-}
-
-/** How a step is done, and what undoes it. */
-export interface StepOptions<Input, Answer> extends Omit<TaskOptions, 'priority'> {
-  /**
-   * Undoes the step where its run does not succeed, after all that came after it was undone. `answer` is that of the
-   * step, or undefined where nobody knows whether it had its effect, or that was too long to be kept. Tried again as the step is, it must bear being
-   * called twice.
-   */
-  readonly undo?: (input: Input, answer: Answer | undefined, context: TaskContext) => unknown;
-}
 
 /**
- * A task of several steps, each a function of the program. Made by `Scheduler.workflow`. `Answers` has the type of what
- * each step answers, by its id.
+ * A task of several steps, each a function of the program or another workflow. Made by `Scheduler.workflow`. `Answers`
+ * has the type of what each step answers, by its id; `Skippable` are the ids of those that a condition may skip.
  */
-export class Workflow<Input, Answers extends object> {
-  readonly #steps: {
-    readonly id: string;
-    readonly after: readonly string[];
-    readonly options: TaskOptions;
-    readonly canBeUndone: boolean;
-    readonly forEach?: Step['forEach'];
-  }[] = [];
+export class Workflow<Input, Answers extends object, Skippable = never> {
+  readonly #parts: Part[] = [];
 
   /** @internal */
   constructor(
@@ -76,21 +75,29 @@ export class Workflow<Input, Answers extends object> {
     after: readonly Before[],
     handler: StepHandler<Input, Pick<Answers, Before>, Answer>,
     options: StepOptions<Input, Awaited<NoInfer<Answer>>> = {},
-  ): Workflow<Input, Answers & Readonly<Record<Id, Awaited<Answer>>>> {
-    const { undo, ...taskOptions } = options;
-    requireTaskOptions(taskOptions);
-    this.register(this.#functionOf(id), (input, context) =>
-      handler(input as Input, answersIn(context.steps) as Pick<Answers, Before>, taskContextOf(context)),
-    );
-    if (undo !== undefined) {
-      this.register(this.#undoOf(id), (input, context) => {
-        const { [id]: own } = context.steps;
-        const answer = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
-        return undo(input as Input, answer as Awaited<NoInfer<Answer>> | undefined, taskContextOf(context));
-      });
-    }
-    this.#steps.push({ id, after, options: taskOptions, canBeUndone: undo !== undefined });
-    return this as unknown as Workflow<Input, Answers & Readonly<Record<Id, Awaited<Answer>>>>;
+  ): With<Input, Answers, Skippable, Id, Before, Awaited<Answer>> {
+    return this.#addFunction({ id, after }, handler, options);
+  }
+
+  /** As `step`, where a condition holds of what those under `after` have answered. Else it is skipped, with what comes after it. */
+  stepIf<const Id extends string, Answer, Before extends keyof Answers & string>(
+    id: Id,
+    after: readonly Before[],
+    condition: NoInfer<StepCondition<Pick<Answers, Before>>>,
+    handler: StepHandler<Input, Pick<Answers, Before>, Answer>,
+    options: StepOptions<Input, Awaited<NoInfer<Answer>>> = {},
+  ): With<Input, Answers, Skippable | Id, Id, never, Awaited<Answer>> {
+    return this.#addFunction({ id, after, if: conditionOf(condition) }, handler, options);
+  }
+
+  /** As `step`, also where steps under `after` were skipped, which have then answered null. */
+  join<const Id extends string, Answer, Before extends keyof Answers & string>(
+    id: Id,
+    after: readonly Before[],
+    handler: StepHandler<Input, Results<Pick<Answers, Before>, Skippable>, Answer>,
+    options: StepOptions<Input, Awaited<NoInfer<Answer>>> = {},
+  ): With<Input, Answers, Skippable, Id, never, Awaited<Answer>> {
+    return this.#addFunction({ id, after, when: 'not-failed' }, handler, options);
   }
 
   /**
@@ -102,30 +109,100 @@ export class Workflow<Input, Answers extends object> {
     over: Over,
     handler: (element: ElementOf<Answers[Over]>, input: Input, context: TaskContext) => Answer | Promise<Answer>,
     options: EachOptions = {},
-  ): Workflow<Input, Answers & Readonly<Record<Id, Awaited<Answer>[]>>> {
+  ): With<Input, Answers, Skippable, Id, Over, Awaited<Answer>[]> {
     const { atOnce = DEFAULT_ELEMENTS_AT_ONCE, ...taskOptions } = options;
-    requireTaskOptions(taskOptions);
-    this.register(this.#functionOf(id), (input, context) => {
-      const end = { state: 'SUCCEEDED', result: context.element ?? null, reason: '' } as const;
-      const element = answersIn({ [over]: end })[over];
-      return handler(element as ElementOf<Answers[Over]>, input as Input, taskContextOf(context));
-    });
-    this.#steps.push({
-      id,
-      after: [over],
-      options: taskOptions,
-      canBeUndone: false,
-      forEach: { step: over, list: [], atOnce },
-    });
-    return this as unknown as Workflow<Input, Answers & Readonly<Record<Id, Awaited<Answer>[]>>>;
+    const work: TaskFunction = (input, context) =>
+      handler(
+        requireKept(over, context.element ?? null) as ElementOf<Answers[Over]>,
+        input as Input,
+        taskContextOf(context),
+      );
+    return this.#add(functionPart({ id, after: [over], forEach: { step: over, list: [], atOnce } }, work, taskOptions));
   }
 
-  /** As `Task.submit`. The result of the run is what each step has answered. */
-  async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Answers>> {
-    const { key = '', priority } = options;
+  /** Adds a step that runs once for each shard, at the worker that owns it. Its answer is a list by their indexes. */
+  sharded<const Id extends string, Answer, Before extends keyof Answers & string = never>(
+    id: Id,
+    after: readonly Before[],
+    shards: Shards,
+    handler: (
+      input: Input,
+      before: Pick<Answers, Before>,
+      context: TaskContext & { readonly shard: Shard },
+    ) => Answer | Promise<Answer>,
+    options: Omit<TaskOptions, 'priority'> = {},
+  ): With<Input, Answers, Skippable, Id, Before, Awaited<Answer>[]> {
+    return this.#addFunction({ id, after, ...shardsOf(shards) }, handler, options);
+  }
+
+  /** Adds a step that runs once on each live worker that fits. Its answer has theirs by the names of their nodes. */
+  broadcast<const Id extends string, Answer, Before extends keyof Answers & string = never>(
+    id: Id,
+    after: readonly Before[],
+    handler: StepHandler<Input, Pick<Answers, Before>, Answer>,
+    options: BroadcastOptions & Omit<TaskOptions, 'priority'> = {},
+  ): With<Input, Answers, Skippable, Id, Before, Readonly<Record<string, Awaited<Answer>>>> {
+    const [fanOut, taskOptions] = broadcastOf(options);
+    return this.#addFunction({ id, after, ...fanOut }, handler, taskOptions);
+  }
+
+  /**
+   * Adds a step that is another workflow, with the steps that it has by now and its deadline. Its input is the answer of
+   * the step `from`, and it answers what each of its steps has. Workflows nest up to four deep.
+   */
+  workflow<const Id extends string, From extends keyof Answers & string, Result>(
+    id: Id,
+    from: From,
+    child: Child<NoInfer<Answers[From]>, Result>,
+    options?: { readonly route?: Route },
+  ): With<Input, Answers, Skippable, Id, From, Result>;
+  /** The same after a list of steps, with the input of this workflow. */
+  workflow<const Id extends string, Result, Before extends keyof Answers & string = never>(
+    id: Id,
+    after: readonly Before[],
+    child: Child<Input, Result>,
+    options?: { readonly route?: Route },
+  ): With<Input, Answers, Skippable, Id, Before, Result>;
+  workflow(id: string, from: string | readonly string[], child: unknown, options = {}): unknown {
+    requireKnown(options, { route: true });
+    const inputFrom = typeof from === 'string' ? from : undefined;
+    return this.#add(Workflow.#asPart(child, { id, after: [from].flat(), ...options }, inputFrom));
+  }
+
+  /** As `each`, with a workflow whose input is the element. */
+  eachWorkflow<const Id extends string, const Over extends ListsIn<Answers>, Result>(
+    id: Id,
+    over: Over,
+    child: Child<NoInfer<ElementOf<Answers[Over]>>, Result>,
+    options: Pick<EachOptions, 'atOnce' | 'route'> = {},
+  ): With<Input, Answers, Skippable, Id, Over, Result[]> {
+    requireKnown(options, { atOnce: true, route: true });
+    const { atOnce = DEFAULT_ELEMENTS_AT_ONCE, ...routed } = options;
+    const forEach = { step: over, list: [], atOnce };
+    return this.#add(Workflow.#asPart(child, { id, after: [over], forEach, ...routed }, id));
+  }
+
+  /**
+   * Adds the steps that the step `by` asks for while the workflow runs, up to 100: it answers a list of `PlannedStep`,
+   * each of which runs one of `templates`. The answer has their results by their ids.
+   */
+  planned<
+    const Id extends string,
+    Templates extends Readonly<Record<string, Child<never, unknown>>>,
+    By extends StepsAnswering<Answers, readonly PlannedStep<InputsOf<Templates>>[]>,
+  >(
+    id: Id,
+    by: By,
+    templates: Templates,
+  ): With<Input, Answers, Skippable, Id, By, Readonly<Record<string, ResultOf<Templates[keyof Templates]>>>> {
+    const parts = Object.entries(templates).map(([use, child]) => Workflow.#asPart(child, { id: use, after: [] }, use));
+    return this.#add(workflowPart({ id, after: [by], plannedBy: by }, parts, undefined));
+  }
+
+  /** As `Task.submit`; priority, limit and route hold for all steps. The result of the run is what each step has answered. */
+  async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Results<Answers, Skippable>>> {
     const schedule = scheduleOfSubmission(options, Date.now());
-    const task = this.#definition(this.name, plainOf(input), schedule, priority, key);
-    return this.runs.of(await submitTask(this.client, task));
+    return this.runs.of(await submitTask(this.client, this.#definition(this.name, plainOf(input), schedule, options)));
   }
 
   /** As `Task.schedule`. */
@@ -133,47 +210,29 @@ export class Workflow<Input, Answers extends object> {
     await submitTask(this.client, this.#definition(id, plainOf(input), cronOf(when)));
   }
 
-  #functionOf(stepId: string): string {
-    return `${this.name}+${stepId}`;
+  static #asPart(child: unknown, position: Position, inputFrom: string | undefined): Part {
+    if (!(child instanceof Workflow)) throw new TaskRejected(`${position.id}: give what Scheduler.workflow has made`);
+    return workflowPart(position, [...child.#parts], child.timeoutMs, inputFrom);
   }
 
-  #undoOf(stepId: string): string {
-    return `${this.#functionOf(stepId)}+undo`;
+  #addFunction(position: Position, handler: (...told: never[]) => unknown, options: StepOptions<never, never>): never {
+    const call = handler as StepHandler<unknown, unknown, unknown>;
+    const work: TaskFunction = (input, context) =>
+      call(input, answersOf(position.after, context), taskContextOf(context));
+    return this.#add(functionPart(position, work, options));
   }
 
-  #definition(id: string, input: Plain, schedule: Schedule, priority?: number, key?: string): TaskDefinition {
-    const steps = this.#steps.map(({ id: stepId, after, options, canBeUndone, forEach }): Step => {
-      const name = this.#functionOf(stepId);
-      const { retry, timeoutMs, leaseMs, simulate } = definitionOf(stepId, name, null, { kind: 'now' }, options);
-      const executor = { kind: 'function', name, input } as const;
-      const work = { retry, timeoutMs, leaseMs, simulate };
-      const undo = { executor: { ...executor, name: this.#undoOf(stepId) }, ...work };
-      const step = { id: stepId, after, when: 'succeeded', executor, ...work } as const;
-      return { ...step, ...(canBeUndone ? { undo } : {}), ...(forEach === undefined ? {} : { forEach }) };
-    });
+  /** Answers this workflow, whose type the caller knows. */
+  #add(part: Part): never {
+    for (const [name, work] of part.functions(this.name)) this.register(name, work);
+    this.#parts.push(part);
+    return this as never;
+  }
+
+  #definition(id: string, input: Plain, schedule: Schedule, options: SubmitOptions = {}): TaskDefinition {
+    const steps = this.#parts.map((part) => part.definition(this.name, input));
     const { timeoutMs = DEFAULT_WORKFLOW_TIMEOUT_MS } = this;
-    const own = { timeoutMs, retry: { maxAttempts: 1 }, ...(priority === undefined ? {} : { priority }) };
-    return { ...definitionOf(id, '', null, schedule, own, key), executor: { kind: 'workflow', steps } };
+    const own = { ...options, timeoutMs, retry: { maxAttempts: 1 } };
+    return { ...definitionOf(id, '', null, schedule, own, options.key), executor: { kind: 'workflow', steps } };
   }
-}
-
-/** Throws where an answer was too long to be handed on: the handler expects another type. */
-function answersIn(steps: Parameters<TaskFunction>[1]['steps']): Readonly<Record<string, unknown>> {
-  return Object.fromEntries(
-    Object.entries(steps).map(([id, { result }]) => {
-      const notKept = findNotKept(result);
-      if (notKept === undefined) return [id, result];
-      throw new Error(`step ${id}: ${notKept}; answer where it is kept instead`);
-    }),
-  );
-}
-
-/** Why a result, or one of a list of them, is not there. */
-function findNotKept(result: Plain): string | undefined {
-  const results = Array.isArray(result) ? (result as readonly Plain[]) : [result];
-  for (const one of results) {
-    const notKept = typeof one === 'object' && one !== null && 'notKept' in one ? one.notKept : undefined;
-    if (typeof notKept === 'string') return notKept;
-  }
-  return undefined;
 }

@@ -1,0 +1,97 @@
+import type { Plain } from '../../runtime/data.js';
+import { workflowOf } from '../../scheduler/definitions/fan-out.js';
+import { LIMITS } from '../../scheduler/definitions/limits.js';
+import type { Step } from '../../scheduler/definitions/task.js';
+import { undoId } from '../../scheduler/store/keys.js';
+import { whyNotKept } from '../../scheduler/workflows/answers.js';
+import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
+import { taskContextOf } from './handler.js';
+import { definitionOf, requireTaskOptions } from './task-options.js';
+import type { StepOptions } from './workflow-types.js';
+
+/** Where a step stands in its workflow, and how it fans out. */
+export type Position = Pick<Step, 'id' | 'after'> &
+  Partial<Pick<Step, 'when' | 'if' | 'forEach' | 'shards' | 'broadcast' | 'plannedBy' | 'route'>>;
+
+/**
+ * A step as a program has described it. Its workflow may be a step of several others, so the names of its functions
+ * begin with that of its `owner`, which is the whole way there.
+ */
+export interface Part {
+  functions(owner: string): readonly (readonly [name: string, work: TaskFunction])[];
+  definition(owner: string, input: Plain): Step;
+}
+
+export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
+  const { id } = position;
+  const { undo, ...taskOptions } = options;
+  requireTaskOptions(taskOptions);
+  const undoWork: TaskFunction = (input, context) => {
+    const { [id]: own } = context.steps;
+    const answer = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
+    return undo?.(input as never, answer as never, taskContextOf(context));
+  };
+  return {
+    functions: (owner) => [
+      [`${owner}+${id}`, work],
+      ...(undo === undefined ? [] : [[undoId(`${owner}+${id}`), undoWork] as const]),
+    ],
+    definition(owner, input) {
+      const name = `${owner}+${id}`;
+      const { retry, timeoutMs, leaseMs, simulate, route } = definitionOf(id, name, null, { kind: 'now' }, taskOptions);
+      const own = { executor: { kind: 'function', name, input }, retry, timeoutMs, leaseMs, simulate } as const;
+      return {
+        when: 'succeeded',
+        ...position,
+        ...own,
+        ...(route === undefined ? {} : { route }),
+        ...(undo === undefined ? {} : { undo: { ...own, executor: { ...own.executor, name: undoId(name) } } }),
+      };
+    },
+  };
+}
+
+/** `inputFrom`: the name under which its steps are told their input; undefined where it is that of the workflow above. */
+export function workflowPart(
+  position: Position,
+  parts: readonly Part[],
+  timeoutMs: number | undefined,
+  inputFrom?: string,
+): Part {
+  const withInput = (work: TaskFunction): TaskFunction =>
+    inputFrom === undefined ? work : (_input, context) => work(answerOf(inputFrom, context), context);
+  return {
+    functions: (owner) =>
+      parts.flatMap((part) => part.functions(`${owner}+${position.id}`)).map(([name, work]) => [name, withInput(work)]),
+    definition(owner, input) {
+      const steps = parts.map((part) =>
+        part.definition(`${owner}+${position.id}`, inputFrom === undefined ? input : null),
+      );
+      return { when: 'succeeded', ...position, ...workflowOf(steps, timeoutMs ?? LIMITS.workflowTimeoutMs) };
+    },
+  };
+}
+
+/** What these steps have answered, by their ids. */
+export function answersOf(ids: readonly string[], context: FunctionContext): unknown {
+  return Object.fromEntries(ids.map((id) => [id, answerOf(id, context)]));
+}
+
+function answerOf(id: string, { steps }: FunctionContext): Plain {
+  return requireKept(id, steps[id]?.result ?? null);
+}
+
+/** Throws where an answer was too long to be handed on: the handler expects another type. */
+export function requireKept(id: string, result: Plain): Plain {
+  const notKept = findNotKept(result);
+  if (notKept !== undefined) throw new Error(`step ${id}: ${notKept}; answer where it is kept instead`);
+  return result;
+}
+
+/** Why a result is not there, or one of those of its elements or its steps. */
+function findNotKept(result: Plain): string | undefined {
+  if (typeof result !== 'object' || result === null || result instanceof Uint8Array) return undefined;
+  const parts: readonly Plain[] = Object.values(result);
+  const own = parts.length === 1 ? whyNotKept(result) : undefined;
+  return own ?? parts.map(findNotKept).find((reason) => reason !== undefined);
+}

@@ -1,0 +1,47 @@
+import type { TaskContext } from './handler.js';
+import type { TaskOptions } from './task-options.js';
+
+/** Does the work of a step: with the input of the workflow, and what the steps that it comes after have answered. */
+export type StepHandler<Input, Before, Answer> = (
+  input: Input,
+  before: Before,
+  context: TaskContext,
+) => Answer | Promise<Answer>;
+
+/** The steps whose answers are lists. */
+export type ListsIn<Answers> = {
+  [Id in keyof Answers & string]: Answers[Id] extends readonly unknown[] ? Id : never;
+}[keyof Answers & string];
+export type ElementOf<List> = List extends readonly (infer Element)[] ? Element : never;
+
+/** How a step runs for each element of a list. */
+export interface EachOptions extends Omit<TaskOptions, 'priority'> {
+  /** So many elements at once, 1 to 100. Default 10. */
+  readonly atOnce?: number;
+}
+
+/** How a step is done, and what undoes it. */
+export interface StepOptions<Input, Answer> extends Omit<TaskOptions, 'priority'> {
+  /**
+   * Undoes the step where its run does not succeed, after all that came after it was undone. `answer` is that of the
+   * step, or undefined where nobody knows whether it had its effect, or that was too long to be kept. Tried again as the step is, it must bear being
+   * called twice.
+   */
+  readonly undo?: (input: Input, answer: Answer | undefined, context: TaskContext) => unknown;
+}
+
+/** One step of a plan: `use` names the workflow that it runs, and `element` is the input of that one. */
+export type PlannedStep<Inputs> = {
+  [Use in keyof Inputs]: {
+    readonly id: string;
+    readonly use: Use;
+    /** Ids of other steps of the plan. */
+    readonly after?: readonly string[];
+    readonly element: Inputs[Use];
+  };
+}[keyof Inputs];
+
+/** What each step has answered; null for those of `Skippable` that were skipped. */
+export type Results<Answers, Skippable> = [Skippable] extends [never]
+  ? Answers
+  : { readonly [Id in keyof Answers]: Id extends Skippable ? Answers[Id] | null : Answers[Id] };
