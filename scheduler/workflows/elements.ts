@@ -36,6 +36,7 @@ function waitingElements(turn: Turn, scope: Scope, definition: Step): readonly E
   }
   const nodes = turn.liveWorkers(demandsOf(definition, scope.route)) ?? [];
   if (nodes.length > LIMITS.elements) return `${nodes.length} workers fit; at most ${LIMITS.elements} are taken`;
+  turn.awaitsWorkers ||= nodes.length === 0;
   return nodes.length === 0 ? undefined : nodes.map((node) => ({ ...WAITING, node }));
 }
 

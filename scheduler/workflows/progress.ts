@@ -27,6 +27,9 @@ export function beginRun(waiting: Execution, nowMs: number, random: Random): Pro
   const run = claimed(waiting, { worker: '', session: '', leaseId: '', claimedMs: nowMs });
   const steps = run.steps ?? stepsIn(run.task).map(({ id }) => notBegun(id));
   const begun = { ...run, steps };
+  if (begun.undo === undefined && new Room(begun).isExceeded) {
+    return { run: notSucceeded(begun, 'failed', nowMs, NO_ROOM, random), started: [] };
+  }
   return moveRun(begun, new Map(), nowMs, random) ?? { run: begun, started: [] };
 }
 
@@ -63,12 +66,12 @@ export function moveRun(
   }
   const open = openExecutionsOf(before.executionId, known).length;
   const started = new Started(room.isNested ? NESTED_OPEN_MAX - open : Infinity);
-  const turn: Turn = { nowMs, started, room, liveWorkers, moveSteps };
+  const turn: Turn = { nowMs, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
   const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : moveUndoing(turn, moved);
   if (!plainEqual(run, before)) return { run: withinRecord(run), started: started.executions };
   // Nothing runs whose end could make room.
-  return room.isShort && open === 0
+  return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }
     : undefined;
 }

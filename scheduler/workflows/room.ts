@@ -39,6 +39,11 @@ export class Room {
     this.#treeBytes = bytesOfSteps(executionId, steps);
   }
 
+  /** Only where a mended definition has added steps to all the elements that a retry took over. */
+  get isExceeded(): boolean {
+    return this.#treeBytes > this.#treeBytesMax;
+  }
+
   /** What would make the record too large is left with the step's own execution. `replaced` leave the record for it. */
   keep(result: Plain, replaced: readonly { readonly result: Plain }[] = []): Plain {
     for (const other of replaced) this.#resultsBytes -= plainSizeBytes(other.result);

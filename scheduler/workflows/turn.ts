@@ -14,6 +14,8 @@ export interface Turn {
   readonly started: Started;
   readonly room: Room;
   readonly liveWorkers: LiveWorkers;
+  /** A broadcast has not begun for want of workers. */
+  awaitsWorkers: boolean;
   /** Moves the steps of a sub-workflow on, as those of the run itself. */
   readonly moveSteps: (
     turn: Turn,
