@@ -21,6 +21,7 @@ import {
   SKIPPED_TIMES,
   STEP_CONDITIONS,
 } from '../scheduler/definitions/task.js';
+import { NAMESPACE } from '../scheduler/namespaces/names.js';
 
 /*
  * The JSON Schema by which editors complete and check a definitions file. Each map has the very fields that its reader names,
@@ -154,7 +155,7 @@ const route = fields<typeof ROUTE_FIELDS>({
 
 const task = fields<typeof TASK_FIELDS>(
   {
-    id,
+    id: text(LIMITS.idLength).regex(new RegExp(`^(${NAMESPACE.source.slice(1, -1)}:)?${ID.source.slice(1)}`)),
     description: text(LIMITS.descriptionLength),
     schedule: z.union([z.literal('now'), schedule]),
     steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, in place of "run".'),
@@ -171,6 +172,7 @@ const task = fields<typeof TASK_FIELDS>(
 const file = fields<typeof FILE_FIELDS>(
   {
     version: z.literal(1),
+    namespace: z.string().regex(NAMESPACE).describe('That of all tasks of this file.'),
     days: z.record(z.string(), texts).describe('Days under names, for "only" and "except".'),
     tasks: z.array(task).min(1).max(LIMITS.tasksPerFile),
   },

@@ -92,6 +92,11 @@ const COMMANDS: readonly CommandSource[] = [
     register: async (program) => (await import('./certificates/command.js')).registerCertificatesCommand(program),
   },
   {
+    name: 'quota',
+    summary: 'set, list and remove the quotas of namespaces',
+    register: async (program) => (await import('./quota/command.js')).registerQuotaCommands(program),
+  },
+  {
     name: 'token',
     summary: 'create, list and revoke the tokens of the API',
     register: async (program) => (await import('./token/command.js')).registerTokenCommands(program),

@@ -48,6 +48,8 @@ export {
   type SourceNode,
 } from './definitions/source.js';
 export { formatDuration, parseDurationMs } from '../runtime/duration.js';
+export type { Quota } from './namespaces/quota.js';
+export type { Offer } from './routing/offer.js';
 export type { Route } from './definitions/route.js';
 export { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './definitions/limits.js';
 

@@ -25,6 +25,8 @@ export type SchedulerObservation =
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
   /** The dispatcher is about to give work of a shard to its owner among the workers that fit. */
   | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
+  /** The store has this worker's labels, queues and types of work since `revision`. */
+  | { readonly type: 'work-offered'; readonly revision: number }
   | BreakerChanged
   /** The store has taken from the dispatcher that the breakers of these limits are open. */
   | { readonly type: 'breakers-stored'; readonly open: readonly string[] }
@@ -193,6 +195,7 @@ export const observed = Object.freeze({
     revision,
     count,
   }),
+  workOffered: (revision: number): SchedulerObservation => ({ type: 'work-offered', revision }),
   shardRouted: (shard: string, owner: string, among: readonly string[]): SchedulerObservation => ({
     type: 'shard-routed',
     shard,

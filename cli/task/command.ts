@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { wholeNumber } from '../option-values.js';
 import { LIMITS } from '../../scheduler/definitions/limits.js';
-import { speaksWithNode, STATES, type ListFlags, type SubmitFlags, type TaskFlags } from './flags.js';
+import { namespaceValue, speaksWithNode, STATES, type ListFlags, type SubmitFlags, type TaskFlags } from './flags.js';
 import type { RetryFlags } from './retry-execution.js';
 
 const EXAMPLES = `
@@ -31,6 +31,7 @@ export function registerTaskCommands(program: Command): void {
     .description('Runs the tasks of a YAML or JSON file, or registers their schedules.')
     .argument('<file>', 'definitions of tasks')
     .option('--only <id...>', 'these tasks of the file, not all')
+    .option('--namespace <name>', 'as tasks of this namespace', namespaceValue)
     .option('--once', 'nothing happens for definitions that were submitted so before, unchanged')
     .option('--submission-id <key>', 'makes it safe to repeat this command: the same key counts once')
     .option('--priority <n>', 'of these submissions alone: 9 goes first, 1 last', wholeNumber(1, LIMITS.priority))
@@ -42,6 +43,7 @@ export function registerTaskCommands(program: Command): void {
     .description('Lists what runs, what waits (due next first), what has ended (newest first), and schedules.')
     .option('-n, --limit <n>', 'so many of each at most', wholeNumber(1, 1000), 100)
     .addOption(new Option('--state <state>', 'only executions in this state').choices(STATES))
+    .option('--namespace <name>', 'only what is of this namespace', namespaceValue)
     .option('--task <id>', 'only executions of this task')
     .option('--before <place>', 'the next page: what comes after this execution, or is older than a time or a duration')
     .action(async (flags: ListFlags) => {
@@ -62,6 +64,12 @@ export function registerTaskCommands(program: Command): void {
     .option('--input <json>', 'another input for its function')
     .action(async (executionId: string, flags: RetryFlags) => {
       process.exitCode = await (await import('./retry-execution.js')).retryExecution(executionId, flags);
+    });
+  speaksWithNode(task.command('workers'))
+    .summary('list workers with their queues, labels and types of work')
+    .description('Lists the workers that take work, with what each has announced.')
+    .action(async (flags: TaskFlags) => {
+      process.exitCode = await (await import('./list-workers.js')).listWorkers(flags);
     });
   speaksWithNode(task.command('cancel'))
     .summary('cancel an execution')

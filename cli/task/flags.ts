@@ -1,5 +1,6 @@
-import { Option, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { configHere } from '../node-config.js';
+import { isNamespace, NAMESPACE_FORM } from '../../scheduler/namespaces/names.js';
 
 /** The node to ask: one on this machine by its configuration, or any by its address. */
 export interface NodeFlags {
@@ -20,6 +21,7 @@ export interface SubmitFlags extends TaskFlags {
   readonly once?: true;
   readonly submissionId?: string;
   readonly priority?: number;
+  readonly namespace?: string;
 }
 
 /** Those of an execution, as `--state` takes them. */
@@ -30,6 +32,12 @@ export interface ListFlags extends TaskFlags {
   readonly state?: string;
   readonly task?: string;
   readonly before?: string;
+  readonly namespace?: string;
+}
+
+export function namespaceValue(text: string): string {
+  if (isNamespace(text)) return text;
+  throw new InvalidArgumentError(`A namespace has ${NAMESPACE_FORM}.`);
 }
 
 const NO_CONFIG =

@@ -2,19 +2,21 @@ import { toldLimit } from '../../scheduler/definitions/start-limit.js';
 import type { Execution } from '../../scheduler/index.js';
 import { readDiagnosis } from '../status/read-diagnosis.js';
 import type { NodeClient, Result } from './with-node.js';
+import { NONE_FITS, readRoutingWaits } from './routing-waits.js';
 
 /** Executions listed at once. */
 const PAGE = 1_000;
 
-/** Why executions that are due do not run, by their ids: those of which a limit lets no other one begin. */
+/** Why executions that are due do not run, by their ids: a limit, a quota, or the workers that fit. */
 export async function readHeldBack(
   client: NodeClient,
   executions: readonly Execution[],
   nowMs: number,
 ): Promise<ReadonlyMap<string, string>> {
-  const held = new Map<string, string>();
-  const limited = executions.filter(
-    ({ state, notBeforeMs, task }) => state === 'PENDING' && notBeforeMs <= nowMs && task.limit !== undefined,
+  const due = executions.filter(({ state, notBeforeMs }) => state === 'PENDING' && notBeforeMs <= nowMs);
+  const held = await readRoutingWaits(client, due, () => readRunning(client));
+  const limited = due.filter(
+    ({ executionId, task }) => task.limit !== undefined && held.get(executionId)?.startsWith(NONE_FITS) !== true,
   );
   if (limited.length === 0) return held;
   const running = await countRunning(client);
@@ -31,16 +33,21 @@ export async function readHeldBack(
 
 async function countRunning(client: NodeClient): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
+  for (const { task } of await readRunning(client)) {
+    if (task.limit !== undefined) counts.set(task.limit.key, (counts.get(task.limit.key) ?? 0) + 1);
+  }
+  return counts;
+}
+
+async function readRunning(client: NodeClient): Promise<readonly Execution[]> {
+  const running: Execution[] = [];
   let before: Result<'listed'>['next'];
   do {
     const page = { limit: PAGE, state: 'RUNNING', ...(before === undefined ? {} : { before }) } as const;
     const { open, next } = (await client.ask({ verb: 'list', ...page })) as Result<'listed'>;
-    for (const { task } of open) {
-      // Of a workflow it is the steps that run.
-      if (task.limit === undefined || task.executor.kind === 'workflow') continue;
-      counts.set(task.limit.key, (counts.get(task.limit.key) ?? 0) + 1);
-    }
+    // Of a workflow it is the steps that run.
+    running.push(...open.filter(({ task }) => task.executor.kind !== 'workflow'));
     before = next;
   } while (before !== undefined);
-  return counts;
+  return running;
 }

@@ -25,7 +25,7 @@ export async function listTasks(flags: ListFlags): Promise<number> {
 /** Those that the flags ask for, newest first. */
 export async function askForList(
   client: NodeClient,
-  { limit, state, task, before }: ListFlags,
+  { limit, state, task, before, namespace }: ListFlags,
   only: { readonly workflows?: true } = {},
 ): Promise<Result<'listed'>> {
   const request = {
@@ -34,6 +34,7 @@ export async function askForList(
     limit,
     ...(state === undefined ? {} : { state: state.toUpperCase() as ExecutionState }),
     ...(task === undefined ? {} : { task }),
+    ...(namespace === undefined ? {} : { namespace }),
     ...(before === undefined ? {} : { before: await placeOf(client, before) }),
   } as const;
   return (await client.ask(request)) as Result<'listed'>;

@@ -8,6 +8,7 @@ import { EXIT } from '../exit-code.js';
 import type { TaskFlags } from './flags.js';
 import { REFUSED, withNode } from './with-node.js';
 import { UsageError } from '../usage-error.js';
+import { inNamespace, namespaceOf } from '../../scheduler/namespaces/names.js';
 
 export interface RetryFlags extends TaskFlags {
   readonly with?: string;
@@ -46,7 +47,9 @@ function inputOf(text: string): Plain {
 /** The task that the run is one of, as the file has it. */
 function mendedTask(runId: string, file: string): TaskDefinition {
   const taskId = taskIdOf(runId);
-  const task = readDefinitionsFile(file, createCalendar()).find(({ id }) => id === taskId);
+  const task = readDefinitionsFile(file, createCalendar())
+    .map((read) => inNamespace(read, namespaceOf(runId)))
+    .find(({ id }) => id === taskId);
   if (task !== undefined) return task;
   throw new UsageError(`--with: ${file} defines no task ${JSON.stringify(taskId)}, of which ${runId} is a run`);
 }

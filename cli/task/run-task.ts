@@ -23,11 +23,12 @@ import { shownText, shownWork } from './shown-text.js';
 import { readHeldBack } from './held-back.js';
 import { isOfFirstRelease, REFUSED, withNode, type Result } from './with-node.js';
 import { UsageError } from '../usage-error.js';
+import { inNamespace } from '../../scheduler/namespaces/names.js';
 
 /** Answers the exit code. */
 export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
   const chosenTasks = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only);
-  const tasks = chosenTasks.map((task) => withPriority(task, flags.priority));
+  const tasks = chosenTasks.map((task) => withPriority(inNamespace(task, flags.namespace), flags.priority));
   const idOf = submissionIds(flags);
   return withNode(flags, async (client, output) => {
     const trace = traceOfProcess();
@@ -111,6 +112,7 @@ function printExecution(output: Output, execution: Execution, heldBack: string |
   }
   output.print(`  task ${task.id}: ${shownWork(task.executor)}`);
   if (task.priority !== undefined) output.print(`  priority ${task.priority}`);
+  if (task.route !== undefined) output.print(`  route ${shownText(JSON.stringify(task.route))}`);
   if (heldBack !== undefined) output.print(`  ${heldBack}`);
   if (task.executor.kind === 'workflow') output.print(`  its steps: orrery workflow show ${executionId}`);
   else if (execution.claim !== null) output.print(`  attempt ${execution.attempt} runs on ${execution.claim.worker}`);

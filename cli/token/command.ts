@@ -2,6 +2,7 @@ import { Option, type Command } from 'commander';
 import { ROLES } from '../../service/http/access/roles.js';
 import { wholeNumber } from '../option-values.js';
 import type { CreateFlags, TokenFlags } from './run-token.js';
+import { namespaceValue } from '../task/flags.js';
 
 const EXAMPLES = `
 Roles, each with all that those above it may do:
@@ -35,6 +36,7 @@ export function registerTokenCommands(program: Command): void {
       .option('--json', 'print one JSON document');
   verb('create <name>', 'Prints a new token, once: only its hash is kept.')
     .addOption(new Option('--role <role>', 'what it may do').choices(ROLES).makeOptionMandatory())
+    .option('--namespace <name>', 'it reaches the tasks of this namespace alone', namespaceValue)
     .option('--days <n>', 'it expires after so many days (default: never)', wholeNumber(1, 36_500))
     .action(async (name: string, flags: CreateFlags) => (await import('./run-token.js')).createToken(name, flags));
   verb('list', 'Lists names and roles.').action(async (flags: TokenFlags) =>

@@ -23,6 +23,7 @@ export interface TokenFlags {
 
 export interface CreateFlags extends TokenFlags {
   readonly role: Role;
+  readonly namespace?: string;
   readonly days?: number;
 }
 
@@ -30,11 +31,19 @@ const DAY_MS = 86_400_000;
 
 export function createToken(name: string, flags: CreateFlags): void {
   if (!isTaskId(name)) throw new UsageError(`the name of a token has ${ID_FORM}`);
-  const { role, days } = flags;
+  const { role, days, namespace } = flags;
+  if (namespace !== undefined && role !== 'reader' && role !== 'operator')
+    throw new UsageError(`the role ${role} concerns the whole cluster; with --namespace give reader or operator`);
   const file = fileOf(flags);
   const token = drawToken();
   const expiry = days === undefined ? {} : { expires: new Date(Date.now() + days * DAY_MS).toISOString() };
-  const told = { name, role, created: new Date().toISOString(), ...expiry };
+  const told = {
+    name,
+    role,
+    ...(namespace === undefined ? {} : { namespace }),
+    created: new Date().toISOString(),
+    ...expiry,
+  };
   changeList(file, (tokens) => {
     if (tokens.some((other) => other.name === name))
       throw new UsageError(`${file} has a token ${name}; revoke it, or choose another name`);
@@ -50,7 +59,12 @@ export function listTokens(flags: TokenFlags): void {
   const tokens = tokensIn(fileOf(flags)).map(({ sha256: _hash, ...told }) => told);
   const output = processOutput();
   if (flags.json === true) return output.print(JSON.stringify(tokens, null, 2));
-  const rows = tokens.map(({ name, role, created, expires = 'never' }) => [name, role, created, expires]);
+  const rows = tokens.map(({ name, role, namespace, created, expires = 'never' }) => [
+    name,
+    namespace === undefined ? role : `${role} of ${namespace}`,
+    created,
+    expires,
+  ]);
   output.print(renderTable(output, ['NAME', 'ROLE', 'CREATED', 'EXPIRES'], rows));
 }
 

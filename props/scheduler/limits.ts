@@ -51,7 +51,7 @@ export function limitsRefused(setup: Setup): Monitor {
   );
 }
 
-function spansOf(facts: readonly ExecutionChanged[]): readonly Span[] {
+export function spansOf(facts: readonly ExecutionChanged[]): readonly Span[] {
   return facts.flatMap((fact, index) => {
     if (fact.state !== 'RUNNING') return [];
     const next = facts[index + 1];

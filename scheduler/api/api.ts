@@ -8,6 +8,9 @@ import { isSubmissionKey, KEY_FORM } from '../definitions/limits.js';
 import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { followVersion, isVersionKnown } from '../upgrade/cluster-version.js';
+import { admissionSettled, type AdmissionPurpose } from './admission.js';
+import { listQuotas, quotaSettled, setQuota, type QuotaPurpose } from './quotas.js';
+import { listWorkers, workersRead, type WorkersPurpose } from './workers.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
 import { askForSlots, countGiven, slotsAnswered, slotsTimedOut } from './at-once.js';
@@ -30,6 +33,9 @@ export type ApiPurpose =
   | ListingPurpose
   | SchedulesPurpose
   | ChangePurpose
+  | AdmissionPurpose
+  | QuotaPurpose
+  | WorkersPurpose
   | BackfillPurpose
   | RetryPurpose;
 
@@ -45,6 +51,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     epochMs: null,
     startedMs: 0,
     slots: { wanted: [], askedNode: null, noneUntilMs: 0 },
+    admissions: new Map(),
     position: 0,
     given: { count: 0, token: 0 },
   }),
@@ -78,6 +85,9 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
+    'set-quota': setQuota,
+    quotas: listQuotas,
+    workers: listWorkers,
     'ask-for-slots': askForSlots,
     'slots-reserved': slotsAnswered,
     cancel: (context, state, { executionId }) => cancel(context, state, executionId),
@@ -115,6 +125,10 @@ function onStore(context: ApiContext, state: ApiState, event: StoreEvent): void 
   if (event.kind !== 'settled') return;
   const { settled } = event;
   const purpose = settled.purpose as ApiPurpose;
+  if (purpose.kind === 'admission') {
+    const ends = admissionSettled(context, state, purpose, settled);
+    return ends.forEach((end) => onStore(context, state, { kind: 'settled', settled: end }));
+  }
   if (purpose.kind === 'create') countGiven(context, state, purpose, settled);
   if (purpose.kind === 'list') return listingSettled(context, state, purpose, settled);
   if (purpose.kind === 'schedules') return schedulesSettled(context, state, purpose, settled);
@@ -123,6 +137,10 @@ function onStore(context: ApiContext, state: ApiState, event: StoreEvent): void 
   switch (purpose.kind) {
     case 'create':
       return finishSubmission(context, state, purpose, isDone, settled.results);
+    case 'quota':
+      return quotaSettled(context, state, purpose, settled.results);
+    case 'workers':
+      return workersRead(context, purpose, settled.results);
     case 'register':
       return finishRegistration(context, state, purpose, isDone, settled.results);
     case 'change-read':

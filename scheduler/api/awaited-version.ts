@@ -36,6 +36,11 @@ export function awaitsVersion(
     context.reply({ type: 'rejected', submissionId, reason });
     return true;
   }
+  return awaitsClusterAt(context, state, submissionId, needed);
+}
+
+/** The same of whatever needs that version. */
+export function awaitsClusterAt(context: ApiContext, state: ApiState, submissionId: string, needed: number): boolean {
   const reached = reachedVersion(context, state);
   if (reached !== undefined && reached >= needed) return false;
   const isYoung = context.nowMs() - state.startedMs < PATIENCE_MS;

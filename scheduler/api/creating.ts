@@ -1,23 +1,26 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { transact, type Transaction } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
+import { namespaceOf } from '../namespaces/names.js';
 import { doneKey, openKey, scheduleKey } from '../store/keys.js';
 import { createExecution, isAbsent, readExecution } from '../store/operations.js';
 import { placeNew } from '../store/places.js';
 import type { Execution } from '../store/records.js';
 import { isAssigning, isVersionUnchanged, recordFormOf } from '../upgrade/cluster-version.js';
+import { applyForAdmission } from './admission.js';
 import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
 
 /** Creates an execution together with what becomes of the schedule of its task: there must be none where nothing is said. */
 export function create(
   context: ApiContext,
-  { options, store }: ApiState,
+  state: ApiState,
   purpose: SubmissionPurpose,
   schedule: Pick<Transaction, 'compare' | 'then'> = {
     compare: [isAbsent(scheduleKey(purpose.execution.task.id))],
     then: [],
   },
 ): void {
+  const { options, store } = state;
   const { execution } = purpose;
   const isPlaced = options.assigns && isAssigning(store);
   const { compare, then } = isPlaced ? placeNew(execution, recordFormOf(store)) : createExecution(execution);
@@ -27,7 +30,9 @@ export function create(
     then: [...then, ...schedule.then],
     else: readingsFor(execution, isPlaced),
   };
-  if (isPlaced) transactTogether(context, store, 'submissions', transaction, purpose);
+  const namespace = namespaceOf(execution.task.id);
+  if (namespace !== '') applyForAdmission(context, state, namespace, { transaction, purpose });
+  else if (isPlaced) transactTogether(context, store, 'submissions', transaction, purpose);
   else transact(context, store, transaction, purpose);
 }
 

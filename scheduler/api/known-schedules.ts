@@ -1,5 +1,6 @@
 import { readStore, type Settled } from '../../protocols/recipes/client/client.js';
-import { KEYS, scheduleKey } from '../store/keys.js';
+import { qualified, withinNamespace } from '../namespaces/names.js';
+import { scheduleKey } from '../store/keys.js';
 import { beginReading, nextPage, turnPage, withoutPages, type Reading } from '../store/pages.js';
 import { decodeCursor, type Cursor } from '../store/records.js';
 import { cronOf, findForeign, isEnded, isFromFile, isPaused, nextTickOf } from '../store/schedule.js';
@@ -17,10 +18,10 @@ export type SchedulesPurpose = Asked & {
 
 /** Lists schedules, or shows that of one task. */
 export function listSchedules(context: ApiContext, state: ApiState, asked: Wishes): void {
-  const wishes = { ...asked, limit: Math.max(1, Math.min(asked.limit, LIST_LIMIT)) };
-  const { task, after } = wishes;
-  const whole = beginReading([task === undefined ? KEYS.schedules : scheduleKey(task)]);
-  const reading = after === undefined ? whole : { ...whole, after: scheduleKey(after) };
+  const wishes = { ...withinNamespace(asked), limit: Math.max(1, Math.min(asked.limit, LIST_LIMIT)) };
+  const { task, after, namespace = '' } = wishes;
+  const whole = beginReading([scheduleKey(task ?? qualified(namespace, ''))]);
+  const reading = after === undefined ? whole : { ...whole, after: scheduleKey(qualified(namespace, after)) };
   readOn(context, state, { kind: 'schedules', wishes, reading, found: [], replyTo: context.replyTo() });
 }
 

@@ -1,13 +1,17 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { readStore, type Settled } from '../../protocols/recipes/client/client.js';
+import { isIn, qualified, withinNamespace } from '../namespaces/names.js';
 import { isRememberedKey } from '../retention/remembered-key.js';
 import { isTerminal } from '../store/execution.js';
 import {
   doneKey,
   dueKey,
+  endOfQueue,
   isPlace,
   KEYS,
+  lastPartOf,
   openKey,
+  queueOf,
   scheduleKey,
   dedupedExecutionId,
   submittedExecutionId,
@@ -42,10 +46,10 @@ export type ListingPurpose = Asked & {
 const LATE_REPORT_MS = 10_000;
 
 export function list(context: ApiContext, state: ApiState, asked: ListWishes): void {
-  const wishes = { ...asked, limit: Math.max(1, Math.min(asked.limit, LIST_LIMIT)) };
+  const wishes = { ...withinNamespace(asked), limit: Math.max(1, Math.min(asked.limit, LIST_LIMIT)) };
   const whole = beginReading(prefixesOf(wishes), KEYS.doneExecutions);
   const { before } = wishes;
-  const isOfDue = before !== undefined && wishes.state === 'PENDING';
+  const isOfDue = before !== undefined && wishes.state === 'PENDING' && whole.prefixes[0] !== KEYS.queued;
   const reading = isOfDue ? { ...whole, after: dueKey(before.atMs, before.executionId) } : whole;
   const replyTo = context.replyTo();
   readOn(context, state, { kind: 'list', wishes, reading, open: [], done: [], schedules: [], replyTo });
@@ -82,18 +86,20 @@ export function listingSettled(context: ApiContext, state: ApiState, purpose: Li
 /**
  * What moves from the open ones to the done ones while they are read must not be missed, so the open ones come first.
  */
-function prefixesOf({ task, state, before, workflows }: ListWishes): readonly string[] {
+function prefixesOf({ task, state, before, workflows, namespace = '' }: ListWishes): readonly string[] {
   const keysOf = (keyOf: (id: string) => string): readonly string[] =>
-    task === undefined ? [keyOf('')] : executionIdsBeginWith(task).map(keyOf);
+    task === undefined ? [keyOf(qualified(namespace, ''))] : executionIdsBeginWith(task).map(keyOf);
   const others = (...keys: readonly string[]): readonly string[] => (workflows === true ? [] : keys);
   const wantsOpen = state === undefined ? before === undefined : !isTerminal(state);
   const wantsDone = state === undefined || isTerminal(state);
   return [
-    ...(wantsOpen && state !== 'RUNNING' ? [...others(KEYS.due, KEYS.queued), KEYS.dueRuns] : []),
+    ...(wantsOpen && state !== 'RUNNING'
+      ? [...others(...(namespace === '' ? [KEYS.due] : []), KEYS.queued), KEYS.dueRuns]
+      : []),
     ...(wantsOpen && state !== 'PENDING' ? [...others(KEYS.work), KEYS.runs] : []),
     ...(wantsOpen ? others(...keysOf(openKey)) : []),
     ...(wantsDone ? keysOf(doneKey) : []),
-    ...(state === undefined && before === undefined ? others(scheduleKey(task ?? '')) : []),
+    ...(state === undefined && before === undefined ? others(scheduleKey(task ?? qualified(namespace, ''))) : []),
   ];
 }
 
@@ -105,6 +111,8 @@ function skipInQueues(
   const last = entries.at(-1);
   const isInQueues = next !== undefined && last !== undefined && next.prefixes[0] === KEYS.queued;
   if (!isInQueues || reading.prefixes[0] !== KEYS.queued) return next;
+  // All that waits in one queue is of one namespace.
+  if (!isIn(wishes.namespace, lastPartOf(last.key))) return { ...next, after: endOfQueue(queueOf(last.key)) };
   return readOnInQueues(next, last.key, wishes.before, open[wishes.limit]?.notBeforeMs ?? Infinity);
 }
 
@@ -152,8 +160,8 @@ function withPage(listing: ListingPurpose, entries: readonly KeyValue[]): Listin
   return { ...listing, [kind]: [...others, ...found].sort(inOrder).slice(0, wishes.limit + 1) };
 }
 
-function isWanted({ state, task, before, workflows }: ListWishes, execution: Execution): boolean {
-  if (isRememberedKey(execution)) return false;
+function isWanted({ state, task, before, workflows, namespace }: ListWishes, execution: Execution): boolean {
+  if (isRememberedKey(execution) || !isIn(namespace, execution.executionId)) return false;
   if (workflows === true && execution.task.executor.kind !== 'workflow') return false;
   if (state !== undefined && execution.state !== state) return false;
   if (task !== undefined && execution.task.id !== task) return false;

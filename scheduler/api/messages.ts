@@ -3,9 +3,11 @@ import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type Infer, type MessageOf } from '../../runtime/schema.js';
 import { coordinatorAnswers, coordinatorErrorType } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType } from '../definitions/task.js';
-import { storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
+import { storeTimers, type StoreClient, type Transaction } from '../../protocols/recipes/client/client.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { slotAnswers } from '../dispatcher/slot-messages.js';
+import { quotaType } from '../namespaces/quota.js';
+import { offerType } from '../routing/offer.js';
 import type { SchedulerOptions } from '../options.js';
 import { cursorType, executionStateType, executionType, type Execution } from '../store/records.js';
 import { traceHeadersType } from '../store/trace.js';
@@ -60,12 +62,19 @@ export const schedulerRequests = messages('scheduler-request', {
     task: t.optional(t.string),
     before: t.optional(placeInListType),
     workflows: t.optional(t.bool),
+    namespace: t.optional(t.string),
   },
   /**
    * Schedules in the order of their tasks' ids: all after `after` up to `limit` (and never more than 1,000), or that of
    * `task` alone. Answer: `schedules` or `scheduler-failed`.
    */
-  schedules: { limit: t.int, after: t.optional(t.string), task: t.optional(t.string) },
+  schedules: { limit: t.int, after: t.optional(t.string), task: t.optional(t.string), namespace: t.optional(t.string) },
+  /** Replaces the quota of a namespace; `{}` lifts it. Answer: `quota-set`, `rejected` or `scheduler-failed`. */
+  'set-quota': { namespace: t.string, quota: quotaType },
+  /** Up to 100 quotas after that of `after`, or that of `namespace` alone. Answer: `quotas` or `scheduler-failed`. */
+  quotas: { namespace: t.optional(t.string), after: t.optional(t.string) },
+  /** Those that take work from a dispatcher. Answer: `workers` or `scheduler-failed`. */
+  workers: {},
   /** Answer: `schedule-changed`, `no-schedule` or `scheduler-failed`. */
   'change-schedule': { taskId: t.string, change: scheduleChangeType },
   /**
@@ -116,6 +125,13 @@ export const schedulerAnswers = messages('scheduler-answer', {
   },
   /** `next` is there where more are left: `after` for the next page. */
   schedules: { schedules: t.array(knownScheduleType), next: t.optional(t.string) },
+  'quota-set': { namespace: t.string, quota: quotaType },
+  /** `openNow`: so many executions of the namespace wait or run. `next` is `after` for the next page. */
+  quotas: {
+    quotas: t.array(t.object({ namespace: t.string, quota: quotaType, openNow: t.int })),
+    next: t.optional(t.string),
+  },
+  workers: { workers: t.array(t.object({ node: t.string, slots: t.int, offer: offerType })) },
   /** `isDuplicate`: it was so already. */
   'schedule-changed': { taskId: t.string, change: scheduleChangeType, isDuplicate: t.bool },
   /** So many ticks take place again, in a generation of their own. */
@@ -152,6 +168,18 @@ export type SubmissionPurpose = {
   readonly slotFrom: { readonly node: NodeId; readonly token: number } | null;
 };
 
+/** A submission within a namespace, and what would create its execution. */
+export type Applicant = { readonly purpose: SubmissionPurpose; readonly transaction: Transaction };
+
+/** What waits at a door to be admitted to one namespace. One request to the store is under way for it. */
+export interface AdmissionLine {
+  readonly applicants: Applicant[];
+  /** Whether its quota has been seen to limit open executions. */
+  isLimited: boolean;
+  /** How often in a row other doors were ahead. */
+  losses: number;
+}
+
 /** What a door wants of the dispatcher. Times are monotonic. */
 interface SlotWishes {
   /** Submissions that wait for a slot, in the order of their coming. */
@@ -168,6 +196,8 @@ export interface ApiState extends KnowsTime {
   /** Monotonic. */
   startedMs: number;
   readonly slots: SlotWishes;
+  /** By namespace. */
+  readonly admissions: Map<string, AdmissionLine>;
   /** That of the last execution that was made with its worker; see `Placed.position`. */
   position: number;
   /** How many of the batch whose end is being told were given to workers, and by which dispatcher. */

@@ -1,9 +1,11 @@
 import type { Calendar } from '../../runtime/ports.js';
+import { isFullTaskId } from '../namespaces/names.js';
 import { readClasses, RETRY_TIMES } from './failure-classes.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
 import { readWorkflow, WORK_FIELDS, type Work } from './read-steps.js';
+import { placeInNamespace, readNamespace } from './read-namespace.js';
 import { readRoute } from './route.js';
 import { readLimit } from './start-limit.js';
 import { readDayTexts, readSchedule, SCHEDULE_FORM, type NamedDays } from './read-schedule.js';
@@ -28,7 +30,7 @@ export interface DefinitionsRead {
   readonly faults: readonly DefinitionFault[];
 }
 
-export const FILE_FIELDS = ['version', 'days', 'tasks'] as const;
+export const FILE_FIELDS = ['version', 'namespace', 'days', 'tasks'] as const;
 export const TASK_FIELDS = [
   'id',
   'description',
@@ -61,7 +63,8 @@ export function readDefinitions(file: string, document: SourceNode, calendar: Ca
   }
   const list = reader.required(root, fields, 'tasks', 'give a list of tasks under it');
   const named = readNamedDays(reader, fields.get('days'));
-  const tasks = list === undefined ? [] : readTasks(reader, list, calendar, named);
+  const namespace = readNamespace(reader, fields.get('namespace'));
+  const tasks = list === undefined ? [] : readTasks(reader, list, calendar, named, namespace);
   return { tasks: reader.faults.length > 0 ? [] : tasks, faults: reader.faults };
 }
 
@@ -83,7 +86,13 @@ function readNamedDays(reader: FieldReader, field: Field | undefined): NamedDays
   return named;
 }
 
-function readTasks(reader: FieldReader, list: Field, calendar: Calendar, named: NamedDays): TaskDefinition[] {
+function readTasks(
+  reader: FieldReader,
+  list: Field,
+  calendar: Calendar,
+  named: NamedDays,
+  namespace: string | undefined,
+): TaskDefinition[] {
   const { node, path } = list;
   if (node.kind !== 'list') {
     reader.fault(node.at, path, `expected a list of tasks, found ${describe(node)}`);
@@ -99,7 +108,8 @@ function readTasks(reader: FieldReader, list: Field, calendar: Calendar, named: 
   }
   const firstLines = new Map<string, number>();
   return node.items.map((item, index) => {
-    const task = readTask(reader, { node: item, path: `${path}[${index}]` }, calendar, named);
+    const field = { node: item, path: `${path}[${index}]` };
+    const task = placeInNamespace(reader, field, readTask(reader, field, calendar, named), namespace);
     const firstLine = firstLines.get(task.id);
     if (firstLine !== undefined && task.id !== '') {
       reader.fault(
@@ -174,7 +184,7 @@ function readWork(reader: FieldReader, owner: Field, fields: ReadonlyMap<string,
 function readId(reader: FieldReader, field: Field | undefined): string {
   const id = reader.text(field, '', LIMITS.idLength);
   if (field === undefined || (id === '' && field.node.kind !== 'scalar')) return '';
-  if (id !== '' && isTaskId(id)) return id;
+  if (id !== '' && isFullTaskId(id)) return id;
   if (id !== '' || (field.node.kind === 'scalar' && field.node.value === '')) {
     reader.fault(field.node.at, field.path, `"${id}" cannot be an id; use ${ID_FORM}`);
   }

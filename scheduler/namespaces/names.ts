@@ -44,3 +44,16 @@ export function findForeignLimit({ id, limit }: TaskDefinition): string | undefi
   const own = qualified(namespaceOf(id), limit.key);
   return own === limit.key ? undefined : `limit.key: is outside the namespace of its task; write ${own}`;
 }
+
+/** Whether an id is of the namespace that is asked for, where one is. */
+export function isIn(namespace: string | undefined, id: string): boolean {
+  return namespace === undefined || namespaceOf(id) === namespace;
+}
+
+/** Where a list is of one namespace, the task that it names is one of that namespace. */
+export function withinNamespace<Wishes extends { readonly namespace?: string; readonly task?: string }>(
+  wishes: Wishes,
+): Wishes {
+  const { namespace = '', task } = wishes;
+  return task === undefined ? wishes : { ...wishes, task: qualified(namespace, task) };
+}

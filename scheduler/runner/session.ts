@@ -2,6 +2,7 @@ import { tellCoordinator, transact, type Settled } from '../../protocols/recipes
 import type { Compare, Operation } from '../../protocols/coordinator/index.js';
 import { readMirror } from '../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../protocols/store/index.js';
+import { observed } from '../observations.js';
 import type { Offer } from '../routing/offer.js';
 import { workerKey } from '../store/keys.js';
 import type { Announcement } from '../store/records.js';
@@ -63,6 +64,7 @@ export function announcementSettled(
   settled: Settled,
 ): void {
   if (settled.kind !== 'failed') state.announcedRevision = Math.max(state.announcedRevision, settled.revision);
+  if (settled.kind === 'done' && offer !== null) context.observe(observed.workOffered(settled.revision));
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (state.announcedUnder !== leaseId) return;
   // A newer one is under way, which is made again if this one has come between.

@@ -27,6 +27,7 @@ import { httpPart } from './http-part.js';
 import type { Site } from './listener.js';
 import { pageFiles } from './page-files.js';
 import type { Route } from './route.js';
+import { routingRoutes } from './api/routing-routes.js';
 
 /** What a node serves by HTTP and gRPC, where its configuration wants that. Throws NodeSetupError where its tokens or its certificate cannot be used. */
 export function configuredPages(
@@ -74,6 +75,7 @@ function apiRoutes(
     ...readingRoutes({ client, overview: () => nodeOverview(config, verbs().node, verbs().status()) }),
     ...scheduleReadingRoutes(verbs, definitions),
     ...changingRoutes(client, definitions),
+    ...routingRoutes(client),
     ...memberRoutes(verbs),
     backupRoute(verbs, config.dataDirectory),
   ];

@@ -5,24 +5,27 @@ import {
   type ControlQuestion,
 } from '../scheduler/control/control-protocol.js';
 import type { ControlVerbs } from '../scheduler/control/control-verbs.js';
-import { jsonPage, plainText, type Page, type Route } from './route.js';
+import { jsonPage, plainText, type Asked, type Page, type Route } from './route.js';
+import { confineQuestion, confineReply, outsideOf } from './access/confinement.js';
 
 /** The verbs of the control socket, for a command line on another machine. Each has a path, so its role is checked before its body is read. */
 export function controlRoutes(verbs: () => ControlVerbs): readonly Route[] {
   return Object.entries(REMOTE_ROLES).flatMap(([verb, role]): Route[] => {
     if (role === null) return [];
     return [
-      { path: `${REMOTE_PATH}${verb}`, purpose: 'change', role, answer: ({ body }) => answer(verbs(), verb, body) },
+      { path: `${REMOTE_PATH}${verb}`, purpose: 'change', role, answer: (asked) => answer(verbs(), verb, asked) },
     ];
   });
 }
 
-async function answer(verbs: ControlVerbs, verb: string, body: string): Promise<Page> {
+async function answer(verbs: ControlVerbs, verb: string, { body, caller: { namespace } }: Asked): Promise<Page> {
   const request = parseRequest(body);
   if ('fault' in request) return plainText(400, request.fault);
-  const { id: _id, ...question } = request;
+  const { id: _id, ...asked } = request;
+  const question = namespace === undefined ? asked : confineQuestion(asked, namespace);
+  if (question === undefined) return outsideOf(namespace ?? '');
   if (question.verb !== verb) return plainText(400, `verb: this path takes only ${verb}`);
-  const reply = await verbs.ask(question);
+  const reply = confineReply(await verbs.ask(question), namespace);
   const about = { ...namesIn(question), ...(reply.ok ? { result: reply.result.type } : {}) };
   return { ...jsonPage(reply), status: reply.ok ? 200 : 503, about };
 }

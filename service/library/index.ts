@@ -10,5 +10,5 @@ export { Workflow, type EachOptions, type StepHandler, type StepOptions } from '
 export type { Run } from './runs.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
-export type { StartLimit } from '../../scheduler/index.js';
+export type { Quota, Route, StartLimit } from '../../scheduler/index.js';
 export { PermanentFailure, RetryLater, SchedulerUnavailable, TaskFailed, TaskRejected } from './failures.js';

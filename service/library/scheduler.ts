@@ -3,15 +3,18 @@ import { statSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { schedulerObservation, type AttemptOutcome } from '../../scheduler/index.js';
-import { readConfig, singleNodeConfig } from '../node/config.js';
+import { quotaType, type Quota } from '../../scheduler/namespaces/quota.js';
+import { readConfig, singleNodeConfig, type NodeConfig } from '../node/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import { lineLog, type Log } from '../node/log.js';
+import { findVainQueues, routingSchema } from '../node/routing-config.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
-import { SchedulerUnavailable } from './failures.js';
+import { SchedulerUnavailable, TaskRejected } from './failures.js';
 import { taskFunctionOf, type Handler } from './handler.js';
 import { Runs, type Run } from './runs.js';
+import { taken } from './submitting.js';
 import { requireTaskOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
 import { Workflow } from './workflow.js';
@@ -20,6 +23,10 @@ import { Workflow } from './workflow.js';
 export type SchedulerSettings = {
   /** Attempts that run at once in this process. Default 32; with `config` what that says. */
   readonly slots?: number;
+  /** What the routes of tasks may ask for: up to 64, each `name` or `name=value`. Default none; with `config` what that says. */
+  readonly labels?: readonly string[];
+  /** This process takes work of these queues alone, up to 64. Default `['default']`; with `config` what that says. */
+  readonly queues?: readonly string[];
   /** Takes what is worth knowing. Default: warnings and errors as lines on standard error. */
   readonly log?: Log;
 } & (
@@ -71,8 +78,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   /**
-   * Names a kind of work and the function that does it. Every process that runs tasks of that name needs it, so it is
-   * to be said before `start`: an attempt that finds no handler has failed. Throws TypeError where the name is taken.
+   * Names a kind of work and the function that does it. That may be said before or after `start`: tasks of that name go
+   * to the processes that have a handler, and wait while none has. Throws TypeError where the name is taken.
    */
   handle<Input, Result>(
     name: string,
@@ -83,6 +90,23 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     requireTaskOptions(options);
     this.#register(name, taskFunctionOf(handler));
     return new Task(name, options, () => this.#connected(), this.#runs);
+  }
+
+  /** Names a kind of work that this process submits, and whose handler is in others. */
+  task<Input = unknown, Result = unknown>(name: string, options: TaskOptions = {}): Task<Input, Result> {
+    requireTaskOptions(options);
+    return new Task(name, options, () => this.#connected(), this.#runs);
+  }
+
+  /**
+   * Replaces the quota of a namespace in the whole cluster; `{}` lifts it. Resolves when that is durable. Rejects with
+   * `TaskRejected` where the name or a number cannot be taken, and with `SchedulerUnavailable`.
+   */
+  async setQuota(namespace: string, quota: Quota): Promise<void> {
+    const fault = quotaType.check(quota, 'quota');
+    if (fault !== undefined) throw new TaskRejected(fault);
+    const answer = taken(await this.#connected().ask({ type: 'set-quota', namespace, quota: { ...quota } }));
+    if (answer.type === 'rejected') throw new TaskRejected(answer.reason);
   }
 
   /**
@@ -125,6 +149,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   #register(name: string, work: TaskFunction): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" has a handler already; give this one another name`);
     this.#functions.set(name, work);
+    this.#node?.functionsAdded();
   }
 
   async #start(): Promise<void> {
@@ -136,7 +161,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
         : singleNodeConfig(settings.folder, settings.slots ?? DEFAULT_SLOTS);
     const log = settings.log ?? warningsOf(lineLog(config.node));
     this.#node = await startConfiguredNode(
-      { ...config, slots: settings.slots ?? config.slots },
+      { ...config, ...routingOf(settings, config), slots: settings.slots ?? config.slots },
       {
         log,
         functions: this.#functions,
@@ -148,6 +173,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
         },
       },
     );
+    // Those that were added while it started.
+    this.#node.functionsAdded();
     this.#client = new SchedulerClient(this.#node.node);
   }
 
@@ -185,6 +212,13 @@ function requireSettings(settings: object): void {
   throw new TypeError(
     "Scheduler: give a folder, as in { folder: 'data' }, or else a config, as in { config: 'n1.yaml' }",
   );
+}
+
+function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'labels' | 'queues'> {
+  const { labels = config.labels, queues = config.queues } = settings;
+  const [fault] = routingSchema.safeParse({ labels, queues }).error?.issues ?? findVainQueues({ ...config, queues });
+  if (fault !== undefined) throw new TypeError(`${fault.path.join('.')}: ${fault.message}`);
+  return { labels: [...labels], queues: [...queues] };
 }
 
 function requireNoFile(folder: string): void {

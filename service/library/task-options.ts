@@ -15,6 +15,7 @@ import {
 import type { Plain } from '../../runtime/data.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
+import { inNamespace, isNamespace, NAMESPACE_FORM } from '../../scheduler/namespaces/names.js';
 
 /** How the attempts of a task are made. What is left out is as in `DEFAULT_RETRY`, and 60 s for an attempt. */
 export interface TaskOptions {
@@ -51,6 +52,8 @@ export interface SubmitOptions {
   /** That of this submission alone, in place of its task's. */
   readonly priority?: number;
   readonly limit?: StartLimit;
+  /** The tenant whose it is: its key, its limit and its shard are that tenant's own, and it counts against that quota. */
+  readonly namespace?: string;
   /** What it names takes the place of the same field in the route of its task. */
   readonly route?: Route;
 }
@@ -87,6 +90,7 @@ export interface ScheduleOptions {
 }
 
 const SUBMIT_OPTIONS = {
+  namespace: true,
   delayMs: true,
   at: true,
   key: true,
@@ -160,6 +164,13 @@ export function definitionOf(
     ...(limit === undefined ? {} : { limit }),
     ...(route === undefined ? {} : { route }),
   };
+}
+
+/** A task with the route and in the namespace of one submission. */
+export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptions): TaskDefinition {
+  if (namespace !== undefined && !(typeof namespace === 'string' && isNamespace(namespace)))
+    throw new TaskRejected(`namespace: use ${NAMESPACE_FORM}`);
+  return inNamespace(route === undefined ? task : { ...task, route: { ...task.route, ...route } }, namespace);
 }
 
 export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Schedule {

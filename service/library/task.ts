@@ -1,9 +1,11 @@
+import { inNamespace } from '../../scheduler/namespaces/names.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import type { Run, Runs } from './runs.js';
 import { plainOf, submitTask } from './submitting.js';
 import {
   cronOf,
   definitionOf,
+  routedAs,
   scheduleOfSubmission,
   type ScheduleOptions,
   type SubmitOptions,
@@ -33,12 +35,11 @@ export class Task<Input, Result> {
       ...this.options,
       ...(priority === undefined ? {} : { priority }),
       ...(limit === undefined ? {} : { limit }),
-      ...(options.route === undefined ? {} : { route: { ...this.options.route, ...options.route } }),
     };
     const schedule = scheduleOfSubmission(options, Date.now());
     const executionId = await submitTask(
       this.client,
-      definitionOf(this.name, this.name, plainOf(input), schedule, ownOptions, key),
+      routedAs(definitionOf(this.name, this.name, plainOf(input), schedule, ownOptions, key), options),
     );
     return this.runs.of(executionId);
   }
@@ -58,9 +59,10 @@ export class Task<Input, Result> {
 
   /**
    * Does this work again and again. `id` names the schedule in the whole cluster: another one under the same id
-   * replaces it, and the same one changes nothing, so it can be said at each start. Letters, digits and `. _ -`.
+   * replaces it, and the same one changes nothing, so it can be said at each start. Letters, digits and `. _ -`;
+   * `acme:nightly` is one of the namespace `acme`.
    */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
-    await submitTask(this.client, definitionOf(id, this.name, plainOf(input), cronOf(when), this.options));
+    await submitTask(this.client, inNamespace(definitionOf(id, this.name, plainOf(input), cronOf(when), this.options)));
   }
 }

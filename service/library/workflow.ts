@@ -10,6 +10,7 @@ import {
   cronOf,
   definitionOf,
   requireTaskOptions,
+  routedAs,
   scheduleOfSubmission,
   type ScheduleOptions,
   type SubmitOptions,
@@ -125,7 +126,7 @@ export class Workflow<Input, Answers extends object> {
     const { key = '', priority } = options;
     const schedule = scheduleOfSubmission(options, Date.now());
     const task = this.#definition(this.name, plainOf(input), schedule, priority, key);
-    return this.runs.of(await submitTask(this.client, task));
+    return this.runs.of(await submitTask(this.client, routedAs(task, options)));
   }
 
   /** As `Task.schedule`. */

@@ -13,6 +13,7 @@ import { RECORDING_FIELDS, recordingSchema } from '../recording/recording-config
 import { findOptionFaults, type ConfigFault } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint-text.js';
 import { PAGES_FIELDS, pagesSchema, withAbsolutePages } from './pages-config.js';
+import { findVainQueues, routingSchema } from './routing-config.js';
 
 const MAX_CONFIG_BYTES = 256 * 1024;
 /** In the data directory of a Raft member: with whom its group began, and who belonged to it last. */
@@ -150,6 +151,7 @@ const configSchema = z.strictObject({
   executors: executorsSchema.prefault({}),
   /** Attempts that run at once on this node. */
   slots: z.int().min(1).max(1024).default(8),
+  ...routingSchema.shape,
   /** So long attempts that run may take to end after SIGTERM. */
   drainSeconds: z.number().min(0).max(86_400).default(5),
   healing: healingSchema.default([]),
@@ -205,7 +207,12 @@ export function readConfig(file: string): NodeConfig {
     throw new FileFaultsError(parsed.error.issues.flatMap((issue) => faultsOf(source, issue)));
   }
   const config = withAbsolutePaths(parsed.data, dirname(resolve(file)));
-  const found = [...findContradictions(config), ...findExposure(config), ...findNoDirectory(config)];
+  const found = [
+    ...findContradictions(config),
+    ...findExposure(config),
+    ...findNoDirectory(config),
+    ...findVainQueues(config),
+  ];
   if (found.length > 0) throw new FileFaultsError(found.map(({ path, message }) => faultAt(source, path, message)));
   return config.recording === undefined ? config : { journal: 'written', ...config };
 }

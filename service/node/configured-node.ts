@@ -41,6 +41,8 @@ export interface ConfiguredNode {
   readonly node: RunningNode;
   /** Takes up a changed configuration as far as a running node can. Where it throws the reason, nothing has changed. */
   reload(config: NodeConfig): ConfigChanges;
+  /** To be called when `functions` has grown: only then is the node given tasks of the new ones. */
+  functionsAdded(): void;
   /** Ends the work, takes leave of the others, resigns from office, closes everything. */
   stop(): Promise<void>;
 }
@@ -112,6 +114,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   return {
     node,
     reload: (changed) => reloader.reload(changed),
+    functionsAdded: () => parts.forEach((part) => part.functionsAdded?.()),
     async stop() {
       endWork(parts);
       // What rests on another part leaves before it.

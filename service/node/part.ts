@@ -20,6 +20,8 @@ export interface NodePart {
   checkReload?(config: NodeConfig): void;
   /** Takes up the configuration as it is written now, and the files that it names. It must not throw. */
   reload?(config: NodeConfig): void;
+  /** Functions have been added to those that the node was started with. */
+  functionsAdded?(): void;
   /** What keeps this node from serving, and has for a while: said at once to whoever asks the scheduler for something. */
   outage?(): string | undefined;
   /** The process is about to end: nothing new begins, and what runs is ended. */

@@ -9,6 +9,7 @@ import { routerOf } from './executors/configured-executors.js';
 import type { WorkRouter } from './executors/executor.js';
 import { loadFunctions, type TaskFunction } from './executors/function-executor.js';
 import { FailureLog } from './failure-log.js';
+import { WorkerOffer } from './worker-offer.js';
 
 /** The scheduler of a member: its actors, and the executors of their work. */
 export async function schedulerPart(
@@ -17,14 +18,16 @@ export async function schedulerPart(
   log: Log,
 ): Promise<NodePart> {
   const { functions: module } = config.executors;
-  const functions = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
+  const functions = new Map([...(module === undefined ? [] : await loadFunctions(module)), ...given]);
   // After the module of functions, which may set tracing up in a way of its own.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
   let router: WorkRouter | undefined;
+  const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions: [...functions.keys()] }));
   return {
     actors: schedulerActors(coordinatorOf(config).guarantees, {
       slots: config.slots,
+      offer: WorkerOffer.NOTHING,
       auditsExecutions: config.journal !== undefined,
       retentionMs: config.history.hours * 3_600_000,
       retentionCount: config.history.count,
@@ -34,11 +37,22 @@ export async function schedulerPart(
     }),
     work: (host) => (router = routerOf(config, functions, host, failures)),
     observed(record) {
+      offer.observed(record);
       logNotUnderstood(log, record);
       logBreaker(log, record);
     },
-    started: () => warnOfShellDirectory(config, log),
+    started(node) {
+      warnOfShellDirectory(config, log);
+      offer.started(node);
+    },
+    functionsAdded() {
+      for (const [name, work] of given) functions.set(name, work);
+      offer.changed();
+    },
+    reloadedFields: ['labels', 'queues'],
+    reload: (changed) => offer.changed(changed),
     endWork() {
+      offer.close();
       router?.stop();
       failures.close();
     },

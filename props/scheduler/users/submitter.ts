@@ -10,13 +10,21 @@ import {
   type SchedulerRequest,
   type TaskDefinition,
 } from '../../../scheduler/index.js';
+import { namespaceOf } from '../../../scheduler/namespaces/names.js';
+import { quotaType, type Quota } from '../../../scheduler/namespaces/quota.js';
+import { TENANT } from './routed-tasks.js';
 
 const submitterRequests = messages('submitter', {
   /**
    * Submits until it is accepted, at one member after the other. `beforeSecondMs`: waits until so long before the next full second, when schedules
-   * are due.
+   * are due. `quota`: sees to it first that `TENANT` has that one.
    */
-  'submit-task': { submissionId: t.string, task: taskDefinitionType, beforeSecondMs: t.optional(t.int) },
+  'submit-task': {
+    submissionId: t.string,
+    task: taskDefinitionType,
+    beforeSecondMs: t.optional(t.int),
+    quota: t.optional(quotaType),
+  },
   /** Cancels an execution once, at the member whose turn it is. */
   'cancel-execution': { executionId: t.string },
   'try-again': { submissionId: t.string },
@@ -36,6 +44,8 @@ interface SubmitterState {
   readonly timeoutMs: number;
   readonly open: Map<string, { readonly task: TaskDefinition; tries: number }>;
   next: number;
+  /** What is to be set before any task of a namespace is submitted. */
+  quota?: Quota | 'is set';
 }
 
 /** Told with each try, and at the end. */
@@ -58,7 +68,8 @@ export const submitter: Actor<SubmitterState, SubmitterMessage, SubmitterParamet
     next: 0,
   }),
   on: {
-    'submit-task'(context, state, { submissionId, task, beforeSecondMs }) {
+    'submit-task'(context, state, { submissionId, task, beforeSecondMs, quota }) {
+      if (quota !== undefined) state.quota ??= quota;
       state.open.set(submissionId, { task, tries: 0 });
       if (beforeSecondMs === undefined) return submit(context, state, submissionId);
       const sinceMs = (context.wallMs() + beforeSecondMs) % SECOND_MS;
@@ -68,7 +79,12 @@ export const submitter: Actor<SubmitterState, SubmitterMessage, SubmitterParamet
       askNext(context, state, { type: 'cancel', executionId }, null),
     'try-again': (context, state, { submissionId }) => submit(context, state, submissionId),
     accepted: (context, state, { submissionId }) => end(context, state, submissionId, 'accepted'),
-    rejected: (context, state, { submissionId }) => end(context, state, submissionId, 'rejected'),
+    rejected: (context, state, { submissionId }) =>
+      end(context, state, submissionId || (context.answerTag as string), 'rejected'),
+    'quota-set'(context, state) {
+      state.quota = 'is set';
+      submit(context, state, context.answerTag as string);
+    },
     'scheduler-failed': (context) => tryLater(context, context.answerTag),
   },
   signals: {
@@ -79,6 +95,9 @@ export const submitter: Actor<SubmitterState, SubmitterMessage, SubmitterParamet
 function submit(context: SubmitterContext, state: SubmitterState, submissionId: string): void {
   const submission = state.open.get(submissionId);
   if (submission === undefined) return;
+  if (typeof state.quota === 'object' && namespaceOf(submission.task.id) !== '') {
+    return askNext(context, state, { type: 'set-quota', namespace: TENANT, quota: state.quota }, submissionId);
+  }
   submission.tries++;
   tell(context, { type: 'submission-sent', submissionId, taskId: submission.task.id, tries: submission.tries });
   askNext(context, state, { type: 'submit', submissionId, task: submission.task }, submissionId);

@@ -5,6 +5,7 @@ import { plainText, roleFor, type Asked, type Page, type Route } from '../route.
 import { identify, refusalOf, type AccessRules } from './admission.js';
 import { ConcurrencyLimit, RateLimit } from './client-limits.js';
 import { includesRole, type Caller } from './roles.js';
+import { confineRequest } from './confinement.js';
 
 const DEFAULT_REQUESTS_PER_SECOND = 1_000;
 const MAX_REQUESTS = 64;
@@ -79,7 +80,8 @@ export class Gate {
     try {
       const content = await read();
       if ('status' in content) return content;
-      const page = await route.answer({ ...content, headers, caller });
+      const asked = confineRequest(route, { ...content, headers, caller });
+      const page = 'status' in asked ? asked : await route.answer(asked);
       return { ...page, about: { ...content.named, ...page.about } };
     } catch (error) {
       this.log('error', 'page-failed', { path: route.path, error: String(error) });

@@ -5,6 +5,7 @@ import { ID_FORM, isTaskId } from '../../../scheduler/definitions/limits.js';
 import { positionOf, readSource, valueOf, type Path } from '../../files/source-text.js';
 import { FileFaultsError } from '../../files/yaml-text.js';
 import { ROLES } from './roles.js';
+import { isNamespace, NAMESPACE_FORM } from '../../../scheduler/namespaces/names.js';
 
 export const MAX_TOKENS = 1_000;
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -12,6 +13,7 @@ const MAX_FILE_BYTES = 1024 * 1024;
 const listedToken = z.strictObject({
   name: z.string().refine(isTaskId, `use ${ID_FORM}`),
   role: z.enum(ROLES),
+  namespace: z.string().refine(isNamespace, `use ${NAMESPACE_FORM}`).exactOptional(),
   sha256: z.string().regex(/^[0-9a-f]{64}$/, 'use 64 hexadecimal digits'),
   created: z.iso.datetime(),
   expires: z.iso.datetime().exactOptional(),

@@ -73,9 +73,12 @@ function stampOf(file: string): string {
 function namedGrants(file: string): Grants {
   try {
     return new Map(
-      readTokenList(file).map(({ name, role, sha256, expires }) => [
+      readTokenList(file).map(({ name, role, namespace, sha256, expires }) => [
         sha256,
-        { caller: { name, role }, expiresMs: expires === undefined ? Infinity : Date.parse(expires) },
+        {
+          caller: { name, role, ...(namespace === undefined ? {} : { namespace }) },
+          expiresMs: expires === undefined ? Infinity : Date.parse(expires),
+        },
       ]),
     );
   } catch (error) {

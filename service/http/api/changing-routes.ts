@@ -3,7 +3,6 @@ import { z } from 'zod';
 import {
   ID_FORM,
   isSubmissionKey,
-  isTaskId,
   KEY_FORM,
   type SchedulerAnswer,
   type SchedulerRequest,
@@ -24,9 +23,14 @@ import {
   submittedAnswer,
 } from './answer-schemas.js';
 import { describedRoute, type DescribedRoute, type Description } from './described-route.js';
+import { inNamespace, isFullTaskId, namespaceOf } from '../../../scheduler/namespaces/names.js';
+import { namespaceName } from '../../scheduler/control/control-protocol.js';
 
 const submission = z.string().refine(isSubmissionKey, `use ${KEY_FORM}`).optional();
-const submitQuery = z.strictObject({ submission: submission.describe('the same one counts once') });
+const submitQuery = z.strictObject({
+  submission: submission.describe('the same one counts once'),
+  namespace: namespaceName.optional().describe('of all these tasks'),
+});
 
 const pastMs = z.coerce.number<string>().int().min(0).describe('milliseconds since 1970');
 const spanQuery = z.strictObject({ fromMs: pastMs, toMs: pastMs });
@@ -47,7 +51,7 @@ export function changingRoutes(
         definitions: 'needed',
         answer: submittedAnswer,
       },
-      (asked, query) => submit(client(), definitions, asked, query.submission),
+      (asked, query) => submit(client(), definitions, asked, query),
     ),
     describedRoute(
       'change',
@@ -102,7 +106,7 @@ function scheduleRoutes(client: () => SchedulerClient): readonly DescribedRoute[
       `schedules/{task}/${verb}`,
       { name: `${verb}Schedule`, ...description },
       ({ named: { task = '' } }, query) => {
-        if (!isTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
+        if (!isFullTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
         return answerPage(client(), ask(task, query), (answer) => schedulePage(task, answer));
       },
     );
@@ -139,7 +143,7 @@ async function retry(
   const tasks = body.trim() === '' ? [] : await definitions.read({ body, type });
   if ('status' in tasks) return tasks;
   const taskId = taskIdOf(id);
-  const mended = tasks.find((task) => task.id === taskId);
+  const mended = tasks.map((task) => inNamespace(task, namespaceOf(id))).find((task) => task.id === taskId);
   if (tasks.length > 0 && mended === undefined) {
     return plainText(400, `the definitions have no task ${taskId}, of which ${id} is a run`);
   }
@@ -154,10 +158,11 @@ async function submit(
   client: SchedulerClient,
   definitions: DefinitionsReader,
   asked: Asked,
-  submissionId: string = randomUUID(),
+  { submission: submissionId = randomUUID(), namespace }: z.infer<typeof submitQuery>,
 ): Promise<Page> {
-  const tasks = await definitions.read(asked);
-  if ('status' in tasks) return tasks;
+  const read = await definitions.read(asked);
+  if ('status' in read) return read;
+  const tasks = read.map((task) => inNamespace(task, namespace));
   const trace = traceIn(asked.headers);
   const traced = trace === undefined ? {} : { trace };
   const replies = await submitTogether(tasks, (task) => client.ask({ type: 'submit', submissionId, task, ...traced }));

@@ -1,16 +1,18 @@
 import { z } from 'zod';
 import { placeInList } from '../../../scheduler/api/listing.js';
 import type { PlaceInList } from '../../../scheduler/api/messages.js';
-import { ID_FORM, isTaskId, isTerminal, type Execution, type ExecutionState } from '../../../scheduler/index.js';
+import { isTerminal, type Execution, type ExecutionState } from '../../../scheduler/index.js';
 import { EXECUTION_STATES } from '../../../scheduler/store/records.js';
 import type { SchedulerClient, SchedulerReply } from '../../scheduler/scheduler-client.js';
 import type { TaskRow, WorkflowRow } from './task-rows.js';
+import { namespaceName, taskId } from '../../scheduler/control/control-protocol.js';
 
 const STATES = EXECUTION_STATES.map((state) => state.toLowerCase() as Lowercase<ExecutionState>);
 
 export const listQuery = z.strictObject({
   state: z.enum(STATES).optional(),
-  task: z.string().refine(isTaskId, ID_FORM).optional(),
+  task: taskId.optional(),
+  namespace: namespaceName.optional(),
   limit: z.coerce.number<string>().int().min(1).max(200).default(50),
   /** The `next` of the page before. */
   before: z
@@ -59,11 +61,16 @@ export async function findExecutions(
 type Page = ReturnType<typeof findExecutions>;
 type Query = Parameters<typeof findExecutions>[1];
 
-async function open(client: SchedulerClient, { task, limit, before, workflows }: Query, state: ExecutionState): Page {
+async function open(
+  client: SchedulerClient,
+  { task, limit, before, workflows, namespace }: Query,
+  state: ExecutionState,
+): Page {
   const reply = await client.ask({
     type: 'list',
     limit,
     state,
+    ...(namespace === undefined ? {} : { namespace }),
     ...(workflows === undefined ? {} : { workflows }),
     ...(task === undefined ? {} : { task }),
     ...(before === undefined ? {} : { before: placeIn(before) }),
@@ -75,13 +82,14 @@ async function open(client: SchedulerClient, { task, limit, before, workflows }:
 
 async function ended(
   client: SchedulerClient,
-  { task, limit, before, workflows }: Query,
+  { task, limit, before, workflows, namespace }: Query,
   state: ExecutionState | undefined,
 ): Page {
   const reply = await client.ask({
     type: 'list',
     limit: state === undefined && workflows === undefined ? limit : LOOKED_THROUGH,
     before: before === undefined ? NEWEST : placeIn(before),
+    ...(namespace === undefined ? {} : { namespace }),
     ...(task === undefined ? {} : { task }),
   });
   if (!reply.ok) return reply;

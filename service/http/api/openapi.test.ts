@@ -66,6 +66,8 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ],
   ['get /api/v1/schedules/{task}', 'schedules/report?count=3'],
   ['post /api/v1/schedules/diff', 'schedules/diff', TASKS.replace('0 3', '0 4')],
+  ['get /api/v1/workers', 'workers'],
+  ['get /api/v1/quotas', 'quotas?namespace=acme'],
   ['get /api/v1/members', 'members'],
   ['post /api/v1/schedules/{task}/remove', 'schedules/report/remove'],
   ['get /api/v1/workflows', 'workflows?state=failed'],
@@ -74,10 +76,11 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['post /api/v1/tasks/{id}/retry', 'tasks/later=s/retry'],
 ];
 
-/** These answer with no JSON, or need several nodes, and have tests of their own. */
+/** These answer with no JSON, or need several nodes or an admin, and have tests of their own. */
 const TRIED_ELSEWHERE = [
   'get /api/v1/changes',
   'post /api/v1/backup',
+  'post /api/v1/quotas/{namespace}',
   ...['add', 'remove', 'replace', 'hand-over'].map((verb) => `post /api/v1/members/{node}/${verb}`),
 ];
 

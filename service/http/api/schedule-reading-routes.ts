@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { createCalendar, type RunningNode } from '../../../runtime/node/index.js';
-import { ID_FORM, isTaskId, type SchedulerAnswer } from '../../../scheduler/index.js';
+import { ID_FORM, type SchedulerAnswer } from '../../../scheduler/index.js';
 import { ticksPrefix } from '../../../scheduler/store/keys.js';
 import { decode, tickType, type Tick } from '../../../scheduler/store/records.js';
-import { taskId } from '../../scheduler/control/control-protocol.js';
+import { namespaceName, taskId } from '../../scheduler/control/control-protocol.js';
 import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
 import { allSchedules, changesOf, resultOf } from '../../scheduler/declared-schedules.js';
 import { readCoordinator } from '../../scheduler/read-coordinator.js';
@@ -16,8 +16,13 @@ import { describedRoute, type DescribedRoute } from './described-route.js';
 import { listQuery } from './list-tasks.js';
 import { scheduleRow } from './schedule-rows.js';
 import { sharedAnswers } from './shared-answers.js';
+import { isFullTaskId } from '../../../scheduler/namespaces/names.js';
 
-const schedulesQuery = z.strictObject({ limit: listQuery.shape.limit, after: taskId.optional() });
+const schedulesQuery = z.strictObject({
+  limit: listQuery.shape.limit,
+  after: taskId.optional(),
+  namespace: namespaceName.exactOptional(),
+});
 const scheduleQuery = z.strictObject({
   count: z.coerce.number<string>().int().min(1).max(100).default(10).describe('of past ticks, and of those to come'),
 });
@@ -36,8 +41,8 @@ export function scheduleReadingRoutes(
       query: schedulesQuery,
       answer: scheduleListAnswer,
     },
-    (_, { limit, after }) => {
-      const request = { type: 'schedules', limit, ...(after === undefined ? {} : { after }) } as const;
+    (_, { limit, after, ...within }) => {
+      const request = { type: 'schedules', limit, ...within, ...(after === undefined ? {} : { after }) } as const;
       return answerPage(verbs().scheduler, request, (answer) => {
         const { schedules, next = null } = answer as Extract<SchedulerAnswer, { type: 'schedules' }>;
         return jsonPage({ schedules: schedules.map(scheduleRow), next });
@@ -72,7 +77,7 @@ export function scheduleReadingRoutes(
 }
 
 async function showSchedule({ scheduler, node }: ControlVerbs, task: string, count: number): Promise<Page> {
-  if (!isTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
+  if (!isFullTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
   const reply = await scheduler.ask({ type: 'schedules', limit: 1, task });
   if (!reply.ok) return failurePage(reply);
   const known = resultOf(reply, 'schedules')?.schedules[0];

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { isNodeId } from '../../../runtime/address.js';
 import { findNotPlain, type Plain } from '../../../runtime/data.js';
 import { SCHEDULE_CHANGES, type SchedulerAnswer } from '../../../scheduler/api/messages.js';
-import { ID_FORM, isTaskId, taskDefinitionType, type TaskDefinition } from '../../../scheduler/index.js';
+import { ID_FORM, taskDefinitionType, type TaskDefinition } from '../../../scheduler/index.js';
 import { EXECUTION_STATES } from '../../../scheduler/store/records.js';
 import { traceIn, type TraceHeaders } from '../../../scheduler/store/trace.js';
 import { issueMessage } from '../../files/issue-message.js';
@@ -12,6 +12,8 @@ import type { Role } from '../../http/access/roles.js';
 import type { Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { RequestFailure } from '../scheduler-client.js';
+import { isFullTaskId, isNamespace, NAMESPACE_FORM } from '../../../scheduler/namespaces/names.js';
+import { quotaType, type Quota } from '../../../scheduler/namespaces/quota.js';
 
 /**
  * How the command line speaks with a node on the same machine: one JSON document on a line for each request, one for
@@ -29,7 +31,12 @@ const task = z.custom<TaskDefinition>((value) => taskDefinitionType.check(value,
 });
 
 export const nodeName = z.string().refine(isNodeId, 'no name of a node');
-export const taskId = z.string().refine(isTaskId, ID_FORM);
+export const taskId = z.string().refine(isFullTaskId, ID_FORM);
+export const namespaceName = z.string().refine(isNamespace, `use ${NAMESPACE_FORM}`);
+const quota = z.custom<Quota>(
+  (value) => quotaType.check(value, 'quota') === undefined,
+  'give whole numbers as atOnce, starts, perMs or open',
+);
 const id = z.union([z.int(), z.string().max(100)]);
 
 export const controlRequest = z.discriminatedUnion('verb', [
@@ -54,6 +61,7 @@ export const controlRequest = z.discriminatedUnion('verb', [
     task: taskId.optional(),
     before: z.strictObject({ atMs: z.int(), executionId: z.string().max(300) }).optional(),
     workflows: z.boolean().optional(),
+    namespace: namespaceName.optional(),
   }),
   z.strictObject({
     id,
@@ -61,7 +69,16 @@ export const controlRequest = z.discriminatedUnion('verb', [
     limit: z.int().min(1).max(1000),
     after: taskId.optional(),
     task: taskId.optional(),
+    namespace: namespaceName.optional(),
   }),
+  z.strictObject({ id, verb: z.literal('set-quota'), namespace: namespaceName, quota }),
+  z.strictObject({
+    id,
+    verb: z.literal('quotas'),
+    namespace: namespaceName.optional(),
+    after: namespaceName.optional(),
+  }),
+  z.strictObject({ id, verb: z.literal('workers') }),
   z.strictObject({ id, verb: z.literal('change-schedule'), taskId, change: z.enum(SCHEDULE_CHANGES) }),
   z.strictObject({ id, verb: z.literal('backfill-schedule'), taskId, afterMs: z.int(), endMs: z.int() }),
   z.strictObject({ id, verb: z.literal('run-schedule'), taskId, submissionId: shortText }),
@@ -100,6 +117,8 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>>
   diagnose: 'monitor',
   show: 'reader',
   list: 'reader',
+  workers: 'reader',
+  quotas: 'reader',
   schedules: 'reader',
   submit: 'operator',
   cancel: 'operator',
@@ -109,6 +128,7 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>>
   'retry-run': 'operator',
   'change-members': 'admin',
   'hand-over': 'admin',
+  'set-quota': 'admin',
   backup: null,
 });
 

@@ -40,6 +40,10 @@ export class WorkRouter implements WorkPort {
     this.#executors.set(kind, executor);
   }
 
+  get kinds(): readonly string[] {
+    return [...this.#executors.keys()];
+  }
+
   get runningCount(): number {
     return this.#running.size;
   }

@@ -1,0 +1,21 @@
+import { DEFAULT_QUEUE } from '../../scheduler/definitions/route.js';
+import { EXIT } from '../exit-code.js';
+import { renderTable } from '../output.js';
+import type { TaskFlags } from './flags.js';
+import { shownText } from './shown-text.js';
+import { withNode, type Result } from './with-node.js';
+
+/** Answers the exit code. */
+export function listWorkers(flags: TaskFlags): Promise<number> {
+  return withNode(flags, async (client, output) => {
+    const { workers } = (await client.ask({ verb: 'workers' })) as Result<'workers'>;
+    const rows = workers.map(({ node, slots, offer: { queues = [DEFAULT_QUEUE], labels = [], types = ['any'] } }) => [
+      node,
+      String(slots),
+      ...[queues, labels, types].map((texts) => shownText(texts.join(', '))),
+    ]);
+    const heads = ['WORKER', 'SLOTS', 'QUEUES', 'LABELS', 'WORK'];
+    output.print(flags.json === true ? JSON.stringify(workers, null, 2) : renderTable(output, heads, rows, [1]));
+    return EXIT.fine;
+  });
+}
