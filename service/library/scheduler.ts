@@ -92,10 +92,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     return new Task(name, options, () => this.#connected(), this.#runs);
   }
 
-  /** Names a kind of work that this process submits, and whose handler is in others. */
+  /** Names a kind of work that this process submits, and whose handler is in others. Its tasks wait for one that has it. */
   task<Input = unknown, Result = unknown>(name: string, options: TaskOptions = {}): Task<Input, Result> {
     requireTaskOptions(options);
-    return new Task(name, options, () => this.#connected(), this.#runs);
+    // With a route it is taken only where, and once, the cluster routes: else this process itself might be given it.
+    return new Task(name, { route: {}, ...options }, () => this.#connected(), this.#runs);
   }
 
   /**

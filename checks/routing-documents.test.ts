@@ -1,0 +1,121 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { runHere } from '../cli/command-line.fixture.js';
+import { ServedNode, tokenOf } from '../service/http/served-node.fixture.js';
+import { readConfig } from '../service/node/config.js';
+
+const blocks = (page: string, language: string): readonly string[] =>
+  [...readFileSync(`docs/scheduler/${page}.md`, 'utf8').matchAll(/```(\w*)\n([^]*?)```/g)]
+    .filter(([, found]) => found === language)
+    .map(([, , text = '']) => text);
+
+const NODE =
+  'node: n1\ncluster: single\nlisten: 127.0.0.1:0\ncoordinator: raft\ndataDirectory: data\nhttp: { listen: 127.0.0.1:0, tokens: tokens.json }';
+const PATIENCE = { timeout: 20_000 };
+const [OFFER = '', ROUTED = ''] = blocks('routing', 'yaml');
+const [OF_ACME = ''] = blocks('namespaces', 'yaml');
+const OF_ANYBODY = OF_ACME.replace('namespace: acme\n', '');
+const node = new ServedNode();
+let tenantToken = '';
+
+async function orrery(command: string): Promise<string> {
+  const { stdout, stderr } = await runHere(node.folder, ...command.split(' '));
+  return stdout || stderr;
+}
+const asTenant = (command: string) => orrery(`${command} --url ${node.url().href} --token-file acme.token`);
+
+function submit(definitions: string, flags: string, run = orrery): Promise<string> {
+  writeFileSync(node.file('tasks.yaml'), definitions);
+  return run(`task submit tasks.yaml --submission-id ${flags}`);
+}
+
+beforeAll(async () => {
+  writeFileSync(node.file('orrery.yaml'), `${NODE}\n${OFFER}`);
+  const { labels, queues } = readConfig(node.file('orrery.yaml'));
+  await node.start({}, { labels, queues });
+  const printed: string[] = [];
+  for (const line of blocks('namespaces', 'sh').join('').trim().split('\n'))
+    printed.push(await orrery(line.replace('npx orrery ', '')));
+  expect(printed[1]).toContain('acme\t10\t600 in 1m\t50000\t0');
+  tenantToken = printed[2]!.trim();
+  writeFileSync(node.file('acme.token'), tenantToken);
+  await submit(ROUTED, 's');
+  await submit(OF_ACME, 's');
+  await submit(OF_ANYBODY, 's --namespace zeta');
+}, 60_000);
+afterAll(() => node.remove());
+
+it.each(['transcode', 'settle', 'acme:report', 'zeta:report'])('%s of the pages runs', async (task) => {
+  await expect.poll(() => orrery(`task show ${task}=s`), PATIENCE).toContain('SUCCEEDED');
+});
+
+it.each([
+  ['misspelt', 'run: { function: cuont }', 'n1 has no function cuont'],
+  ['command', 'run: { shell: "true" }', 'n1 does not allow shell under "executors"'],
+  ['abroad', 'run: { function: count }, route: { labels: [region=us] }', 'n1 has no label region=us'],
+  ['absent', 'run: { function: count }, route: { node: n2 }', 'n2 is not there'],
+])('%s waits without an attempt, and it is told why', async (id, fields, reason) => {
+  await expect.poll(() => orrery('task workers'), PATIENCE).toContain('default, video\tgpu, region=eu\t');
+  await submit(`tasks: [{ id: ${id}, schedule: now, ${fields} }]`, 's');
+  await expect.poll(() => orrery(`task show ${id}=s`), PATIENCE).toContain(`no worker fits: ${reason}`);
+  expect(await orrery(`task list --task ${id}`)).toContain('PENDING\t0');
+});
+
+it('what a tenant submits is within its quota, which only an admin sets', async () => {
+  const setQuota = async (token: string) => (await node.fetch(token, 'quotas/acme?atOnce=0&open=2', '')).status;
+  expect(await Promise.all([tenantToken, tokenOf('operator'), tokenOf('admin')].map(setQuota))).toEqual([
+    403, 403, 200,
+  ]);
+  expect(await submit(OF_ANYBODY, 'a', asTenant)).toContain('acme:report=a');
+  expect(await (await node.fetch(tenantToken, 'tasks?submission=b', OF_ANYBODY)).text()).toContain('acme:report=b');
+  expect(await submit(OF_ANYBODY, 'c', asTenant)).toContain('rejected: namespace acme has 2 open executions');
+  await expect
+    .poll(() => asTenant('task show acme:report=a'), PATIENCE)
+    .toContain('held back by the quota of acme: 0 of 0 run');
+  expect((await asTenant('task list --state pending --before acme:report=a')).match(/\S+=\w/g)).toEqual([
+    'acme:report=b',
+  ]);
+});
+
+it('the lists of a tenant hold its own, and nothing else', async () => {
+  await orrery('quota set zeta --open 5');
+  const lists = [await orrery('task list --namespace acme')];
+  for (const command of ['task list', 'task list --task report', 'schedule list', 'quota list'])
+    lists.push(await asTenant(command));
+  for (const path of ['tasks', 'schedules', 'quotas']) {
+    // Answers are shared for a moment, but not between these two.
+    expect(await (await node.fetch(tokenOf('operator'), path)).text()).toContain('zeta');
+    lists.push(await (await node.fetch(tenantToken, path)).text());
+  }
+  for (const list of lists) expect(new Set(list.match(/acme|zeta|settle|abroad|misspelt/g))).toEqual(new Set(['acme']));
+  expect(await asTenant('task list --task zeta:nightly')).not.toContain('zeta');
+});
+
+it('the token of a tenant reaches nothing of others', async () => {
+  const statusOf = async (path: string, body?: string) => [path, (await node.fetch(tenantToken, path, body)).status];
+  for (const path of ['tasks/acme:report=s', 'schedules/acme:nightly'])
+    expect(await statusOf(path)).toEqual([path, 200]);
+  for (const path of [
+    'tasks/zeta:report=s',
+    'tasks/settle=s',
+    'tasks?namespace=zeta',
+    'schedules/zeta:nightly',
+    'changes',
+    '/metrics',
+  ]) {
+    expect(await statusOf(path)).toEqual([path, 403]);
+  }
+  for (const path of ['tasks/abroad=s/cancel', 'schedules/zeta:nightly/pause', 'schedules/diff']) {
+    expect(await statusOf(path, OF_ACME)).toEqual([path, 403]);
+  }
+  expect(await statusOf('tasks', OF_ACME.replace('acme', 'zeta'))).toEqual(['tasks', 409]);
+  for (const command of [
+    'task show settle=s',
+    'task retry zeta:report=s',
+    'schedule pause zeta:nightly',
+    'task list --namespace zeta',
+  ]) {
+    expect(await asTenant(command)).toContain('confined');
+  }
+  expect(await submit(OF_ANYBODY, 'd --namespace zeta', asTenant)).toContain('confined');
+});

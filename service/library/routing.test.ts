@@ -1,0 +1,43 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { compileFunction } from 'node:vm';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { Scheduler } from './index.js';
+
+const folder = mkdtempSync(join(tmpdir(), 'orrery-routing-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test('the program of the page on routing runs, with a handler that comes after its task', async () => {
+  const [, program] = /```ts\n([^]*?)```/.exec(readFileSync('docs/scheduler/routing.md', 'utf8')) ?? [];
+  const log = vi.fn();
+  await compileFunction(`return (async () => {${program}})()`, ['Scheduler', 'folder', 'console'])(Scheduler, folder, {
+    log,
+  });
+  expect(log.mock.calls).toEqual([['intro.mov.mp4']]);
+});
+
+test('of many submissions at once exactly as many are taken as the quota has room for', async () => {
+  const scheduler = new Scheduler({ folder });
+  onTestFinished(() => scheduler.close({ graceMs: 0 }));
+  const echo = scheduler.handle('echo', (text: string) => text);
+  await scheduler.start();
+  await scheduler.setQuota('acme', { open: 130, atOnce: 0 });
+  const submit = (namespace: string, key: number) => echo.submit(namespace, { namespace, key: `k${key}` });
+  // The first keys come twice.
+  const ends = await Promise.allSettled([0, 1, ...Array(200).keys()].map((key) => submit('acme', key)));
+  expect(new Set(ends.flatMap((end) => (end.status === 'fulfilled' ? end.value.id : []))).size).toBe(130);
+  await expect(submit('acme', 200)).rejects.toThrow('namespace acme has 130 open executions, and its quota allows 130');
+  expect(await (await submit('zeta', 0)).result()).toBe('zeta');
+  await (await submit('acme', 0)).cancel();
+  const last = await submit('acme', 200);
+  await scheduler.setQuota('acme', {});
+  expect(await last.result()).toBe('acme');
+
+  await expect(scheduler.setQuota('acme', { starts: 5 })).rejects.toThrow('both of starts and perMs');
+  await expect(submit('', 1)).rejects.toThrow('namespace: use');
+});
+
+test('a label that no route could name is refused', async () => {
+  await expect(new Scheduler({ folder, labels: ['a b'] }).start()).rejects.toThrow('labels.0: write a label as');
+});
