@@ -22,6 +22,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-etcd': { module: 'scheduler', export: 'schedulerEtcdScenario' },
   'scheduler-gossip': { module: 'scheduler', export: 'schedulerGossipScenario' },
   'scheduler-nesting': { module: 'scheduler-nesting', export: 'schedulerNestingScenario' },
+  'scheduler-routing': { module: 'scheduler-routing', export: 'schedulerRoutingScenario' },
   'scheduler-failures': { module: 'scheduler', export: 'schedulerFailuresScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };

@@ -14,5 +14,5 @@ export type { Shard } from '../../scheduler/workflows/steps.js';
 export type { Run } from './runs.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
-export type { StartLimit } from '../../scheduler/index.js';
+export type { Quota, Route, StartLimit } from '../../scheduler/index.js';
 export { PermanentFailure, RetryLater, SchedulerUnavailable, TaskFailed, TaskRejected } from './failures.js';

@@ -1,5 +1,6 @@
 import { fannedOut, type FanOut } from '../../scheduler/definitions/fan-out.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
+import { inNamespace } from '../../scheduler/namespaces/names.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
 import type { Run, Runs } from './runs.js';
@@ -8,6 +9,7 @@ import {
   cronOf,
   definitionOf,
   requireKnown,
+  routedAs,
   scheduleOfSubmission,
   type ScheduleOptions,
   type SubmitOptions,
@@ -53,11 +55,10 @@ export class Task<Input, Result> {
       ...this.options,
       ...(priority === undefined ? {} : { priority }),
       ...(limit === undefined ? {} : { limit }),
-      ...(options.route === undefined ? {} : { route: { ...this.options.route, ...options.route } }),
     };
     const schedule = scheduleOfSubmission(options, Date.now());
     const executionId = await this.#submit(
-      definitionOf(this.name, this.name, plainOf(input), schedule, ownOptions, key),
+      routedAs(definitionOf(this.name, this.name, plainOf(input), schedule, ownOptions, key), options),
     );
     return this.runs.of(executionId);
   }
@@ -77,9 +78,10 @@ export class Task<Input, Result> {
 
   /**
    * Does this work again and again. `id` names the schedule in the whole cluster: another one under the same id
-   * replaces it, and the same one changes nothing, so it can be said at each start. Letters, digits and `. _ -`.
+   * replaces it, and the same one changes nothing, so it can be said at each start. Letters, digits and `. _ -`;
+   * `acme:nightly` is one of the namespace `acme`.
    */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
-    await this.#submit(definitionOf(id, this.name, plainOf(input), cronOf(when), this.options));
+    await this.#submit(inNamespace(definitionOf(id, this.name, plainOf(input), cronOf(when), this.options)));
   }
 }

@@ -14,6 +14,7 @@ import {
   cronOf,
   definitionOf,
   requireKnown,
+  routedAs,
   scheduleOfSubmission,
   type ScheduleOptions,
   type SubmitOptions,
@@ -202,7 +203,8 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
   /** As `Task.submit`; priority, limit and route hold for all steps. The result of the run is what each step has answered. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Results<Answers, Skippable>>> {
     const schedule = scheduleOfSubmission(options, Date.now());
-    return this.runs.of(await submitTask(this.client, this.#definition(this.name, plainOf(input), schedule, options)));
+    const task = this.#definition(this.name, plainOf(input), schedule, options);
+    return this.runs.of(await submitTask(this.client, routedAs(task, options)));
   }
 
   /** As `Task.schedule`. */
