@@ -20,6 +20,8 @@ import {
   SKIPPED_TIMES,
   STEP_CONDITIONS,
 } from '../scheduler/definitions/task.js';
+import { GRPC_STATUSES, type GRPC_FIELDS } from '../scheduler/definitions/grpc-call.js';
+import { SCRIPT_LIMITS, type SCRIPT_FIELDS } from '../scheduler/definitions/script.js';
 
 /*
  * The JSON Schema by which editors complete and check a definitions file. Each map has the very fields that its reader names,
@@ -86,12 +88,36 @@ const request = fields<typeof HTTP_FIELDS>(
   'url',
 );
 
+const script = fields<typeof SCRIPT_FIELDS>(
+  {
+    interpreter: id.describe('A name under executors.interpreters of the nodes.'),
+    source: text(SCRIPT_LIMITS.sourceLength),
+    args: z.array(text(SCRIPT_LIMITS.argLength)).max(SCRIPT_LIMITS.args),
+  },
+  'interpreter',
+  'source',
+);
+
+const grpc = fields<typeof GRPC_FIELDS>(
+  {
+    target: z.string().describe('grpcs://host:port, or grpc://host:port without TLS.'),
+    method: z.string().describe('package.Service/Method'),
+    request: z.record(z.string(), z.unknown()).describe('The fields of the message.'),
+    metadata: z.record(z.string(), text(LIMITS.headerLength)),
+    done: oneOrMore(z.enum(GRPC_STATUSES)).describe('Statuses that count as done besides OK.'),
+  },
+  'target',
+  'method',
+);
+
 const work = {
   run: fields<typeof RUN_FIELDS>({
     shell: text(LIMITS.commandLength).describe('A command.'),
     function: text(LIMITS.functionNameLength).describe('The name of a function that the nodes have.'),
     input: z.unknown().describe('What the function is given.'),
     http: z.union([text(LIMITS.urlLength), request]).describe('An address to GET, or a request.'),
+    script,
+    grpc,
   }).meta({ id: 'run' }),
   retry: fields<typeof RETRY_FIELDS>({
     maxAttempts: count(1, LIMITS.maxAttempts).describe('Attempts in all, the first included.'),
@@ -104,6 +130,7 @@ const work = {
     atOnce: classes('that are tried again without a delay'),
   }).meta({ id: 'retry' }),
   timeout: duration('What takes longer is ended, and has failed.'),
+  heartbeat: duration('Work that is silent for so long is ended, and has failed.'),
   lease: duration('A worker that is silent for so long has lost the task.'),
   simulate: fields<typeof SIMULATE_FIELDS>({
     duration: duration('How long the work takes at least.'),

@@ -14,6 +14,7 @@ const blocks = (page: string): readonly string[] =>
 
 const PAGES = [
   'docs/scheduler/work.md',
+  'docs/scheduler/workers.md',
   'docs/scheduler/failures.md',
   'docs/operating.md',
   'docs/operating/healing.md',
@@ -37,5 +38,5 @@ it('the definitions and configurations that the pages show are taken as they sta
     else expect(readConfig(file).node).toBe('n1');
     read.configurations += isDefinitions ? 0 : 1;
   }
-  expect(read).toEqual({ definitions: 8, configurations: 3 });
+  expect(read).toEqual({ definitions: 10, configurations: 4 });
 });

@@ -21,6 +21,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-lease': { module: 'scheduler', export: 'schedulerLeaseScenario' },
   'scheduler-etcd': { module: 'scheduler', export: 'schedulerEtcdScenario' },
   'scheduler-gossip': { module: 'scheduler', export: 'schedulerGossipScenario' },
+  'scheduler-long-work': { module: 'scheduler-long-work', export: 'schedulerLongWorkScenario' },
   'scheduler-failures': { module: 'scheduler', export: 'schedulerFailuresScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };

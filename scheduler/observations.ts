@@ -39,6 +39,9 @@ export type SchedulerObservation =
   /** `dispatcherToken`: who gave it to this worker, where its record says so. */
   | ({ readonly type: 'attempt-claimed'; readonly dispatcherToken?: number } & AttemptFields)
   | ({ readonly type: 'attempt-started' } & AttemptFields)
+  /** It is about to start, with this progress of an earlier attempt as its checkpoint. */
+  | ({ readonly type: 'attempt-resumed'; readonly fromAttempt: number; readonly sequence: number } & AttemptFields)
+  | ({ readonly type: 'progress-stored'; readonly sequence: number; readonly revision: number } & AttemptFields)
   /** The worker gave it up: its claim or its lease is gone. */
   | ({ readonly type: 'attempt-preempted'; readonly reason: string } & AttemptFields)
   | AttemptReported
@@ -147,6 +150,8 @@ export type TicksAudited = {
 /** An execution is in `state` since `revision`. `token` is the fencing token of the attempt, 0 where none runs. */
 export type ExecutionChanged = {
   readonly type: 'execution-changed';
+  /** So many of its attempts were handed over, and do not count; absent for none. */
+  readonly handOvers?: number;
   readonly executionId: string;
   readonly taskId: string;
   readonly state: ExecutionState;

@@ -19,7 +19,7 @@ import { EXIT } from '../exit-code.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
 import type { SubmitFlags, TaskFlags } from './flags.js';
 import { colouredState } from './list-tasks.js';
-import { shownText, shownWork } from './shown-text.js';
+import { shownProgress, shownText, shownWork } from './shown-text.js';
 import { readHeldBack } from './held-back.js';
 import { isOfFirstRelease, REFUSED, withNode, type Result } from './with-node.js';
 import { UsageError } from '../usage-error.js';
@@ -114,6 +114,7 @@ function printExecution(output: Output, execution: Execution, heldBack: string |
   if (heldBack !== undefined) output.print(`  ${heldBack}`);
   if (task.executor.kind === 'workflow') output.print(`  its steps: orrery workflow show ${executionId}`);
   else if (execution.claim !== null) output.print(`  attempt ${execution.attempt} runs on ${execution.claim.worker}`);
+  if (execution.progress !== undefined) output.print(`  ${shownProgress(execution.progress)}`);
   const row = (a: Attempt): readonly string[] => [
     String(a.attempt),
     a.worker,

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { Executor } from '../../scheduler/definitions/task.js';
+import type { Progress } from '../../scheduler/store/records.js';
 
 /** What a task does, in a line. */
 export function shownWork(executor: Executor): string {
@@ -8,6 +9,10 @@ export function shownWork(executor: Executor): string {
       return `shell ${shownText(executor.command.trim())}`;
     case 'function':
       return `function ${executor.name}`;
+    case 'script':
+      return `script for ${executor.interpreter}`;
+    case 'grpc':
+      return `call of ${executor.method} at ${executor.target}`;
     case 'http':
       return `${executor.method} ${executor.url}`;
     case 'workflow':
@@ -18,4 +23,8 @@ export function shownWork(executor: Executor): string {
 /** What a task has written, without what would steer the terminal. */
 export function shownText(text: string): string {
   return stripVTControlCharacters(text).replace(/(?![\n\t])\p{Cc}/gu, '');
+}
+
+export function shownProgress({ attempt, atMs, value }: Progress): string {
+  return `progress: ${shownText(JSON.stringify(value))} (attempt ${attempt}, ${new Date(atMs).toISOString()})`;
 }

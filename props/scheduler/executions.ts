@@ -138,9 +138,9 @@ export function recordsReadable(): Monitor {
 /** No execution is attempted more often than its task allows. */
 export function attemptsBounded(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
-  return watching(['execution-changed'], ({ executionId, taskId, attempt }) => {
+  return watching(['execution-changed'], ({ executionId, taskId, attempt, handOvers = 0 }) => {
     const most = tasks.get(taskId)?.retry.maxAttempts;
-    if (most === undefined || attempt <= most) return undefined;
+    if (most === undefined || attempt - handOvers <= most) return undefined;
     return `${executionId} is at attempt ${attempt}; its task allows ${most}`;
   });
 }

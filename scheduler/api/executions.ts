@@ -2,12 +2,13 @@ import { readStore, transact, type Settled, type Transaction } from '../../proto
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { cancelled } from '../store/execution.js';
 import { findExecution, readingOf, type Found } from '../store/finding.js';
-import { cancelExecution } from '../store/operations.js';
+import { cancelExecution, foundIn } from '../store/operations.js';
 import { decodePlaced, moveOn } from '../store/places.js';
 import type { Execution } from '../store/records.js';
 import { executionIn } from '../store/stored-execution.js';
 import { answer, type Asked } from './answers.js';
 import type { ApiContext, ApiState } from './messages.js';
+import { progressIn, readProgress, withProgress } from '../store/progress.js';
 
 export type ExecutionPurpose = Asked & {
   readonly kind: 'show' | 'cancel' | 'cancelled';
@@ -32,7 +33,8 @@ function look(
   purpose: ExecutionPurpose,
   at: string | undefined = undefined,
 ): void {
-  readStore(context, state.store, readingOf(purpose.executionId, at), purpose);
+  const progress = purpose.kind === 'show' && at !== undefined ? [readProgress(purpose.executionId)] : [];
+  readStore(context, state.store, [...readingOf(purpose.executionId, at), ...progress], purpose);
 }
 
 /** The store has answered a request that `show` or `cancel` made. */
@@ -51,7 +53,9 @@ export function executionSettled(
   const found = findExecution(results);
   if (found.movedTo !== undefined && triesLeft > 0) return look(context, state, again, found.movedTo);
   if (purpose.kind === 'cancel') return cancelFound(context, state, purpose, found);
-  answer(context, purpose, { type: 'shown', execution: found.execution ?? null });
+  const [, , , progress] = results.map(foundIn);
+  const execution = found.execution && withProgress(found.execution, progressIn(progress));
+  answer(context, purpose, { type: 'shown', execution: execution ?? null });
 }
 
 const BEING_UNDONE = 'it has not succeeded, and ends when what it has done is undone';

@@ -15,6 +15,7 @@ import { decode, decodeCursor, tickType, type AttemptOutcome, type Cursor, type 
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { askForTime, clusterMs, timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
+import { withHandOvers } from '../store/hand-over.js';
 
 export const auditorMessages = combineMessages(
   'auditor',
@@ -228,7 +229,7 @@ function tellExecution(
     generation,
     notBeforeMs,
   };
-  context.observe(observed.executionChanged(fields));
+  context.observe(observed.executionChanged(withHandOvers(fields, execution)));
 }
 
 /**

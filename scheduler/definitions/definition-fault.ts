@@ -6,6 +6,9 @@ import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.j
 import { findLimitFault } from './start-limit.js';
 import { findOverlapFault, findSizeFault, findStepFaults } from './step-faults.js';
 import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition } from './task.js';
+import { findCallFault } from './grpc-call.js';
+import { findHeartbeatFault } from './heartbeat.js';
+import { findScriptFault } from './script.js';
 
 /**
  * The first fault of a definition that came as data (by message or from code), as `field: reason`, or undefined. Everything
@@ -55,6 +58,10 @@ function findExecutorFault(executor: Step['executor']): string | undefined {
     const { field, header, message } = fault;
     return `executor.${field}${header === undefined ? '' : `.${header}`}: ${message}`;
   }
+  if (executor.kind === 'script' || executor.kind === 'grpc') {
+    const fault = executor.kind === 'script' ? findScriptFault(executor) : findCallFault(executor);
+    return fault && `executor.${fault.field}: ${fault.message}`;
+  }
   const [text, longest] =
     executor.kind === 'shell' ? [executor.command, LIMITS.commandLength] : [executor.name, LIMITS.functionNameLength];
   return text.length >= 1 && text.length <= longest ? undefined : `executor: needs 1 to ${longest} characters`;
@@ -75,6 +82,7 @@ export function findNumberFault(
     findRangeFault('retry.multiplier', retry.multiplier, 1, LIMITS.multiplier) ??
     findRangeFault('retry.jitterPercent', retry.jitterPercent, 0, 100) ??
     findClassFault(retry) ??
+    findHeartbeatFault(work) ??
     findRangeFault('timeoutMs', timeoutMs, 1, longestMs) ??
     findRangeFault('leaseMs', leaseMs, LIMITS.leaseMsMin, LIMITS.leaseMs) ??
     findRangeFault('simulate.minDurationMs', minDurationMs, 0, LIMITS.simulatedDurationMs) ??

@@ -3,6 +3,7 @@ import { t } from '../../runtime/schema.js';
 import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
+  EXECUTORS_VERSION,
   FAILURES_VERSION,
   QUEUES_VERSION,
   WORKFLOWS_VERSION,
@@ -48,6 +49,7 @@ const firstReleaseType = t.object({
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
   const { schedule, executor, priority, limit } = task;
+  if (needsNewerExecutors(task)) return EXECUTORS_VERSION;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {
     const isNewer = executor.steps.some(({ undo, forEach }) => (undo ?? forEach) !== undefined);
@@ -63,4 +65,10 @@ export function neededVersion(task: TaskDefinition): number {
 function retriesOf({ retry, executor }: TaskDefinition): readonly Retry[] {
   if (executor.kind !== 'workflow') return [retry];
   return [retry, ...executor.steps.flatMap((step) => [step.retry, step.undo?.retry ?? retry])];
+}
+
+function needsNewerExecutors({ executor, heartbeatMs }: Pick<TaskDefinition, 'executor' | 'heartbeatMs'>): boolean {
+  if (executor.kind !== 'workflow')
+    return heartbeatMs !== undefined || executor.kind === 'script' || executor.kind === 'grpc';
+  return executor.steps.some((step) => needsNewerExecutors(step) || (step.undo && needsNewerExecutors(step.undo)));
 }

@@ -114,7 +114,7 @@ const faulty: readonly (readonly [what: string, text: string, expected: string])
   [
     'a field that means nothing',
     taskWith('    zzz: 5s\n'),
-    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, steps, run, retry, timeout, lease, simulate, dedupeKey, priority, limit',
+    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, steps, run, retry, timeout, heartbeat, lease, simulate, dedupeKey, priority, limit',
   ],
   [
     'a wrong unit',
@@ -189,7 +189,7 @@ const faulty: readonly (readonly [what: string, text: string, expected: string])
   [
     'nothing to do',
     'tasks: [{ id: a, schedule: now, run: {} }]',
-    'tasks.yaml:1:38: tasks[0].run: needs exactly one of "shell" and "function", found neither; add one, or "http"',
+    'tasks.yaml:1:38: tasks[0].run: needs exactly one of "shell" and "function", found neither; add one, or "http", "script" or "grpc"',
   ],
   [
     'a request beside a command',

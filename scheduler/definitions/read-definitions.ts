@@ -20,6 +20,9 @@ import {
   type Step,
   type TaskDefinition,
 } from './task.js';
+import { readGrpcCall } from './grpc-call.js';
+import { readHeartbeat } from './heartbeat.js';
+import { readScript } from './script.js';
 
 /** What a definitions file held: the tasks, or every fault (then no task may be used). */
 export interface DefinitionsRead {
@@ -38,7 +41,7 @@ export const TASK_FIELDS = [
   'priority',
   'limit',
 ] as const;
-export const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
+export const RUN_FIELDS = ['shell', 'function', 'input', 'http', 'script', 'grpc'] as const;
 const RUN_FORM = '{ shell: "a command" }, { function: name } or { http: address }';
 const WORK_FORM = `${RUN_FORM}; or several of these under "steps"`;
 export const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent', ...RETRY_TIMES] as const;
@@ -115,7 +118,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
   const fields = reader.map(task, TASK_FIELDS);
   const schedule = reader.required(task, fields, 'schedule', `write ${SCHEDULE_FORM}`);
   const steps = fields.get('steps');
-  const { executor, retry, timeoutMs, leaseMs, simulate } =
+  const { executor, retry, timeoutMs, leaseMs, simulate, ...heartbeat } =
     steps === undefined
       ? readWork(reader, task, fields, WORK_FORM)
       : readWorkflow(reader, fields, steps, (step, ofStep) => readWork(reader, step, ofStep, RUN_FORM));
@@ -133,6 +136,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     executor,
     retry,
     timeoutMs,
+    ...heartbeat,
     leaseMs,
     dedupeKey: readDedupeKey(reader, fields.get('dedupeKey')),
     simulate,
@@ -158,8 +162,10 @@ function readWhen(
 function readWork(reader: FieldReader, owner: Field, fields: ReadonlyMap<string, Field>, form: string): Work {
   const run = reader.required(owner, fields, 'run', `write ${form}`);
   const lease = { min: LIMITS.leaseMsMin, max: LIMITS.leaseMs };
+  const executor: Work['executor'] = run === undefined ? { kind: 'shell', command: '' } : readExecutor(reader, run);
   return {
-    executor: run === undefined ? { kind: 'shell', command: '' } : readExecutor(reader, run),
+    executor,
+    ...readHeartbeat(reader, fields.get('heartbeat'), executor),
     retry: readRetry(reader, fields.get('retry')),
     timeoutMs: reader.durationMs(fields.get('timeout'), DEFAULT_TIMEOUT_MS, { min: 1, max: LIMITS.timeoutMs }),
     leaseMs: reader.durationMs(fields.get('lease'), DEFAULT_LEASE_MS, lease),
@@ -186,6 +192,12 @@ function readDedupeKey(reader: FieldReader, field: Field | undefined): string {
 
 function readExecutor(reader: FieldReader, run: Field): Work['executor'] {
   const fields = reader.map(run, RUN_FIELDS);
+  const [script, grpc] = [fields.get('script'), fields.get('grpc')];
+  if ((script ?? grpc) !== undefined && fields.size > 1) {
+    reader.fault(run.node.at, run.path, `has ${[...fields.keys()].join(' beside ')}; a script or a call stands alone`);
+  }
+  if (script !== undefined) return { kind: 'script', ...readScript(reader, script) };
+  if (grpc !== undefined) return { kind: 'grpc', ...readGrpcCall(reader, grpc) };
   const shell = fields.get('shell');
   const named = fields.get('function');
   const http = fields.get('http');
@@ -221,7 +233,9 @@ function findWaysFault(
     return shell === undefined && named === undefined ? undefined : 'has "http" beside another way to work; keep one';
   }
   if (shell !== undefined && named !== undefined) return `${one} both; remove one`;
-  return shell === undefined && named === undefined ? `${one} neither; add one, or "http"` : undefined;
+  return shell === undefined && named === undefined
+    ? `${one} neither; add one, or "http", "script" or "grpc"`
+    : undefined;
 }
 
 function assertField(field: Field | undefined): asserts field is Field {

@@ -15,10 +15,10 @@ import {
 } from './task.js';
 
 /** What steps have in common with tasks. */
-export const WORK_FIELDS = ['run', 'retry', 'timeout', 'lease', 'simulate'] as const;
+export const WORK_FIELDS = ['run', 'retry', 'timeout', 'heartbeat', 'lease', 'simulate'] as const;
 export const STEP_FIELDS = ['id', 'after', 'when', 'forEach', 'undo', ...WORK_FIELDS] as const;
 
-export type Work = Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>;
+export type Work = Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs' | 'simulate'>;
 type Fields = ReadonlyMap<string, Field>;
 type ReadWork = (owner: Field, fields: Fields) => Work;
 

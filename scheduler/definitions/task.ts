@@ -2,6 +2,8 @@ import { t, type Infer } from '../../runtime/schema.js';
 import { httpRequestFields } from './http-request.js';
 import { routeType } from './route.js';
 import { startLimitType } from './start-limit.js';
+import { grpcCallFields } from './grpc-call.js';
+import { scriptFields } from './script.js';
 
 /**
  * What a task is, as data. Times are integer milliseconds; factors are integers and percentages, so that every platform computes
@@ -56,6 +58,8 @@ const workFields = {
   /** A command line for the shell of the worker. */
   shell: { command: t.string },
   http: httpRequestFields,
+  script: scriptFields,
+  grpc: grpcCallFields,
 };
 
 export const retryType = t.object({
@@ -95,6 +99,7 @@ const workOfStep = {
   executor: t.variants(workFields),
   retry: retryType,
   timeoutMs: t.int,
+  heartbeatMs: t.optional(t.int),
   leaseMs: t.int,
   simulate: simulateType,
 };
@@ -125,6 +130,8 @@ export const taskDefinitionType = t.object({
   retry: retryType,
   /** An attempt that takes longer is ended and counts as failed. */
   timeoutMs: t.int,
+  /** The same of one that has told neither progress nor a heartbeat for so long. */
+  heartbeatMs: t.optional(t.int),
   /** A worker that could not renew its lease for so long has lost the task. */
   leaseMs: t.int,
   /** Two submissions of one task with one key are one execution; '' for none. */

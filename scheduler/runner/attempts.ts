@@ -1,20 +1,22 @@
 import type { OperationResult } from '../../protocols/coordinator/index.js';
-import type { Settled } from '../../protocols/recipes/client/client.js';
+import { readStore, type Settled } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js';
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { observed } from '../observations.js';
+import { observed, type SchedulerObservation } from '../observations.js';
 import { attemptFailed, isSameEnd, isTerminal, lastOutcome, succeeded, withoutTexts } from '../store/execution.js';
-import { lastPartOf } from '../store/keys.js';
+import { lastPartOf, openKey } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import { decodePlaced, moveOn, placeOf, tokenOf, type StoredPlaced } from '../store/places.js';
+import { mayHaveLeftProgress, progressIn, readProgress, withProgress } from '../store/progress.js';
 import type { Execution } from '../store/records.js';
 import type { RetryAdvice } from '../store/retry.js';
 import { executionIn } from '../store/stored-execution.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from '../worker/work-input.js';
 import { countDelays } from './figures.js';
+import { droppingProgress, noteProgress } from './progress.js';
 import { WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 
 export type ReportPurpose = {
@@ -22,6 +24,8 @@ export type ReportPurpose = {
   readonly executionId: string;
   readonly token: number;
 };
+
+export type CheckpointPurpose = Omit<ReportPurpose, 'kind'> & { readonly kind: 'checkpoint' };
 
 /** Begins what is new among this worker's work, and gives up what is no longer there. */
 export function takeChanges(context: RunnerContext, state: RunnerState, changes: readonly Change[]): void {
@@ -46,9 +50,48 @@ function begin(context: RunnerContext, state: RunnerState, given: StoredPlaced):
   const { executionId, attempt: number, task } = execution;
   const token = tokenOf(given);
   context.observe(observed.attemptClaimed(executionId, number, token, execution.claim?.dispatcherToken));
-  const workId = context.startWork(task.executor.kind, workInput(execution, token), { executionId, token });
-  const startedMs = context.nowMs();
-  state.attempts.set(executionId, { phase: 'running', given, token, workId, startedMs, after: null });
+  const attempt: AssignedAttempt = { phase: 'resuming', given, token, workId: 0, startedMs: 0, after: null };
+  state.attempts.set(executionId, attempt);
+  state.busySlots = Math.max(state.busySlots, state.attempts.size);
+  state.ttlMs = Math.min(state.ttlMs, task.leaseMs);
+  if (mayHaveLeftProgress(execution)) readCheckpoint(context, state, { kind: 'checkpoint', executionId, token });
+  else startWork(context, state, attempt);
+}
+
+function readCheckpoint(context: RunnerContext, state: RunnerState, purpose: CheckpointPurpose): void {
+  const { executionId } = purpose;
+  readStore(context, state.store, [{ kind: 'get', key: openKey(executionId) }, readProgress(executionId)], purpose);
+}
+
+export function checkpointRead(
+  context: RunnerContext,
+  state: RunnerState,
+  purpose: CheckpointPurpose,
+  settled: Settled,
+): void {
+  const attempt = state.attempts.get(purpose.executionId);
+  if (attempt?.token !== purpose.token || attempt.phase !== 'resuming') return;
+  if (settled.kind === 'failed') return readCheckpoint(context, state, purpose);
+  const [open, left] = settled.results.map(foundIn);
+  const progress = progressIn(left);
+  if (progress !== undefined) attempt.progress = progress;
+  // Where the execution has moved on, so may its progress have.
+  if (open?.modRevision === attempt.given.revision) startWork(context, state, attempt);
+  else attempt.phase = 'over';
+}
+
+function startWork(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
+  const { given, token } = attempt;
+  const execution = withProgress(given.value.execution, attempt.progress);
+  const { executionId, attempt: number, task, progress } = execution;
+  if (progress !== undefined) {
+    const from = { fromAttempt: progress.attempt, sequence: progress.sequence };
+    const resumed: SchedulerObservation = { type: 'attempt-resumed', executionId, attempt: number, token, ...from };
+    context.observe(resumed);
+  }
+  attempt.workId = context.startWork(task.executor.kind, workInput(execution, token), { executionId, token });
+  attempt.startedMs = context.nowMs();
+  attempt.phase = 'running';
   context.setTimer(`overdue/${executionId}`, task.timeoutMs + OVERDUE_GRACE_MS, {
     type: 'attempt-overdue',
     executionId,
@@ -56,7 +99,6 @@ function begin(context: RunnerContext, state: RunnerState, given: StoredPlaced):
   });
   context.observe(observed.attemptStarted(executionId, number, token));
   countDelays(context, state, execution);
-  state.ttlMs = Math.min(state.ttlMs, task.leaseMs);
 }
 
 /** The mirror no longer shows an attempt: it was reported, taken back or cancelled. */
@@ -88,8 +130,9 @@ export function workEnded(
   result: AttemptResult,
 ): void {
   const { execution } = attempt.given.value;
+  if (result.progress !== undefined) noteProgress(context, state, attempt, result.progress);
   if (!result.ok) {
-    const outcome = failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
+    const outcome = result.outcome ?? failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
     return failed(context, state, attempt, outcome, result.error, result);
   }
   finish(context, state, attempt, succeeded(execution, clusterMs(context, state), result.value));
@@ -128,7 +171,7 @@ function failed(
   context: RunnerContext,
   state: RunnerState,
   attempt: AssignedAttempt,
-  outcome: 'failed' | 'timed-out' | 'lost',
+  outcome: 'failed' | 'timed-out' | 'lost' | 'handed-over',
   detail: string,
   advice?: RetryAdvice,
 ): void {
@@ -139,15 +182,16 @@ function failed(
 
 function finish(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, after: Execution): void {
   context.cancelTimer(`overdue/${after.executionId}`);
-  attempt.after = after;
+  attempt.after = withProgress(after, attempt.progress);
   attempt.phase = 'reporting';
-  report(context, state, attempt, after);
+  report(context, state, attempt, attempt.after);
 }
 
 /** Tells the store how the attempt ended: taken unless somebody else has the execution by now. */
-function report(context: RunnerContext, state: RunnerState, { given, token }: AssignedAttempt, after: Execution): void {
+function report(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, after: Execution): void {
+  const { given, token } = attempt;
   const { executionId } = after;
-  const move = moveOn(given, after);
+  const move = droppingProgress(moveOn(given, after), attempt);
   // Where the end is written already, and only the answer was lost, it is found there.
   const otherwise = isTerminal(after.state) ? move.else : [...move.else, { kind: 'get', key: placeOf(after) } as const];
   const purpose: ReportPurpose = { kind: 'report', executionId, token };

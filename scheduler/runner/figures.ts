@@ -16,3 +16,8 @@ export function tellFigures(context: RunnerContext, { slots, ttlMs, confirmedMs,
   const leaseLeftMs = confirmedMs === 0 ? 0 : Math.max(0, Math.floor(confirmedMs + ttlMs - context.nowMs()));
   context.reply({ type: 'runner-figures', slots, leaseLeftMs, delays });
 }
+
+export function tellLoad(context: RunnerContext, state: RunnerState): void {
+  context.reply({ type: 'runner-load', busySlots: state.busySlots, timeMs: clusterMs(context, state) });
+  state.busySlots = state.attempts.size;
+}

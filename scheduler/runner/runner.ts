@@ -10,13 +10,15 @@ import { leaseTagOf } from '../worker/leases.js';
 import {
   attemptOf,
   attemptOverdue,
+  checkpointRead,
   giveUpUnconfirmed,
   reportSettled,
   takeChanges,
   workEnded,
+  type CheckpointPurpose,
   type ReportPurpose,
 } from './attempts.js';
-import { tellFigures } from './figures.js';
+import { tellFigures, tellLoad } from './figures.js';
 import {
   announcementSettled,
   keepSession,
@@ -36,6 +38,7 @@ import {
   type RunnerMessage,
   type RunnerState,
 } from './state.js';
+import { noteProgress, progressSettled, writeProgress, type ProgressPurpose } from './progress.js';
 
 const store = storeHandlers<RunnerState, RunnerContext>(onStore);
 
@@ -70,6 +73,17 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
       if (attempt !== undefined) attemptOverdue(context, state, attempt);
     },
     'review-attempts': giveUpUnconfirmed,
+    progress(context, state, { executionId, token, value }) {
+      const attempt = attemptOf(state, { executionId, token });
+      if (attempt === undefined) return;
+      noteProgress(context, state, attempt, value);
+      writeProgress(context, state, attempt);
+    },
+    'write-progress'(context, state, { executionId, token }) {
+      const attempt = attemptOf(state, { executionId, token });
+      if (attempt !== undefined) writeProgress(context, state, attempt);
+    },
+    'tell-load': tellLoad,
     'tell-figures': tellFigures,
     'offer-slots'(context, state, { slots }) {
       if (!state.isDraining && slots !== state.slots) offerSlots(context, state, slots);
@@ -93,12 +107,14 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
   },
 });
 
-type Purpose = ReportPurpose | AnnouncePurpose;
+type Purpose = ReportPurpose | ProgressPurpose | CheckpointPurpose | AnnouncePurpose;
 
 function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent): void {
   if (event.kind === 'settled') {
     const purpose = event.settled.purpose as Purpose;
     if (purpose.kind === 'report') reportSettled(context, state, purpose, event.settled);
+    else if (purpose.kind === 'progress') progressSettled(context, state, purpose, event.settled);
+    else if (purpose.kind === 'checkpoint') checkpointRead(context, state, purpose, event.settled);
     else announcementSettled(context, state, purpose, event.settled);
   } else if (event.mirror === WORK_MIRROR) {
     takeChanges(context, state, event.changes);

@@ -6,7 +6,7 @@ import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { DEFAULT_LEASE_MS } from '../definitions/task.js';
 import type { SchedulerOptions } from '../options.js';
 import type { StoredPlaced } from '../store/places.js';
-import type { Execution } from '../store/records.js';
+import type { Execution, Progress } from '../store/records.js';
 import { leaseTimers, type HoldsLeases } from '../worker/leases.js';
 
 /** The actor path of a node's runner. */
@@ -20,6 +20,10 @@ export const runnerRequests = messages('runner-request', {
   'offer-slots': { slots: t.int },
   /** Answer: `runner-figures`. */
   'tell-figures': {},
+  /** Answer: `runner-load`. */
+  'tell-load': {},
+  /** From the work of an attempt, once the cluster has reached `EXECUTORS_VERSION`. No answer. */
+  progress: { executionId: t.string, token: t.int, value: t.plain },
 });
 
 /** Sums over all attempts that this life of a worker has begun, in the time of the cluster. */
@@ -37,12 +41,15 @@ export const runnerAnswers = messages('runner-answer', {
     /** The store knows that it takes no more, and what was given before has arrived. */ isClosed: t.bool,
   },
   'runner-figures': { slots: t.int, leaseLeftMs: t.int, delays: delaysType },
+  /** The most slots that were taken at once since it was last asked, and the time of the cluster. */
+  'runner-load': { busySlots: t.int, timeMs: t.int },
 });
 export type RunnerAnswer<Type> = Extract<MessageOf<typeof runnerAnswers>, { type: Type }>;
 
 const runnerTimers = messages('runner', {
   'attempt-overdue': { executionId: t.string, token: t.int },
   'review-attempts': {},
+  'write-progress': { executionId: t.string, token: t.int },
 });
 
 export const runnerMessages = combineMessages(
@@ -58,22 +65,28 @@ export type RunnerMessage = MessageOf<typeof runnerMessages>;
 export type RunnerContext = Context<RunnerMessage>;
 
 /**
+ * - `resuming`: the attempt before was lost, and the progress that it may have left is being read.
  * - `running`: the work is under way.
  * - `reporting`: the end of the attempt is on its way to the store.
  * - `over`: reported, or somebody else's; kept until the mirror no longer shows it.
  */
-export type AttemptPhase = 'running' | 'reporting' | 'over';
+export type AttemptPhase = 'resuming' | 'running' | 'reporting' | 'over';
 
 export interface AssignedAttempt {
   phase: AttemptPhase;
   /** As it was given to this worker. */
   readonly given: StoredPlaced;
   readonly token: number;
-  readonly workId: number;
+  workId: number;
   /** Monotonic. */
-  readonly startedMs: number;
+  startedMs: number;
   /** What is to be reported, once the work has ended. */
   after: Execution | null;
+  /** What is newer than the progress in `given`: told by the work, or left by a lost attempt. */
+  progress?: Progress;
+  isWritingProgress?: boolean;
+  /** At which the store has answered the last write of progress. */
+  progressRevision?: number;
 }
 
 export interface RunnerState extends KnowsTime, HoldsLeases {
@@ -82,6 +95,8 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   session: string;
   /** How many attempts it takes at once. */
   slots: number;
+  /** The most that it has had since `tell-load`. */
+  busySlots: number;
   isDraining: boolean;
   delays: Infer<typeof delaysType>;
   /** The time to live of its lease: the shortest that a task has asked for. */
@@ -103,6 +118,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     leases: new Map(),
     session: '',
     slots: options.slots,
+    busySlots: 0,
     isDraining: false,
     delays: { sinceDueMs: 0, sinceGivenMs: 0 },
     ttlMs: DEFAULT_LEASE_MS,

@@ -5,6 +5,7 @@ import type { TaskDefinition } from '../definitions/task.js';
 import { untilRetryMs, type RetryAdvice } from './retry.js';
 import type { StepRun } from '../workflows/steps.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
+import { attemptsSpent, isHandOverFree } from './hand-over.js';
 
 /** The state machine of an execution: which state may follow which. RUNNING to PENDING is a retry. */
 const FOLLOWERS: Readonly<Record<ExecutionState, readonly ExecutionState[]>> = Object.freeze({
@@ -74,7 +75,8 @@ export function attemptFailed(
   random: Random,
   advice: RetryAdvice = {},
 ): Execution {
-  const delayMs = untilRetryMs(execution.task.retry, execution.attempt, advice, random);
+  const isFree = outcome === 'handed-over' && isHandOverFree(execution);
+  const delayMs = isFree ? 0 : untilRetryMs(execution.task.retry, attemptsSpent(execution), advice, random);
   if (delayMs === undefined) return ended(execution, 'FAILED', outcome, atMs, detail);
   return { ...ended(execution, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
 }
@@ -148,7 +150,7 @@ function ended(
  * Beside a task that nearly fills its record there is no room for more than how the attempts ended: for one that a store
  * has refused.
  */
-export function withoutTexts(execution: Execution): Execution {
+export function withoutTexts({ progress: _progress, ...execution }: Execution): Execution {
   const history = execution.history.map((attempt) => ({ ...attempt, detail: reasonOf(attempt).slice(0, 50) }));
   const notKept = 'the result, since the task itself fills the record';
   return { ...execution, history, result: execution.result === null ? null : { notKept } };

@@ -18,6 +18,8 @@ export const KEYS = Object.freeze({
   queued: 'scheduler/queued/',
   /** Open executions that a worker has been given, by worker. */
   work: 'scheduler/work/',
+  /** How far attempts that run have come, by execution. */
+  progress: 'scheduler/progress/',
   /** On which node the dispatcher is. */
   dispatcher: 'scheduler/dispatcher',
   /** The keys of the limits whose circuit breakers are open. */
@@ -81,6 +83,10 @@ export function openKey(executionId: string): string {
 
 export function doneKey(executionId: string): string {
   return `${KEYS.doneExecutions}${executionId}`;
+}
+
+export function progressKey(executionId: string): string {
+  return `${KEYS.progress}${executionId}`;
 }
 
 export function claimKey(executionId: string): string {

@@ -21,6 +21,7 @@ import { createExecution, isUnchanged, put, readExecution } from './operations.j
 import { packExecution, unpackExecution } from './packed-execution.js';
 import { decode, executionType, type Claim, type Execution, type Stored } from './records.js';
 import { isWhole } from './stored-execution.js';
+import { dropLeftProgress } from './progress.js';
 
 /*
  * Where the open executions of a cluster are that has a dispatcher: each in one place, under its time while it waits,
@@ -174,6 +175,7 @@ function end(after: Execution, form: RecordForm): readonly Operation[] {
     { kind: 'delete', key: openKey(executionId) },
     put(doneKey(executionId), packed ?? after),
     ...newsOfEnd(after),
+    ...dropLeftProgress(after),
   ];
 }
 

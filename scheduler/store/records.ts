@@ -4,8 +4,8 @@ import { taskDefinitionType, tickRulesType } from '../definitions/task.js';
 import { stepEndType, stepRunType } from '../workflows/steps.js';
 import { traceHeadersType } from './trace.js';
 
-/** What became of one attempt. `lost`: its worker's lease ended before it could report. */
-export const attemptOutcomeType = t.oneOf('succeeded', 'failed', 'timed-out', 'lost', 'cancelled');
+/** What became of one attempt. `lost`: its worker's lease ended before it could report. `handed-over`: its worker was stopped. */
+export const attemptOutcomeType = t.oneOf('succeeded', 'failed', 'timed-out', 'lost', 'cancelled', 'handed-over');
 export type AttemptOutcome = Infer<typeof attemptOutcomeType>;
 
 export const attemptType = t.object({
@@ -17,6 +17,10 @@ export const attemptType = t.object({
   detail: t.string,
 });
 export type Attempt = Infer<typeof attemptType>;
+
+/** What an attempt has told of how far it is. `sequence` grows within an attempt; `atMs` is in the time of the cluster. */
+export const progressType = t.object({ attempt: t.int, sequence: t.int, atMs: t.int, value: t.plain });
+export type Progress = Infer<typeof progressType>;
 
 export const EXECUTION_STATES = ['PENDING', 'RUNNING', 'SUCCEEDED', 'FAILED', 'CANCELLED'] as const;
 export const executionStateType = t.oneOf(...EXECUTION_STATES);
@@ -62,6 +66,8 @@ export const executionType = t.object({
   history: t.array(attemptType),
   result: t.plain,
   finishedMs: t.int,
+  /** The last that its work has told: the checkpoint of the next attempt. */
+  progress: t.optional(progressType),
   /** Of a run of a workflow that has begun: how far its steps are, in the order of the definition. */
   steps: t.optional(t.array(stepRunType)),
   /** What its requests tell as their idempotency key, where that is not its id. */

@@ -13,6 +13,7 @@ import { executionIn } from '../store/stored-execution.js';
 import { isLeaseAlive, type WorkerLease } from './leases.js';
 import { OPEN_MIRROR, type RunningAttempt, type WorkerContext, type WorkerState } from './state.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from './work-input.js';
+import { withProgress } from '../store/progress.js';
 
 export interface AttemptPurpose {
   readonly kind: 'claim' | 'report';
@@ -117,11 +118,13 @@ export function workEnded(
 ): void {
   const { execution } = attempt;
   const nowMs = clusterMs(context, state);
-  const outcome = failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
+  const outcome = result.outcome ?? failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
   const after = result.ok
     ? succeeded(execution, nowMs, result.value)
     : attemptFailed(execution, outcome, nowMs, result.error, context.random('retry-jitter'), result);
-  finish(context, state, attempt, after);
+  const { progress: value } = result;
+  const progress = value === undefined ? undefined : { attempt: execution.attempt, sequence: 1, atMs: nowMs, value };
+  finish(context, state, attempt, withProgress(after, progress));
 }
 
 /** The work takes longer than the task allows. */

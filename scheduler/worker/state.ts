@@ -9,6 +9,8 @@ import type { SchedulerOptions } from '../options.js';
 
 const workerTimers = messages('worker', {
   'seek-now': {},
+  /** Claims nothing from now on. Answer: `ClaimsLeft`. */
+  drain: {},
   'attempt-overdue': { executionId: t.string, token: t.int },
 });
 
@@ -52,6 +54,7 @@ export interface WorkerState extends KnowsTime, HoldsLeases {
   readonly store: StoreClient;
   /** Unique for this life of the worker. */
   session: string;
+  isDraining: boolean;
   readonly attempts: Map<string, RunningAttempt>;
   /** When (monotonic) this worker will try to claim what it has seen to be due. */
   readonly offers: Map<string, number>;
@@ -62,6 +65,7 @@ export function newWorkerState(options: SchedulerOptions): WorkerState {
     options,
     store: newStoreClient(options.store),
     session: '',
+    isDraining: false,
     epochMs: null,
     leases: new Map(),
     attempts: new Map(),
@@ -71,3 +75,9 @@ export function newWorkerState(options: SchedulerOptions): WorkerState {
 
 /** Name of the worker's mirror of open executions. */
 export const OPEN_MIRROR = 'open';
+
+/** The actor path of the worker that claims for a node. */
+export const WORKER_ACTOR = 'worker';
+
+/** Attempts whose end the store does not know yet, and whether the node has a runner, which may hold more. */
+export type ClaimsLeft = { readonly type: 'claims-left'; readonly count: number; readonly hasRunner: boolean };

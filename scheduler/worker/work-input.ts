@@ -1,3 +1,4 @@
+import type { Plain } from '../../runtime/data.js';
 import type { WorkResult } from '../../runtime/ports.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { executorType, simulateType, type TaskDefinition } from '../definitions/task.js';
@@ -18,7 +19,13 @@ export function failedOutcome({ timeoutMs }: TaskDefinition, tookMs: number): 'f
 }
 
 /** What an executor at the edge answers. */
-export type AttemptResult = WorkResult & RetryAdvice;
+export type AttemptResult = WorkResult &
+  RetryAdvice & {
+    /** Of work that the edge has ended: since it was silent, or since the node stops. */
+    readonly outcome?: 'timed-out' | 'handed-over' | 'lost';
+    /** The last that the work has told. */
+    readonly progress?: Plain;
+  };
 
 /** What an executor at the edge is given. The fencing token goes with every effect that it has. */
 export const workInputType = t.object({
@@ -28,6 +35,9 @@ export const workInputType = t.object({
   fencingToken: t.int,
   nominalMs: t.int,
   timeoutMs: t.int,
+  heartbeatMs: t.optional(t.int),
+  /** The last progress of the attempts before. */
+  checkpoint: t.optional(t.plain),
   executor: executorType,
   simulate: simulateType,
   /** Where it is not the id of the execution. */
@@ -43,7 +53,9 @@ export type WorkInput = Infer<typeof workInputType>;
 export function workInput(execution: Execution, fencingToken: number): WorkInput {
   const { executionId, attempt, nominalMs, task } = execution;
   const { id: taskId, timeoutMs, executor, simulate } = task;
-  const input = { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate };
+  let input: WorkInput = { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate };
+  if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
+  if (execution.progress !== undefined) input = { ...input, checkpoint: execution.progress.value };
   const { stepsBefore, element, idempotencyKey, trace } = execution;
   if (stepsBefore === undefined && trace === undefined) return input;
   return {

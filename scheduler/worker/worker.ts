@@ -39,6 +39,7 @@ import {
   newWorkerState,
   OPEN_MIRROR,
   workerMessages,
+  type ClaimsLeft,
   type WorkerContext,
   type WorkerMessage,
   type WorkerState,
@@ -81,6 +82,11 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
       if (lostId !== undefined) leaseLost(context, state, lostId);
     },
     'seek-now': seek,
+    drain(context, state) {
+      state.isDraining = true;
+      const left: ClaimsLeft = { type: 'claims-left', count: slotsTaken(state), hasRunner: state.options.assigns };
+      context.reply(left);
+    },
     'cluster-time'(context, state, { epochMs }) {
       state.epochMs = epochMs;
       seek(context, state);
@@ -173,7 +179,7 @@ function seek(context: WorkerContext, state: WorkerState): void {
   }
   if (isOver && state.attempts.size === 0) return endClaiming(context, state);
   due.sort((a, b) => a.value.notBeforeMs - b.value.notBeforeMs || (a.value.executionId < b.value.executionId ? -1 : 1));
-  let slotsFree = state.options.slots - slotsTaken(state);
+  let slotsFree = state.isDraining ? 0 : state.options.slots - slotsTaken(state);
   for (const found of due) {
     if (slotsFree-- <= 0) break;
     const lease = leaseFor(context, state, found.value.task.leaseMs);

@@ -5,6 +5,7 @@ import { newExecution } from '../store/execution.js';
 import { stepExecutionId, stepTaskId } from '../store/keys.js';
 import type { Execution } from '../store/records.js';
 import type { StepEnd, StepRun } from './steps.js';
+import { heartbeatOf } from '../definitions/heartbeat.js';
 
 /** A run after a move, and the executions of the steps that begin with it: to be written in one transaction. */
 export interface Progress {
@@ -35,7 +36,7 @@ export class Started {
 export interface Part {
   /** Its own within the run. */
   readonly name: string;
-  readonly work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>;
+  readonly work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs' | 'simulate'>;
   readonly canBeUndone: boolean;
   /** The steps of which it is told how they ended. */
   readonly before: readonly StepRun[];
@@ -59,6 +60,7 @@ export function executionOf(run: Execution, part: Part, nowMs: number): Executio
       executor,
       retry,
       timeoutMs,
+      ...heartbeatOf(work),
       leaseMs,
       dedupeKey: '',
       simulate,

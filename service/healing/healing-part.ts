@@ -5,6 +5,7 @@ import { hasRunner, type NodeConfig } from '../node/config.js';
 import type { Log } from '../node/log.js';
 import { handOverLeadership } from '../node/member-changes.js';
 import type { NodePart } from '../node/part.js';
+import { checkScaling, NodeScaling } from '../scaling/scaling.js';
 import { askActor } from '../scheduler/ask-actor.js';
 import { Healer, type HealingStep } from './healer.js';
 import type { Recoveries } from './recoveries.js';
@@ -19,12 +20,13 @@ export interface HealingHost {
   readonly restart?: (() => void) | undefined;
 }
 
-/** Carries out the rules under `healing`, and so decides how many slots the node offers. */
+/** Carries out the rules under `healing` and `scaling`, and so decides how many slots the node offers. */
 export class HealingPart implements NodePart {
   readonly reloadedFields: readonly string[];
   readonly #hasRunner: boolean;
   #config: NodeConfig;
   #healer: Healer;
+  #scaling: NodeScaling;
   #node: RunningNode | undefined;
   #signals: Signals | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -36,18 +38,20 @@ export class HealingPart implements NodePart {
   ) {
     this.#hasRunner = hasRunner(atStart);
     this.checkReload(atStart);
-    this.reloadedFields = this.#hasRunner ? ['healing', 'slots'] : ['healing'];
+    this.reloadedFields = this.#hasRunner ? ['healing', 'scaling', 'slots'] : ['healing'];
     this.#config = atStart;
     this.#healer = new Healer(atStart.healing, atStart.slots);
+    this.#scaling = new NodeScaling(atStart, host.log);
   }
 
   started(node: RunningNode): void {
     this.#node = node;
-    if (this.#config.healing.length > 0) this.#lookSoon();
+    if (this.#config.healing.length > 0 || this.#config.scaling !== undefined) this.#lookSoon();
   }
 
-  checkReload({ healing }: NodeConfig): void {
-    for (const [n, rule] of healing.entries()) {
+  checkReload(config: NodeConfig): void {
+    checkScaling(config);
+    for (const [n, rule] of config.healing.entries()) {
       if (rule.do === 'restart' ? this.host.restart !== undefined : this.#hasRunner) continue;
       const reason =
         rule.do === 'restart' ? 'only "orrery node" can end its process' : 'no dispatcher gives this node work';
@@ -56,10 +60,12 @@ export class HealingPart implements NodePart {
   }
 
   reload(config: NodeConfig): void {
-    const { healing, slots } = config;
-    if (slots === this.#config.slots && isDeepStrictEqual(healing, this.#config.healing)) return;
+    const { healing, scaling, slots } = config;
+    if (isDeepStrictEqual([healing, scaling, slots], [this.#config.healing, this.#config.scaling, this.#config.slots]))
+      return;
     this.#config = config;
     this.#healer = new Healer(healing, slots, this.#healer);
+    this.#scaling = new NodeScaling(config, this.host.log, this.#scaling);
     if (this.#timer === undefined) this.#lookSoon();
   }
 
@@ -75,13 +81,16 @@ export class HealingPart implements NodePart {
   }
 
   async #look(signals: Signals): Promise<void> {
-    const readings = await signals.read(new Set(this.#config.healing.map(({ when }) => when)));
+    const wanted = [...this.#config.healing.map(({ when }) => when), ...this.#scaling.signals];
+    const readings = await signals.read(new Set(wanted));
     const node = this.#node;
     if (node === undefined) return;
     this.#lookSoon();
     for (const step of this.#healer.judge(readings)) this.#take(node, step);
+    await this.#scaling.look(node, readings);
+    const slots = Math.min(this.#healer.slots, this.#scaling.slots);
     // This is said each time, since a runner that has crashed begins with all its slots.
-    if (this.#hasRunner) await askActor(node, RUNNER_ACTOR, { type: 'offer-slots', slots: this.#healer.slots });
+    if (this.#hasRunner) await askActor(node, RUNNER_ACTOR, { type: 'offer-slots', slots });
   }
 
   #take(node: RunningNode, { rule, value, isRelief }: HealingStep): void {

@@ -1,7 +1,8 @@
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
+import type { ProgressContext } from '../scheduler/executors/progress.js';
 
 /** What a handler is told besides its input. */
-export interface TaskContext {
+export interface TaskContext extends ProgressContext {
   /**
    * Aborted when the attempt is over its time, cancelled, or no longer this process's: what is begun after that is in
    * vain.
@@ -43,6 +44,9 @@ export function taskContextOf(context: FunctionContext): TaskContext {
     idempotencyKey,
     fencingToken,
     attempt,
+    progress: context.progress,
+    heartbeat: context.heartbeat,
+    checkpoint: context.checkpoint,
     dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
   };
 }

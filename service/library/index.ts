@@ -7,7 +7,10 @@
 export { Scheduler, type AttemptEnd, type SchedulerEvents, type SchedulerSettings } from './scheduler.js';
 export { Task } from './task.js';
 export { Workflow, type EachOptions, type StepHandler, type StepOptions } from './workflow.js';
-export type { Run } from './runs.js';
+export type { Run, RunProgress } from './runs.js';
+export { inThread, type ThreadOptions } from './in-thread.js';
+export type { ProgressContext } from '../scheduler/executors/progress.js';
+export type { ScalingSettings } from '../scaling/scaling-config.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
 export type { StartLimit } from '../../scheduler/index.js';

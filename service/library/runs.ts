@@ -1,9 +1,19 @@
 import { isTerminal, schedulerObservation, type Execution } from '../../scheduler/index.js';
+import type { Plain } from '../../runtime/data.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
+import { stepExecutionId } from '../../scheduler/store/keys.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskFailed } from './failures.js';
 import { retryRun, taken } from './submitting.js';
+
+/** What a handler has told of how far it is. */
+export interface RunProgress {
+  readonly value: Plain;
+  /** The attempt that told it, 1 for the first. */
+  readonly attempt: number;
+  readonly at: Date;
+}
 
 /** One submission, from whichever process it came. */
 export interface Run<Result> {
@@ -14,6 +24,11 @@ export interface Run<Result> {
    * cancelled, with `SchedulerUnavailable` where the scheduler was closed before.
    */
   result(): Promise<Result>;
+  /**
+   * The last progress that is stored of it, or of that `step` of a workflow; undefined where there is none, or no such
+   * run. Rejects with `SchedulerUnavailable`.
+   */
+  progress(step?: string): Promise<RunProgress | undefined>;
   /**
    * Ends it. An attempt that runs is told by its signal, and may have had its effect. False where it has ended already.
    */
@@ -41,6 +56,7 @@ export class Runs {
     return {
       id,
       result: async () => (await this.#ended(id)) as Result,
+      progress: (step) => this.#progress(step === undefined ? id : stepExecutionId(id, step)),
       cancel: () => this.#cancel(id),
       retry: async ({ input } = {}) => this.of(await retryRun(this.client, id, input)),
     };
@@ -97,6 +113,12 @@ export class Runs {
     if (execution === null)
       throw new TaskFailed(`there is no run ${executionId}, or it ended long ago`, executionId, 'FAILED');
     return execution;
+  }
+
+  async #progress(executionId: string): Promise<RunProgress | undefined> {
+    const answer = taken(await this.client().ask({ type: 'show', executionId }));
+    const progress = answer.type === 'shown' ? answer.execution?.progress : undefined;
+    return progress && { value: progress.value, attempt: progress.attempt, at: new Date(progress.atMs) };
   }
 
   async #cancel(executionId: string): Promise<boolean> {

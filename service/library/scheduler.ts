@@ -6,6 +6,7 @@ import { schedulerObservation, type AttemptOutcome } from '../../scheduler/index
 import { readConfig, singleNodeConfig } from '../node/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import { lineLog, type Log } from '../node/log.js';
+import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
@@ -20,6 +21,8 @@ import { Workflow } from './workflow.js';
 export type SchedulerSettings = {
   /** Attempts that run at once in this process. Default 32; with `config` what that says. */
   readonly slots?: number;
+  /** Makes `slots` a maximum, below which this process follows its load. */
+  readonly scaling?: ScalingSettings;
   /** Takes what is worth knowing. Default: warnings and errors as lines on standard error. */
   readonly log?: Log;
 } & (
@@ -136,7 +139,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
         : singleNodeConfig(settings.folder, settings.slots ?? DEFAULT_SLOTS);
     const log = settings.log ?? warningsOf(lineLog(config.node));
     this.#node = await startConfiguredNode(
-      { ...config, slots: settings.slots ?? config.slots },
+      { ...config, slots: settings.slots ?? config.slots, ...scalingOf(settings.scaling) },
       {
         log,
         functions: this.#functions,

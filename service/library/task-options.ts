@@ -20,6 +20,8 @@ export interface TaskOptions {
   readonly retry?: Partial<Retry>;
   /** An attempt that takes longer is ended, and counts as failed. Milliseconds, default 60,000. */
   readonly timeoutMs?: number;
+  /** The same of one that has called neither `progress` nor `heartbeat` for so long. At least 100; default: none. */
+  readonly heartbeatMs?: number;
   /**
    * A process that has been silent for so long has lost the task, which another one then tries. Milliseconds, default
    * 3,000.
@@ -82,10 +84,14 @@ const SUBMIT_OPTIONS = { delayMs: true, at: true, key: true, priority: true, lim
   keyof SubmitOptions,
   true
 >;
-const TASK_OPTIONS = { retry: true, timeoutMs: true, leaseMs: true, priority: true, limit: true } satisfies Record<
-  keyof TaskOptions,
-  true
->;
+const TASK_OPTIONS = {
+  retry: true,
+  timeoutMs: true,
+  heartbeatMs: true,
+  leaseMs: true,
+  priority: true,
+  limit: true,
+} satisfies Record<keyof TaskOptions, true>;
 const SCHEDULE_OPTIONS = {
   cron: true,
   timeZone: true,
@@ -123,6 +129,7 @@ export function definitionOf(
   {
     retry = {},
     timeoutMs = DEFAULT_TIMEOUT_MS,
+    heartbeatMs,
     leaseMs = DEFAULT_LEASE_MS,
     priority = DEFAULT_PRIORITY,
     limit,
@@ -136,6 +143,7 @@ export function definitionOf(
     executor: { kind: 'function', name: handler, input },
     retry: { ...DEFAULT_RETRY, ...retry },
     timeoutMs,
+    ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
     leaseMs,
     dedupeKey,
     simulate: DEFAULT_SIMULATE,

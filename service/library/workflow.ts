@@ -15,6 +15,7 @@ import {
   type SubmitOptions,
   type TaskOptions,
 } from './task-options.js';
+import { heartbeatOf } from '../../scheduler/definitions/heartbeat.js';
 
 /** Does the work of a step: with the input of the workflow, and what the steps that it comes after have answered. */
 export type StepHandler<Input, Before, Answer> = (
@@ -146,7 +147,7 @@ export class Workflow<Input, Answers extends object> {
       const name = this.#functionOf(stepId);
       const { retry, timeoutMs, leaseMs, simulate } = definitionOf(stepId, name, null, { kind: 'now' }, options);
       const executor = { kind: 'function', name, input } as const;
-      const work = { retry, timeoutMs, leaseMs, simulate };
+      const work = { retry, timeoutMs, leaseMs, simulate, ...heartbeatOf(options) };
       const undo = { executor: { ...executor, name: this.#undoOf(stepId) }, ...work };
       const step = { id: stepId, after, when: 'succeeded', executor, ...work } as const;
       return { ...step, ...(canBeUndone ? { undo } : {}), ...(forEach === undefined ? {} : { forEach }) };

@@ -13,7 +13,7 @@ const STARTS_MAX = 4096;
 export class AttemptMetrics {
   readonly #startedUs = new Map<string, number>();
   /** A series that began with its first failure would show no increase. */
-  readonly #ended = { succeeded: 0, failed: 0, 'timed-out': 0, lost: 0, cancelled: 0, preempted: 0 };
+  readonly #ended = { succeeded: 0, failed: 0, 'timed-out': 0, lost: 0, cancelled: 0, 'handed-over': 0, preempted: 0 };
   readonly #started;
   readonly #countDuration;
 

@@ -10,6 +10,8 @@ import { nodeAt, positionOf, readSource, valueOf, type Path } from '../files/sou
 import { FileFaultsError } from '../files/yaml-text.js';
 import { healingSchema, RULE_FIELDS } from '../healing/rules.js';
 import { RECORDING_FIELDS, recordingSchema } from '../recording/recording-config.js';
+import { SCALING_FIELDS, scalingSchema } from '../scaling/scaling-config.js';
+import { EXECUTOR_FIELDS, optionalExecutors, withAbsoluteExecutors } from '../scheduler/executors/executors-config.js';
 import { findOptionFaults, type ConfigFault } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint-text.js';
 import { PAGES_FIELDS, pagesSchema, withAbsolutePages } from './pages-config.js';
@@ -100,6 +102,7 @@ const httpSchema = z.strictObject({
 const executorsSchema = z.strictObject({
   shell: shellSchema.prefault({}),
   http: httpSchema.prefault({}),
+  ...optionalExecutors.shape,
   /** A module whose exported functions tasks may run. */
   functions: z.string().optional(),
 });
@@ -152,6 +155,7 @@ const configSchema = z.strictObject({
   slots: z.int().min(1).max(1024).default(8),
   /** So long attempts that run may take to end after SIGTERM. */
   drainSeconds: z.number().min(0).max(86_400).default(5),
+  scaling: scalingSchema.optional(),
   healing: healingSchema.default([]),
   history: historySchema.prefault({}),
   limits: limitsSchema.prefault({}),
@@ -175,6 +179,8 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   tasks: ['file', 'prune'],
   recording: RECORDING_FIELDS,
   ...PAGES_FIELDS,
+  ...EXECUTOR_FIELDS,
+  ...SCALING_FIELDS,
 };
 
 /** What to write, where the type of a field does not say it. */
@@ -230,7 +236,7 @@ interface Source {
 
 function faultsOf(source: Source, issue: z.core.$ZodIssue): ReturnType<typeof faultAt>[] {
   const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
-  const field = path.join('.').replace(/^healing\.\d+$/, 'healing');
+  const field = path.join('.').replace(/^(healing|executors\.interpreters)\.[^.]+$/, '$1');
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map((key) => faultAt(source, [...path, key], unknownFieldMessage(key, FIELDS[field] ?? [])));
   }
@@ -365,6 +371,7 @@ function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig {
     executors: {
       shell: { ...executors.shell, directory: absolute(executors.shell.directory ?? dataDirectory) },
       http: executors.http,
+      ...withAbsoluteExecutors(executors, absolute),
       ...(executors.functions === undefined ? {} : { functions: absolute(executors.functions) }),
     },
   };

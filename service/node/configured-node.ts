@@ -74,6 +74,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...control,
   ];
   const work = parts.find((part) => part.work !== undefined)?.work;
+  let hasHalted = false;
   const node = await startNode({
     node: config.node,
     cluster: config.cluster,
@@ -99,7 +100,10 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       logEvent(log, event);
       for (const part of parts) part.noticed?.(event);
     },
-    halted,
+    halted(reason) {
+      hasHalted = true;
+      halted(reason);
+    },
   });
   try {
     for (const part of parts) await part.started?.(node);
@@ -113,6 +117,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     node,
     reload: (changed) => reloader.reload(changed),
     async stop() {
+      if (!hasHalted) for (const part of parts) await part.handOver?.();
       endWork(parts);
       // What rests on another part leaves before it.
       for (const { farewell } of parts.toReversed()) if (farewell) await sayFarewell(node, farewell, log);

@@ -22,6 +22,8 @@ export interface NodePart {
   reload?(config: NodeConfig): void;
   /** What keeps this node from serving, and has for a while: said at once to whoever asks the scheduler for something. */
   outage?(): string | undefined;
+  /** The node stops in good order: work that still runs is given to others. */
+  handOver?(): Promise<void>;
   /** The process is about to end: nothing new begins, and what runs is ended. */
   endWork?(): void;
   /** Said once the work has ended. */

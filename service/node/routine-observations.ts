@@ -15,5 +15,6 @@ export const ROUTINE_OBSERVATIONS: ReadonlySet<string> = new Set<ObservationType
   'executions-assigned',
   'attempt-claimed',
   'attempt-started',
+  'progress-stored',
   'attempt-reported',
 ]);

@@ -1,5 +1,5 @@
 import { drainRunner } from '../scheduler/draining.js';
-import { hasRunner, readConfig, type NodeConfig } from './config.js';
+import { isMember, readConfig, type NodeConfig } from './config.js';
 import { lineLog, type Log } from './log.js';
 import { OrphanCollector } from './orphans.js';
 import { startConfiguredNode, type ConfiguredNode } from './configured-node.js';
@@ -22,7 +22,8 @@ export async function runNode(configFile: string): Promise<number> {
   const exit = process.exit.bind(process);
   surviveUserErrors({ log, stopAtOnce: () => exit(1) });
   new OrphanCollector(log).start();
-  const drains = hasRunner(config);
+  const drains = isMember(config);
+  const { killGraceMs } = config.executors.shell;
   let code = 0;
   const drainMs = (): number => (drains ? 1000 * config.drainSeconds : 0);
   const halt = new AbortController();
@@ -30,7 +31,7 @@ export async function runNode(configFile: string): Promise<number> {
   const ended = new Promise<void>((resolve) => (resolveEnded = resolve));
   const end = (): void => {
     resolveEnded();
-    setTimeout(() => exit(1), SHUTDOWN_MS + (halt.signal.aborted ? 0 : drainMs())).unref();
+    setTimeout(() => exit(1), SHUTDOWN_MS + (halt.signal.aborted ? 0 : drainMs() + killGraceMs)).unref();
   };
   // Before a module of functions can have listeners of its own.
   endOnSignals(log, { end, endAtOnce: () => exit(130) });

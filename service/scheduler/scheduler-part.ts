@@ -1,6 +1,6 @@
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { schedulerActors, schedulerObservation } from '../../scheduler/index.js';
-import type { NodeConfig } from '../node/config.js';
+import { hasRunner, type NodeConfig } from '../node/config.js';
 import { coordinatorOf } from '../node/coordinators.js';
 import type { Log } from '../node/log.js';
 import type { NodePart } from '../node/part.js';
@@ -9,6 +9,8 @@ import { routerOf } from './executors/configured-executors.js';
 import type { WorkRouter } from './executors/executor.js';
 import { loadFunctions, type TaskFunction } from './executors/function-executor.js';
 import { FailureLog } from './failure-log.js';
+import { withThreadFunctions } from './executors/threads/thread-functions.js';
+import { RunnerLink } from './runner-link.js';
 
 /** The scheduler of a member: its actors, and the executors of their work. */
 export async function schedulerPart(
@@ -17,14 +19,16 @@ export async function schedulerPart(
   log: Log,
 ): Promise<NodePart> {
   const { functions: module } = config.executors;
-  const functions = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
+  const unthreaded = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
+  const { functions, close: closeThreads } = await withThreadFunctions(unthreaded, config.executors.threads);
+  const link = new RunnerLink(hasRunner(config));
   // After the module of functions, which may set tracing up in a way of its own.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
   let router: WorkRouter | undefined;
   return {
     actors: schedulerActors(coordinatorOf(config).guarantees, {
-      slots: config.slots,
+      slots: config.scaling?.minSlots ?? config.slots,
       auditsExecutions: config.journal !== undefined,
       retentionMs: config.history.hours * 3_600_000,
       retentionCount: config.history.count,
@@ -32,14 +36,20 @@ export async function schedulerPart(
       dedupeKeyMs: config.history.dedupeKeyDays * 86_400_000,
       dedupeKeyCount: config.history.dedupeKeyCount,
     }),
-    work: (host) => (router = routerOf(config, functions, host, failures)),
+    work: (host) => (router = routerOf(config, functions, host, failures, link)),
     observed(record) {
+      link.observed(record);
       logNotUnderstood(log, record);
       logBreaker(log, record);
     },
-    started: () => warnOfShellDirectory(config, log),
+    started(node) {
+      link.started(node);
+      warnOfShellDirectory(config, log);
+    },
+    handOver: () => link.handOver(router),
     endWork() {
       router?.stop();
+      closeThreads();
       failures.close();
     },
     stopped: flushSpans,
@@ -62,7 +72,7 @@ function logBreaker(log: Log, record: ObservedRecord): void {
 }
 
 /** Configurations of 0.1.0 rely on this default, so it stays. */
-function warnOfShellDirectory({ executors: { shell }, dataDirectory }: NodeConfig, log: Log): void {
-  if (!shell.enabled || shell.directory !== dataDirectory) return;
+function warnOfShellDirectory({ executors: { shell, interpreters }, dataDirectory }: NodeConfig, log: Log): void {
+  if ((!shell.enabled && interpreters === undefined) || shell.directory !== dataDirectory) return;
   log('warn', 'commands-start-in-data-directory', { remedy: 'name another folder as executors.shell.directory' });
 }

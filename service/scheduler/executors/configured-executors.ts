@@ -1,12 +1,17 @@
 import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import type { WorkHost } from '../../../runtime/node/index.js';
 import type { NodeConfig } from '../../node/config.js';
 import type { FailureLog } from '../failure-log.js';
-import { WorkRouter, type Executor } from './executor.js';
+import { WorkRouter } from './executor.js';
 import { FunctionExecutor, type TaskFunction } from './function-executor.js';
 import { HttpExecutor } from './http-executor.js';
 import { ShellExecutor } from './shell-executor.js';
 import { traced } from './traced-executor.js';
+import { GrpcExecutor } from './grpc/grpc-executor.js';
+import type { Executor } from './running-work.js';
+import { ScriptExecutor } from './script-executor.js';
+import type { ClusterLink } from './watched-attempt.js';
 
 /** Hands work to the executors that the configuration allows. */
 export function routerOf(
@@ -14,16 +19,18 @@ export function routerOf(
   functions: ReadonlyMap<string, TaskFunction>,
   host: WorkHost,
   failures: FailureLog,
+  cluster: ClusterLink,
 ): WorkRouter {
-  const router = new WorkRouter(host.done, (work, reason) => failures.attemptFailed(work, reason));
+  const router = new WorkRouter(host.done, (work, reason) => failures.attemptFailed(work, reason), cluster);
   const register = (kind: string, executor: Executor): void => router.register(kind, traced(executor, config.node));
   const sinkUrl = config.sink ?? '';
   register('function', new FunctionExecutor(functions, sinkUrl, host.lamport));
   const { allow, maxOutputBytes } = config.executors.http;
   if (allow.length > 0) register('http', new HttpExecutor({ allow, maxOutputBytes }));
+  const { grpc, interpreters } = config.executors;
+  if (grpc !== undefined) register('grpc', new GrpcExecutor(grpc));
   const { enabled, directory = config.dataDirectory, ...shell } = config.executors.shell;
   mkdirSync(directory, { recursive: true });
-  if (!enabled) return router;
   const inherited = shell.inherit.flatMap((name) => {
     const value = process.env[name];
     return value === undefined ? [] : [[name, value] as const];
@@ -36,6 +43,8 @@ export function routerOf(
     sinkUrl,
     lamport: host.lamport,
   });
-  register('shell', executor);
+  if (enabled) register('shell', executor);
+  const scripts = join(config.dataDirectory, 'running-scripts');
+  if (interpreters !== undefined) register('script', new ScriptExecutor(interpreters, scripts, executor));
   return router;
 }

@@ -2,38 +2,31 @@ import type { WorkPort, WorkResult } from '../../../runtime/ports.js';
 import type { Plain } from '../../../runtime/data.js';
 import { workInputType, type WorkInput } from '../../../scheduler/worker/work-input.js';
 import { thrownText } from '../../node/user-code.js';
-
-/** A way to run attempts: a shell, functions of a module. One for each kind that a task may ask for. */
-export interface Executor {
-  /** Starts an attempt. Calls `done` once, later, unless cancelled before. */
-  run(input: WorkInput, done: (result: WorkResult) => void): RunningWork;
-}
-
-export interface RunningWork {
-  /** Ends the attempt as far as possible; `done` is not waited for any more. */
-  cancel(): void;
-  /** Ends it at once: this process is about to end. */
-  kill(): void;
-  /** Its time is over: ends it as `cancel` does, and calls `done` with what it has written so far. */
-  expire(): void;
-}
+import type { Executor, RunningWork } from './running-work.js';
+import { handedOver, WatchedAttempt, type ClusterLink } from './watched-attempt.js';
 
 /** What allows work of a kind, in the configuration of a node. */
 const ALLOWING: Readonly<Record<string, string>> = Object.freeze({
   shell: 'shell: { enabled: true }',
   http: "http: { allow: ['https://api.example.org'] }",
+  script: 'interpreters: { python: python3 }',
+  grpc: "grpc: { allow: ['grpcs://api.example.org:443'], protos: [api.proto] }",
 });
+
+const NO_CLUSTER: ClusterLink = Object.freeze({ isUpgraded: () => false, tellProgress: () => undefined });
 
 /** Hands work to the executor of its kind. Executors may be registered while the node runs. */
 export class WorkRouter implements WorkPort {
   readonly #executors = new Map<string, Executor>();
-  readonly #running = new Map<number, { readonly work: RunningWork; readonly timeout: NodeJS.Timeout }>();
+  readonly #running = new Map<number, WatchedAttempt>();
+  #isLeaving = false;
   #hasStopped = false;
 
   /** @param failed told of each attempt that did not succeed, and why. */
   constructor(
     private readonly done: (workId: number, result: WorkResult) => void,
     private readonly failed: (input: WorkInput, reason: string) => void = () => undefined,
+    private readonly cluster = NO_CLUSTER,
   ) {}
 
   register(kind: string, executor: Executor): void {
@@ -46,6 +39,7 @@ export class WorkRouter implements WorkPort {
 
   start(workId: number, kind: string, input: Plain): void {
     if (this.#hasStopped) return;
+    if (this.#isLeaving) return void setImmediate(() => this.done(workId, handedOver(this.cluster)));
     const fault = workInputType.check(input, 'work');
     if (fault !== undefined) {
       setImmediate(() => this.done(workId, { ok: false, error: fault, mayHaveHappened: false }));
@@ -61,16 +55,21 @@ export class WorkRouter implements WorkPort {
         `this node has no ${kind} executor (it has: ${known}); write "${ALLOWING[kind] ?? kind}" under "executors" in its configuration`,
       );
     }
-    let running: RunningWork;
+    const ended = (result: WorkResult): void => {
+      if (this.#running.delete(workId)) this.#end(workId, work, result);
+    };
     try {
-      running = executor.run(work, (result) => {
-        if (this.#take(workId) !== undefined) this.#end(workId, work, result);
-      });
+      this.#running.set(workId, new WatchedAttempt(executor, work, this.cluster, ended));
     } catch (error) {
       // How far it had come, nobody knows.
-      return this.#refuse(workId, work, thrownText(error), true);
+      this.#refuse(workId, work, thrownText(error), true);
     }
-    this.#running.set(workId, { work: running, timeout: setTimeout(() => running.expire(), work.timeoutMs) });
+  }
+
+  /** Ends all work within its grace, and reports it as handed over; so also whatever is still started. */
+  async handOver(): Promise<void> {
+    this.#isLeaving = true;
+    await Promise.all([...this.#running.values()].map((attempt) => attempt.handOver()));
   }
 
   cancel(workId: number): void {
@@ -86,8 +85,7 @@ export class WorkRouter implements WorkPort {
   #take(workId: number): RunningWork | undefined {
     const running = this.#running.get(workId);
     this.#running.delete(workId);
-    clearTimeout(running?.timeout);
-    return running?.work;
+    return running?.release();
   }
 
   #refuse(workId: number, work: WorkInput, error: string, mayHaveHappened = false): void {
@@ -95,7 +93,7 @@ export class WorkRouter implements WorkPort {
   }
 
   #end(workId: number, work: WorkInput, result: WorkResult): void {
-    if (!result.ok) this.failed(work, result.error);
+    if (!result.ok && !this.#isLeaving) this.failed(work, result.error);
     this.done(workId, result);
   }
 }

@@ -1,16 +1,15 @@
 import { pathToFileURL } from 'node:url';
-import { copyIfPlain, copyPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../../runtime/data.js';
+import { copyPlain, type Plain } from '../../../runtime/data.js';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
-import { DOUBT } from '../../../scheduler/workflows/doubt.js';
 import type { StepEnd } from '../../../scheduler/workflows/steps.js';
-import type { Executor, RunningWork } from './executor.js';
-import { failureText, overdueReason } from './failure-text.js';
-import { runUserCode, thrownDetail, thrownText, type CodeOwner } from '../../node/user-code.js';
-import { adviceOfError } from './retry-advice.js';
+import { runUserCode, thrownText, type CodeOwner } from '../../node/user-code.js';
+import { failure, resultOfAnswer, resultOfError } from './function-result.js';
+import { checkedProgress, type Beat, type ProgressContext } from './progress.js';
+import { refusedWork, type Executor, type RunningWork } from './running-work.js';
 
 /** What a function of a task is told besides its input. */
-export interface FunctionContext {
+export interface FunctionContext extends ProgressContext {
   readonly taskId: string;
   readonly executionId: string;
   /** The same in all attempts of an execution. */
@@ -36,7 +35,8 @@ export interface FunctionContext {
  */
 export type TaskFunction = (input: Plain, context: FunctionContext) => unknown;
 
-const MAX_RESULT_LENGTH = 65_536;
+/** So long a function has to end once its signal is aborted, before its thread is ended or its node stops. */
+export const FUNCTION_GRACE_MS = 1_000;
 
 /**
  * Runs functions in this process. One that blocks the event loop blocks the node; one that ignores its signal goes on
@@ -50,7 +50,7 @@ export class FunctionExecutor implements Executor {
     private readonly lamport: () => number,
   ) {}
 
-  run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
     const { executor } = input;
     const name = executor.kind === 'function' ? executor.name : '';
     const given = executor.kind === 'function' ? executor.input : null;
@@ -58,8 +58,7 @@ export class FunctionExecutor implements Executor {
     if (found === undefined) {
       const known = [...this.functions.keys()].sort().join(', ') || 'none';
       const error = `no function ${JSON.stringify(name)} is registered at this node (it has: ${known})`;
-      setImmediate(() => done({ ok: false, error, mayHaveHappened: false }));
-      return { cancel: () => undefined, kill: () => undefined, expire: () => undefined };
+      return refusedWork(error, done);
     }
     const attempt = new FunctionAttempt(name, input, done);
     const { taskId, executionId, attempt: number, fencingToken, nominalMs } = input;
@@ -75,13 +74,16 @@ export class FunctionExecutor implements Executor {
         steps: copyPlain(input.stepsBefore ?? {}),
         ...(input.element === undefined ? {} : { element: copyPlain(input.element) }),
         clock: this.lamport(),
+        progress: (value) => beat(checkedProgress(value)),
+        heartbeat: () => beat(),
+        checkpoint: input.checkpoint && copyPlain(input.checkpoint),
         get signal() {
           return attempt.signal;
         },
       }),
     );
     const cancel = (): void => attempt.giveUp();
-    return { cancel, kill: cancel, expire: () => attempt.expire(overdueReason(input)) };
+    return { cancel, kill: cancel, expire: (reason) => attempt.expire(reason), stopped: () => attempt.stopped() };
   }
 }
 
@@ -93,6 +95,7 @@ class FunctionAttempt implements CodeOwner {
   readonly name: string;
   /** Made for those that ask for its signal: most functions never do. */
   #abort: AbortController | undefined;
+  #returned: Promise<void> | undefined;
   #isOver = false;
   #toldReason: string | undefined;
 
@@ -112,7 +115,13 @@ class FunctionAttempt implements CodeOwner {
   }
 
   call(task: () => unknown): void {
-    void this.#resultOf(task).then((result) => this.#end(result));
+    this.#returned = this.#resultOf(task).then((result) => this.#end(result));
+  }
+
+  async stopped(): Promise<void> {
+    let grace: NodeJS.Timeout | undefined;
+    await Promise.race([this.#returned, new Promise((resolve) => (grace = setTimeout(resolve, FUNCTION_GRACE_MS)))]);
+    clearTimeout(grace);
   }
 
   failed(reason: string): boolean {
@@ -134,9 +143,9 @@ class FunctionAttempt implements CodeOwner {
 
   async #resultOf(task: () => unknown): Promise<AttemptResult> {
     try {
-      return judge((await runUserCode(this, task)) ?? null);
+      return resultOfAnswer(await runUserCode(this, task));
     } catch (error) {
-      return { ...failure(thrownText(error), thrownDetail(error)), ...adviceOfError(error) };
+      return resultOfError(error);
     }
   }
 
@@ -152,25 +161,6 @@ class FunctionAttempt implements CodeOwner {
     this.#isOver = true;
     this.done(result);
   }
-}
-
-function failure(reason: string, detail = ''): AttemptResult {
-  return { ok: false, error: failureText(reason, detail), mayHaveHappened: true };
-}
-
-/** The result is a copy: the function may keep what it answered, and change it. */
-function judge(value: unknown): AttemptResult {
-  const copy = copyIfPlain(value);
-  if (copy !== NOT_PLAIN) return { ok: true, value: withinLength(copy as Plain) };
-  const fault = findNotPlain(value, 'result');
-  return { ok: false, error: `${DOUBT.resultNotKept}${fault}`, mayHaveHappened: true };
-}
-
-/** The function has done its work; that it said too much of it is no reason to do it again. */
-function withinLength(result: Plain): Plain {
-  const { length } = JSON.stringify(result);
-  if (length <= MAX_RESULT_LENGTH) return result;
-  return { notKept: `the result has ${length} characters of JSON; at most ${MAX_RESULT_LENGTH} are kept` };
 }
 
 /** The functions that a module exports, by name. Rejects where the module cannot be loaded or exports none. */

@@ -126,7 +126,7 @@ describe('the request of a task', () => {
 
   it('that is not answered in its time may have had its effect', async () => {
     const { result, work } = asked({ url: `${origin}/silent` });
-    work.expire();
+    work.expire('took longer than 1000 ms');
     expect(await result).toEqual({ ok: false, error: expect.stringContaining('1000 ms'), mayHaveHappened: true });
   });
 

@@ -3,10 +3,10 @@ import { request as requestSecure } from 'node:https';
 import { countsAsDone, type HttpRequest } from '../../../scheduler/definitions/http-request.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
-import type { Executor, RunningWork } from './executor.js';
-import { failureText, overdueReason } from './failure-text.js';
+import { failureText } from './failure-text.js';
 import { OutputTail } from './output-tail.js';
 import { adviceOfAnswer, adviceOfError } from './retry-advice.js';
+import { attemptHeaders, refusedWork, type Executor, type RunningWork } from './running-work.js';
 
 export interface HttpOptions {
   /** Origins that requests may go to; `*` for all. */
@@ -36,17 +36,16 @@ export class HttpExecutor implements Executor {
     const url = new URL(executor.url);
     if (!this.#mayAsk(url)) {
       const error = `requests to ${url.origin} are not allowed at this node; see executors.http.allow in its configuration`;
-      setImmediate(() => done({ ok: false, error, mayHaveHappened: false }));
-      return { cancel: () => undefined, kill: () => undefined, expire: () => undefined };
+      return refusedWork(error, done);
     }
     const ending = new AbortController();
     void ask(url, executor, input, this.options.maxOutputBytes, ending.signal).then((result) => {
       if (!ending.signal.aborted) done(result);
     });
     const cancel = (): void => ending.abort();
-    const expire = (): void => {
+    const expire = (reason: string): void => {
       ending.abort();
-      done({ ok: false, error: failureText(overdueReason(input), ''), mayHaveHappened: true });
+      done({ ok: false, error: failureText(reason, ''), mayHaveHappened: true });
     };
     return { cancel, kill: cancel, expire };
   }
@@ -89,11 +88,7 @@ function send(
   const body = tellsSteps ? JSON.stringify(told) : given;
   const headers = tellsSteps ? { 'content-type': 'application/json', ...asked } : asked;
   const own = {
-    'idempotency-key': input.idempotencyKey ?? input.executionId,
-    'orrery-task': input.taskId,
-    'orrery-execution': input.executionId,
-    'orrery-attempt': String(input.attempt),
-    'orrery-fencing-token': String(input.fencingToken),
+    ...attemptHeaders(input),
     ...(body === '' ? {} : { 'content-length': String(Buffer.byteLength(body)) }),
   };
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { FAILURE_CLASS } from '../../../scheduler/definitions/failure-classes.js';
-import { LIMITS } from '../../../scheduler/index.js';
+import { LIMITS } from '../../../scheduler/definitions/limits.js';
 import type { RetryAdvice } from '../../../scheduler/store/retry.js';
 
 /** What an error says by its `code`, its class, its `name` and its `retryAfterMs`. */
@@ -32,6 +32,6 @@ export function adviceOfAnswer({ statusCode, headers }: Pick<IncomingMessage, 's
   return { classes: [status, `${status[0]}xx`], ...waitOf(waitMs) };
 }
 
-function waitOf(waitMs: unknown): RetryAdvice {
+export function waitOf(waitMs: unknown): RetryAdvice {
   return typeof waitMs === 'number' && waitMs > 0 ? { retryAfterMs: Math.min(waitMs, LIMITS.backoffMs) } : {};
 }

@@ -3,9 +3,12 @@ import { variableOf } from '../../../scheduler/definitions/step-faults.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
 import { traceVariables } from '../../tracing/variables.js';
-import type { Executor, RunningWork } from './executor.js';
-import { failureText, overdueReason } from './failure-text.js';
-import { ShellProcess, type ShellOutcome } from './shell-process.js';
+import { failureText } from './failure-text.js';
+import { failure } from './function-result.js';
+import { lineOf, ProgressLines } from './progress-lines.js';
+import type { Beat } from './progress.js';
+import type { Executor, RunningWork } from './running-work.js';
+import { ShellProcess, type ShellCommand, type ShellOutcome } from './shell-process.js';
 
 export interface ShellOptions {
   readonly directory: string;
@@ -26,20 +29,41 @@ export interface ShellOptions {
 export class ShellExecutor implements Executor {
   constructor(private readonly options: ShellOptions) {}
 
-  run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
+    return this.runProcess(input.executor.kind === 'shell' ? input.executor.command : '', input, done, beat);
+  }
+
+  /** Runs a line for the shell, or a program with its arguments, as the work of an attempt. */
+  runProcess(
+    command: ShellCommand['command'],
+    input: WorkInput,
+    done: (result: AttemptResult) => void,
+    beat: Beat,
+  ): Required<RunningWork> {
     const { directory, maxOutputBytes, killGraceMs } = this.options;
-    const command = input.executor.kind === 'shell' ? input.executor.command : '';
+    let refusal: string | undefined;
+    const lines = new ProgressLines(beat, (reason) => {
+      refusal = `${DOUBT.endedBySignal}its worker: ${reason}`;
+      shell.terminate();
+    });
+    const told = (text: string): void => (refusal === undefined ? lines.push(text) : undefined);
+    let markEnded = (): void => undefined;
+    const ended = new Promise<void>((resolve) => (markEnded = resolve));
     const shell = new ShellProcess(
-      { command, directory, environment: this.#environment(input), maxOutputBytes, killGraceMs },
-      (outcome) => done(resultOf(outcome)),
+      { command, directory, environment: this.#environment(input), maxOutputBytes, killGraceMs, told },
+      (outcome) => {
+        markEnded();
+        done(refusal === undefined ? resultOf(outcome) : failure(refusal, outcome.output));
+      },
     );
     return {
       cancel: () => shell.terminate(),
       kill: () => shell.kill(),
-      expire() {
+      expire(reason) {
         shell.terminate();
-        done({ ok: false, error: failureText(overdueReason(input), shell.output), mayHaveHappened: true });
+        done(failure(reason, shell.output));
       },
+      stopped: () => ended,
     };
   }
 
@@ -53,6 +77,7 @@ export class ShellExecutor implements Executor {
       ORRERY_NOMINAL_MS: String(input.nominalMs),
       ORRERY_SINK_URL: this.options.sinkUrl,
       ORRERY_CLOCK: String(this.options.lamport()),
+      ...(input.checkpoint === undefined ? {} : { ORRERY_CHECKPOINT: withoutNul(lineOf(input.checkpoint)) }),
       ...stepVariables(input),
       ...traceVariables(input.trace),
     };

@@ -1,16 +1,19 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import type { Readable, Writable } from 'node:stream';
+import type { Duplex, Readable, Writable } from 'node:stream';
 import { OutputTail } from './output-tail.js';
 import { thrownText } from '../../node/user-code.js';
 
 export interface ShellCommand {
-  readonly command: string;
+  /** A line for the shell, or a program and its arguments, which no shell reads. */
+  readonly command: string | readonly string[];
   readonly directory: string;
   /** The whole environment of the command; nothing is inherited. */
   readonly environment: Readonly<Record<string, string>>;
   readonly maxOutputBytes: number;
   /** Between SIGTERM and SIGKILL when a command is ended for its own sake. */
   readonly killGraceMs: number;
+  /** Takes what the command writes to its descriptor 3. */
+  readonly told?: (text: string) => void;
 }
 
 /** How a command ended. `exitCode` is null where a signal ended it, or where it never began. */
@@ -26,13 +29,13 @@ export interface ShellOutcome {
 const PIPE_LINGER_MS = 500;
 
 /**
- * Runs in the command's process group, ignores its signals, and waits on a pipe that only the node holds: when the node
- * dies, by whatever death, the pipe closes and the whole group is killed. It is there before the command begins.
+ * Runs in the command's process group, ignores its signals, and waits on a pipe whose other end only the node holds: when the node
+ * dies, by whatever death, the pipe closes and the whole group is killed. It is there before the command begins. In its other
+ * direction the same pipe carries what the command tells.
  */
 const GUARDED_SHELL = [
   "(trap '' TERM INT HUP QUIT; read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 &",
-  'exec 3<&- || exit 126',
-  'exec sh -c "$1"',
+  'exec "$@"',
 ].join('\n');
 
 /**
@@ -44,6 +47,9 @@ export class ShellProcess {
   readonly #child: ChildProcess | undefined;
   readonly #output: OutputTail;
   #isOver = false;
+  #wasKilled = false;
+  /** Set while the command has ended and its descendants use their grace. */
+  #endGrace: (() => void) | undefined;
   #killTimer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -70,18 +76,22 @@ export class ShellProcess {
 
   /** Asks the group to end, and ends it where it does not. `ended` is still called. */
   terminate(): void {
+    if (this.#isOver || this.#killTimer !== undefined) return;
     this.#signal('SIGTERM');
-    this.#killTimer ??= setTimeout(() => this.kill(), this.command.killGraceMs);
+    this.#killTimer = setTimeout(() => this.kill(), this.command.killGraceMs);
   }
 
   /** Ends the group at once. `ended` is still called. */
   kill(): void {
+    this.#wasKilled = true;
     this.#signal('SIGKILL');
+    this.#endGrace?.();
   }
 
   #spawn(): ChildProcess {
     const { command, directory, environment } = this.command;
-    const child = spawn('/bin/sh', ['-c', GUARDED_SHELL, 'orrery-shell', command], {
+    const words = typeof command === 'string' ? ['sh', '-c', command] : command;
+    const child = spawn('/bin/sh', ['-c', GUARDED_SHELL, 'orrery-shell', ...words], {
       cwd: directory,
       env: { ...environment },
       detached: true,
@@ -93,12 +103,32 @@ export class ShellProcess {
       stream?.on('data', (chunk: Buffer) => this.#output.push(chunk));
     }
     for (const stream of pipesOf(child)) stream.on('error', () => undefined);
+    const telling = pipesOf(child)[2] as Duplex | undefined;
+    if (telling !== undefined) this.#listen(telling);
     return child;
   }
 
+  #listen(telling: Duplex): void {
+    // Were our direction closed along with the command's, the guard would take the node for dead.
+    telling.allowHalfOpen = true;
+    telling.setEncoding('utf8').on('data', (text: string) => this.command.told?.(text));
+  }
+
   #exited(child: ChildProcess, code: number | null, signal: string | null): void {
+    // A shell dies of SIGTERM at once. What it has started keeps the grace, for as long as it holds the output open.
+    const isInGrace = this.#killTimer !== undefined && !this.#wasKilled;
+    const outputs = pipesOf(child).slice(0, 2);
+    const isQuiet = (): boolean => outputs.every(({ closed }) => closed);
+    if (!isInGrace || isQuiet()) return this.#endGroup(child, code, signal);
+    this.#endGrace = () => this.#endGroup(child, code, signal);
+    for (const output of outputs) output.once('close', () => isQuiet() && this.#endGrace?.());
+  }
+
+  #endGroup(child: ChildProcess, code: number | null, signal: string | null): void {
+    this.#endGrace = undefined;
     // What the command left running ends with it, and so does the guard in its group.
     this.#signal('SIGKILL');
+    (pipesOf(child)[2] as Duplex | undefined)?.end();
     const linger = setTimeout(() => this.#over(code, signal, undefined), PIPE_LINGER_MS);
     child.once('close', () => {
       clearTimeout(linger);

@@ -1,12 +1,12 @@
 import type { AttemptResult } from '../../../scheduler/worker/work-input.js';
 import { beginSpan, isTracing, outsideSpans } from '../../tracing/spans.js';
-import type { Executor } from './executor.js';
+import type { Executor } from './running-work.js';
 
 /** Makes each attempt a span, where the process traces. What the work wrote stays out of it: that may hold secrets. */
 export function traced(executor: Executor, node: string): Executor {
   return {
-    run(input, done) {
-      if (!isTracing()) return executor.run(input, done);
+    run(input, done, beat) {
+      if (!isTracing()) return executor.run(input, done, beat);
       const span = beginSpan('process', input.taskId, input.trace, {
         'messaging.message.id': input.executionId,
         'orrery.node': node,
@@ -18,15 +18,19 @@ export function traced(executor: Executor, node: string): Executor {
         else span.end('the attempt has failed', { 'error.type': result.classes?.[0] ?? '_OTHER' });
         outsideSpans(() => done(result));
       };
-      const work = span.within(() => executor.run({ ...input, ...span.headers }, ended));
-      const ending = (how: 'cancel' | 'kill' | 'expire', reason: string) => (): void => {
+      const work = span.within(() => executor.run({ ...input, ...span.headers }, ended, beat));
+      const ending = (how: 'cancel' | 'kill', reason: string) => (): void => {
         span.end(reason);
         work[how]();
       };
       return {
+        ...work,
         cancel: ending('cancel', 'the attempt was given up'),
         kill: ending('kill', 'the node has stopped'),
-        expire: ending('expire', 'the attempt took too long'),
+        expire(reason) {
+          span.end('the attempt took too long');
+          work.expire(reason);
+        },
       };
     },
   };

@@ -1,0 +1,19 @@
+import { etcdCoordinator } from '../../protocols/etcd/index.js';
+import type { Scenario } from '../../sim/index.js';
+import { schedulerProperties } from '../scheduler/index.js';
+import { withLongWorkProperties } from '../scheduler/long-work.js';
+import { drawLongTasks, PROGRESS_TELLER, simulateLongWork } from '../scheduler/users/long-tasks.js';
+import { schedulerEtcdScenario } from './scheduler.js';
+
+/** Work that tells its progress and is handed over, on the coordinator that may apply a request twice. */
+export const schedulerLongWorkScenario: Scenario = Object.freeze<Scenario>({
+  ...schedulerEtcdScenario,
+  name: 'scheduler-long-work',
+  programs: {
+    ...schedulerEtcdScenario.programs,
+    member: (node, params) => [...schedulerEtcdScenario.programs['member']!(node, params), PROGRESS_TELLER],
+  },
+  setup: (random) => schedulerEtcdScenario.setup(random, { tasks: drawLongTasks(random), copies: 5 }),
+  simulateWork: simulateLongWork,
+  properties: withLongWorkProperties({ ...schedulerProperties(etcdCoordinator.guarantees), sometimes: {} }),
+});

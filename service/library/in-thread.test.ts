@@ -1,0 +1,56 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Worker } from 'node:worker_threads';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { inThread, Scheduler, type Handler } from './index.js';
+
+const WAIT = { timeout: 60_000 };
+const folder = mkdtempSync(join(tmpdir(), 'orrery-threads-'));
+const module = join(folder, 'work.mjs');
+writeFileSync(
+  module,
+  `import { threadId } from 'node:worker_threads';
+   export function spins(_input, { progress }) { progress(threadId); for (const end = Date.now() + 120000; Date.now() < end; ); }
+   export function adds(input, { first }, { progress, attempt }) { progress('adding'); return input + first + attempt; }`,
+);
+const scheduler = new Scheduler({ folder, log: () => undefined });
+const spins = scheduler.handle('spins', inThread<Handler<null, void>>(module, 'spins'), {
+  timeoutMs: 600_000,
+  heartbeatMs: 600_000,
+  leaseMs: 60_000,
+});
+const absent = scheduler.handle('absent', inThread(module, 'absent'), { retry: { maxAttempts: 1 } });
+const sum = scheduler
+  .workflow<number>('sum')
+  .step('first', [], () => 20)
+  .step('second', ['first'], inThread(module, 'adds'));
+beforeAll(() => scheduler.start());
+afterAll(async () => {
+  await scheduler.close();
+  rmSync(folder, { recursive: true });
+});
+
+it('a busy loop shows its progress, and cancel ends its thread', async () => {
+  const ended = new Set<unknown>();
+  process.on('worker', (thread: Worker) => {
+    const { threadId } = thread;
+    thread.once('exit', () => ended.add(threadId));
+  });
+  const run = await spins.submit(null);
+  await expect.poll(() => run.progress(), WAIT).toMatchObject({ attempt: 1 });
+  const threadId = (await run.progress())?.value;
+  await run.cancel();
+  await expect.poll(() => ended.has(threadId), WAIT).toBe(true);
+});
+
+it('a step in a thread has the arguments of any step', async () => {
+  const run = await sum.submit(300);
+  expect(await run.result()).toEqual({ first: 20, second: 321 });
+  expect([await run.progress('first'), await run.progress('second')]).toMatchObject([undefined, { value: 'adding' }]);
+});
+
+it('what is wrong is named', async () => {
+  await expect((await absent.submit(null)).result()).rejects.toThrow('exports no function "absent"');
+  expect(() => inThread(module, 'adds', { heapMegabytes: 1 })).toThrow('allowed is 16 to');
+});

@@ -1,0 +1,157 @@
+import { readFileSync } from 'node:fs';
+import type { ChannelCredentials, Client, ServiceError } from '@grpc/grpc-js';
+import type { Type } from 'protobufjs';
+import { NodeSetupError } from '../../../../runtime/node/index.js';
+import { GRPC_STATUSES, type GrpcCall } from '../../../../scheduler/definitions/grpc-call.js';
+import type { AttemptResult, WorkInput } from '../../../../scheduler/worker/work-input.js';
+import { DOUBT } from '../../../../scheduler/workflows/doubt.js';
+import { loadLibraries, type Libraries } from '../../../grpc/libraries.js';
+import { thrownText } from '../../../node/user-code.js';
+import type { GrpcConfig } from '../executors-config.js';
+import { failureText } from '../failure-text.js';
+import { failure, resultOfAnswer } from '../function-result.js';
+import { waitOf } from '../retry-advice.js';
+import { attemptHeaders, refusedWork, type Executor, type RunningWork } from '../running-work.js';
+import { loadMethods, type UnaryMethod } from './methods.js';
+import { findMessageFault, hasFields } from './request-fault.js';
+
+/** Each attempt is one call, over a connection of its own, to the very target that was allowed. */
+const CHANNEL_OPTIONS = Object.freeze({
+  'grpc.enable_retries': 0,
+  'grpc.enable_http_proxy': 0,
+  'grpc.enable_channelz': 0,
+  'grpc.service_config_disable_resolution': 1,
+  'grpc.use_local_subchannel_pool': 1,
+  'grpc.max_receive_message_length': 4 * 1024 * 1024,
+  'grpc.primary_user_agent': 'orrery',
+});
+
+/** A proxy or the library may say these after the server has acted; RESOURCE_EXHAUSTED of a response that is too long. */
+const IN_DOUBT: ReadonlySet<string> = new Set([
+  'CANCELLED',
+  'UNKNOWN',
+  'DEADLINE_EXCEEDED',
+  'RESOURCE_EXHAUSTED',
+  'INTERNAL',
+  'UNAVAILABLE',
+  'DATA_LOSS',
+]);
+const NOT_CONNECTED = /^(No connection established|Name resolution failed)/;
+
+/** Makes the unary call of a task, with its time-out as the deadline, and `attemptHeaders` as metadata. */
+export class GrpcExecutor implements Executor {
+  readonly #grpc: Libraries['grpc'];
+  readonly #methods: ReadonlyMap<string, UnaryMethod>;
+  readonly #tls: ChannelCredentials;
+
+  /** Throws NodeSetupError where the libraries are absent, or a file cannot be used. */
+  constructor(private readonly config: GrpcConfig) {
+    const libraries = loadLibraries('executors.grpc');
+    const { ca, key, cert } = config.tls;
+    const read = (file: string | undefined): Buffer | null => (file === undefined ? null : readFileSync(file));
+    this.#grpc = libraries.grpc;
+    this.#methods = loadedFor('protos', () => loadMethods(libraries, config.protos));
+    this.#tls = loadedFor('tls', () => libraries.grpc.credentials.createSsl(read(ca), read(key), read(cert)));
+  }
+
+  run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
+    const { executor: call } = input;
+    if (call.kind !== 'grpc') throw new TypeError(`a call was expected, not ${call.kind}`);
+    if (!this.config.allow.some((allowed) => allowed === '*' || allowed.toLowerCase() === call.target.toLowerCase())) {
+      return refusedWork(
+        `calls to ${call.target} are not allowed at this node; see executors.grpc.allow in its configuration`,
+        done,
+      );
+    }
+    const method = this.#methods.get(call.method);
+    if (method === undefined) {
+      return refusedWork(
+        `this node knows no unary method ${call.method}; see executors.grpc.protos in its configuration`,
+        done,
+      );
+    }
+    const request = call.request ?? input.element ?? fieldsOfSteps(method.request, input);
+    const fault = findMessageFault(method.request, request, 'request');
+    if (fault !== undefined) return refusedWork(failureText(fault, ''), done);
+    const bytes = method.request.encode(method.request.fromObject(request as object)).finish();
+    return this.#send(call, Buffer.from(bytes), method.response, input, done);
+  }
+
+  #send(
+    call: GrpcCall,
+    request: Buffer,
+    response: Type,
+    input: WorkInput,
+    done: (result: AttemptResult) => void,
+  ): RunningWork {
+    const grpc = this.#grpc;
+    const metadata = new grpc.Metadata();
+    for (const [key, value] of Object.entries({ ...input.trace, ...call.metadata, ...attemptHeaders(input) }))
+      metadata.set(key, value);
+    const [scheme, address] = call.target.split('://');
+    const credentials = scheme === 'grpc' ? grpc.credentials.createInsecure() : this.#tls;
+    // Without "dns:" a host of the name "unix" would be taken for the way to a socket.
+    const client = new grpc.Client(`dns:${address}`, credentials, CHANNEL_OPTIONS);
+    const asItIs = (bytes: Buffer): Buffer => bytes;
+    const options = { deadline: Date.now() + input.timeoutMs };
+    let isGivenUp = false;
+    const sent = client.makeUnaryRequest(
+      `/${call.method}`,
+      asItIs,
+      asItIs,
+      request,
+      metadata,
+      options,
+      (error, bytes) => {
+        const result = error === null ? resultOfResponse(response, bytes) : this.#resultOfStatus(call, error, client);
+        client.close();
+        if (!isGivenUp) done(result);
+      },
+    );
+    const cancel = (): void => {
+      isGivenUp = true;
+      sent.cancel();
+    };
+    const expire = (reason: string): void => {
+      cancel();
+      done({ ...failure(`${DOUBT.noAnswer}${reason}`), classes: ['DEADLINE_EXCEEDED'] });
+    };
+    return { cancel, kill: cancel, expire };
+  }
+
+  #resultOfStatus({ done }: GrpcCall, { code, details, metadata }: ServiceError, client: Client): AttemptResult {
+    const status = GRPC_STATUSES[code] ?? 'UNKNOWN';
+    const advice = { classes: [status], ...waitOf(Number(metadata.get('grpc-retry-pushback-ms')[0])) };
+    // The words alone prove nothing: a server may pass on those of a call of its own.
+    const isDown = client.getChannel().getConnectivityState(false) === this.#grpc.connectivityState.TRANSIENT_FAILURE;
+    if (isDown && NOT_CONNECTED.test(details))
+      return { ...failure(`nobody was asked: ${details}`), mayHaveHappened: false, ...advice };
+    if (done.includes(status)) return { ok: true, value: null };
+    return { ...failure(`${IN_DOUBT.has(status) ? DOUBT.noAnswer : 'answered '}${status}: ${details}`), ...advice };
+  }
+}
+
+function loadedFor<T>(field: string, load: () => T): T {
+  try {
+    return load();
+  } catch (error) {
+    throw new NodeSetupError(`executors.grpc.${field}: ${thrownText(error)}; correct the file or its path`);
+  }
+}
+
+/** Of what the steps before have answered, the fields that the request has too. So an undo learns what to undo. */
+function fieldsOfSteps(request: Type, { stepsBefore = {} }: WorkInput): object {
+  const fields = Object.values(stepsBefore).flatMap(({ result }) => (hasFields(result) ? Object.entries(result) : []));
+  return Object.fromEntries(fields.filter(([name]) => Object.hasOwn(request.fields, name)));
+}
+
+/** The server has said OK, so a response that cannot be read is no reason to call again. */
+function resultOfResponse(type: Type, bytes: Uint8Array = new Uint8Array()): AttemptResult {
+  try {
+    const form = { longs: String, enums: String, bytes: String, defaults: true, json: true };
+    const result = resultOfAnswer(JSON.parse(JSON.stringify(type.toObject(type.decode(bytes), form))));
+    return result.ok ? result : { ok: true, value: { notKept: 'the response is no plain data' } };
+  } catch (error) {
+    return { ok: true, value: { notKept: `the response is no ${type.name}: ${thrownText(error)}` } };
+  }
+}

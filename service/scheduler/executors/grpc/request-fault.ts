@@ -1,0 +1,83 @@
+import type { Field, MapField, Type } from 'protobufjs';
+
+/*
+ * The library encodes whatever it is given: it drops a misspelt field, and makes 0 of "many". A call that says something
+ * else than its task must not be made, so requests are checked here first.
+ */
+
+export function hasFields(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
+}
+
+/** Why a value is no message of a type, as `path: reason`, or undefined. A field that is null counts as left out. */
+export function findMessageFault(type: Type, value: unknown, path: string): string | undefined {
+  if (!hasFields(value)) return `${path}: expected the fields of ${type.name}`;
+  const isGiven = (name: string): boolean => Object.hasOwn(value, name) && value[name] !== null;
+  const crowded = type.oneofsArray.find(({ oneof }) => oneof.filter(isGiven).length > 1);
+  if (crowded !== undefined) return `${path}: give only one of ${crowded.oneof.join(', ')}`;
+  const missing = type.fieldsArray.find(({ required, name }) => required && !isGiven(name));
+  if (missing !== undefined) return `${path}.${missing.name}: is missing`;
+  return firstFault(value, (name, given) => {
+    const field = type.fieldsArray.find((one) => one.name === name);
+    if (field === undefined)
+      return `${path}.${name}: no such field; ${type.name} has ${Object.keys(type.fields).join(', ') || 'none'}`;
+    return given === null ? undefined : findFieldFault(field, given, `${path}.${name}`);
+  });
+}
+
+function findFieldFault(field: Field, value: unknown, path: string): string | undefined {
+  if (field.repeated) {
+    if (!Array.isArray(value)) return `${path}: expected a list`;
+    return firstFault(value, (index, item) => findValueFault(field, item, `${path}[${index}]`));
+  }
+  if (!field.map) return findValueFault(field, value, path);
+  if (!hasFields(value)) return `${path}: expected keys and their values`;
+  const { keyType } = field as unknown as MapField;
+  return firstFault(value, (key, item) =>
+    isScalar(keyType, key) ? findValueFault(field, item, `${path}.${key}`) : `${path}.${key}: the key is no ${keyType}`,
+  );
+}
+
+function findValueFault({ type, resolvedType }: Field, value: unknown, path: string): string | undefined {
+  if (resolvedType === null) {
+    return isScalar(type, value) ? undefined : `${path}: expected ${type === 'bytes' ? 'bytes in base64' : type}`;
+  }
+  if (!('values' in resolvedType)) return findMessageFault(resolvedType, value, path);
+  const isKnown = Object.entries(resolvedType.values).some(([name, number]) => value === name || value === number);
+  return isKnown ? undefined : `${path}: expected one of ${Object.keys(resolvedType.values).join(', ')}`;
+}
+
+function isScalar(type: string, value: unknown): boolean {
+  switch (type) {
+    case 'string':
+      return typeof value === 'string';
+    case 'bool':
+      return typeof value === 'boolean';
+    case 'bytes':
+      return (
+        value instanceof Uint8Array ||
+        (typeof value === 'string' && Buffer.from(value, 'base64').toString('base64') === value)
+      );
+    case 'float':
+    case 'double':
+      return typeof value === 'number';
+    default:
+      return isInteger(type, value);
+  }
+}
+
+/** As a text it may have all of its 64 bits. */
+function isInteger(type: string, value: unknown): boolean {
+  if (!(typeof value === 'string' ? /^-?\d{1,20}$/.test(value) : Number.isSafeInteger(value))) return false;
+  const integer = BigInt(value as string | number);
+  const bits = type.endsWith('64') ? 64 : 32;
+  return integer === (/^(uint|fixed)/.test(type) ? BigInt.asUintN(bits, integer) : BigInt.asIntN(bits, integer));
+}
+
+function firstFault(values: object, find: (key: string, value: unknown) => string | undefined): string | undefined {
+  for (const [key, value] of Object.entries(values)) {
+    const fault = find(key, value);
+    if (fault !== undefined) return fault;
+  }
+  return undefined;
+}

@@ -1,0 +1,78 @@
+import fc from 'fast-check';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { Plain } from '../../../runtime/data.js';
+import { execution } from '../../../scheduler/lonely-node.fixture.js';
+import { workInput } from '../../../scheduler/worker/work-input.js';
+import { FunctionExecutor, type FunctionContext, type TaskFunction } from './function-executor.js';
+import { lineOf, ProgressLines } from './progress-lines.js';
+import { WatchedAttempt } from './watched-attempt.js';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+function beginEndlessWork(isUpgraded: boolean) {
+  let context!: FunctionContext;
+  const endless: TaskFunction = (_input, given) => new Promise(() => (context = given));
+  const input = { ...workInput(execution('a=1', 'RUNNING', 1), 7), timeoutMs: 60_000, heartbeatMs: 5_000 };
+  const told: Plain[] = [];
+  const done = vi.fn();
+  const cluster = { isUpgraded: () => isUpgraded, tellProgress: (_work: unknown, value: Plain) => told.push(value) };
+  const attempt = new WatchedAttempt(
+    new FunctionExecutor(new Map([['noop', endless]]), '', () => 0),
+    input,
+    cluster,
+    done,
+  );
+  return { attempt, context, told, done };
+}
+
+it('progress is told at once, then once a second, and the last is not lost', () => {
+  const { context, told } = beginEndlessWork(true);
+  for (let n = 1; n <= 250; n++) {
+    context.progress(n);
+    vi.advanceTimersByTime(10);
+  }
+  vi.advanceTimersByTime(3_000);
+  expect(told).toEqual([1, 100, 200, 250]);
+  expect(() => context.progress('x'.repeat(5_000))).toThrow(RangeError);
+  expect(() => context.progress(NaN)).toThrow(TypeError);
+});
+
+it('heartbeats keep an attempt alive and store nothing; silence ends it', () => {
+  const { context, told, done } = beginEndlessWork(true);
+  for (let n = 0; n < 5; n++) {
+    vi.advanceTimersByTime(4_000);
+    context.heartbeat();
+  }
+  expect(done).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(5_010);
+  expect(done.mock.calls).toMatchObject([[{ outcome: 'timed-out', error: 'sent no heartbeat for 5000 ms' }]]);
+  context.progress('late');
+  expect([context.signal.aborted, told, vi.getTimerCount()]).toEqual([true, [], 0]);
+});
+
+it('a cluster with older nodes hears of neither progress nor a hand-over', async () => {
+  const { attempt, context, told, done } = beginEndlessWork(false);
+  context.progress(1);
+  await Promise.all([attempt.handOver(), vi.advanceTimersByTimeAsync(2_000)]);
+  expect(told).toEqual([]);
+  expect(done.mock.calls).toMatchObject([[{ outcome: 'lost' }]]);
+  expect(done.mock.calls[0]![0]).not.toHaveProperty('progress');
+});
+
+it('the last line comes back as it was written, however the pipe cuts it', () => {
+  const line = fc.oneof(
+    fc.stringMatching(/^[\w. "-]+$/),
+    fc.bigInt().map(String),
+    fc.array(fc.integer()).map((list) => JSON.stringify({ list })),
+  );
+  fc.assert(
+    fc.property(fc.array(line, { minLength: 1 }), fc.integer({ min: 1, max: 40 }), (written, size) => {
+      let last: Plain = null;
+      const lines = new ProgressLines((value) => (last = value ?? last), expect.unreachable);
+      const text = `${written.join('\n')}\n\nunfinished`;
+      for (let at = 0; at < text.length; at += size) lines.push(text.slice(at, at + size));
+      expect(lineOf(last)).toBe(written.at(-1));
+    }),
+  );
+});

@@ -1,0 +1,125 @@
+import { Worker } from 'node:worker_threads';
+import type { Plain } from '../../../../runtime/data.js';
+import type { AttemptResult } from '../../../../scheduler/worker/work-input.js';
+import { leaveUserCode, thrownText } from '../../../node/user-code.js';
+import { FUNCTION_GRACE_MS } from '../function-executor.js';
+import { FailedElsewhere, resultOfCrash } from '../function-result.js';
+import type { ProgressContext } from '../progress.js';
+import { adviceOfError } from '../retry-advice.js';
+import type { FromThread, ToThread } from './messages.js';
+
+/** What a call in a thread needs of the context of its attempt. */
+export type CallContext = ProgressContext & { readonly signal: AbortSignal };
+
+const IDLE_MS = 30_000;
+/** A thread cannot load TypeScript, so a source tree uses its build. */
+const PROGRAM = import.meta.url.endsWith('.ts')
+  ? '../../../../dist/service/scheduler/executors/threads/worker.js'
+  : './worker.js';
+
+/**
+ * Threads for the functions of one module. Each call has a thread to itself, so that ending it harms no other. There is
+ * no queue: the slots of the node bound the calls, and what waits is better off in the store, where any node can have it.
+ */
+export class ThreadPool {
+  /** The last is used first, so that those which are not needed come to their end. */
+  readonly #idle: Thread[] = [];
+
+  constructor(
+    private readonly moduleUrl: string,
+    private readonly heapMegabytes: number,
+  ) {}
+
+  /** Rejects where the module cannot be loaded. */
+  async names(): Promise<readonly string[]> {
+    return (await this.#ask({ type: 'list' })) as readonly string[];
+  }
+
+  /** Calls the export `name` with `args` and a context like the given one. */
+  async call(name: string, args: readonly unknown[], context: CallContext): Promise<Plain> {
+    context.signal.throwIfAborted();
+    const data = Object.entries(context).filter(([key, value]) => key !== 'signal' && typeof value !== 'function');
+    return this.#ask({ type: 'call', name, args, context: Object.fromEntries(data) }, context);
+  }
+
+  /** Ends the threads that wait for a call. The others end with their attempts. */
+  close(): void {
+    for (const thread of this.#idle.splice(0)) thread.end();
+  }
+
+  async #ask(question: ToThread, context?: CallContext): Promise<Plain> {
+    let thread = this.#idle.pop();
+    while (thread?.isUsable === false) thread = this.#idle.pop();
+    // The thread outlives the attempt for which it is made.
+    thread ??= leaveUserCode(() => new Thread(this.moduleUrl, this.heapMegabytes));
+    const result = await thread.ask(question, context);
+    if (thread.isUsable) this.#idle.push(thread);
+    if (result.ok) return result.value;
+    throw new FailedElsewhere(result);
+  }
+}
+
+class Thread {
+  isUsable = true;
+  readonly #worker: Worker;
+  /** Ends it: after a time without calls, or after the grace of one that was aborted. */
+  #endTimer: NodeJS.Timeout | undefined;
+  #call: { readonly context: CallContext | undefined; resolve(result: AttemptResult): void } | undefined;
+
+  constructor(moduleUrl: string, heapMegabytes: number) {
+    const resourceLimits = { maxOldGenerationSizeMb: heapMegabytes };
+    this.#worker = new Worker(new URL(PROGRAM, import.meta.url), { workerData: moduleUrl, resourceLimits })
+      .on('message', (message: FromThread | null) => this.#take(message))
+      .on('error', (error) => this.#died({ ...resultOfCrash(thrownText(error)), ...adviceOfError(error) }))
+      .on('exit', (code) => this.#died(resultOfCrash(`exit code ${code}`)))
+      .on('messageerror', () => this.end());
+    this.#rest();
+  }
+
+  async ask(question: ToThread, context: CallContext | undefined): Promise<AttemptResult> {
+    this.#worker.postMessage(question);
+    clearTimeout(this.#endTimer);
+    this.#worker.ref();
+    const abort = (): void => this.#abort(thrownText(context?.signal.reason));
+    context?.signal.addEventListener('abort', abort);
+    const result = await new Promise<AttemptResult>((resolve) => (this.#call = { context, resolve }));
+    context?.signal.removeEventListener('abort', abort);
+    this.#call = undefined;
+    if (this.isUsable) this.#rest();
+    else this.end();
+    return result;
+  }
+
+  end(): void {
+    this.isUsable = false;
+    clearTimeout(this.#endTimer);
+    void this.#worker.terminate();
+  }
+
+  #rest(): void {
+    this.#worker.unref();
+    this.#endTimer = setTimeout(() => this.end(), IDLE_MS).unref();
+  }
+
+  #abort(reason: string): void {
+    this.isUsable = false;
+    this.#worker.postMessage({ type: 'abort', reason } satisfies ToThread);
+    this.#endTimer = setTimeout(() => this.end(), FUNCTION_GRACE_MS);
+  }
+
+  /** The module can post to the same port, so what is not ours is passed over. */
+  #take(message: FromThread | null): void {
+    if (message?.type === 'ended') {
+      if (message.isSpoilt) this.isUsable = false;
+      this.#call?.resolve(message.result);
+    } else if (message?.type === 'beat') {
+      if (message.progress === undefined) this.#call?.context?.heartbeat();
+      else this.#call?.context?.progress(message.progress);
+    }
+  }
+
+  #died(result: AttemptResult): void {
+    this.isUsable = false;
+    this.#call?.resolve(result);
+  }
+}

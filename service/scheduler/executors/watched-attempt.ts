@@ -1,0 +1,108 @@
+import type { Plain } from '../../../runtime/data.js';
+import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
+import { leaveUserCode } from '../../node/user-code.js';
+import { overdueReason } from './failure-text.js';
+import type { Executor, RunningWork } from './running-work.js';
+
+/** What attempts need of their cluster. */
+export interface ClusterLink {
+  /** Whether all nodes can read records with progress and hand-overs. */
+  isUpgraded(): boolean;
+  tellProgress(work: WorkInput, value: Plain): void;
+}
+
+const PROGRESS_EVERY_MS = 1_000;
+
+/** An attempt under way, with what is the same for every kind of work: its time-outs, its progress, its hand-over. */
+export class WatchedAttempt {
+  readonly #work: RunningWork;
+  readonly #timeout: NodeJS.Timeout;
+  readonly #silence: NodeJS.Timeout | undefined;
+  #throttle: NodeJS.Timeout | undefined;
+  #progress: Plain | undefined;
+  #isProgressNew = false;
+  #beats = 0;
+  #phase: 'running' | 'expired' | 'leaving' | 'over' = 'running';
+
+  /** Begins the work, and throws what its executor throws. `done` is called once, unless it is released before. */
+  constructor(
+    executor: Executor,
+    private readonly input: WorkInput,
+    private readonly cluster: ClusterLink,
+    private readonly done: (result: AttemptResult) => void,
+  ) {
+    this.#work = executor.run(
+      input,
+      (result) => this.#workEnded(result),
+      (progress) => this.#beat(progress),
+    );
+    this.#timeout = setTimeout(() => this.#work.expire(overdueReason(input)), input.timeoutMs);
+    if (input.heartbeatMs !== undefined) this.#silence = setTimeout(() => this.#suspect(), input.heartbeatMs);
+  }
+
+  /** Stops watching, and leaves the work to the caller. */
+  release(): RunningWork {
+    this.#phase = 'over';
+    clearTimeout(this.#timeout);
+    clearTimeout(this.#silence);
+    clearTimeout(this.#throttle);
+    return this.#work;
+  }
+
+  /** Ends the work within its grace, and only then says that another worker may have it. */
+  async handOver(): Promise<void> {
+    if (this.#phase !== 'running') return;
+    this.#phase = 'leaving';
+    this.#work.cancel();
+    await this.#work.stopped?.();
+    this.#end(handedOver(this.cluster));
+  }
+
+  #workEnded(result: AttemptResult): void {
+    // Work that was asked to stop may well end without an error, and yet not be done.
+    if (this.#phase === 'leaving') return;
+    this.#end(this.#phase === 'expired' ? { ...result, outcome: 'timed-out' } : result);
+  }
+
+  #end(result: AttemptResult): void {
+    if (this.#phase === 'over') return;
+    this.release();
+    const progress = this.#progress;
+    this.done(progress === undefined || !this.cluster.isUpgraded() ? result : { ...result, progress });
+  }
+
+  #beat(progress: Plain | undefined): void {
+    if (this.#phase === 'over') return;
+    this.#beats++;
+    this.#silence?.refresh();
+    if (progress === undefined) return;
+    this.#progress = progress;
+    this.#isProgressNew = true;
+    this.#throttle ??= leaveUserCode(() => setTimeout(() => this.#tellProgress(), 0));
+  }
+
+  #tellProgress(): void {
+    this.#throttle = undefined;
+    if (!this.#isProgressNew) return;
+    this.#throttle = setTimeout(() => this.#tellProgress(), PROGRESS_EVERY_MS);
+    if (!this.cluster.isUpgraded()) return;
+    this.#isProgressNew = false;
+    this.cluster.tellProgress(this.input, this.#progress ?? null);
+  }
+
+  /** Where it was the node that stood still, heartbeats wait in a pipe: they are read first. */
+  #suspect(): void {
+    const beats = this.#beats;
+    setImmediate(() => {
+      if (this.#beats !== beats || this.#phase !== 'running') return;
+      this.#phase = 'expired';
+      this.#work.expire(`sent no heartbeat for ${this.input.heartbeatMs} ms`);
+    });
+  }
+}
+
+/** How an attempt ends whose node stops. */
+export function handedOver(cluster: ClusterLink): AttemptResult {
+  const outcome = cluster.isUpgraded() ? 'handed-over' : 'lost';
+  return { ok: false, error: 'its worker was stopped', mayHaveHappened: true, outcome, classes: ['handed-over'] };
+}

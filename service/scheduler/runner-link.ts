@@ -1,0 +1,47 @@
+import type { Plain } from '../../runtime/data.js';
+import type { RunningNode } from '../../runtime/node/index.js';
+import type { ObservedRecord } from '../../runtime/observation.js';
+import { schedulerObservation, type WorkInput } from '../../scheduler/index.js';
+import { RUNNER_ACTOR } from '../../scheduler/runner/state.js';
+import { EXECUTORS_VERSION } from '../../scheduler/upgrade/versions.js';
+import { drainRunner, takeNoMoreWork } from './draining.js';
+import type { WorkRouter } from './executors/executor.js';
+import type { ClusterLink } from './executors/watched-attempt.js';
+
+/** A node that stops waits no longer for a store that does not take its reports; those attempts are then lost. */
+const REPORT_MS = 2_000;
+
+/** The way from work that runs to the actors of its node, for all but its result. */
+export class RunnerLink implements ClusterLink {
+  #node: RunningNode | undefined;
+  #client: ReturnType<RunningNode['connect']> | undefined;
+  #isUpgraded = false;
+
+  constructor(private readonly hasRunner: boolean) {}
+
+  started(node: RunningNode): void {
+    this.#node = node;
+  }
+
+  observed(record: ObservedRecord): void {
+    this.#isUpgraded ||= (schedulerObservation(record, 'version-reached')?.version ?? 0) >= EXECUTORS_VERSION;
+  }
+
+  isUpgraded(): boolean {
+    return this.#isUpgraded;
+  }
+
+  tellProgress({ executionId, fencingToken: token }: WorkInput, value: Plain): void {
+    if (!this.hasRunner) return;
+    this.#client ??= this.#node?.connect(() => undefined);
+    this.#client?.ask(RUNNER_ACTOR, { type: 'progress', executionId, token, value });
+  }
+
+  /** Ends what still runs, and waits until the store knows that others may have it. */
+  async handOver(router: WorkRouter | undefined): Promise<void> {
+    if (this.#node === undefined || router === undefined || router.runningCount === 0) return;
+    await takeNoMoreWork(this.#node);
+    await router.handOver();
+    await drainRunner(this.#node, REPORT_MS);
+  }
+}
