@@ -23,6 +23,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-gossip': { module: 'scheduler', export: 'schedulerGossipScenario' },
   'scheduler-nesting': { module: 'scheduler-nesting', export: 'schedulerNestingScenario' },
   'scheduler-routing': { module: 'scheduler-routing', export: 'schedulerRoutingScenario' },
+  'scheduler-long-work': { module: 'scheduler-long-work', export: 'schedulerLongWorkScenario' },
   'scheduler-failures': { module: 'scheduler', export: 'schedulerFailuresScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };

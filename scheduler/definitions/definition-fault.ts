@@ -9,6 +9,9 @@ import { findLimitFault } from './start-limit.js';
 import { findOverlapFault, findRangeFault, findSizeFault, findStepFaults } from './step-faults.js';
 import { enclosingOf, type Enclosing } from './sub-workflows.js';
 import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition, type WorkExecutor } from './task.js';
+import { findCallFault } from './grpc-call.js';
+import { findHeartbeatFault } from './heartbeat.js';
+import { findScriptFault } from './script.js';
 
 /**
  * The first fault of a definition that came as data (by message or from code), as `field: reason`, or undefined. Everything
@@ -68,6 +71,10 @@ function findExecutorFault(executor: WorkExecutor): string | undefined {
     const { field, header, message } = fault;
     return `executor.${field}${header === undefined ? '' : `.${header}`}: ${message}`;
   }
+  if (executor.kind === 'script' || executor.kind === 'grpc') {
+    const fault = executor.kind === 'script' ? findScriptFault(executor) : findCallFault(executor);
+    return fault && `executor.${fault.field}: ${fault.message}`;
+  }
   const [text, longest] =
     executor.kind === 'shell' ? [executor.command, LIMITS.commandLength] : [executor.name, LIMITS.functionNameLength];
   return text.length >= 1 && text.length <= longest ? undefined : `executor: needs 1 to ${longest} characters`;
@@ -88,6 +95,7 @@ export function findNumberFault(
     findRangeFault('retry.multiplier', retry.multiplier, 1, LIMITS.multiplier) ??
     findRangeFault('retry.jitterPercent', retry.jitterPercent, 0, 100) ??
     findClassFault(retry) ??
+    findHeartbeatFault(work) ??
     findRangeFault('timeoutMs', timeoutMs, 1, longestMs) ??
     findRangeFault('leaseMs', leaseMs, LIMITS.leaseMsMin, LIMITS.leaseMs) ??
     findRangeFault('simulate.minDurationMs', minDurationMs, 0, LIMITS.simulatedDurationMs) ??

@@ -1,4 +1,5 @@
 import type { Field, FieldReader } from './field-reader.js';
+import { heartbeatOf } from './heartbeat.js';
 import { LIMITS } from './limits.js';
 import {
   DEFAULT_LEASE_MS,
@@ -16,7 +17,7 @@ export const FAN_OUT_FIELDS = ['shards', 'broadcast'] as const;
 /** Enough for a node to be started again. */
 export const DEFAULT_BROADCAST_GRACE_MS = 30_000;
 
-type AnyWork = Pick<TaskDefinition, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>;
+type AnyWork = Pick<TaskDefinition, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs' | 'simulate'>;
 
 /** What a task or a step has in place of work of its own where it is a workflow. */
 export function workflowOf(steps: readonly Step[], timeoutMs: number): AnyWork {
@@ -35,7 +36,7 @@ export function workflowOf(steps: readonly Step[], timeoutMs: number): AnyWork {
  */
 export function fannedOut(work: AnyWork, fanOut: FanOut): AnyWork {
   const { executor, retry, timeoutMs, leaseMs, simulate } = work;
-  const own = { executor, retry, timeoutMs, leaseMs, simulate };
+  const own = { executor, retry, timeoutMs, leaseMs, simulate, ...heartbeatOf(work) };
   const id = fanOut.shards === undefined ? 'worker' : 'shard';
   const steps: readonly Step[] = [{ id, after: [], when: 'succeeded', ...own, ...fanOut }];
   const allAttemptsMs = Math.min(timeoutMs * retry.maxAttempts, LIMITS.workflowTimeoutMs);

@@ -4,6 +4,7 @@ import { isRouted } from '../routing/route-class.js';
 import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
+  EXECUTORS_VERSION,
   FAILURES_VERSION,
   NESTING_VERSION,
   QUEUES_VERSION,
@@ -54,6 +55,7 @@ export function neededVersion(task: TaskDefinition): number {
   if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
   if (needsNesting(task)) return NESTING_VERSION;
+  if (needsNewerExecutors(task)) return EXECUTORS_VERSION;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {
     const isNewer = executor.steps.some(({ undo, forEach }) => (undo ?? forEach) !== undefined);
@@ -69,4 +71,10 @@ export function neededVersion(task: TaskDefinition): number {
 function retriesOf({ retry, executor }: TaskDefinition): readonly Retry[] {
   if (executor.kind !== 'workflow') return [retry];
   return [retry, ...executor.steps.flatMap((step) => [step.retry, step.undo?.retry ?? retry])];
+}
+
+function needsNewerExecutors({ executor, heartbeatMs }: Pick<TaskDefinition, 'executor' | 'heartbeatMs'>): boolean {
+  if (executor.kind !== 'workflow')
+    return heartbeatMs !== undefined || executor.kind === 'script' || executor.kind === 'grpc';
+  return executor.steps.some((step) => needsNewerExecutors(step) || (step.undo && needsNewerExecutors(step.undo)));
 }

@@ -11,7 +11,7 @@ import { enclosingOf, stepsIn, type Enclosing } from './sub-workflows.js';
 import { DEFAULT_ELEMENTS_AT_ONCE, DEFAULT_WORKFLOW_TIMEOUT_MS, STEP_CONDITIONS, type Step } from './task.js';
 
 /** What steps have in common with tasks. */
-export const WORK_FIELDS = ['run', 'retry', 'timeout', 'lease', 'simulate'] as const;
+export const WORK_FIELDS = ['run', 'retry', 'timeout', 'heartbeat', 'lease', 'simulate'] as const;
 export const STEP_FIELDS = [
   'id',
   'after',

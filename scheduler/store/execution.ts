@@ -6,6 +6,7 @@ import { untilRetryMs, type RetryAdvice } from './retry.js';
 import type { StepRun } from '../workflows/steps.js';
 import { isAnyToUndo } from '../workflows/tree.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
+import { attemptsSpent, isHandOverFree } from './hand-over.js';
 
 /** The state machine of an execution: which state may follow which. RUNNING to PENDING is a retry. */
 const FOLLOWERS: Readonly<Record<ExecutionState, readonly ExecutionState[]>> = Object.freeze({
@@ -82,7 +83,8 @@ export function attemptFailed(
   random: Random,
   advice: RetryAdvice = {},
 ): Execution {
-  const delayMs = untilRetryMs(execution.task.retry, execution.attempt, advice, random);
+  const isFree = outcome === 'handed-over' && isHandOverFree(execution);
+  const delayMs = isFree ? 0 : untilRetryMs(execution.task.retry, attemptsSpent(execution), advice, random);
   if (delayMs === undefined) return ended(execution, 'FAILED', outcome, atMs, detail);
   if (atMs + delayMs >= (execution.deadlineMs ?? Infinity)) return ended(execution, 'FAILED', outcome, atMs, detail);
   return { ...ended(execution, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
@@ -156,7 +158,7 @@ function ended(
  * Beside a task that nearly fills its record there is no room for more than how the attempts ended: for one that a store
  * has refused.
  */
-export function withoutTexts(execution: Execution): Execution {
+export function withoutTexts({ progress: _progress, ...execution }: Execution): Execution {
   const history = execution.history.map((attempt) => ({ ...attempt, detail: reasonOf(attempt).slice(0, 50) }));
   const notKept = 'the result, since the task itself fills the record';
   return { ...execution, history, result: execution.result === null ? null : { notKept } };

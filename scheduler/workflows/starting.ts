@@ -1,4 +1,5 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
+import { heartbeatOf } from '../definitions/heartbeat.js';
 import { hasChildren, stepsIn } from '../definitions/sub-workflows.js';
 import type { Step } from '../definitions/task.js';
 import { newExecution } from '../store/execution.js';
@@ -49,7 +50,7 @@ export function executionOfStep(scope: Scope, definition: Step, nowMs: number): 
 /** What is done within a run: a step, or what undoes one. */
 export function executionOf(
   { run, id, told, route, element, shard }: Scope,
-  work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'leaseMs' | 'simulate'>,
+  work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs' | 'simulate'>,
   nowMs: number,
 ): Execution {
   const { executor, retry, timeoutMs, leaseMs, simulate } = work;
@@ -64,6 +65,7 @@ export function executionOf(
       executor,
       retry,
       timeoutMs,
+      ...heartbeatOf(work),
       leaseMs,
       dedupeKey: '',
       simulate,

@@ -11,7 +11,10 @@ export type { EachOptions, PlannedStep, StepHandler, StepOptions } from './workf
 export type { StepComparison, StepCondition } from './step-conditions.js';
 export type { BroadcastOptions, Shards } from './fan-out.js';
 export type { Shard } from '../../scheduler/workflows/steps.js';
-export type { Run } from './runs.js';
+export type { Run, RunProgress } from './runs.js';
+export { inThread, type ThreadOptions } from './in-thread.js';
+export type { ProgressContext } from '../scheduler/executors/progress.js';
+export type { ScalingSettings } from '../scaling/scaling-config.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
 export type { Quota, Route, StartLimit } from '../../scheduler/index.js';

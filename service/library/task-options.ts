@@ -22,6 +22,8 @@ export interface TaskOptions {
   readonly retry?: Partial<Retry>;
   /** An attempt that takes longer is ended, and counts as failed. Milliseconds, default 60,000. */
   readonly timeoutMs?: number;
+  /** The same of one that has called neither `progress` nor `heartbeat` for so long. At least 100; default: none. */
+  readonly heartbeatMs?: number;
   /**
    * A process that has been silent for so long has lost the task, which another one then tries. Milliseconds, default
    * 3,000.
@@ -101,6 +103,7 @@ const SUBMIT_OPTIONS = {
 const TASK_OPTIONS = {
   retry: true,
   timeoutMs: true,
+  heartbeatMs: true,
   leaseMs: true,
   priority: true,
   limit: true,
@@ -143,6 +146,7 @@ export function definitionOf(
   {
     retry = {},
     timeoutMs = DEFAULT_TIMEOUT_MS,
+    heartbeatMs,
     leaseMs = DEFAULT_LEASE_MS,
     priority = DEFAULT_PRIORITY,
     limit,
@@ -157,6 +161,7 @@ export function definitionOf(
     executor: { kind: 'function', name: handler, input },
     retry: { ...DEFAULT_RETRY, ...retry },
     timeoutMs,
+    ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
     leaseMs,
     dedupeKey,
     simulate: DEFAULT_SIMULATE,

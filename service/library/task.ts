@@ -42,7 +42,10 @@ export class Task<Input, Result> {
   }
 
   #submit(task: TaskDefinition): Promise<string> {
-    return submitTask(this.client, this.fanOut === undefined ? task : { ...task, ...fannedOut(task, this.fanOut) });
+    if (this.fanOut === undefined) return submitTask(this.client, task);
+    // Heartbeats are asked of each shard, not of the whole.
+    const { heartbeatMs: _heartbeatMs, ...whole } = task;
+    return submitTask(this.client, { ...whole, ...fannedOut(task, this.fanOut) });
   }
 
   /**

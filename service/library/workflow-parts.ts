@@ -1,5 +1,6 @@
 import type { Plain } from '../../runtime/data.js';
 import { workflowOf } from '../../scheduler/definitions/fan-out.js';
+import { heartbeatOf } from '../../scheduler/definitions/heartbeat.js';
 import { LIMITS } from '../../scheduler/definitions/limits.js';
 import type { Step } from '../../scheduler/definitions/task.js';
 import { undoId } from '../../scheduler/store/keys.js';
@@ -39,7 +40,14 @@ export function functionPart(position: Position, work: TaskFunction, options: St
     definition(owner, input) {
       const name = `${owner}+${id}`;
       const { retry, timeoutMs, leaseMs, simulate, route } = definitionOf(id, name, null, { kind: 'now' }, taskOptions);
-      const own = { executor: { kind: 'function', name, input }, retry, timeoutMs, leaseMs, simulate } as const;
+      const own = {
+        executor: { kind: 'function', name, input },
+        retry,
+        timeoutMs,
+        leaseMs,
+        simulate,
+        ...heartbeatOf(taskOptions),
+      } as const;
       return {
         when: 'succeeded',
         ...position,

@@ -16,5 +16,6 @@ export const ROUTINE_OBSERVATIONS: ReadonlySet<string> = new Set<ObservationType
   'shard-routed',
   'attempt-claimed',
   'attempt-started',
+  'progress-stored',
   'attempt-reported',
 ]);
