@@ -39,10 +39,10 @@ afterAll(async () => {
 
 /** A workflow that the page shows, to be run now. */
 function shownWorkflow(change: (text: string) => string = (text) => text, id = 'nightly-figures'): TaskDefinition {
-  const page = readFileSync('docs/scheduler/workflows.md', 'utf8');
+  const page = ['workflows', 'shards'].map((name) => readFileSync(`docs/scheduler/${name}.md`, 'utf8')).join('');
   const texts = [...page.matchAll(/```yaml\n([^]*?)```/g)].map(([, text = '']) => text);
   writeFileSync(join(folder, 'tasks.yaml'), change(texts.find((text) => text.includes(`- id: ${id}\n`)) ?? ''));
-  const [task] = readDefinitionsFile(join(folder, 'tasks.yaml'), createCalendar());
+  const task = readDefinitionsFile(join(folder, 'tasks.yaml'), createCalendar()).find((one) => one.id === id);
   return { ...task!, schedule: { kind: 'now' } };
 }
 
@@ -89,4 +89,21 @@ it('the step that the page shows runs for each line, and hands on what all wrote
   const run = await endOf('all', shownWorkflow(undefined, 'stocktaking'));
   expect(run.state).toBe('SUCCEEDED');
   expect(readFileSync(join(folder, 'stock'), 'utf8')).toBe('Berlin has 20\nWien has 20\nGraz has 20\n');
+});
+
+it.each([
+  ['take-order', 'shipped', 'review: SKIPPED\n'],
+  ['import-shops', 'Wien.prices', 'prices of Wien\n'],
+  ['migrate', 'migrated', 'copied users\ncopied orders\nchecked\n'],
+])('%s does what the page says', async (id, file, text) => {
+  expect((await endOf('shown', shownWorkflow(undefined, id))).state).toBe('SUCCEEDED');
+  expect(readFileSync(join(folder, file), 'utf8')).toBe(text);
+});
+
+it('each shard is told which it is, and a broadcast answers by node', async () => {
+  await endOf('shown', shownWorkflow(undefined, 'reindex'));
+  const parts = readFileSync(join(folder, 'parts'), 'utf8').trim().split('\n');
+  expect(parts.sort()).toEqual([0, 1, 2, 3].map((index) => `part ${index} of 4`));
+  const { steps } = await endOf('shown', shownWorkflow(undefined, 'drop-caches'));
+  expect(steps?.[0]?.result).toEqual({ n1: { exitCode: 0, output: 'dropped\n' } });
 });
