@@ -187,7 +187,7 @@ const step: z.ZodType = fields<typeof STEP_FIELDS>(
     ...work,
   },
   'id',
-).meta({ id: 'step', oneOf: [{ required: ['run'] }, { required: ['steps'] }] });
+).meta({ id: 'step', anyOf: [{ required: ['run'] }, { required: ['steps'] }] });
 
 const limit = fields<typeof LIMIT_FIELDS>({
   key: key.describe('Tasks with the same key share the limit. Default: the id of the task.'),

@@ -92,7 +92,9 @@ function drawLeaf({ random, canBeUndone, isCutShort }: Level, id: string): Step 
     exitCode: oneIn(random, rarity) ? 3 : 0,
     failFirst: Number(oneIn(random, 4)),
   });
-  const step: Step = { id, after: [], when: 'succeeded', ...WORK, simulate: ending(10) };
+  // So that a next attempt would often come too late.
+  const retry = isCutShort ? { ...WORK.retry, initialMs: 1_000 } : WORK.retry;
+  const step: Step = { id, after: [], when: 'succeeded', ...WORK, retry, simulate: ending(10) };
   if (isCutShort && oneIn(random, 5)) return { ...step, route: { labels: ['nowhere'] } };
   const slow = isCutShort && oneIn(random, 4) ? { minDurationMs: 6_000, maxDurationMs: 6_000 } : {};
   const undo = canBeUndone && !oneIn(random, 4) ? { undo: { ...WORK, simulate: ending(20) } } : {};
