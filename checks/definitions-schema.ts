@@ -9,9 +9,11 @@ import type {
   SIMULATE_FIELDS,
   TASK_FIELDS,
 } from '../scheduler/definitions/read-definitions.js';
+import type { COMPARISON_FIELDS } from '../scheduler/definitions/condition.js';
 import type { HTTP_FIELDS } from '../scheduler/definitions/read-http.js';
 import type { SCHEDULE_FIELDS } from '../scheduler/definitions/read-schedule.js';
 import type { STEP_FIELDS } from '../scheduler/definitions/read-steps.js';
+import { LABEL, ROUTE_LIMITS, type ROUTE_FIELDS } from '../scheduler/definitions/route.js';
 import type { BREAKER_FIELDS, LIMIT_FIELDS } from '../scheduler/definitions/start-limit.js';
 import {
   MISFIRE_POLICIES,
@@ -20,6 +22,9 @@ import {
   SKIPPED_TIMES,
   STEP_CONDITIONS,
 } from '../scheduler/definitions/task.js';
+import { NAMESPACE } from '../scheduler/namespaces/names.js';
+import { GRPC_STATUSES, type GRPC_FIELDS } from '../scheduler/definitions/grpc-call.js';
+import { SCRIPT_LIMITS, type SCRIPT_FIELDS } from '../scheduler/definitions/script.js';
 
 /*
  * The JSON Schema by which editors complete and check a definitions file. Each map has the very fields that its reader names,
@@ -86,12 +91,36 @@ const request = fields<typeof HTTP_FIELDS>(
   'url',
 );
 
+const script = fields<typeof SCRIPT_FIELDS>(
+  {
+    interpreter: id.describe('A name under executors.interpreters of the nodes.'),
+    source: text(SCRIPT_LIMITS.sourceLength),
+    args: z.array(text(SCRIPT_LIMITS.argLength)).max(SCRIPT_LIMITS.args),
+  },
+  'interpreter',
+  'source',
+);
+
+const grpc = fields<typeof GRPC_FIELDS>(
+  {
+    target: z.string().describe('grpcs://host:port, or grpc://host:port without TLS.'),
+    method: z.string().describe('package.Service/Method'),
+    request: z.record(z.string(), z.unknown()).describe('The fields of the message.'),
+    metadata: z.record(z.string(), text(LIMITS.headerLength)),
+    done: oneOrMore(z.enum(GRPC_STATUSES)).describe('Statuses that count as done besides OK.'),
+  },
+  'target',
+  'method',
+);
+
 const work = {
   run: fields<typeof RUN_FIELDS>({
     shell: text(LIMITS.commandLength).describe('A command.'),
     function: text(LIMITS.functionNameLength).describe('The name of a function that the nodes have.'),
     input: z.unknown().describe('What the function is given.'),
     http: z.union([text(LIMITS.urlLength), request]).describe('An address to GET, or a request.'),
+    script,
+    grpc,
   }).meta({ id: 'run' }),
   retry: fields<typeof RETRY_FIELDS>({
     maxAttempts: count(1, LIMITS.maxAttempts).describe('Attempts in all, the first included.'),
@@ -104,6 +133,7 @@ const work = {
     atOnce: classes('that are tried again without a delay'),
   }).meta({ id: 'retry' }),
   timeout: duration('What takes longer is ended, and has failed.'),
+  heartbeat: duration('Work that is silent for so long is ended, and has failed.'),
   lease: duration('A worker that is silent for so long has lost the task.'),
   simulate: fields<typeof SIMULATE_FIELDS>({
     duration: duration('How long the work takes at least.'),
@@ -115,7 +145,32 @@ const work = {
 };
 
 const elements = z.union([id, z.array(z.unknown())]);
-const step = fields<typeof STEP_FIELDS>(
+const atOnce = count(1, LIMITS.elementsAtOnce);
+const fanOut = {
+  shards: z
+    .union([count(1, LIMITS.elements), fields({ count: count(1, LIMITS.elements), atOnce }, 'count')])
+    .describe('Runs once for each of so many shards.'),
+  broadcast: z
+    .union([z.boolean(), fields({ atOnce, grace: duration('A worker that is gone for so long is left out.') })])
+    .describe('Runs once on each worker that fits.'),
+};
+const comparisons = oneOrMore(
+  fields<typeof COMPARISON_FIELDS>(
+    {
+      step: id,
+      path: text(LIMITS.expressionLength).describe('A part of its result, such as rows.0.price.'),
+      equals: z.unknown(),
+      notEquals: z.unknown(),
+      in: z.array(z.unknown()),
+      contains: z.unknown(),
+      above: z.number(),
+      below: z.number(),
+      exists: z.boolean(),
+    },
+    'step',
+  ).meta({ id: 'comparison' }),
+);
+const step: z.ZodType = fields<typeof STEP_FIELDS>(
   {
     id,
     after: oneOrMore(id).describe('The steps that must have ended before.'),
@@ -123,12 +178,16 @@ const step = fields<typeof STEP_FIELDS>(
     forEach: z
       .union([elements, fields({ of: elements, atOnce: count(1, LIMITS.elementsAtOnce) }, 'of')])
       .describe('A list, or a step that answers one.'),
+    if: z.union([comparisons, fields({ any: comparisons }, 'any')]).describe('What must hold of their results.'),
+    ...fanOut,
+    steps: z.lazy(() => z.array(step).max(LIMITS.stepsPerWorkflow)).describe('A sub-workflow, in place of "run".'),
+    plannedBy: id.describe('The step that answers which of "steps" are to run.'),
+    route: z.lazy(() => route),
     undo: fields(work, 'run').describe('What undoes the step where its run does not succeed.'),
     ...work,
   },
   'id',
-  'run',
-);
+).meta({ id: 'step', anyOf: [{ required: ['run'] }, { required: ['steps'] }] });
 
 const limit = fields<typeof LIMIT_FIELDS>({
   key: key.describe('Tasks with the same key share the limit. Default: the id of the task.'),
@@ -141,16 +200,28 @@ const limit = fields<typeof LIMIT_FIELDS>({
   }),
 });
 
+const route = fields<typeof ROUTE_FIELDS>({
+  labels: z
+    .array(z.string().regex(LABEL))
+    .max(ROUTE_LIMITS.labels)
+    .describe('The worker has all of them: gpu, region=eu.'),
+  queue: id.describe('The worker subscribes to this queue.'),
+  node: id.describe('The worker is that of this node.'),
+  shard: text(ROUTE_LIMITS.textLength).min(1).describe('Tasks with one key go to one worker.'),
+});
+
 const task = fields<typeof TASK_FIELDS>(
   {
-    id,
+    id: text(LIMITS.idLength).regex(new RegExp(`^(${NAMESPACE.source.slice(1, -1)}:)?${ID.source.slice(1)}`)),
     description: text(LIMITS.descriptionLength),
     schedule: z.union([z.literal('now'), schedule]),
     steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, in place of "run".'),
+    ...fanOut,
     ...work,
     dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
     priority: count(1, LIMITS.priority).describe('Of what is due the highest goes first.'),
     limit,
+    route,
   },
   'id',
   'schedule',
@@ -159,6 +230,7 @@ const task = fields<typeof TASK_FIELDS>(
 const file = fields<typeof FILE_FIELDS>(
   {
     version: z.literal(1),
+    namespace: z.string().regex(NAMESPACE).describe('That of all tasks of this file.'),
     days: z.record(z.string(), texts).describe('Days under names, for "only" and "except".'),
     tasks: z.array(task).min(1).max(LIMITS.tasksPerFile),
   },

@@ -23,6 +23,10 @@ export type SchedulerObservation =
     }
   /** The dispatcher is about to give this attempt to a worker, and not sooner: its limit has a rate or a breaker. */
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
+  /** The dispatcher is about to give work of a shard to its owner among the workers that fit. */
+  | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
+  /** The store has this worker's labels, queues and types of work since `revision`. */
+  | { readonly type: 'work-offered'; readonly revision: number }
   | BreakerChanged
   /** The store has taken from the dispatcher that the breakers of these limits are open. */
   | { readonly type: 'breakers-stored'; readonly open: readonly string[] }
@@ -39,6 +43,9 @@ export type SchedulerObservation =
   /** `dispatcherToken`: who gave it to this worker, where its record says so. */
   | ({ readonly type: 'attempt-claimed'; readonly dispatcherToken?: number } & AttemptFields)
   | ({ readonly type: 'attempt-started' } & AttemptFields)
+  /** It is about to start, with this progress of an earlier attempt as its checkpoint. */
+  | ({ readonly type: 'attempt-resumed'; readonly fromAttempt: number; readonly sequence: number } & AttemptFields)
+  | ({ readonly type: 'progress-stored'; readonly sequence: number; readonly revision: number } & AttemptFields)
   /** The worker gave it up: its claim or its lease is gone. */
   | ({ readonly type: 'attempt-preempted'; readonly reason: string } & AttemptFields)
   | AttemptReported
@@ -147,6 +154,8 @@ export type TicksAudited = {
 /** An execution is in `state` since `revision`. `token` is the fencing token of the attempt, 0 where none runs. */
 export type ExecutionChanged = {
   readonly type: 'execution-changed';
+  /** So many of its attempts were handed over, and do not count; absent for none. */
+  readonly handOvers?: number;
   readonly executionId: string;
   readonly taskId: string;
   readonly state: ExecutionState;
@@ -190,6 +199,13 @@ export const observed = Object.freeze({
     token,
     revision,
     count,
+  }),
+  workOffered: (revision: number): SchedulerObservation => ({ type: 'work-offered', revision }),
+  shardRouted: (shard: string, owner: string, among: readonly string[]): SchedulerObservation => ({
+    type: 'shard-routed',
+    shard,
+    owner,
+    among,
   }),
   pacedStartSent: (executionId: string, attempt: number): SchedulerObservation => ({
     type: 'paced-start-sent',

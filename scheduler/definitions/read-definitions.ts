@@ -1,9 +1,13 @@
 import type { Calendar } from '../../runtime/ports.js';
+import { isFullTaskId } from '../namespaces/names.js';
 import { readClasses, RETRY_TIMES } from './failure-classes.js';
+import { FAN_OUT_FIELDS } from './fan-out.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
-import { readWorkflow, WORK_FIELDS, type Work } from './read-steps.js';
+import { readTaskWork, WORK_FIELDS, type Work } from './read-steps.js';
+import { placeInNamespace, readNamespace } from './read-namespace.js';
+import { readRoute } from './route.js';
 import { readLimit } from './start-limit.js';
 import { readDayTexts, readSchedule, SCHEDULE_FORM, type NamedDays } from './read-schedule.js';
 import type { DefinitionFault, SourceNode } from './source.js';
@@ -20,6 +24,9 @@ import {
   type Step,
   type TaskDefinition,
 } from './task.js';
+import { readGrpcCall } from './grpc-call.js';
+import { readHeartbeat } from './heartbeat.js';
+import { readScript } from './script.js';
 
 /** What a definitions file held: the tasks, or every fault (then no task may be used). */
 export interface DefinitionsRead {
@@ -27,18 +34,20 @@ export interface DefinitionsRead {
   readonly faults: readonly DefinitionFault[];
 }
 
-export const FILE_FIELDS = ['version', 'days', 'tasks'] as const;
+export const FILE_FIELDS = ['version', 'namespace', 'days', 'tasks'] as const;
 export const TASK_FIELDS = [
   'id',
   'description',
   'schedule',
   'steps',
+  ...FAN_OUT_FIELDS,
   ...WORK_FIELDS,
   'dedupeKey',
   'priority',
   'limit',
+  'route',
 ] as const;
-export const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
+export const RUN_FIELDS = ['shell', 'function', 'input', 'http', 'script', 'grpc'] as const;
 const RUN_FORM = '{ shell: "a command" }, { function: name } or { http: address }';
 const WORK_FORM = `${RUN_FORM}; or several of these under "steps"`;
 export const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent', ...RETRY_TIMES] as const;
@@ -59,7 +68,8 @@ export function readDefinitions(file: string, document: SourceNode, calendar: Ca
   }
   const list = reader.required(root, fields, 'tasks', 'give a list of tasks under it');
   const named = readNamedDays(reader, fields.get('days'));
-  const tasks = list === undefined ? [] : readTasks(reader, list, calendar, named);
+  const namespace = readNamespace(reader, fields.get('namespace'));
+  const tasks = list === undefined ? [] : readTasks(reader, list, calendar, named, namespace);
   return { tasks: reader.faults.length > 0 ? [] : tasks, faults: reader.faults };
 }
 
@@ -81,7 +91,13 @@ function readNamedDays(reader: FieldReader, field: Field | undefined): NamedDays
   return named;
 }
 
-function readTasks(reader: FieldReader, list: Field, calendar: Calendar, named: NamedDays): TaskDefinition[] {
+function readTasks(
+  reader: FieldReader,
+  list: Field,
+  calendar: Calendar,
+  named: NamedDays,
+  namespace: string | undefined,
+): TaskDefinition[] {
   const { node, path } = list;
   if (node.kind !== 'list') {
     reader.fault(node.at, path, `expected a list of tasks, found ${describe(node)}`);
@@ -97,7 +113,8 @@ function readTasks(reader: FieldReader, list: Field, calendar: Calendar, named: 
   }
   const firstLines = new Map<string, number>();
   return node.items.map((item, index) => {
-    const task = readTask(reader, { node: item, path: `${path}[${index}]` }, calendar, named);
+    const field = { node: item, path: `${path}[${index}]` };
+    const task = placeInNamespace(reader, field, readTask(reader, field, calendar, named), namespace);
     const firstLine = firstLines.get(task.id);
     if (firstLine !== undefined && task.id !== '') {
       reader.fault(
@@ -114,13 +131,15 @@ function readTasks(reader: FieldReader, list: Field, calendar: Calendar, named: 
 function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: NamedDays): TaskDefinition {
   const fields = reader.map(task, TASK_FIELDS);
   const schedule = reader.required(task, fields, 'schedule', `write ${SCHEDULE_FORM}`);
-  const steps = fields.get('steps');
-  const { executor, retry, timeoutMs, leaseMs, simulate } =
-    steps === undefined
-      ? readWork(reader, task, fields, WORK_FORM)
-      : readWorkflow(reader, fields, steps, (step, ofStep) => readWork(reader, step, ofStep, RUN_FORM));
+  const { executor, retry, timeoutMs, leaseMs, simulate, ...heartbeat } = readTaskWork(
+    reader,
+    task,
+    fields,
+    (owner, ofOwner) => readWork(reader, owner, ofOwner, owner === task ? WORK_FORM : RUN_FORM),
+  );
   const id = readId(reader, reader.required(task, fields, 'id', 'give the task a name of its own'));
   const limit = fields.get('limit');
+  const route = fields.get('route');
   const priorities = { min: 1, max: LIMITS.priority };
   const priority = reader.integer(fields.get('priority'), DEFAULT_PRIORITY, priorities);
   return {
@@ -133,11 +152,13 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     executor,
     retry,
     timeoutMs,
+    ...heartbeat,
     leaseMs,
     dedupeKey: readDedupeKey(reader, fields.get('dedupeKey')),
     simulate,
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit: readLimit(reader, limit, id) }),
+    ...(route === undefined ? {} : { route: readRoute(reader, route) }),
   };
 }
 
@@ -158,8 +179,10 @@ function readWhen(
 function readWork(reader: FieldReader, owner: Field, fields: ReadonlyMap<string, Field>, form: string): Work {
   const run = reader.required(owner, fields, 'run', `write ${form}`);
   const lease = { min: LIMITS.leaseMsMin, max: LIMITS.leaseMs };
+  const executor: Work['executor'] = run === undefined ? { kind: 'shell', command: '' } : readExecutor(reader, run);
   return {
-    executor: run === undefined ? { kind: 'shell', command: '' } : readExecutor(reader, run),
+    executor,
+    ...readHeartbeat(reader, fields.get('heartbeat'), executor),
     retry: readRetry(reader, fields.get('retry')),
     timeoutMs: reader.durationMs(fields.get('timeout'), DEFAULT_TIMEOUT_MS, { min: 1, max: LIMITS.timeoutMs }),
     leaseMs: reader.durationMs(fields.get('lease'), DEFAULT_LEASE_MS, lease),
@@ -170,7 +193,7 @@ function readWork(reader: FieldReader, owner: Field, fields: ReadonlyMap<string,
 function readId(reader: FieldReader, field: Field | undefined): string {
   const id = reader.text(field, '', LIMITS.idLength);
   if (field === undefined || (id === '' && field.node.kind !== 'scalar')) return '';
-  if (id !== '' && isTaskId(id)) return id;
+  if (id !== '' && isFullTaskId(id)) return id;
   if (id !== '' || (field.node.kind === 'scalar' && field.node.value === '')) {
     reader.fault(field.node.at, field.path, `"${id}" cannot be an id; use ${ID_FORM}`);
   }
@@ -186,6 +209,12 @@ function readDedupeKey(reader: FieldReader, field: Field | undefined): string {
 
 function readExecutor(reader: FieldReader, run: Field): Work['executor'] {
   const fields = reader.map(run, RUN_FIELDS);
+  const [script, grpc] = [fields.get('script'), fields.get('grpc')];
+  if ((script ?? grpc) !== undefined && fields.size > 1) {
+    reader.fault(run.node.at, run.path, `has ${[...fields.keys()].join(' beside ')}; a script or a call stands alone`);
+  }
+  if (script !== undefined) return { kind: 'script', ...readScript(reader, script) };
+  if (grpc !== undefined) return { kind: 'grpc', ...readGrpcCall(reader, grpc) };
   const shell = fields.get('shell');
   const named = fields.get('function');
   const http = fields.get('http');
@@ -221,7 +250,9 @@ function findWaysFault(
     return shell === undefined && named === undefined ? undefined : 'has "http" beside another way to work; keep one';
   }
   if (shell !== undefined && named !== undefined) return `${one} both; remove one`;
-  return shell === undefined && named === undefined ? `${one} neither; add one, or "http"` : undefined;
+  return shell === undefined && named === undefined
+    ? `${one} neither; add one, or "http", "script" or "grpc"`
+    : undefined;
 }
 
 function assertField(field: Field | undefined): asserts field is Field {

@@ -3,6 +3,7 @@ import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { assert } from '../../runtime/assert.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
+import { isRouted, routeClassOf } from '../routing/route-class.js';
 import { claimed, isTerminal } from './execution.js';
 import { newsOfEnd } from '../workflows/news.js';
 import {
@@ -21,6 +22,7 @@ import { createExecution, isUnchanged, put, readExecution } from './operations.j
 import { packExecution, unpackExecution } from './packed-execution.js';
 import { decode, executionType, type Claim, type Execution, type Stored } from './records.js';
 import { isWhole } from './stored-execution.js';
+import { dropLeftProgress } from './progress.js';
 
 /*
  * Where the open executions of a cluster are that has a dispatcher: each in one place, under its time while it waits,
@@ -79,15 +81,17 @@ export function claimOf(
 }
 
 /** Where an open execution belongs. */
-export function placeOf({ executionId, task, state, claim, notBeforeMs }: Execution): string {
+export function placeOf({ executionId, task, state, claim, notBeforeMs, isSetAside }: Execution): string {
   assert(!isTerminal(state), `${executionId} has ended and has no place`);
   if (task.executor.kind === 'workflow') {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
   }
   if (claim !== null) return `${workPrefix(claim.worker)}${executionId}`;
   const { priority = DEFAULT_PRIORITY, limit } = task;
-  if (priority === DEFAULT_PRIORITY && limit === undefined) return dueKey(notBeforeMs, executionId);
-  return queuedKey(queuePrefix(limit?.key ?? '', priority), notBeforeMs, executionId);
+  const routeClass = isSetAside === true || isRouted(task) ? routeClassOf(task) : '';
+  if (priority === DEFAULT_PRIORITY && limit === undefined && routeClass === '')
+    return dueKey(notBeforeMs, executionId);
+  return queuedKey(queuePrefix(limit?.key ?? '', priority, routeClass), notBeforeMs, executionId);
 }
 
 /** Creates an execution unless one of that id exists or existed. */
@@ -134,6 +138,13 @@ export function moveOn(
   };
 }
 
+/** Moves an execution that waits among all others into the queue of its class. That is no step of it. */
+export function setAside(before: StoredPlaced, guard: Compare): Transaction {
+  const { execution } = before.value;
+  const move = moveOn(before, { ...execution, isSetAside: true }, 0, [guard]);
+  return { ...move, then: [{ kind: 'delete', key: placeOf(execution) }, ...move.then] };
+}
+
 /**
  * Gives an execution its place that was under its id, where workers used to claim it. `version` counts the writes of it
  * there.
@@ -174,6 +185,7 @@ function end(after: Execution, form: RecordForm): readonly Operation[] {
     { kind: 'delete', key: openKey(executionId) },
     put(doneKey(executionId), packed ?? after),
     ...newsOfEnd(after),
+    ...dropLeftProgress(after),
   ];
 }
 

@@ -1,11 +1,12 @@
 import { t, type Infer, type Type } from '../../runtime/schema.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../definitions/task.js';
-import { stepEndType, stepRunType } from '../workflows/steps.js';
+import { shardType, stepEndType, stepRunType } from '../workflows/steps.js';
+import { offerType } from '../routing/offer.js';
 import { traceHeadersType } from './trace.js';
 
-/** What became of one attempt. `lost`: its worker's lease ended before it could report. */
-export const attemptOutcomeType = t.oneOf('succeeded', 'failed', 'timed-out', 'lost', 'cancelled');
+/** What became of one attempt. `lost`: its worker's lease ended before it could report. `handed-over`: its worker was stopped. */
+export const attemptOutcomeType = t.oneOf('succeeded', 'failed', 'timed-out', 'lost', 'cancelled', 'handed-over');
 export type AttemptOutcome = Infer<typeof attemptOutcomeType>;
 
 export const attemptType = t.object({
@@ -17,6 +18,10 @@ export const attemptType = t.object({
   detail: t.string,
 });
 export type Attempt = Infer<typeof attemptType>;
+
+/** What an attempt has told of how far it is. `sequence` grows within an attempt; `atMs` is in the time of the cluster. */
+export const progressType = t.object({ attempt: t.int, sequence: t.int, atMs: t.int, value: t.plain });
+export type Progress = Infer<typeof progressType>;
 
 export const EXECUTION_STATES = ['PENDING', 'RUNNING', 'SUCCEEDED', 'FAILED', 'CANCELLED'] as const;
 export const executionStateType = t.oneOf(...EXECUTION_STATES);
@@ -62,6 +67,10 @@ export const executionType = t.object({
   history: t.array(attemptType),
   result: t.plain,
   finishedMs: t.int,
+  /** No free worker fitted it when its turn came: since then it waits among those of its type of work. */
+  isSetAside: t.optional(t.bool),
+  /** The last that its work has told: the checkpoint of the next attempt. */
+  progress: t.optional(progressType),
   /** Of a run of a workflow that has begun: how far its steps are, in the order of the definition. */
   steps: t.optional(t.array(stepRunType)),
   /** What its requests tell as their idempotency key, where that is not its id. */
@@ -70,6 +79,10 @@ export const executionType = t.object({
   stepsBefore: t.optional(t.record(stepEndType)),
   /** Of a step that runs for each element of a list: the one that this is for. */
   element: t.optional(t.plain),
+  /** Of sharded work: the shard that this is for. */
+  shard: t.optional(shardType),
+  /** Of a step: the earliest deadline of the workflows above it. No attempt is given time beyond it. */
+  deadlineMs: t.optional(t.int),
   /** Of a step of a workflow: its run can undo it. */
   canBeUndone: t.optional(t.bool),
   /** Of a run whose steps are undone, or were: how that stands, and why. */
@@ -136,6 +149,8 @@ export const announcementType = t.object({
   /** Unique for each life of the worker. '' from one that ends: what it holds is free. */
   session: t.string,
   slots: t.int,
+  /** From version 8 on. */
+  offer: t.optional(offerType),
 });
 export type Announcement = Infer<typeof announcementType>;
 

@@ -7,6 +7,7 @@ import {
   DEFAULT_TIMEOUT_MS,
   type CronSchedule,
   type Retry,
+  type Route,
   type Schedule,
   type StartLimit,
   type TaskDefinition,
@@ -14,12 +15,15 @@ import {
 import type { Plain } from '../../runtime/data.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
+import { inNamespace, isNamespace, NAMESPACE_FORM } from '../../scheduler/namespaces/names.js';
 
 /** How the attempts of a task are made. What is left out is as in `DEFAULT_RETRY`, and 60 s for an attempt. */
 export interface TaskOptions {
   readonly retry?: Partial<Retry>;
   /** An attempt that takes longer is ended, and counts as failed. Milliseconds, default 60,000. */
   readonly timeoutMs?: number;
+  /** The same of one that has called neither `progress` nor `heartbeat` for so long. At least 100; default: none. */
+  readonly heartbeatMs?: number;
   /**
    * A process that has been silent for so long has lost the task, which another one then tries. Milliseconds, default
    * 3,000.
@@ -32,6 +36,11 @@ export interface TaskOptions {
    * most `starts` begin in any `perMs`. With a `breaker` they wait while one after the other fails.
    */
   readonly limit?: StartLimit;
+  /**
+   * Which workers may run it: those with all `labels`, that subscribe to `queue`, of `node`, and of these the owner of the
+   * key `shard`. Default: any of the queue `default` that has its handler. It waits as long as there is none.
+   */
+  readonly route?: Route;
 }
 
 /** When a submission runs, and what makes it one with another. */
@@ -45,6 +54,10 @@ export interface SubmitOptions {
   /** That of this submission alone, in place of its task's. */
   readonly priority?: number;
   readonly limit?: StartLimit;
+  /** The tenant whose it is: its key, its limit and its shard are that tenant's own, and it counts against that quota. */
+  readonly namespace?: string;
+  /** What it names takes the place of the same field in the route of its task. */
+  readonly route?: Route;
 }
 
 /** When a schedule is due, and what becomes of ticks that are late or overlap. */
@@ -78,14 +91,24 @@ export interface ScheduleOptions {
   readonly repeatedTimes?: TickRules['repeatedTimes'];
 }
 
-const SUBMIT_OPTIONS = { delayMs: true, at: true, key: true, priority: true, limit: true } satisfies Record<
-  keyof SubmitOptions,
-  true
->;
-const TASK_OPTIONS = { retry: true, timeoutMs: true, leaseMs: true, priority: true, limit: true } satisfies Record<
-  keyof TaskOptions,
-  true
->;
+const SUBMIT_OPTIONS = {
+  namespace: true,
+  delayMs: true,
+  at: true,
+  key: true,
+  priority: true,
+  limit: true,
+  route: true,
+} satisfies Record<keyof SubmitOptions, true>;
+const TASK_OPTIONS = {
+  retry: true,
+  timeoutMs: true,
+  heartbeatMs: true,
+  leaseMs: true,
+  priority: true,
+  limit: true,
+  route: true,
+} satisfies Record<keyof TaskOptions, true>;
 const SCHEDULE_OPTIONS = {
   cron: true,
   timeZone: true,
@@ -103,7 +126,7 @@ const SCHEDULE_OPTIONS = {
 } satisfies Record<keyof ScheduleOptions, true>;
 
 /** What nobody reads would be left out without a word, where a program is not checked by types. */
-function requireKnown(options: object, known: object): void {
+export function requireKnown(options: object, known: object): void {
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(known, name));
   if (unknown === undefined) return;
   throw new TaskRejected(`${unknown}: there is no such option; there are ${Object.keys(known).join(', ')}`);
@@ -123,9 +146,11 @@ export function definitionOf(
   {
     retry = {},
     timeoutMs = DEFAULT_TIMEOUT_MS,
+    heartbeatMs,
     leaseMs = DEFAULT_LEASE_MS,
     priority = DEFAULT_PRIORITY,
     limit,
+    route,
   }: TaskOptions,
   dedupeKey = '',
 ): TaskDefinition {
@@ -136,12 +161,21 @@ export function definitionOf(
     executor: { kind: 'function', name: handler, input },
     retry: { ...DEFAULT_RETRY, ...retry },
     timeoutMs,
+    ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
     leaseMs,
     dedupeKey,
     simulate: DEFAULT_SIMULATE,
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit }),
+    ...(route === undefined ? {} : { route }),
   };
+}
+
+/** A task with the route and in the namespace of one submission. */
+export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptions): TaskDefinition {
+  if (namespace !== undefined && !(typeof namespace === 'string' && isNamespace(namespace)))
+    throw new TaskRejected(`namespace: use ${NAMESPACE_FORM}`);
+  return inNamespace(route === undefined ? task : { ...task, route: { ...task.route, ...route } }, namespace);
 }
 
 export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Schedule {

@@ -41,6 +41,8 @@ export interface ConfiguredNode {
   readonly node: RunningNode;
   /** Takes up a changed configuration as far as a running node can. Where it throws the reason, nothing has changed. */
   reload(config: NodeConfig): ConfigChanges;
+  /** To be called when `functions` has grown: only then is the node given tasks of the new ones. */
+  functionsAdded(): void;
   /** Ends the work, takes leave of the others, resigns from office, closes everything. */
   stop(): Promise<void>;
 }
@@ -74,6 +76,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...control,
   ];
   const work = parts.find((part) => part.work !== undefined)?.work;
+  let hasHalted = false;
   const node = await startNode({
     node: config.node,
     cluster: config.cluster,
@@ -99,7 +102,10 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       logEvent(log, event);
       for (const part of parts) part.noticed?.(event);
     },
-    halted,
+    halted(reason) {
+      hasHalted = true;
+      halted(reason);
+    },
   });
   try {
     for (const part of parts) await part.started?.(node);
@@ -112,7 +118,9 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   return {
     node,
     reload: (changed) => reloader.reload(changed),
+    functionsAdded: () => parts.forEach((part) => part.functionsAdded?.()),
     async stop() {
+      if (!hasHalted) for (const part of parts) await part.handOver?.();
       endWork(parts);
       // What rests on another part leaves before it.
       for (const { farewell } of parts.toReversed()) if (farewell) await sayFarewell(node, farewell, log);

@@ -13,7 +13,9 @@ export const ROUTINE_OBSERVATIONS: ReadonlySet<string> = new Set<ObservationType
   'revision-made',
   'task-accepted',
   'executions-assigned',
+  'shard-routed',
   'attempt-claimed',
   'attempt-started',
+  'progress-stored',
   'attempt-reported',
 ]);
