@@ -5,7 +5,7 @@ import { withLongWorkProperties } from '../scheduler/long-work.js';
 import { drawLongTasks, PROGRESS_TELLER, simulateLongWork } from '../scheduler/users/long-tasks.js';
 import { schedulerEtcdScenario } from './scheduler.js';
 
-/** Work that tells its progress and is handed over, on the coordinator that may apply a request twice. */
+/** Work that tells its progress and is handed over, where requests often reach the store late. */
 export const schedulerLongWorkScenario: Scenario = Object.freeze<Scenario>({
   ...schedulerEtcdScenario,
   name: 'scheduler-long-work',

@@ -105,7 +105,7 @@ test('a step may say what undoes it, with retries of its own', () => {
   });
   expect(neededVersion(tasks[0]!)).toBe(6);
   expect(faultsOf(`      - { id: a, ${RUN}, undo: { shell: 'true' } }\n`)).toEqual([
-    'tasks.yaml:5:50: tasks[0].steps[0].undo.shell: unknown field "shell"; use one of run, retry, timeout, lease, simulate',
+    'tasks.yaml:5:50: tasks[0].steps[0].undo.shell: unknown field "shell"; use one of run, retry, timeout, heartbeat, lease, simulate',
     expect.stringContaining('tasks[0].steps[0].undo: "run" is missing; write { shell: "a command" }'),
   ]);
 });

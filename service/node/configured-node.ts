@@ -116,13 +116,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   return {
     node,
     reload: (changed) => reloader.reload(changed),
-    async stop() {
-      if (!hasHalted) for (const part of parts) await part.handOver?.();
-      endWork(parts);
-      // What rests on another part leaves before it.
-      for (const { farewell } of parts.toReversed()) if (farewell) await sayFarewell(node, farewell, log);
-      await close(node, parts);
-    },
+    stop: () => stop(node, parts, log, hasHalted),
   };
 }
 
@@ -138,6 +132,14 @@ async function clusterPartsOf(
     parts.push(memberPart(config, log), definitionsPart(config, log), await schedulerPart(config, functions, log));
   }
   return parts;
+}
+
+async function stop(node: RunningNode, parts: readonly NodePart[], log: Log, hasHalted: boolean): Promise<void> {
+  if (!hasHalted) for (const part of parts) await part.handOver?.();
+  endWork(parts);
+  // What rests on another part leaves before it.
+  for (const { farewell } of parts.toReversed()) if (farewell) await sayFarewell(node, farewell, log);
+  await close(node, parts);
 }
 
 function endWork(parts: readonly NodePart[]): void {

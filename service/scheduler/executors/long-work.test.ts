@@ -28,7 +28,7 @@ const MODULE = `
 const node = new WorkingNode();
 const executors = {
   shell: { enabled: true, directory: '.', killGraceMs: 60_000 },
-  interpreters: { sh: 'sh', node: { command: process.execPath, extension: '.mjs' } },
+  interpreters: { sh: 'sh', js: { command: process.execPath, extension: '.mjs' } },
   threads: { module: node.write('threads.mjs', MODULE), heapMegabytes: 32 },
 };
 beforeAll(() => node.start({ executors }));
