@@ -47,6 +47,11 @@ const COMMANDS: readonly CommandSource[] = [
     register: async (program) => (await import('./verify/command.js')).registerVerifyCommand(program),
   },
   {
+    name: 'simulate',
+    summary: 'run your schedules, workflows and sagas on a simulated cluster under faults',
+    register: async (program) => (await import('./simulate/command.js')).registerSimulateCommand(program),
+  },
+  {
     name: 'compare',
     summary: 'run your tasks under each coordinator and the same kinds of faults, and compare',
     register: async (program) => (await import('./compare/command.js')).registerCompareCommand(program),

@@ -30,7 +30,9 @@ export async function openScenario(text: string): Promise<OpenedScenario> {
   }
   const hash = text.lastIndexOf('#');
   const file = hash < 0 ? text : text.slice(0, hash);
-  const opened = await openScenarioFile(file, hash < 0 ? undefined : text.slice(hash + 1));
+  const opened = /\.(ya?ml|json)$/.test(file)
+    ? await (await import('./simulate/open-definitions.js')).openDefinitions(file)
+    : await openScenarioFile(file, hash < 0 ? undefined : text.slice(hash + 1));
   const { name, reference: found, sourceFile, export: exportName, hash: sourceHash } = opened;
   return { name, reference: found, origin: { kind: 'file', sourceFile, export: exportName, hash: sourceHash }, text };
 }

@@ -69,6 +69,8 @@ export interface Scenario {
   readonly faultMs: number;
   /** Length of the phase of healing after it, in which progress is owed. */
   readonly healMs: number;
+  /** A `sometimes` that shows that all progress has been made: the run ends with it, and its end is not judged. */
+  readonly endsWhen?: string;
   /** 'none', or drawn by each seed. A plan given to the run takes its place. */
   readonly faults: 'none' | SwarmOptions;
   /** Which nodes are healed; the rest stays as the faults left it. Default: all. The plan tells whom faults will have hit. */

@@ -32,4 +32,6 @@ export interface Setup {
    * from what a scenario gives: drawn by each seed, or left as in production. `{}`: as in production.
    */
   readonly storage?: WriteAheadLogOptions;
+  /** What wall clocks show when the run begins, in whole milliseconds since 1970. Absent: drawn by each seed. */
+  readonly epochMs?: number;
 }

@@ -105,6 +105,14 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     return (this.#starting ??= this.#start());
   }
 
+  /** @internal One that counts as started, and asks this client. */
+  static withoutNode(client: SchedulerClient): Scheduler {
+    const scheduler = new Scheduler({ folder: '' });
+    scheduler.#client = client;
+    scheduler.#starting = Promise.resolve();
+    return scheduler;
+  }
+
   /** A run by its id, also of another process. */
   run<Result>(id: string): Run<Result> {
     return this.#runs.of(id);

@@ -68,6 +68,7 @@ export const setup: Type<Setup> = t.object({
   nodes: nodeList,
   workload: t.array(t.object({ atMs: durationMs, to: t.string, message })),
   storage: t.optional(storage),
+  epochMs: t.optional(count),
 });
 
 export const violations: Type<readonly Violation[]> = t.array(

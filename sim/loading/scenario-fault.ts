@@ -7,6 +7,7 @@ const FIELDS = namesOf<Scenario>({
   setup: 0,
   faultMs: 0,
   healMs: 0,
+  endsWhen: 0,
   faults: 0,
   properties: 0,
   minLatencyMs: 0,

@@ -92,7 +92,7 @@ export class Group implements NodeWorld {
     this.beforeTurn = options.beforeTurn;
     this.trace = settings.keepTrace === true ? new TraceRecorder() : undefined;
     this.lookAheadUs = timing.lookAheadUs;
-    this.epochUs = drawEpochUs(this.seedHash);
+    this.epochUs = setup.epochMs === undefined ? drawEpochUs(this.seedHash) : setup.epochMs * 1000;
     this.names = new NameTable(setup.nodes.map((node) => node.id));
     this.chains = new FingerprintChains(setup.nodes.length);
     const latency = arrivalsOf(scenario, setup, this.seedHash, this.names.nodeHashes);

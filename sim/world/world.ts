@@ -269,6 +269,8 @@ export class World {
       this.census?.observe(record);
       if (judge.violations.length > 0) return;
     }
+    const { endsWhen } = this.prepared.scenario;
+    if (endsWhen !== undefined && judge.reached[endsWhen] === 1) this.isStopped = true;
   }
 
   private takeNarrations(reports: readonly WindowReport[]): void {

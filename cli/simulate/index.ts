@@ -1,0 +1,12 @@
+/**
+ * Your own schedules, workflows and sagas on a simulated cluster under faults, from any test runner.
+ *
+ * @module orrery/testing
+ */
+export { declaredTasks } from '../../service/library/declared-tasks.js';
+export { simulateTasks, type SimulateTasksOptions } from './simulate-tasks.js';
+export { taskScenario } from './task-scenario.js';
+export type { Expectation } from '../../props/tasks/expectations.js';
+export type { SimulatedExecution, SimulatedRun } from '../../props/tasks/run-book.js';
+export type { TaskSimulation } from '../../props/tasks/scenario.js';
+export type { SimulatedAttempt, WorkBehaviour, WorkOutcome } from '../../props/tasks/work.js';

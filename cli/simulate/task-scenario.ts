@@ -1,0 +1,82 @@
+import { fileURLToPath } from 'node:url';
+import { z } from 'zod';
+import { scenarioOfTasks, type TaskSimulation } from '../../props/tasks/scenario.js';
+import { findOutcomeFault } from '../../props/tasks/work.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { namedWorkOf } from '../../scheduler/definitions/work-names.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
+import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
+import type { Scenario } from '../../sim/scenario.js';
+import { UsageError } from '../usage-error.js';
+
+const TASKS_MAX = 200;
+const phaseMs = z
+  .int()
+  .min(20_000)
+  .max(6 * 3_600_000);
+
+const optionsSchema = z
+  .strictObject({
+    name: z.string().min(1).max(100),
+    work: z.record(z.string(), z.unknown()),
+    expect: z.record(
+      z.string(),
+      z.custom((value) => typeof value === 'function', 'give a function of the run'),
+    ),
+    coordinator: z.enum(['raft', 'lease']),
+    workers: z.int().min(1).max(9),
+    slots: z.int().min(1).max(1_024),
+    submissions: z.int().min(1).max(100),
+    maxFaults: z.int().min(0).max(100),
+    faultMs: phaseMs,
+    healMs: phaseMs,
+    fromMs: z.int().min(0).max(Date.UTC(2200, 0)),
+  } satisfies Record<keyof TaskSimulation, z.ZodType>)
+  .partial();
+
+/**
+ * A scenario in which the real scheduler runs your tasks while its nodes crash, stand still and are cut off. Export it from
+ * a module, and give that to `simulateTasks` or `orrery simulate`.
+ * @param definitions a YAML or JSON file, or what `declaredTasks` answers: 1 to 200 tasks.
+ * @throws an error with the place and the remedy where the file or an option cannot be used.
+ */
+export function taskScenario(
+  definitions: string | URL | readonly TaskDefinition[],
+  options: TaskSimulation = {},
+): Scenario {
+  const calendar = createCalendar();
+  const isFile = typeof definitions === 'string' || definitions instanceof URL;
+  const tasks = isFile ? readDefinitionsFile(pathOf(definitions), calendar) : definitions;
+  const fault = findFault(tasks, options);
+  if (fault !== undefined) throw new UsageError(fault);
+  return scenarioOfTasks(tasks, options, calendar);
+}
+
+export function pathOf(file: string | URL): string {
+  return typeof file === 'string' ? file : fileURLToPath(file);
+}
+
+function findFault(tasks: readonly TaskDefinition[], options: TaskSimulation): string | undefined {
+  if (!(tasks.length >= 1 && tasks.length <= TASKS_MAX)) {
+    return `give a file or a list with 1 to ${TASKS_MAX} tasks; simulate more of them in parts`;
+  }
+  const [issue] = optionsSchema.safeParse(options).error?.issues ?? [];
+  if (issue !== undefined) return `${issue.path.join('.') || 'options'}: ${issue.message}`;
+  const { work = {}, expect = {} } = options;
+  const [taskIds, workNames] = [tasks.map(({ id }) => id), tasks.flatMap(namedWorkOf).map(({ name }) => name)];
+  return [
+    findUnknown('expect', expect, taskIds),
+    findUnknown('work', work, workNames),
+    ...Object.entries(work).map(([name, told]) =>
+      typeof told === 'function' ? undefined : findOutcomeFault(name, told),
+    ),
+  ].find((fault) => fault !== undefined);
+}
+
+/** What is misspelt would never be asked, and the test would pass. */
+function findUnknown(option: string, given: object, known: readonly string[]): string | undefined {
+  const unknown = Object.keys(given).find((name) => !known.includes(name));
+  return unknown === undefined
+    ? undefined
+    : `${option}.${unknown}: nothing has this name; there are ${known.join(', ')}`;
+}

@@ -1,0 +1,14 @@
+import { taskScenario, type TaskSimulation } from 'orrery/testing';
+
+const shop: TaskSimulation = {
+  work: { 'order+charge': ({ chance }) => ({ durationMs: 2_000, fails: chance(20) && 'CardDeclined' }) },
+  expect: {
+    // Who has paid gets the goods or the money.
+    order: ({ state }, step) =>
+      state === 'SUCCEEDED' || step('charge').effects.length === 0 || step('charge+undo').state === 'SUCCEEDED',
+    report: ({ state, tookMs }) => state === 'SUCCEEDED' && tookMs < 60_000,
+  },
+};
+
+export const orders = taskScenario(new URL('./tasks.yaml', import.meta.url), shop);
+export const mended = taskScenario(new URL('./tasks-mended.yaml', import.meta.url), shop);

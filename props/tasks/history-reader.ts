@@ -1,0 +1,62 @@
+import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
+import {
+  DEFAULT_STORE_OPTIONS,
+  newStoreClient,
+  storeTimers,
+  type StoreClient,
+} from '../../protocols/recipes/client/client.js';
+import { openMirror } from '../../protocols/recipes/client/mirror.js';
+import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
+import { actor, type Actor } from '../../runtime/actor.js';
+import type { Context } from '../../runtime/context.js';
+import { combineMessages, messages, type MessageOf } from '../../runtime/schema.js';
+import { executionType, type Execution } from '../../scheduler/index.js';
+import { KEYS } from '../../scheduler/store/keys.js';
+import { decodeExecution } from '../../scheduler/store/stored-execution.js';
+import type { ExecutionEnded } from './observations.js';
+
+const own = messages('history-reader', { 'tell-end': { execution: executionType } });
+const understood = combineMessages('history-reader', own, storeTimers, coordinatorAnswers);
+type ReaderMessage = MessageOf<typeof understood>;
+type ReaderContext = Context<ReaderMessage>;
+type ReaderState = { readonly store: StoreClient };
+
+/** Longer than any link takes, so that the effect of an attempt is known before its end is. */
+const EFFECTS_ARRIVE_MS = 20;
+const RESYNC_MS = 60_000;
+
+/** Tells of each execution that enters the history. Every member has one, so no crash hides an end. */
+export const historyReader: Actor<ReaderState, ReaderMessage, null> = actor(understood, {
+  init: (): ReaderState => ({ store: newStoreClient(DEFAULT_STORE_OPTIONS) }),
+  start: (context, { store }) => openMirror(context, store, 'done', KEYS.doneExecutions, { resyncMs: RESYNC_MS }),
+  on: {
+    ...storeHandlers<ReaderState, ReaderContext>(onStore),
+    'tell-end': (context, _state, { execution }) => context.observe(endOf(execution)),
+  },
+  signals: { askTimedOut: (context, state, question) => storeTimedOut(context, state, question, onStore) },
+});
+
+function onStore(context: ReaderContext, _state: ReaderState, event: StoreEvent): void {
+  if (event.kind !== 'changed') return;
+  for (const { key, after } of event.changes) {
+    const execution = after && decodeExecution(after)?.value;
+    if (execution !== undefined) context.setTimer(key, EFFECTS_ARRIVE_MS, { type: 'tell-end', execution });
+  }
+}
+
+function endOf(execution: Execution): ExecutionEnded {
+  const { executionId, state, task, undo, nominalMs, createdMs, finishedMs, history } = execution;
+  const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : 0;
+  return {
+    type: 'execution-ended',
+    executionId,
+    state,
+    taskId: task.id,
+    undo: undo === undefined || undo.state === 'UNDOING' ? null : undo.state,
+    dueMs: nominalMs === 0 ? createdMs + delayMs : nominalMs,
+    endedMs: finishedMs,
+    timeoutMs: task.timeoutMs,
+    isWorkflow: task.executor.kind === 'workflow',
+    attempts: history,
+  };
+}

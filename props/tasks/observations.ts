@@ -1,0 +1,26 @@
+import { observationReader } from '../../runtime/observation.js';
+import type { Attempt, ExecutionState } from '../../scheduler/index.js';
+
+/** What the store holds of an execution that has ended. Times are those of the cluster. */
+export type ExecutionEnded = {
+  readonly type: 'execution-ended';
+  readonly executionId: string;
+  readonly state: ExecutionState;
+  readonly taskId: string;
+  readonly undo: 'UNDONE' | 'UNDO_FAILED' | null;
+  readonly dueMs: number;
+  readonly endedMs: number;
+  readonly timeoutMs: number;
+  readonly isWorkflow: boolean;
+  readonly attempts: readonly Attempt[];
+};
+
+/** What the actors around a simulated cluster tell of a user's tasks. */
+export type TaskObservation =
+  | ExecutionEnded
+  | { readonly type: 'definition-accepted'; readonly executionId: string }
+  | { readonly type: 'definition-refused'; readonly taskId: string; readonly reason: string }
+  | { readonly type: 'work-ended'; readonly executionId: string; readonly attempt: number; readonly hadEffect: boolean }
+  | { readonly type: 'calm-second' };
+
+export const taskObservation = observationReader<TaskObservation>();

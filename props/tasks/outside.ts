@@ -1,0 +1,76 @@
+import { actor, type Actor } from '../../runtime/actor.js';
+import { addressOf } from '../../runtime/address.js';
+import type { Context } from '../../runtime/context.js';
+import type { Plain } from '../../runtime/data.js';
+import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
+import { SCHEDULER_ACTOR, schedulerAnswers, taskDefinitionType, type TaskDefinition } from '../../scheduler/index.js';
+import type { TaskObservation } from './observations.js';
+
+export const OUTSIDE_NODE = 'user';
+export const OUTSIDE_ACTOR = 'outside';
+export const OUTSIDE = addressOf(OUTSIDE_NODE, OUTSIDE_ACTOR);
+
+const own = messages('outside', {
+  'submit-task': { submissionId: t.string, task: taskDefinitionType },
+  'submit-again': { submissionId: t.string },
+  'work-ended': { executionId: t.string, attempt: t.int, hadEffect: t.bool },
+  'calm-second': {},
+});
+const understood = combineMessages('outside', own, schedulerAnswers);
+export type OutsideMessage = MessageOf<typeof understood>;
+type OutsideContext = Context<OutsideMessage>;
+
+/** From `calmMs` after the start on, the cluster has recovered from its faults. */
+export type OutsideParams = { readonly members: readonly string[]; readonly calmMs: number };
+
+interface OutsideState extends OutsideParams {
+  readonly unanswered: Map<string, TaskDefinition>;
+  asked: number;
+}
+
+const ANSWER_MS = 2_000;
+const PAUSE_MS = 250;
+const SECOND_MS = 1_000;
+
+/** The world around the cluster, which no fault strikes: it submits the tasks, and their work has its effects on it. */
+export const outside: Actor<OutsideState, OutsideMessage, OutsideParams> = actor(understood, {
+  init: (params: OutsideParams): OutsideState => ({ ...params, unanswered: new Map(), asked: 0 }),
+  start: (context, { calmMs }) => context.setTimer('calm', calmMs, { type: 'calm-second' }),
+  on: {
+    'submit-task'(context, state, { submissionId, task }) {
+      state.unanswered.set(submissionId, task);
+      submit(context, state, submissionId);
+    },
+    'submit-again': (context, state, { submissionId }) => submit(context, state, submissionId),
+    accepted(context, state, { submissionId, executionId }) {
+      if (state.unanswered.delete(submissionId)) tell(context, { type: 'definition-accepted', executionId });
+    },
+    rejected(context, state, { submissionId, reason, awaitsVersion }) {
+      if (awaitsVersion !== undefined) return submitLater(context, submissionId);
+      tell(context, { type: 'definition-refused', taskId: state.unanswered.get(submissionId)?.id ?? '', reason });
+    },
+    'scheduler-failed': (context) => submitLater(context, context.answerTag),
+    'work-ended': (context, _state, ended) => tell(context, ended),
+    'calm-second'(context) {
+      tell(context, { type: 'calm-second' });
+      context.setTimer('calm', SECOND_MS, { type: 'calm-second' });
+    },
+  },
+  signals: { askTimedOut: (context, _state, { tag }) => submitLater(context, tag) },
+});
+
+function submit(context: OutsideContext, state: OutsideState, submissionId: string): void {
+  const task = state.unanswered.get(submissionId);
+  if (task === undefined) return;
+  const door = addressOf(state.members[state.asked++ % state.members.length]!, SCHEDULER_ACTOR);
+  context.ask(door, { type: 'submit', submissionId, task }, { timeoutMs: ANSWER_MS, tag: submissionId });
+}
+
+function submitLater(context: OutsideContext, submissionId: Plain): void {
+  if (typeof submissionId !== 'string') return;
+  context.setTimer(`again/${submissionId}`, PAUSE_MS, { type: 'submit-again', submissionId });
+}
+
+function tell(context: OutsideContext, observation: TaskObservation): void {
+  context.observe(observation);
+}

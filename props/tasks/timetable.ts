@@ -1,0 +1,55 @@
+import type { Calendar, Random } from '../../runtime/ports.js';
+import type { CronSchedule, TaskDefinition } from '../../scheduler/index.js';
+import { nextTickOf } from '../../scheduler/store/schedule.js';
+import type { WorkItem } from '../../sim/setup.js';
+import { OUTSIDE } from './outside.js';
+
+/** Without faults, a cluster has its leaders and its newest version by then. */
+const READY_MS = 6_000;
+/** Work begins within so long after that, which leaves the faults time to strike it. */
+const SPREAD_MS = 10_000;
+const MINUTES_A_YEAR = 365 * 24 * 60;
+
+/** When a simulation begins: seconds before some tick of one of the schedules, so that no night has to be waited for. */
+export function drawEpochMs(
+  random: Random,
+  calendar: Calendar,
+  schedules: readonly CronSchedule[],
+  fromMs: number,
+): number {
+  const afterMs = fromMs + random.between(0, MINUTES_A_YEAR) * 60_000;
+  if (schedules.length === 0) return afterMs;
+  const schedule = schedules[random.between(0, schedules.length - 1)]!;
+  const tickMs = nextTickOf(calendar, schedule, afterMs) ?? nextTickOf(calendar, schedule, fromMs) ?? afterMs;
+  return Math.max(0, tickMs - READY_MS - random.between(SPREAD_MS / 2, SPREAD_MS));
+}
+
+/** Schedules are declared in the beginning; each other task is submitted `submissions` times. */
+export function drawSubmissions(
+  random: Random,
+  tasks: readonly TaskDefinition[],
+  submissions: number,
+): readonly WorkItem[] {
+  const timesOf = ({ schedule }: TaskDefinition): readonly number[] =>
+    schedule.kind === 'cron'
+      ? [READY_MS / 2]
+      : Array.from({ length: submissions }, () => READY_MS + random.between(0, SPREAD_MS));
+  return tasks
+    .flatMap((task) => timesOf(task).map((atMs) => ({ atMs, task: withoutLongWait(task) })))
+    .sort((a, b) => a.atMs - b.atMs)
+    .map(({ atMs, task }, n) => ({
+      atMs,
+      to: OUTSIDE,
+      message: { type: 'submit-task', submissionId: `s${n + 1}`, task },
+    }));
+}
+
+/** A long delay or jitter would only move the work to where no fault strikes. */
+function withoutLongWait(task: TaskDefinition): TaskDefinition {
+  const { schedule } = task;
+  if (schedule.kind === 'delay' && schedule.delayMs > SPREAD_MS) {
+    return { ...task, schedule: { ...schedule, delayMs: SPREAD_MS } };
+  }
+  const isSpread = schedule.kind === 'cron' && (schedule.jitterMs ?? 0) > SPREAD_MS;
+  return isSpread ? { ...task, schedule: { ...schedule, jitterMs: SPREAD_MS } } : task;
+}
