@@ -3,9 +3,10 @@ import { calendarTimeMs, wholeNumber } from '../option-values.js';
 import { speaksWithNode, takesRemoteNode, type TaskFlags } from '../task/flags.js';
 import type { BackfillFlags } from './backfill-schedule.js';
 import type { PreviewFlags } from './preview-schedules.js';
+import { registerWhatIfCommand } from './what-if/command.js';
 
 const EXAMPLES = `
-The commands speak with a node that --config or --url names; preview needs none for a file.
+The commands speak with a node that --config or --url names; preview and what-if need none for a file.
 
 Examples:
   orrery schedule list --config n1.yaml                  every schedule with its next tick
@@ -22,7 +23,7 @@ const VERBS = {
   remove: ['remove a schedule', 'It has no more ticks until its task is submitted again. What runs goes on.'],
 } as const;
 
-/** `orrery schedule list|show|preview|pause|resume|remove|run|backfill|diff`. */
+/** `orrery schedule list|show|preview|what-if|pause|resume|remove|run|backfill|diff`. */
 export function registerScheduleCommands(program: Command): void {
   const schedule = program
     .command('schedule')
@@ -57,6 +58,7 @@ export function registerScheduleCommands(program: Command): void {
     .action(async (file: string | undefined, flags: PreviewFlags) => {
       process.exitCode = await (await import('./preview-schedules.js')).previewSchedules(file, flags);
     });
+  registerWhatIfCommand(schedule);
   for (const verb of ['pause', 'resume', 'remove'] as const) {
     const [summary, description] = VERBS[verb];
     speaksWithNode(schedule.command(verb))

@@ -33,7 +33,7 @@ function news(executionId: string, value: WorkflowNews): Operation {
   return put(workflowNewsKey(executionId), value);
 }
 
-function endOf({ state, result, history, canBeUndone }: Execution): Infer<typeof stepEndType> {
+export function endOf({ state, result, history, canBeUndone }: Execution): Infer<typeof stepEndType> {
   if (state === 'SUCCEEDED') return { state, result: withinLength(result), reason: '' };
   const last = history.at(-1);
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);

@@ -1,0 +1,60 @@
+import { createCalendar } from '../../../runtime/node/index.js';
+import type { Calendar } from '../../../runtime/ports.js';
+import type { Execution, TaskDefinition } from '../../../scheduler/index.js';
+import { membersOf, readConfig } from '../../../service/node/config.js';
+import { readDefinitionsFile } from '../../../service/scheduler/definitions-file.js';
+import { EXIT } from '../../exit-code.js';
+import { processOutput } from '../../output.js';
+import { namesNode, withDefaultNode } from '../../task/flags.js';
+import { withNode } from '../../task/with-node.js';
+import { UsageError } from '../../usage-error.js';
+import { readSchedules } from '../list-schedules.js';
+import type { WhatIfFlags } from './flags.js';
+import { askForHistory, readHistories } from './history.js';
+import { printWhatIf } from './report.js';
+import { whatIf, withLimit, type Variant } from './what-if.js';
+
+/** `orrery schedule what-if`; answers the exit code. */
+export async function runWhatIf(file: string | undefined, given: WhatIfFlags): Promise<number> {
+  const flags = file === undefined ? { ...given, ...withDefaultNode(given) } : given;
+  if (file === undefined && !namesNode(flags)) {
+    throw new UsageError(
+      'name a file of definitions, or with --config a node whose schedules are to be played through',
+    );
+  }
+  const calendar = createCalendar();
+  const size = sizeOf(flags);
+  const defined = file === undefined ? undefined : readDefinitionsFile(file, calendar);
+  const saved = flags.history && readHistories(flags.history);
+  const answer = (tasks: readonly TaskDefinition[], history: readonly Execution[]): number => {
+    const variants = variantsOf({ name: 'today', ...size, tasks }, flags, calendar);
+    const { from: fromMs = Date.now() } = flags;
+    const question = { variants, history, deadlinesMs: new Map(flags.deadline), fromMs, untilMs: fromMs + flags.for };
+    const document = whatIf(question, calendar);
+    const output = processOutput();
+    if (flags.json === true) output.print(JSON.stringify(document, null, 2));
+    else printWhatIf(output, document);
+    return EXIT.fine;
+  };
+  if (defined !== undefined && (saved !== undefined || !namesNode(flags))) return answer(defined, saved ?? []);
+  return withNode(flags, async (client) => {
+    const tasks = defined ?? (await readSchedules(client)).flatMap(({ task, isPaused }) => (isPaused ? [] : [task]));
+    return answer(tasks, saved ?? (await askForHistory(client)));
+  });
+}
+
+function sizeOf(flags: WhatIfFlags): Pick<Variant, 'workers' | 'slots'> {
+  const config = flags.config === undefined ? undefined : readConfig(flags.config);
+  const { workers = config && membersOf(config).length, slots = config?.slots } = flags;
+  if (workers !== undefined && slots !== undefined) return { workers, slots };
+  throw new UsageError(
+    'say how large the cluster is today: --workers and --slots, or the --config of one of its nodes',
+  );
+}
+
+function variantsOf(today: Variant, flags: WhatIfFlags, calendar: Calendar): readonly Variant[] {
+  if ((flags.with ?? flags.withWorkers ?? flags.withSlots ?? flags.withLimit) === undefined) return [today];
+  const { withWorkers: workers = today.workers, withSlots: slots = today.slots, withLimit: limits = [] } = flags;
+  const tasks = flags.with === undefined ? today.tasks : readDefinitionsFile(flags.with, calendar);
+  return [today, { name: 'what if', workers, slots, tasks: limits.reduce(withLimit, tasks) }];
+}

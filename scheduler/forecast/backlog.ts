@@ -1,0 +1,137 @@
+import type { StartLimit } from '../definitions/start-limit.js';
+import { DEFAULT_PRIORITY } from '../definitions/task.js';
+import { paceOf } from '../dispatcher/pace.js';
+import { isOfLongestDue } from '../dispatcher/turns.js';
+import { forgetDue, newDueTimes, nextDue, setDue, type DueTimes } from '../planner/due-times.js';
+import type { Execution } from '../store/records.js';
+
+/** How long an attempt was due before it began, by what held it back. */
+export interface Wait {
+  readonly forSlotMs: number;
+  readonly forLimitMs: number;
+}
+
+/** What waits of one limit and one priority. */
+interface Queue {
+  readonly name: string;
+  readonly priority: number;
+  readonly due: DueTimes;
+  /** For how long its limit has held it back, in all. */
+  heldMs: number;
+}
+
+interface Waiting {
+  readonly execution: Execution;
+  readonly queue: Queue;
+  readonly sinceMs: number;
+  readonly heldBeforeMs: number;
+}
+
+/** The dispatcher of a forecast: what is due, whose turn it is, and why the others wait. */
+export class Backlog {
+  running = 0;
+  #turns = 0;
+  readonly #queues = new Map<string, Queue>();
+  readonly #waiting = new Map<string, Waiting>();
+  readonly #limits = new Map<string, { running: number; startsMs: readonly number[]; startsKept: number }>();
+
+  constructor(
+    private readonly slots: number,
+    private nowMs: number,
+  ) {}
+
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /** Nothing has begun or ended between the last time and this one. */
+  advance(nowMs: number): void {
+    for (const queue of this.#queues.values()) queue.heldMs += Math.min(nowMs, this.#freeFromMs(queue)) - this.nowMs;
+    this.nowMs = nowMs;
+  }
+
+  /** When a rate lets the next one begin; Infinity where none holds anything back. */
+  nextReleaseMs(): number {
+    let nextMs = Infinity;
+    for (const queue of this.#queues.values()) {
+      const freeMs = this.#freeFromMs(queue);
+      if (freeMs > this.nowMs) nextMs = Math.min(nextMs, freeMs);
+    }
+    return nextMs;
+  }
+
+  add(execution: Execution): void {
+    const { priority = DEFAULT_PRIORITY, limit } = execution.task;
+    const name = `${limit?.key ?? ''}/${priority}`;
+    const queue = this.#queues.get(name) ?? { name, priority, due: newDueTimes(), heldMs: 0 };
+    this.#queues.set(name, queue);
+    setDue(queue.due, execution.executionId, execution.notBeforeMs);
+    this.#waiting.set(execution.executionId, { execution, queue, sinceMs: this.nowMs, heldBeforeMs: queue.heldMs });
+  }
+
+  /** Undefined where it was not waiting. */
+  remove(executionId: string): Wait | undefined {
+    const waiting = this.#waiting.get(executionId);
+    if (waiting === undefined) return undefined;
+    const { queue, sinceMs, heldBeforeMs } = waiting;
+    this.#waiting.delete(executionId);
+    forgetDue(queue.due, executionId);
+    if (queue.due.timesMs.size === 0) this.#queues.delete(queue.name);
+    const forLimitMs = queue.heldMs - heldBeforeMs;
+    return { forLimitMs, forSlotMs: this.nowMs - sinceMs - forLimitMs };
+  }
+
+  /** Whose turn it is, where anything may begin now. */
+  next(): Execution | undefined {
+    if (this.running >= this.slots) return undefined;
+    const isOfLongest = isOfLongestDue(this.#turns + 1);
+    let best: Waiting | undefined;
+    for (const queue of this.#queues.values()) {
+      if (this.#freeFromMs(queue) > this.nowMs) continue;
+      const first = this.#firstOf(queue);
+      if (best === undefined || isBefore(first, best, isOfLongest)) best = first;
+    }
+    return best?.execution;
+  }
+
+  occupy(limit: StartLimit | undefined): void {
+    this.#turns++;
+    this.running++;
+    if (limit === undefined) return;
+    const use = this.#limits.get(limit.key) ?? { running: 0, startsMs: [], startsKept: 0 };
+    this.#limits.set(limit.key, use);
+    use.running++;
+    const pace = paceOf(limit);
+    if (pace === undefined) return;
+    use.startsKept = Math.max(use.startsKept, pace.count);
+    use.startsMs = [...use.startsMs, this.nowMs].slice(-use.startsKept);
+  }
+
+  release(limit: StartLimit | undefined): void {
+    this.running--;
+    if (limit !== undefined) this.#limits.get(limit.key)!.running--;
+  }
+
+  #firstOf({ due }: Queue): Waiting {
+    // Drops from the top of the heap what was removed.
+    nextDue(due);
+    return this.#waiting.get(due.heap[0]!.id)!;
+  }
+
+  /** From when on its limit lets the first of a queue begin: now at the earliest, Infinity where one has to end before. */
+  #freeFromMs(queue: Queue): number {
+    const { limit } = this.#firstOf(queue).execution.task;
+    const use = limit && this.#limits.get(limit.key);
+    if (limit === undefined || use === undefined) return this.nowMs;
+    if (use.running >= (limit.atOnce ?? Infinity)) return Infinity;
+    const pace = paceOf(limit);
+    if (pace === undefined) return this.nowMs;
+    return Math.max(this.nowMs, (use.startsMs.at(-pace.count) ?? -Infinity) + pace.everyMs);
+  }
+}
+
+function isBefore(left: Waiting, right: Waiting, isOfLongest: boolean): boolean {
+  const soonerMs = right.execution.notBeforeMs - left.execution.notBeforeMs;
+  const higher = left.queue.priority - right.queue.priority;
+  return (isOfLongest ? soonerMs || higher : higher || soonerMs) > 0;
+}

@@ -1,0 +1,73 @@
+import type { Plain } from '../../runtime/data.js';
+import { randomStream } from '../../runtime/random.js';
+import { PERMANENT_FAILURE } from '../definitions/failure-classes.js';
+import type { TaskDefinition } from '../definitions/task.js';
+import { namedWorkOf, workNameOf, type NamedWork } from '../definitions/work-names.js';
+import { reasonOf } from '../store/execution.js';
+import type { Execution } from '../store/records.js';
+
+/** How an attempt is expected to go, if it is given the time. */
+export interface ExpectedAttempt {
+  readonly durationMs: number;
+  readonly outcome: 'succeeded' | 'failed' | 'timed-out';
+  readonly reason: string;
+  readonly classes: readonly string[];
+  readonly result: Plain;
+}
+
+const SOME_ELEMENTS = Object.freeze([1, 2, 3]);
+
+/** How work went in the past, as a guide to how it will go. */
+export class RecordedWork {
+  readonly #named: ReadonlyMap<string, NamedWork>;
+  /** By name of work, the attempts of each execution. */
+  readonly #courses = new Map<string, (readonly ExpectedAttempt[])[]>();
+
+  constructor(tasks: readonly TaskDefinition[], history: readonly Execution[]) {
+    this.#named = new Map(tasks.flatMap(namedWorkOf).map((work) => [work.name, work]));
+    for (const execution of history.toSorted((a, b) => (a.executionId < b.executionId ? -1 : 1))) {
+      const name = workNameOf(execution.task.id, this.#named);
+      const course = courseOf(execution);
+      if (course.length === 0) continue;
+      if (!this.#courses.has(name)) this.#courses.set(name, []);
+      this.#courses.get(name)!.push(course);
+    }
+  }
+
+  /** Names of the work that goes by its `simulate` block, for want of a record. */
+  get unrecorded(): readonly string[] {
+    return [...this.#named.keys()].filter((name) => !this.#courses.has(name));
+  }
+
+  /** An execution repeats a recorded one. Its id chooses which, so two forecasts differ only by what was changed. */
+  attemptOf({ executionId, task, attempt }: Execution): ExpectedAttempt {
+    const name = workNameOf(task.id, this.#named);
+    const draw = (low: number, high: number): number =>
+      low === high ? low : randomStream(executionId).between(low, high);
+    const courses = this.#courses.get(name);
+    if (courses !== undefined) {
+      const course = courses[draw(0, courses.length - 1)]!;
+      return course[Math.min(attempt, course.length) - 1]!;
+    }
+    const { minDurationMs, maxDurationMs, exitCode, failFirst } = task.simulate;
+    return {
+      durationMs: draw(minDurationMs, maxDurationMs),
+      outcome: exitCode !== 0 || attempt <= failFirst ? 'failed' : 'succeeded',
+      reason: '',
+      classes: [String(Math.max(1, exitCode))],
+      result: this.#named.get(name)?.listedFor === undefined ? null : SOME_ELEMENTS,
+    };
+  }
+}
+
+/** What was cancelled or lost its worker says nothing of the work. */
+function courseOf({ state, history, task, result }: Execution): readonly ExpectedAttempt[] {
+  if ((state !== 'SUCCEEDED' && state !== 'FAILED') || task.executor.kind === 'workflow') return [];
+  const wasGivenUp = state === 'FAILED' && history.length < task.retry.maxAttempts;
+  return history.flatMap((attempt) => {
+    const { outcome, startedMs, endedMs } = attempt;
+    if (outcome === 'lost' || outcome === 'cancelled') return [];
+    const classes = wasGivenUp && attempt === history.at(-1) ? [PERMANENT_FAILURE] : [];
+    return [{ durationMs: Math.max(0, endedMs - startedMs), outcome, reason: reasonOf(attempt), classes, result }];
+  });
+}
