@@ -1,13 +1,17 @@
 import { readTickSources } from '../../runtime/cron/tick-sources.js';
 import { t } from '../../runtime/schema.js';
+import { isRouted } from '../routing/route-class.js';
 import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
   FAILURES_VERSION,
+  NESTING_VERSION,
   QUEUES_VERSION,
+  ROUTING_VERSION,
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
+import { needsNesting } from './sub-workflows.js';
 import type { Retry, TaskDefinition } from './task.js';
 
 /** A definition as the first release reads it. Whatever else one holds, that release takes its record for damaged. */
@@ -47,7 +51,9 @@ const firstReleaseType = t.object({
 
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
+  if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
+  if (needsNesting(task)) return NESTING_VERSION;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {
     const isNewer = executor.steps.some(({ undo, forEach }) => (undo ?? forEach) !== undefined);

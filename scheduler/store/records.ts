@@ -1,7 +1,8 @@
 import { t, type Infer, type Type } from '../../runtime/schema.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../definitions/task.js';
-import { stepEndType, stepRunType } from '../workflows/steps.js';
+import { shardType, stepEndType, stepRunType } from '../workflows/steps.js';
+import { offerType } from '../routing/offer.js';
 import { traceHeadersType } from './trace.js';
 
 /** What became of one attempt. `lost`: its worker's lease ended before it could report. */
@@ -62,6 +63,8 @@ export const executionType = t.object({
   history: t.array(attemptType),
   result: t.plain,
   finishedMs: t.int,
+  /** No free worker fitted it when its turn came: since then it waits among those of its type of work. */
+  isSetAside: t.optional(t.bool),
   /** Of a run of a workflow that has begun: how far its steps are, in the order of the definition. */
   steps: t.optional(t.array(stepRunType)),
   /** What its requests tell as their idempotency key, where that is not its id. */
@@ -70,6 +73,10 @@ export const executionType = t.object({
   stepsBefore: t.optional(t.record(stepEndType)),
   /** Of a step that runs for each element of a list: the one that this is for. */
   element: t.optional(t.plain),
+  /** Of sharded work: the shard that this is for. */
+  shard: t.optional(shardType),
+  /** Of a step: the earliest deadline of the workflows above it. No attempt is given time beyond it. */
+  deadlineMs: t.optional(t.int),
   /** Of a step of a workflow: its run can undo it. */
   canBeUndone: t.optional(t.bool),
   /** Of a run whose steps are undone, or were: how that stands, and why. */
@@ -136,6 +143,8 @@ export const announcementType = t.object({
   /** Unique for each life of the worker. '' from one that ends: what it holds is free. */
   session: t.string,
   slots: t.int,
+  /** From version 8 on. */
+  offer: t.optional(offerType),
 });
 export type Announcement = Infer<typeof announcementType>;
 
