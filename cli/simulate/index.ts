@@ -10,3 +10,4 @@ export type { Expectation } from '../../props/tasks/expectations.js';
 export type { SimulatedExecution, SimulatedRun } from '../../props/tasks/run-book.js';
 export type { TaskSimulation } from '../../props/tasks/scenario.js';
 export type { SimulatedAttempt, WorkBehaviour, WorkOutcome } from '../../props/tasks/work.js';
+export type { SimulatedWorker } from '../../props/tasks/workers.js';

@@ -14,6 +14,10 @@ const phaseMs = z
   .int()
   .min(20_000)
   .max(6 * 3_600_000);
+const workerCount = z.int().min(1).max(9);
+const namedWorkers = z
+  .record(z.string(), z.strictObject({ labels: z.array(z.string()), queues: z.array(z.string()) }).partial())
+  .refine((workers) => workerCount.safeParse(Object.keys(workers).length).success, 'name 1 to 9 workers');
 
 const optionsSchema = z
   .strictObject({
@@ -24,7 +28,10 @@ const optionsSchema = z
       z.custom((value) => typeof value === 'function', 'give a function of the run'),
     ),
     coordinator: z.enum(['raft', 'lease']),
-    workers: z.int().min(1).max(9),
+    workers: z.union(
+      [workerCount, namedWorkers],
+      'give 1 to 9, or as many by name, such as { n1: { labels: ["gpu"] } }',
+    ),
     slots: z.int().min(1).max(1_024),
     submissions: z.int().min(1).max(100),
     maxFaults: z.int().min(0).max(100),

@@ -57,7 +57,8 @@ function findUnmet(expectation: Expectation, run: SimulatedRun, workNames: Reado
   const step = (id: string): SimulatedExecution => {
     const found = run.steps.get(id);
     if (found !== undefined) return found;
-    if (run.steps.has(stepTaskId(id, '1'))) throw new RangeError(`${id} ran for each element; name one, as ${id}+1`);
+    const part = [...run.steps.keys()].find((other) => other.startsWith(`${id}+`));
+    if (part !== undefined) throw new RangeError(`${id} ran in parts; name one, such as ${part}`);
     const name = workNameOf(stepTaskId(run.task, id.replace(/\+undo$/, '')), workNames);
     if ([...workNames].some((known) => known === name || known.startsWith(`${name}+`))) return NEVER_BEGAN;
     throw new RangeError(`${run.task} has no step ${id}`);
@@ -79,8 +80,7 @@ function findWeakness(run: SimulatedRun): string | undefined {
   const failed = [run, ...run.steps.values()].filter(({ state }) => state === 'FAILED');
   const outcomes = failed.flatMap(({ attempts }) => attempts.map(({ outcome }) => outcome));
   if (outcomes.includes('failed')) return undefined;
-  const remedy = outcomes.includes('lost') ? 'give it more attempts' : 'see whether its timeout is long enough';
-  return `failed although its work never did; ${remedy}`;
+  return `failed although its work never did${outcomes.includes('lost') ? '; give it more attempts' : ''}`;
 }
 
 function describeRun(run: SimulatedRun): string {

@@ -11,6 +11,7 @@ import { historyReader } from './history-reader.js';
 import { outside, OUTSIDE_ACTOR, OUTSIDE_NODE } from './outside.js';
 import { drawEpochMs, drawSubmissions } from './timetable.js';
 import { simulatedExecutor, type WorkBehaviour } from './work.js';
+import { workersFor, type SimulatedWorker } from './workers.js';
 
 /** How tasks are simulated. */
 export interface TaskSimulation {
@@ -22,8 +23,8 @@ export interface TaskSimulation {
   readonly expect?: Readonly<Record<string, Expectation>>;
   /** Default `raft`. */
   readonly coordinator?: 'raft' | 'lease';
-  /** 1 to 9. Default 3. */
-  readonly workers?: number;
+  /** 1 to 9: so many that fit every route, or each by its name. Default 3. */
+  readonly workers?: number | Readonly<Record<string, SimulatedWorker>>;
   /** Of each worker, 1 to 1,024. Default 8. */
   readonly slots?: number;
   /** Of each task that is no schedule, in each seed: 1 to 100. Default 5. */
@@ -70,6 +71,9 @@ export function scenarioOfTasks(
     schedule.kind !== 'cron' || nextTickOf(calendar, schedule, fromMs) !== undefined;
   const schedules = tasks.filter(hasTicks).flatMap(({ schedule }) => (schedule.kind === 'cron' ? [schedule] : []));
   const mustRun = tasks.filter((task) => hasTicks(task) || expectations.has(task.id)).map(({ id }) => id);
+  const workers = typeof options.workers === 'object' ? options.workers : workersFor(tasks, options.workers ?? 3);
+  // A minority, or the only one.
+  const maxDown = Math.max(1, Math.floor((Object.keys(workers).length - 1) / 2));
   const { programs } = options.coordinator === 'lease' ? schedulerLeaseScenario : schedulerRaftScenario;
   return scenario({
     name,
@@ -82,7 +86,7 @@ export function scenarioOfTasks(
       outside: (_node, params) => [{ name: OUTSIDE_ACTOR, definition: outside, params }],
     },
     setup: (random) => ({
-      nodes: nodesOf(options, faultMs + RECOVERY_MS),
+      nodes: nodesOf(workers, options, faultMs + RECOVERY_MS),
       workload: drawSubmissions(random, tasks, submissions),
       epochMs: drawEpochMs(random, calendar, schedules, fromMs),
       storage: {},
@@ -90,27 +94,28 @@ export function scenarioOfTasks(
     faultMs,
     healMs,
     endsWhen: ALL_ENDED,
-    faults:
-      maxFaults === 0
-        ? 'none'
-        : { ...FAULTS, maxFaults, maxDown: Math.max(1, Math.floor((workersOf(options) - 1) / 2)) },
+    faults: maxFaults === 0 ? 'none' : { ...FAULTS, maxFaults, maxDown },
     properties: taskProperties(mustRun, new Set(named.keys()), expectations),
     simulateWork: simulatedExecutor(named, behaviours),
     sometimesAfterSeeds: Math.max(LEAST_SEEDS, SEEDS_A_SCHEDULE * schedules.length),
   });
 }
 
-function workersOf({ workers = 3 }: TaskSimulation): number {
-  return workers;
-}
-
-function nodesOf(options: TaskSimulation, calmMs: number): readonly NodePlan[] {
+function nodesOf(
+  workers: Readonly<Record<string, SimulatedWorker>>,
+  options: TaskSimulation,
+  calmMs: number,
+): readonly NodePlan[] {
   const { slots = DEFAULT_SCHEDULER_OPTIONS.slots, coordinator } = options;
-  const members = Array.from({ length: workersOf(options) }, (_, n) => `n${n + 1}`);
-  const params = { members, options: { scheduler: { slots }, coordinator: null }, newestVersion: NEWEST_VERSION };
+  const members = Object.keys(workers);
+  const paramsOf = (offer: SimulatedWorker = {}): NodePlan['params'] => ({
+    members,
+    options: { scheduler: { slots, offer }, coordinator: null },
+    newestVersion: NEWEST_VERSION,
+  });
   return [
-    ...members.map((id): NodePlan => ({ id, program: 'member', params, role: 'server' })),
-    ...(coordinator === 'lease' ? [{ id: 'store', program: 'store', params, role: 'store' } as const] : []),
+    ...members.map((id): NodePlan => ({ id, program: 'member', params: paramsOf(workers[id]), role: 'server' })),
+    ...(coordinator === 'lease' ? [{ id: 'store', program: 'store', params: paramsOf(), role: 'store' } as const] : []),
     { id: OUTSIDE_NODE, program: 'outside', params: { members, calmMs }, role: 'sink' },
   ];
 }

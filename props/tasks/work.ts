@@ -1,7 +1,9 @@
+import { plainEqual } from '../../protocols/store/index.js';
 import { findNotPlain, type Plain } from '../../runtime/data.js';
 import type { Random } from '../../runtime/ports.js';
 import { t } from '../../runtime/schema.js';
 import { workNameOf, type NamedWork } from '../../scheduler/definitions/work-names.js';
+import { runIdOf } from '../../scheduler/store/keys.js';
 import type { AttemptResult, WorkInput } from '../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../scheduler/workflows/doubt.js';
 import type { SimulatedWork, SimulatedWorkOutcome } from '../../sim/scenario.js';
@@ -31,7 +33,7 @@ export interface WorkOutcome {
   readonly fails?: boolean | number | string;
   /** The work is done and has its effect, but the attempt fails for want of an answer. */
   readonly losesAnswer?: boolean;
-  /** What it answers. Default: null, or three elements where a step runs for each. */
+  /** What it answers. Default: null; three elements where a list is needed, each template once where a plan is. */
   readonly result?: Plain;
 }
 
@@ -44,7 +46,6 @@ const outcomeType = t.object({
   losesAnswer: t.optional(t.bool),
   result: t.optional(t.plain),
 });
-const SOME_ELEMENTS = Object.freeze(['first', 'second', 'third']);
 
 /** What is wrong with an outcome that a user gave for the work of this name, or undefined. */
 export function findOutcomeFault(name: string, outcome: WorkOutcome): string | undefined {
@@ -61,14 +62,23 @@ export function simulatedExecutor(
 ): (work: SimulatedWork) => SimulatedWorkOutcome {
   return ({ input, random }) => {
     const work = input as unknown as WorkInput;
-    const name = workNameOf(work.taskId, named);
+    const name = nameOf(work, named);
     const behaviour = behaviours.get(name) ?? {};
     const told = typeof behaviour === 'function' ? behaviour(attemptOf(work, random)) : behaviour;
     const fault = findOutcomeFault(name, told);
     if (fault !== undefined) throw new TypeError(fault);
-    const result = named.get(name)?.listedFor === undefined ? null : SOME_ELEMENTS;
+    const result = named.get(name)?.sampleResult ?? null;
     return carryOut(work, { ...asDeclared(work, random), result, ...told });
   };
+}
+
+/** A step that a plan has named is known by the work of its template. */
+function nameOf({ taskId, executor }: WorkInput, named: ReadonlyMap<string, NamedWork>): string {
+  const own = workNameOf(taskId, named);
+  if (named.has(own)) return own;
+  const isTemplate = ({ name, work }: NamedWork): boolean =>
+    runIdOf(name) === runIdOf(own) && plainEqual(work.executor, executor);
+  return [...named.values()].find(isTemplate)?.name ?? own;
 }
 
 function attemptOf(

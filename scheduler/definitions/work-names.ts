@@ -1,4 +1,6 @@
+import type { Plain } from '../../runtime/data.js';
 import { stepTaskId, undoId } from '../store/keys.js';
+import { allSteps, stepsIn } from './sub-workflows.js';
 import type { Step, TaskDefinition } from './task.js';
 
 /** A piece of a definition that workers carry out. */
@@ -6,13 +8,13 @@ export interface NamedWork {
   /** `task`, `task+step` or `task+step+undo`. */
   readonly name: string;
   readonly work: Pick<TaskDefinition, 'executor' | 'simulate' | 'timeoutMs'>;
-  /** The name of a step that runs for each element of what this one answers. */
-  readonly listedFor: string | undefined;
+  /** An answer with which its workflow can go on, where the real one is not known. */
+  readonly sampleResult: Plain;
 }
 
 /** The task itself or, of a workflow, its steps and what undoes them. */
 export function namedWorkOf(task: TaskDefinition): readonly NamedWork[] {
-  return within({ name: task.id, work: task, listedFor: undefined });
+  return within({ name: task.id, work: task, sampleResult: null });
 }
 
 function within(whole: NamedWork): readonly NamedWork[] {
@@ -20,11 +22,18 @@ function within(whole: NamedWork): readonly NamedWork[] {
   if (executor.kind !== 'workflow') return [whole];
   const nameOf = ({ id }: Step): string => stepTaskId(whole.name, id);
   return executor.steps.flatMap((step) => {
-    const mapping = executor.steps.find(({ forEach }) => forEach?.step === step.id);
-    const done = within({ name: nameOf(step), work: step, listedFor: mapping && nameOf(mapping) });
+    const done = within({ name: nameOf(step), work: step, sampleResult: sampleResultOf(step, executor.steps) });
     if (step.undo === undefined) return done;
-    return [...done, ...within({ name: undoId(nameOf(step)), work: step.undo, listedFor: undefined })];
+    return [...done, ...within({ name: undoId(nameOf(step)), work: step.undo, sampleResult: null })];
   });
+}
+
+/** Three elements where a list is needed; each template once where a plan is. */
+function sampleResultOf({ id }: Step, siblings: readonly Step[]): Plain {
+  const readers = allSteps(siblings);
+  const planned = readers.find(({ plannedBy }) => plannedBy === id);
+  if (planned !== undefined) return stepsIn(planned).map((template) => ({ id: template.id, use: template.id }));
+  return readers.some(({ forEach }) => forEach?.step === id) ? ['first', 'second', 'third'] : null;
 }
 
 /** The name of the work that an execution does: the id of its task, less the numbers of elements, unless a step is named so. */

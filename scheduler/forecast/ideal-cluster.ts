@@ -8,7 +8,7 @@ import { runIdOf } from '../store/keys.js';
 import type { Cursor, Execution, Tick } from '../store/records.js';
 import { cronOf, newSchedule, nextTickOf } from '../store/schedule.js';
 import { endOf } from '../workflows/news.js';
-import { beginRun, deadlineMsOf, moveRun, type EndedStep } from '../workflows/progress.js';
+import { beginRun, moveRun, nextDeadlineMsOf, type EndedStep } from '../workflows/progress.js';
 import type { Progress } from '../workflows/starting.js';
 import { openExecutionsOf } from '../workflows/steps.js';
 import { Backlog, type Wait } from './backlog.js';
@@ -141,7 +141,7 @@ export class IdealCluster {
     this.#news.delete(executionId);
     const progress = moveRun(execution, ends, this.#nowMs, this.#random);
     if (progress !== undefined) this.#moved(progress);
-    else if (execution.undo === undefined) setDue(this.#events, executionId, deadlineMsOf(execution));
+    else if (execution.undo === undefined) setDue(this.#events, executionId, nextDeadlineMsOf(execution));
   }
 
   #moved({ run, started }: Progress): void {
@@ -191,8 +191,9 @@ export class IdealCluster {
       this.#open.set(executionId, execution);
       setDue(this.#events, executionId, Math.max(this.#nowMs, notBeforeMs));
     }
-    if (steps === undefined || (undo === undefined && !isTerminal(state))) return;
-    for (const stepId of openExecutionsOf(executionId, steps)) this.#cancel(stepId);
+    if (steps === undefined) return;
+    const which = undo === undefined && !isTerminal(state) ? 'stopping' : 'all';
+    for (const stepId of openExecutionsOf(executionId, steps, which)) this.#cancel(stepId);
   }
 
   #end(execution: Execution): void {

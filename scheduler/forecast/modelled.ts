@@ -7,7 +7,7 @@ import type { Step, TaskDefinition } from '../definitions/task.js';
 
 const OF_WORK = ['executor', 'retry', 'timeoutMs', 'leaseMs', 'simulate'] as const;
 const OF_TASK = [...OF_WORK, 'id', 'description', 'schedule', 'dedupeKey', 'priority', 'limit'] as const;
-const OF_STEP = [...OF_WORK, 'id', 'after', 'when', 'forEach', 'undo'] as const;
+const OF_STEP = [...OF_WORK, 'id', 'after', 'when', 'if', 'forEach', 'undo'] as const;
 const OF_LIMIT = ['key', 'atOnce', 'starts', 'perMs'] as const;
 /** Not `atOnce`: the history does not keep the class of a failure. */
 const OF_RETRY = ['maxAttempts', 'initialMs', 'maxMs', 'multiplier', 'jitterPercent', 'never', 'later'] as const;
@@ -31,7 +31,7 @@ export function modelled(given: TaskDefinition): {
     const { executor } = work;
     if (executor.kind !== 'workflow') return kept;
     const steps = executor.steps.map((step) => stepOf(step, `${path}steps.${step.id}.`));
-    return { ...kept, executor: { ...only(executor, ['kind', 'steps'], path), steps } };
+    return { ...kept, executor: { ...only(executor, ['kind', 'steps', 'isFanOut'], path), steps } };
   };
   const stepOf = (step: Step, path: string): Step => ({
     ...workOf(step, OF_STEP, path),

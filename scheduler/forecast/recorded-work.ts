@@ -15,8 +15,6 @@ export interface ExpectedAttempt {
   readonly result: Plain;
 }
 
-const SOME_ELEMENTS = Object.freeze([1, 2, 3]);
-
 /** How work went in the past, as a guide to how it will go. */
 export class RecordedWork {
   readonly #named: ReadonlyMap<string, NamedWork>;
@@ -55,7 +53,7 @@ export class RecordedWork {
       outcome: exitCode !== 0 || attempt <= failFirst ? 'failed' : 'succeeded',
       reason: '',
       classes: [String(Math.max(1, exitCode))],
-      result: this.#named.get(name)?.listedFor === undefined ? null : SOME_ELEMENTS,
+      result: this.#named.get(name)?.sampleResult ?? null,
     };
   }
 }

@@ -1,5 +1,6 @@
 import type { KnownSchedule, SchedulerAnswer, SchedulerRequest } from '../../scheduler/api/messages.js';
 import { isSameTask } from '../../scheduler/definitions/same-task.js';
+import type { Step } from '../../scheduler/definitions/task.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerReply } from './scheduler-client.js';
 
@@ -77,9 +78,18 @@ export function changesOf(
 
 function differences(before: unknown, after: unknown, path: string): readonly string[] {
   if (JSON.stringify(before) === JSON.stringify(after)) return [];
+  if (areSteps(before, path) && areSteps(after, path)) return differences(byId(before), byId(after), path);
   if (!isRecord(before) || !isRecord(after)) return [path];
   const names = new Set([...Object.keys(before), ...Object.keys(after)]);
   return [...names].flatMap((name) => differences(before[name], after[name], path === '' ? name : `${path}.${name}`));
+}
+
+function areSteps(value: unknown, path: string): value is readonly Step[] {
+  return Array.isArray(value) && path.endsWith('executor.steps') && value.every(isRecord);
+}
+
+function byId(steps: readonly Step[]): object {
+  return Object.fromEntries(steps.map((step) => [step.id, step]));
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -1,0 +1,124 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { formatDuration } from '../runtime/duration.js';
+import { parseShard } from '../sim/hunt/shard.js';
+import { parseInitial } from './check/choose-model.js';
+import { calendarTimeMs, durationMs, wholeNumber } from './option-values.js';
+import { formatPlacement, parsePlacement } from './placement.js';
+import { deadline, limitChange, spanMs } from './schedule/what-if/flags.js';
+import { parseHistory } from './schedule/what-if/history.js';
+import { isUserMistake } from './user-mistake.js';
+
+const between = (min: number, max: number): fc.Arbitrary<number> => fc.integer({ min, max });
+const name = fc.stringMatching(/^[a-z][\w.-]{0,20}$/);
+const twoDigits = (value: number): string => String(value).padStart(2, '0');
+
+/** A parser, and texts with the values that they stand for. */
+type Case = readonly [string, (text: string) => unknown, fc.Arbitrary<readonly [string, unknown]>];
+
+const CASES: readonly Case[] = [
+  [
+    'durations',
+    durationMs,
+    fc
+      .tuple(between(1, 1e6), fc.constantFrom(['ms', 1], ['s', 1e3], ['m', 6e4], ['h', 36e5]))
+      .map(([n, [unit, ms]]) => [`${n}${unit}`, n * ms]),
+  ],
+  ['whole numbers', wholeNumber(1, 999), between(1, 999).map((n) => [String(n), n])],
+  ['times', calendarTimeMs, between(0, 4e12).map((ms) => [new Date(ms).toISOString(), ms])],
+  [
+    'placements',
+    parsePlacement,
+    between(1, 256).map((threads) => [formatPlacement({ kind: 'threads', threads }), { kind: 'threads', threads }]),
+  ],
+  [
+    'shards',
+    parseShard,
+    fc.tuple(between(1, 99), between(99, 1e5)).map(([index, of]) => [`${index}/${of}`, { index, of }]),
+  ],
+  [
+    'initial values',
+    parseInitial,
+    fc.array(fc.oneof(fc.integer(), name, fc.boolean())).map((list) => [JSON.stringify(list), list]),
+  ],
+  ['spans', spanMs, between(1, 527_040).map((minutes) => [formatDuration(minutes * 6e4), minutes * 6e4])],
+  ['deadlines', deadline, fc.tuple(name, fc.nat()).map(([task, ms]) => [`${task}=${formatDuration(ms)}`, [task, ms]])],
+  [
+    'limits',
+    limitChange,
+    fc.tuple(name, between(1, 1e5)).map(([key, atOnce]) => [`${key}=${atOnce}`, { key, atOnce }]),
+  ],
+  [
+    'rates',
+    limitChange,
+    fc
+      .tuple(name, between(1, 1e5), between(1, 86_400))
+      .map(([key, starts, s]) => [`${key}=${starts}/${s}s`, { key, starts, perMs: s * 1e3 }]),
+  ],
+  [
+    'histories',
+    (text) => parseHistory('list.json', text),
+    fc.jsonValue().map((open) => [JSON.stringify({ done: [], open }), []]),
+  ],
+];
+
+describe.each(CASES)('%s', (_what, parse, written) => {
+  it('are read as they were written', () => {
+    fc.assert(fc.property(written, ([text, value]) => void expect(parse(text)).toEqual(value)));
+  });
+
+  it('with a slip are read to finite numbers, or refused as a mistake of the user', () => {
+    const slip = fc.oneof(
+      fc.string({ unit: 'binary', maxLength: 3 }),
+      fc.constantFrom('-', '.', '=', '/', '0', '9'.repeat(400)),
+    );
+    const slipped = fc.tuple(written, fc.nat(), between(0, 3), slip).map(([[text], place, cut, put]) => {
+      const at = place % (text.length + 1);
+      return text.slice(0, at) + put + text.slice(at + cut);
+    });
+    const isSound = (value: unknown): boolean =>
+      typeof value === 'object'
+        ? Object.values(value ?? {}).every(isSound)
+        : value !== undefined && (typeof value !== 'number' || Number.isFinite(value));
+    fc.assert(
+      fc.property(slipped, (text) => {
+        try {
+          return isSound(parse(text));
+        } catch (error) {
+          return isUserMistake(error) || (error as Error).name === 'InvalidArgumentError';
+        }
+      }),
+    );
+  });
+});
+
+it('refuses numbers out of range', () => {
+  fc.assert(
+    fc.property(fc.oneof(between(-1e9, 0), between(100_001, 1e12)), (n) => {
+      expect(() => wholeNumber(1, 100_000)(String(n))).toThrow('1 to 100000');
+      expect(() => limitChange(`db=${n}`)).toThrow(/Give|out of range/);
+      expect(() => spanMs(`${n}d`)).toThrow('366d');
+      expect(() => parseShard(`1/${n}`)).toThrow('expected I/N');
+    }),
+  );
+});
+
+it('takes no day that a month lacks for a time', () => {
+  fc.assert(
+    fc.property(between(2000, 2100), between(1, 12), between(28, 31), (year, month, day) => {
+      const read = (): number => calendarTimeMs(`${year}-${twoDigits(month)}-${day}T00:00Z`);
+      if (day <= new Date(Date.UTC(year, month, 0)).getUTCDate()) expect(read()).toBe(Date.UTC(year, month - 1, day));
+      else expect(read).toThrow('Give a time');
+    }),
+  );
+});
+
+it('takes no word with a number for a time', () => {
+  fc.assert(
+    fc.property(
+      name,
+      between(1, 12),
+      (word, n) => void expect(() => calendarTimeMs(`${word} ${n}`)).toThrow('Give a time'),
+    ),
+  );
+});

@@ -1,0 +1,98 @@
+import { describe, expect, it } from 'vitest';
+import { defaultMemberOptions } from '../../protocols/lease/index.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { runInline, type Monitor, type PlannedFault, type Scenario } from '../../sim/index.js';
+import { leaseScenario } from '../scenarios/lease.js';
+
+const calendar = createCalendar();
+const MEMBERS = ['n1', 'n2'];
+const SEEDS = [1, 2, 3];
+const DAY_MS = 86_400_000;
+
+/** By the simulator's time, which no node can read: nobody takes the lock while another believes that he has it. */
+function oneHolderInTrueTime(): Monitor {
+  const holders = new Set<string>();
+  return {
+    watches: ['lock-held', 'lock-released'],
+    observe({ node, observation }) {
+      if (observation.type === 'lock-held') holders.add(node);
+      else holders.delete(node);
+      return holders.size > 1 ? `${[...holders].join(' and ')} hold the lock` : undefined;
+    },
+  };
+}
+
+/** Whoever has the lock keeps it. Links are as fast as can be, since every delay is on the side of safety. */
+function contest(clockMarginPercent: number, always: Scenario['properties']['always']): Scenario {
+  const own = {
+    coordinator: { member: { clockMarginPercent }, store: {} },
+    worker: { sink: 'sink', holdMs: 60_000, writeEveryMs: 250, restMs: 10 },
+  };
+  return {
+    ...leaseScenario,
+    setup(random) {
+      const { nodes } = leaseScenario.setup(random, { members: MEMBERS.length });
+      return {
+        nodes: nodes.map((node) => ({ ...node, params: { ...(node.params as object), ...own } })),
+        workload: [],
+      };
+    },
+    latencyMs: { min: 1, max: 1 },
+    faultMs: 6_000,
+    healMs: 1,
+    properties: { always, sometimes: { changed: leaseScenario.properties.sometimes!['holder-changed']! } },
+  };
+}
+
+function onClock(node: string, fault: string, ms: number, params: PlannedFault['params']): PlannedFault {
+  return { name: `${fault}-${node}`, fault, at: { ms }, target: { kind: 'node', node }, params };
+}
+
+/** The worst case: the store's clock is fast, and those of the members slow. */
+function drifting(ppm: number): readonly PlannedFault[] {
+  return [
+    onClock('store', 'clock-drift', 0, { ppm }),
+    ...MEMBERS.map((node) => onClock(node, 'clock-drift', 0, { ppm: -ppm })),
+  ];
+}
+
+/** Of each seed whether it passes, where the first holder is cut off and the other takes over. */
+function verdicts(scenario: Scenario, clocks: readonly PlannedFault[]): readonly string[] {
+  const cut: PlannedFault = {
+    name: 'cut',
+    fault: 'partition',
+    at: { on: 'lock-held', occurrence: 1 },
+    target: { kind: 'observer' },
+    params: {},
+  };
+  const found = SEEDS.map((seed) => {
+    const { violations, reached } = runInline(scenario, { seed, plan: { faults: [...clocks, cut] } }, { calendar });
+    expect(reached['changed']).toBe(1);
+    return violations[0]?.property ?? 'passed';
+  });
+  return [...new Set(found)];
+}
+
+describe.each([
+  { margin: defaultMemberOptions.clockMarginPercent, edgePpm: 52_631, beyondPpm: 55_000 },
+  { margin: 30, edgePpm: 176_470, beyondPpm: 179_000 },
+])('with a margin of $margin %', ({ margin, edgePpm, beyondPpm }) => {
+  const scenario = contest(margin, { 'one-holder-in-true-time': oneHolderInTrueTime });
+
+  it('one holds the lock at a time where clocks drift by m / (2 - m)', () => {
+    expect(edgePpm).toBe(Math.floor((margin * 1_000_000) / (200 - margin)));
+    expect(verdicts(scenario, drifting(edgePpm))).toEqual(['passed']);
+  });
+
+  it('two do just beyond that', () => {
+    expect(verdicts(scenario, drifting(beyondPpm))).toEqual(['one-holder-in-true-time']);
+  });
+
+  it('what clocks show does not matter', () => {
+    const jumps = [
+      onClock('store', 'clock-jump', 1_000, { offsetMs: DAY_MS }),
+      ...MEMBERS.map((node) => onClock(node, 'clock-jump', 1_000, { offsetMs: -DAY_MS })),
+    ];
+    expect(verdicts(scenario, [...drifting(edgePpm), ...jumps])).toEqual(['passed']);
+  });
+});

@@ -1,0 +1,16 @@
+import { DEFAULT_QUEUE } from '../../scheduler/definitions/route.js';
+import { allSteps, stepsIn } from '../../scheduler/definitions/sub-workflows.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
+
+/** What a simulated worker has, as in the configuration of a node. */
+export type SimulatedWorker = { readonly labels?: readonly string[]; readonly queues?: readonly string[] };
+
+/** So many workers that fit every route of the tasks; nodes that routes name are among them. */
+export function workersFor(tasks: readonly TaskDefinition[], count: number): Readonly<Record<string, SimulatedWorker>> {
+  const routes = tasks.flatMap((task) => [task, ...allSteps(stepsIn(task))]).flatMap(({ route }) => route ?? []);
+  const labels = [...new Set(routes.flatMap((route) => route.labels ?? []))];
+  const queues = [...new Set([DEFAULT_QUEUE, ...routes.flatMap(({ queue }) => queue ?? [])])];
+  const names = new Set(routes.flatMap(({ node }) => node ?? []));
+  for (let n = 1; names.size < count; n++) names.add(`n${n}`);
+  return Object.fromEntries([...names].map((name) => [name, routes.length === 0 ? {} : { labels, queues }]));
+}

@@ -1,0 +1,14 @@
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { readDefinitions, type TaskDefinition } from '../../scheduler/index.js';
+import { parseSource } from '../files/source-text.js';
+import { FileFaultsError } from '../files/yaml-text.js';
+
+export const calendar = createCalendar();
+
+/** Each text holds the fields of one task, in YAML's flow style. */
+export function tasksFrom(...texts: readonly string[]): readonly TaskDefinition[] {
+  const source = parseSource('tasks.yaml', `tasks: [${texts.map((text) => `{ ${text} }`).join(', ')}]`);
+  const { tasks, faults } = readDefinitions('tasks.yaml', source, calendar);
+  if (faults.length > 0) throw new FileFaultsError(faults);
+  return tasks;
+}
