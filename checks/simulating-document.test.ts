@@ -15,7 +15,10 @@ it.each(['tasks.yaml', 'simulation.ts', 'orders.test.ts'])('shows %s as it is', 
 });
 
 it('the mistake of the example is found, replayed, and gone once it is mended', async () => {
-  const message = await simulateTasks(`${EXAMPLE}/simulation.ts#orders`, { out: folder }).then(() => 'passed', String);
+  const message = await simulateTasks(`${EXAMPLE}/simulation.ts#orders`, {
+    seeds: { first: 5, last: 40 },
+    out: folder,
+  }).then(() => 'passed', String);
   expect(message).toMatch(
     /expected-of-order: .*charge FAILED \(attempts: lost; effects: 1\) \| reserve\+undo SUCCEEDED/,
   );

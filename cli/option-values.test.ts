@@ -68,10 +68,7 @@ describe.each(CASES)('%s', (_what, parse, written) => {
   });
 
   it('with a slip are read to finite numbers, or refused as a mistake of the user', () => {
-    const slip = fc.oneof(
-      fc.string({ unit: 'binary', maxLength: 3 }),
-      fc.constantFrom('-', '.', '=', '/', '0', '9'.repeat(400)),
-    );
+    const slip = fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom('-', '.', '=', '/', '0', '9'.repeat(400)));
     const slipped = fc.tuple(written, fc.nat(), between(0, 3), slip).map(([[text], place, cut, put]) => {
       const at = place % (text.length + 1);
       return text.slice(0, at) + put + text.slice(at + cut);

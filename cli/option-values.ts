@@ -12,7 +12,9 @@ export function durationMs(text: string): number {
 /** Reads a time on the calendar, in milliseconds since 1970. */
 export function calendarTimeMs(text: string): number {
   const timeMs = Date.parse(text);
-  if (!Number.isNaN(timeMs)) return timeMs;
+  // By itself, Date.parse takes "night 1" for a day in 2001, and 31 April for 1 May.
+  const day = text.slice(0, 10);
+  if (!Number.isNaN(timeMs) && day.length === 10 && String(new Date(day).toJSON()).startsWith(day)) return timeMs;
   throw new InvalidArgumentError('Give a time such as 2026-03-28T12:00Z.');
 }
 

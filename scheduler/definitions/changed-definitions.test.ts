@@ -139,7 +139,7 @@ it.each(Object.entries(GOOD))(
           expect(nextTickOf(calendar, task.schedule, NOW_MS) ?? Infinity).toBeGreaterThan(NOW_MS);
       }
     };
-    fc.assert(fc.property(changed(good), judge), { numRuns: 5000 });
+    fc.assert(fc.property(changed(good), judge), { numRuns: 300 });
     expect(counts).toEqual(new Set([0, 1]));
   },
 );

@@ -43,7 +43,8 @@ function checked(
   request: HttpRequest,
 ): HttpRequest {
   // What could not be read has its fault already.
-  if (request.url === '') return request;
+  const url = fields.get('url')?.node;
+  if (request.url === '' && !(url?.kind === 'scalar' && url.value === '')) return request;
   const fault = findRequestFault(request);
   if (fault === undefined) return request;
   const { node, path } = fields.get(fault.field) ?? fields.get('json') ?? owner;

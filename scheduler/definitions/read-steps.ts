@@ -105,6 +105,7 @@ function readStep(level: Level, item: Field, fields: Fields): Step {
   const { reader, readWork, depth, outer } = level;
   const id = reader.required(item, fields, 'id', 'give the step a name of its own');
   const { after, undo, forEach, plannedBy, route, if: condition } = Object.fromEntries(fields);
+  if (id?.node.kind === 'scalar' && id.node.value === '') reader.fault(id.node.at, id.path, 'is empty; name the step');
   const isEmpty = after?.node.kind === 'list' && after.node.items.length === 0;
   const step = {
     id: reader.text(id, '', LIMITS.idLength),

@@ -1,6 +1,5 @@
 import { InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../../runtime/duration.js';
-import { isTaskId } from '../../../scheduler/definitions/limits.js';
 import { findLimitFault, type StartLimit } from '../../../scheduler/definitions/start-limit.js';
 import type { TaskFlags } from '../../task/flags.js';
 
@@ -46,6 +45,6 @@ export function limitChange(text: string): StartLimit {
 export function deadline(text: string): Deadline {
   const [, task = '', time = ''] = /^([^=]+)=(.+)$/.exec(text) ?? [];
   const afterMs = parseDurationMs(time);
-  if (isTaskId(task) && afterMs !== undefined) return [task, afterMs];
+  if (afterMs !== undefined) return [task, afterMs];
   throw new InvalidArgumentError('Give a task and the time after its tick, such as report=2h.');
 }
