@@ -52,6 +52,7 @@ it.each(['transcode', 'settle', 'acme:report', 'zeta:report'])('%s of the pages 
 it.each([
   ['misspelt', 'run: { function: cuont }', 'n1 has no function cuont'],
   ['command', 'run: { shell: "true" }', 'n1 does not allow shell under "executors"'],
+  ['script', 'run: { script: { interpreter: ruby, source: exit } }', 'n1 does not allow interpreter ruby'],
   ['abroad', 'run: { function: count }, route: { labels: [region=us] }', 'n1 has no label region=us'],
   ['absent', 'run: { function: count }, route: { node: n2 }', 'n2 is not there'],
 ])('%s waits without an attempt, and it is told why', async (id, fields, reason) => {

@@ -23,9 +23,14 @@ export function functionType(name: string): string {
   return `function ${name}`;
 }
 
-/** `function NAME`, or else the kind of the executor. */
+export function scriptType(interpreter: string): string {
+  return `interpreter ${interpreter}`;
+}
+
+/** `function NAME`, `interpreter NAME`, or else the kind of the executor. */
 export function workTypeOf(executor: Executor): string {
-  return executor.kind === 'function' ? functionType(executor.name) : executor.kind;
+  if (executor.kind === 'function') return functionType(executor.name);
+  return executor.kind === 'script' ? scriptType(executor.interpreter) : executor.kind;
 }
 
 /** Whether the worker of a node, by its announcement, may be given a task. Who of those owns a shard the ring says. */

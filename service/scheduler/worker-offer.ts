@@ -1,6 +1,6 @@
 import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
-import { functionType, type Offer } from '../../scheduler/routing/offer.js';
+import { functionType, scriptType, type Offer } from '../../scheduler/routing/offer.js';
 import { RUNNER_ACTOR } from '../../scheduler/runner/state.js';
 import { hasRunner, type NodeConfig } from '../node/config.js';
 
@@ -15,13 +15,17 @@ export class WorkerOffer {
   /** For the runner to begin with: it is given nothing before it has been told. */
   static readonly NOTHING: Offer = Object.freeze({ types: [] });
 
+  /** Those that the node was started with: a reload does not change its executors. */
+  readonly #interpreters: readonly string[];
   #client: LocalClient | undefined;
   #telling: NodeJS.Immediate | undefined;
 
   constructor(
     private config: NodeConfig,
     private readonly abilities: () => Abilities,
-  ) {}
+  ) {
+    this.#interpreters = Object.keys(config.executors.interpreters ?? {});
+  }
 
   started(node: RunningNode): void {
     if (hasRunner(this.config)) this.#client = node.connect(() => undefined);
@@ -48,7 +52,11 @@ export class WorkerOffer {
     this.#telling = undefined;
     const { labels, queues } = this.config;
     const { kinds, functions } = this.abilities();
-    const types = [...kinds.filter((kind) => kind !== 'function'), ...functions.map(functionType)];
+    const types = [
+      ...kinds.filter((kind) => kind !== 'function' && kind !== 'script'),
+      ...this.#interpreters.map(scriptType),
+      ...functions.map(functionType),
+    ];
     const offer: Offer = { labels, queues, ...(functions.length > FUNCTIONS_MAX ? {} : { types }) };
     this.#client?.ask(RUNNER_ACTOR, { type: 'offer-work', offer });
   }
