@@ -10,6 +10,13 @@ import type {
   TASK_FIELDS,
 } from '../scheduler/definitions/read-definitions.js';
 import type { HTTP_FIELDS } from '../scheduler/definitions/read-http.js';
+import type {
+  HASH_FIELDS,
+  ROLL_BACK_FIELDS,
+  ROLLOUT_FIELDS,
+  VERSION_FIELDS,
+} from '../scheduler/definitions/read-rollout.js';
+import { HASHES, ROLLOUT_LIMITS } from '../scheduler/definitions/rollout.js';
 import type { SCHEDULE_FIELDS } from '../scheduler/definitions/read-schedule.js';
 import type { STEP_FIELDS } from '../scheduler/definitions/read-steps.js';
 import type { BREAKER_FIELDS, LIMIT_FIELDS } from '../scheduler/definitions/start-limit.js';
@@ -130,6 +137,39 @@ const step = fields<typeof STEP_FIELDS>(
   'run',
 );
 
+const attribute = text(ROLLOUT_LIMITS.attributeLength);
+const version = fields<typeof VERSION_FIELDS>(
+  {
+    name: id,
+    run: work.run,
+    weight: count(0, HASHES).describe('Percent of the executions.'),
+    when: z.record(z.string(), oneOrMore(attribute)).describe('Executions whose attributes have these values.'),
+    hash: fields<typeof HASH_FIELDS>(
+      { of: id, from: count(0, HASHES - 1), to: count(0, HASHES - 1) },
+      'of',
+      'to',
+    ).describe('Executions with the hash of an attribute in this range.'),
+    simulate: work.simulate,
+  },
+  'name',
+  'run',
+).meta({ id: 'version' });
+const rollBack = fields<typeof ROLL_BACK_FIELDS>({
+  window: count(1, ROLLOUT_LIMITS.window).describe('So many last attempts of each version are judged.'),
+  failures: count(1, ROLLOUT_LIMITS.window).describe('So many more than the stable version has roll one back.'),
+  slow: count(1, ROLLOUT_LIMITS.window).describe('The same of slow attempts.'),
+  slowerThan: duration('An attempt that takes longer is slow.'),
+});
+const rollout = fields<typeof ROLLOUT_FIELDS>(
+  {
+    name: id.describe('Tasks with the same name are rolled back together. Default: the id of the task.'),
+    stable: id.describe('The name of the version under "run" of the task.'),
+    versions: oneOrMore(version),
+    rollBack: z.union([z.literal('never'), rollBack]),
+  },
+  'versions',
+);
+
 const limit = fields<typeof LIMIT_FIELDS>({
   key: key.describe('Tasks with the same key share the limit. Default: the id of the task.'),
   atOnce: count(1, LIMITS.atOnce).describe('So many run at once in the whole cluster.'),
@@ -149,6 +189,8 @@ const task = fields<typeof TASK_FIELDS>(
     steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, in place of "run".'),
     ...work,
     dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
+    attributes: z.record(z.string(), attribute).describe('By which a version is chosen.'),
+    rollout,
     priority: count(1, LIMITS.priority).describe('Of what is due the highest goes first.'),
     limit,
   },

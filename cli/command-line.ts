@@ -126,6 +126,11 @@ const COMMANDS: readonly CommandSource[] = [
     summary: 'list and show runs of workflows, and let them go on after a failure',
     register: async (program) => (await import('./workflow/command.js')).registerWorkflowCommands(program),
   },
+  {
+    name: 'rollout',
+    summary: 'show how the versions of tasks fare, and roll one back',
+    register: async (program) => (await import('./rollout/command.js')).registerRolloutCommands(program),
+  },
 ];
 
 const HELP = `

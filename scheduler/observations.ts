@@ -1,4 +1,5 @@
 import { observationReader } from '../runtime/observation.js';
+import type { RolloutObservation } from './rollouts/messages.js';
 import type { AttemptOutcome, ExecutionState, TickOutcome } from './store/records.js';
 
 /**
@@ -24,6 +25,7 @@ export type SchedulerObservation =
   /** The dispatcher is about to give this attempt to a worker, and not sooner: its limit has a rate or a breaker. */
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
   | BreakerChanged
+  | RolloutObservation
   /** The store has taken from the dispatcher that the breakers of these limits are open. */
   | { readonly type: 'breakers-stored'; readonly open: readonly string[] }
   | PlanCommitted

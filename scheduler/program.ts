@@ -9,6 +9,8 @@ import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from './options.js';
 import { dispatcher } from './dispatcher/dispatcher.js';
 import { planner } from './planner/planner.js';
 import { RETENTION_ACTOR, retention } from './retention/retention.js';
+import { judge } from './rollouts/judge.js';
+import { JUDGE_ACTOR } from './rollouts/messages.js';
 import { runner } from './runner/runner.js';
 import { worker } from './worker/worker.js';
 import { CONDUCTOR_ACTOR, conductor } from './workflows/conductor.js';
@@ -46,6 +48,7 @@ export function schedulerActors(
           { name: 'dispatcher', definition: dispatcher, params, supervision: SUPERVISION },
           { name: 'runner', definition: runner, params, supervision: SUPERVISION },
           { name: CONDUCTOR_ACTOR, definition: conductor, params, supervision: SUPERVISION },
+          { name: JUDGE_ACTOR, definition: judge, params, supervision: SUPERVISION },
         ]
       : []),
   ];

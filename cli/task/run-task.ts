@@ -11,6 +11,7 @@ import {
 import type { ControlResult } from '../../service/scheduler/control/control-protocol.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
 import { isRememberedKey } from '../../scheduler/retention/remembered-key.js';
+import { inItsVersion } from '../../scheduler/rollouts/choice.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { submissionIdOf } from '../../service/scheduler/submit-definitions.js';
 import { submitTogether } from '../../service/scheduler/submit-together.js';
@@ -109,7 +110,8 @@ function printExecution(output: Output, execution: Execution, heldBack: string |
       '  its history is no longer kept; its key is known, so that the same submission does not run it again',
     );
   }
-  output.print(`  task ${task.id}: ${shownWork(task.executor)}`);
+  output.print(`  task ${task.id}: ${shownWork(inItsVersion(execution).task.executor)}`);
+  if (execution.versions !== undefined) output.print(`  version of each attempt: ${execution.versions.join(', ')}`);
   if (task.priority !== undefined) output.print(`  priority ${task.priority}`);
   if (heldBack !== undefined) output.print(`  ${heldBack}`);
   if (task.executor.kind === 'workflow') output.print(`  its steps: orrery workflow show ${executionId}`);

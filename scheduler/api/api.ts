@@ -7,6 +7,7 @@ import { findDefinitionFault } from '../definitions/definition-fault.js';
 import { isSubmissionKey, KEY_FORM } from '../definitions/limits.js';
 import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
+import { JUDGE_ACTOR } from '../rollouts/messages.js';
 import { followVersion, isVersionKnown } from '../upgrade/cluster-version.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
@@ -14,6 +15,7 @@ import { askForSlots, countGiven, slotsAnswered, slotsTimedOut } from './at-once
 import { awaitsVersion } from './awaited-version.js';
 import { backfill, backfillSettled, type BackfillPurpose } from './backfill.js';
 import { cancel, executionSettled, show, type ExecutionPurpose } from './executions.js';
+import { forwardTo } from './forwarding.js';
 import { list, listingSettled, type ListingPurpose } from './listing.js';
 import { apiMessages, type ApiContext, type ApiMessage, type ApiState, type SubmissionPurpose } from './messages.js';
 import { listSchedules, schedulesSettled, type SchedulesPurpose } from './known-schedules.js';
@@ -86,6 +88,8 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     schedules: (context, state, { type: _type, ...wishes }) => listSchedules(context, state, wishes),
     'change-schedule': (context, state, { taskId, change }) => changeSchedule(context, state, taskId, change),
     'backfill-schedule': backfill,
+    rollouts: forwardTo(JUDGE_ACTOR),
+    'change-version': forwardTo(JUDGE_ACTOR),
     'retry-run'(context, state, { type: _type, ...wishes }) {
       const { submissionId, task } = wishes;
       if (!hasKey(context, submissionId)) return;

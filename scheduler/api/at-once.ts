@@ -34,7 +34,8 @@ export function createNow(context: ApiContext, state: ApiState, purpose: Submiss
   // A workflow needs no worker: its steps do.
   const needsWorker = execution.task.executor.kind !== 'workflow';
   // How many run under a limit only the dispatcher can say, who gives out what waits.
-  const isFree = execution.task.limit === undefined;
+  // It also gives each attempt its version.
+  const isFree = execution.task.limit === undefined && execution.task.rollout === undefined;
   const mayAsk = needsWorker && isFree && state.options.assigns && hasReached(state.store, PACKING_VERSION);
   if (!mayAsk || context.nowMs() < state.slots.noneUntilMs) return create(context, state, purpose);
   const { slots } = state;

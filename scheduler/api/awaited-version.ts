@@ -1,11 +1,12 @@
 import { neededVersion } from '../definitions/first-release.js';
+import { findOrderedField, NEEDS_ORDER } from '../definitions/ordered-fields.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
 import { followVersion, isVersionKnown, knownVersion, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import type { ApiContext, ApiState } from './messages.js';
 
 /** A cluster that has just started goes up within seconds: so long whoever submits is told to try again. */
-const PATIENCE_MS = 15_000;
+export const PATIENCE_MS = 15_000;
 
 /** The version of the cluster, or undefined as long as that has not been read. */
 export function reachedVersion(context: ApiContext, { store }: ApiState): number | undefined {
@@ -30,6 +31,13 @@ export function awaitsVersion(
       `${task.limit === undefined ? 'priority' : 'limit'}: nobody here could keep to it, since workers claim for ` +
       'themselves; leave it out, or use the ' +
       'coordinator raft, lease or etcd, with a dispatcher';
+    context.observe(observed.taskRejected(submissionId, reason));
+    context.reply({ type: 'rejected', submissionId, reason });
+    return true;
+  }
+  const ordered = state.options.assigns ? undefined : findOrderedField(task);
+  if (ordered !== undefined) {
+    const reason = `${ordered}: ${NEEDS_ORDER}`;
     context.observe(observed.taskRejected(submissionId, reason));
     context.reply({ type: 'rejected', submissionId, reason });
     return true;

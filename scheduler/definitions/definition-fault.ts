@@ -3,6 +3,7 @@ import type { Calendar, TickRules } from '../../runtime/ports.js';
 import { findClassFault } from './failure-classes.js';
 import { findRequestFault } from './http-request.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
+import { findRolloutFault } from './rollout-faults.js';
 import { findLimitFault } from './start-limit.js';
 import { findOverlapFault, findSizeFault, findStepFaults } from './step-faults.js';
 import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition } from './task.js';
@@ -17,6 +18,11 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar): s
   if (!isTaskId(task.id)) return `id: use ${ID_FORM}`;
   if (task.dedupeKey !== '' && !isSubmissionKey(task.dedupeKey)) return `dedupeKey: use ${KEY_FORM}`;
   if (task.description.length > LIMITS.descriptionLength) return `description: longer than ${LIMITS.descriptionLength}`;
+  const rolloutFault = findRolloutFault(
+    task,
+    (one) => findExecutorFault(one.executor) ?? findNumberFault({ ...task, ...one }),
+  );
+  if (rolloutFault !== undefined) return rolloutFault;
   const { executor } = task;
   const workFault =
     executor.kind === 'workflow' ? findWorkflowFault(task, executor.steps) : findExecutorFault(executor);

@@ -5,9 +5,11 @@ import {
   DEFINITIONS_VERSION,
   FAILURES_VERSION,
   QUEUES_VERSION,
+  ROLLOUTS_VERSION,
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
+import { findOrderedField } from './ordered-fields.js';
 import type { Retry, TaskDefinition } from './task.js';
 
 /** A definition as the first release reads it. Whatever else one holds, that release takes its record for damaged. */
@@ -47,6 +49,7 @@ const firstReleaseType = t.object({
 
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
+  if (findOrderedField(task) !== undefined) return ROLLOUTS_VERSION;
   const { schedule, executor, priority, limit } = task;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {

@@ -3,6 +3,7 @@ import { readClasses, RETRY_TIMES } from './failure-classes.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
+import { readVersioning } from './read-rollout.js';
 import { readWorkflow, WORK_FIELDS, type Work } from './read-steps.js';
 import { readLimit } from './start-limit.js';
 import { readDayTexts, readSchedule, SCHEDULE_FORM, type NamedDays } from './read-schedule.js';
@@ -35,6 +36,8 @@ export const TASK_FIELDS = [
   'steps',
   ...WORK_FIELDS,
   'dedupeKey',
+  'attributes',
+  'rollout',
   'priority',
   'limit',
 ] as const;
@@ -136,6 +139,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     leaseMs,
     dedupeKey: readDedupeKey(reader, fields.get('dedupeKey')),
     simulate,
+    ...readVersioning(reader, fields, { id, executor }, (version, own) => readWork(reader, version, own, RUN_FORM)),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit: readLimit(reader, limit, id) }),
   };

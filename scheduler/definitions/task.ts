@@ -1,5 +1,6 @@
 import { t, type Infer } from '../../runtime/schema.js';
 import { httpRequestFields } from './http-request.js';
+import { rollBackRuleType, shareFields } from './rollout.js';
 import { routeType } from './route.js';
 import { startLimitType } from './start-limit.js';
 
@@ -117,6 +118,20 @@ export type Step = Infer<typeof stepType>;
 export const executorType = t.variants({ ...workFields, workflow: { steps: t.array(stepType) } });
 export type Executor = Infer<typeof executorType>;
 
+/** Versions that run beside the work of a task, which is the stable one. */
+const rolloutType = t.object({
+  /** Tasks with the same name here are counted, and rolled back, together. */
+  name: t.string,
+  stable: t.string,
+  /** A function whose input is null is given that of the task. */
+  versions: t.array(
+    t.object({ name: t.string, executor: t.variants(workFields), simulate: t.optional(simulateType), ...shareFields }),
+  ),
+  rollBack: t.nullable(rollBackRuleType),
+});
+export type Rollout = Infer<typeof rolloutType>;
+export type Version = Rollout['versions'][number];
+
 export const taskDefinitionType = t.object({
   id: t.string,
   description: t.string,
@@ -130,6 +145,9 @@ export const taskDefinitionType = t.object({
   /** Two submissions of one task with one key are one execution; '' for none. */
   dedupeKey: t.string,
   simulate: simulateType,
+  /** By which a version is chosen. */
+  attributes: t.optional(t.record(t.string)),
+  rollout: t.optional(rolloutType),
   /** Of what is due the highest goes first: 1 to 9, `DEFAULT_PRIORITY` where it is absent. */
   priority: t.optional(t.int),
   limit: t.optional(startLimitType),

@@ -4,6 +4,7 @@ import { isLaneFree, transactAll, TRANSACTIONS_MAX } from '../../protocols/recip
 import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { observed } from '../observations.js';
+import { learnRollbacks, withVersion } from '../rollouts/admission.js';
 import { claimed } from '../store/execution.js';
 import { KEYS, lastPartOf, workPrefix } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
@@ -107,7 +108,9 @@ function assign(
   const isThere = isUnchanged(workerEntry.key, workerEntry.modRevision);
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
-  const transaction = moveOn(before, claimed(before.value.execution, claim), state.position, [guard, isThere]);
+  const transaction = withVersion(state.rollbacks, claimed(before.value.execution, claim), (after) =>
+    moveOn(before, after, state.position, [guard, isThere]),
+  );
   state.assignments.set(executionId, {
     worker: name,
     fromRevision: entry.modRevision,
@@ -129,6 +132,7 @@ export function assignmentSettled(
   { executionId, queue }: AssignPurpose,
   settled: Settled,
 ): void {
+  learnRollbacks(state.rollbacks, settled);
   const unsettled = unsettledStart(state, executionId, settled);
   if (unsettled !== undefined) return transactAll(context, state.store, LANE, [unsettled]);
   releaseQueues(state.queues, startSettled(state, executionId, settled, context.nowMs()));

@@ -6,6 +6,7 @@ import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
+import type { KnownRollbacks } from '../rollouts/admission.js';
 import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { beginReading, type Reading } from '../store/pages.js';
@@ -154,6 +155,7 @@ export interface DispatcherState extends KnowsTime {
   queues: Queues;
   starts: StartCounts;
   breakers: Breakers;
+  readonly rollbacks: KnownRollbacks;
   /** The search for executions that workers used to claim. */
   readonly search: { reading: Reading; found: number; isOver: boolean };
 }
@@ -197,6 +199,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     queues: noQueues(),
     starts: noStarts(0),
     breakers: noBreakers(),
+    rollbacks: new Map(),
     search: { reading: readingOfClaimable(), found: 0, isOver: false },
   };
 }

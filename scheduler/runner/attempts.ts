@@ -6,6 +6,7 @@ import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { observed } from '../observations.js';
+import { beginVersion, tellJudge } from '../rollouts/attempts.js';
 import { attemptFailed, isSameEnd, isTerminal, lastOutcome, succeeded, withoutTexts } from '../store/execution.js';
 import { lastPartOf } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
@@ -42,7 +43,7 @@ export function takeChanges(context: RunnerContext, state: RunnerState, changes:
 }
 
 function begin(context: RunnerContext, state: RunnerState, given: StoredPlaced): void {
-  const { execution } = given.value;
+  const execution = beginVersion(context, given);
   const { executionId, attempt: number, task } = execution;
   const token = tokenOf(given);
   context.observe(observed.attemptClaimed(executionId, number, token, execution.claim?.dispatcherToken));
@@ -139,6 +140,7 @@ function failed(
 
 function finish(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, after: Execution): void {
   context.cancelTimer(`overdue/${after.executionId}`);
+  tellJudge(context, after, context.nowMs() - attempt.startedMs);
   attempt.after = after;
   attempt.phase = 'reporting';
   report(context, state, attempt, after);

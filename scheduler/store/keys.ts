@@ -22,6 +22,10 @@ export const KEYS = Object.freeze({
   dispatcher: 'scheduler/dispatcher',
   /** The keys of the limits whose circuit breakers are open. */
   openBreakers: 'scheduler/open-breakers',
+  /** How the versions of each rollout have fared. */
+  rollouts: 'scheduler/rollouts/',
+  /** Which versions of each rollout are rolled back. */
+  rolledBack: 'scheduler/rolled-back/',
   /** Workers that are there; each key is attached to its worker's lease. */
   workers: 'scheduler/workers/',
   /** Runs of workflows that wait for their time, under it. */
@@ -140,6 +144,14 @@ export function workPrefix(worker: string): string {
 
 export function workerKey(worker: string): string {
   return `${KEYS.workers}${worker}`;
+}
+
+export function rolloutKey(name: string): string {
+  return `${KEYS.rollouts}${name}`;
+}
+
+export function rolledBackKey(name: string): string {
+  return `${KEYS.rolledBack}${name}`;
 }
 
 export function clockKey(node: string): string {

@@ -60,6 +60,8 @@ export const executionType = t.object({
   attempt: t.int,
   claim: t.nullable(claimType),
   history: t.array(attemptType),
+  /** Of a task with a rollout: the version of each attempt that has begun. */
+  versions: t.optional(t.array(t.string)),
   result: t.plain,
   finishedMs: t.int,
   /** Of a run of a workflow that has begun: how far its steps are, in the order of the definition. */

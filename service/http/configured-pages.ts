@@ -18,6 +18,7 @@ import type { DescribedRoute } from './api/described-route.js';
 import { nodeOverview } from './api/node-overview.js';
 import { openApiRoute } from './api/openapi.js';
 import { readingRoutes } from './api/reading-routes.js';
+import { rolloutRoutes } from './api/rollout-routes.js';
 import { scheduleReadingRoutes } from './api/schedule-reading-routes.js';
 import { changesPart } from './changes/changes-part.js';
 import { controlRoutes } from './control-routes.js';
@@ -74,6 +75,7 @@ function apiRoutes(
     ...readingRoutes({ client, overview: () => nodeOverview(config, verbs().node, verbs().status()) }),
     ...scheduleReadingRoutes(verbs, definitions),
     ...changingRoutes(client, definitions),
+    ...rolloutRoutes(client),
     ...memberRoutes(verbs),
     backupRoute(verbs, config.dataDirectory),
   ];

@@ -6,6 +6,7 @@
  */
 export { Scheduler, type AttemptEnd, type SchedulerEvents, type SchedulerSettings } from './scheduler.js';
 export { Task } from './task.js';
+export { Versions, type RolloutOptions, type VersionOptions } from './versions.js';
 export { Workflow, type EachOptions, type StepHandler, type StepOptions } from './workflow.js';
 export type { Run } from './runs.js';
 export type { Handler, TaskContext } from './handler.js';

@@ -14,10 +14,15 @@ import {
 import type { Plain } from '../../runtime/data.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
+import { rolloutOf, type RolloutOptions } from './versions.js';
 
 /** How the attempts of a task are made. What is left out is as in `DEFAULT_RETRY`, and 60 s for an attempt. */
 export interface TaskOptions {
   readonly retry?: Partial<Retry>;
+  /** New versions that take a share of the runs. */
+  readonly rollout?: RolloutOptions;
+  /** By which a version is chosen: up to 16, each of up to 256 characters. */
+  readonly attributes?: Readonly<Record<string, string>>;
   /** An attempt that takes longer is ended, and counts as failed. Milliseconds, default 60,000. */
   readonly timeoutMs?: number;
   /**
@@ -42,6 +47,8 @@ export interface SubmitOptions {
   readonly at?: Date;
   /** Submissions of one task with one key are one, also after it has ended. Letters, digits and `. _ : -`. */
   readonly key?: string;
+  /** By which a version is chosen, besides those of its task. */
+  readonly attributes?: Readonly<Record<string, string>>;
   /** That of this submission alone, in place of its task's. */
   readonly priority?: number;
   readonly limit?: StartLimit;
@@ -78,14 +85,23 @@ export interface ScheduleOptions {
   readonly repeatedTimes?: TickRules['repeatedTimes'];
 }
 
-const SUBMIT_OPTIONS = { delayMs: true, at: true, key: true, priority: true, limit: true } satisfies Record<
-  keyof SubmitOptions,
-  true
->;
-const TASK_OPTIONS = { retry: true, timeoutMs: true, leaseMs: true, priority: true, limit: true } satisfies Record<
-  keyof TaskOptions,
-  true
->;
+const SUBMIT_OPTIONS = {
+  delayMs: true,
+  at: true,
+  key: true,
+  attributes: true,
+  priority: true,
+  limit: true,
+} satisfies Record<keyof SubmitOptions, true>;
+const TASK_OPTIONS = {
+  retry: true,
+  timeoutMs: true,
+  leaseMs: true,
+  priority: true,
+  limit: true,
+  rollout: true,
+  attributes: true,
+} satisfies Record<keyof TaskOptions, true>;
 const SCHEDULE_OPTIONS = {
   cron: true,
   timeZone: true,
@@ -122,6 +138,8 @@ export function definitionOf(
   schedule: Schedule,
   {
     retry = {},
+    rollout,
+    attributes,
     timeoutMs = DEFAULT_TIMEOUT_MS,
     leaseMs = DEFAULT_LEASE_MS,
     priority = DEFAULT_PRIORITY,
@@ -139,6 +157,8 @@ export function definitionOf(
     leaseMs,
     dedupeKey,
     simulate: DEFAULT_SIMULATE,
+    ...(rollout && { rollout: rolloutOf(handler, rollout) }),
+    ...(attributes && { attributes }),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit }),
   };

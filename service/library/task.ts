@@ -9,6 +9,7 @@ import {
   type SubmitOptions,
   type TaskOptions,
 } from './task-options.js';
+import { Versions } from './versions.js';
 
 /** So many submissions are on their way at once. */
 const TOGETHER = 256;
@@ -23,6 +24,11 @@ export class Task<Input, Result> {
     private readonly runs: Runs,
   ) {}
 
+  /** Shows, rolls back and resumes the versions of its `rollout`. */
+  get versions(): Versions {
+    return new Versions(this.name, this.client);
+  }
+
   /**
    * Hands in one piece of work. Resolves when it is durable: from then on it is done, whoever dies. Rejects with
    * `TaskRejected` where the input or an option cannot be taken, and with `SchedulerUnavailable`.
@@ -31,6 +37,7 @@ export class Task<Input, Result> {
     const { key = '', priority = this.options.priority, limit = this.options.limit } = options;
     const ownOptions = {
       ...this.options,
+      ...(options.attributes && { attributes: { ...this.options.attributes, ...options.attributes } }),
       ...(priority === undefined ? {} : { priority }),
       ...(limit === undefined ? {} : { limit }),
     };

@@ -12,6 +12,8 @@ export const ROUTINE_OBSERVATIONS: ReadonlySet<string> = new Set<ObservationType
   'txn-applied',
   'revision-made',
   'task-accepted',
+  'version-started',
+  'version-counted',
   'executions-assigned',
   'attempt-claimed',
   'attempt-started',

@@ -9,6 +9,7 @@ import { routerOf } from './executors/configured-executors.js';
 import type { WorkRouter } from './executors/executor.js';
 import { loadFunctions, type TaskFunction } from './executors/function-executor.js';
 import { FailureLog } from './failure-log.js';
+import { logRollout } from './rollout-log.js';
 
 /** The scheduler of a member: its actors, and the executors of their work. */
 export async function schedulerPart(
@@ -36,6 +37,7 @@ export async function schedulerPart(
     observed(record) {
       logNotUnderstood(log, record);
       logBreaker(log, record);
+      logRollout(log, record);
     },
     started: () => warnOfShellDirectory(config, log),
     endWork() {

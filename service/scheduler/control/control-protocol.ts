@@ -12,6 +12,7 @@ import type { Role } from '../../http/access/roles.js';
 import type { Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { RequestFailure } from '../scheduler-client.js';
+import { ROLLOUT_VERBS } from './rollout-verbs.js';
 
 /**
  * How the command line speaks with a node on the same machine: one JSON document on a line for each request, one for
@@ -62,6 +63,8 @@ export const controlRequest = z.discriminatedUnion('verb', [
     after: taskId.optional(),
     task: taskId.optional(),
   }),
+  z.strictObject({ id, ...ROLLOUT_VERBS.list }),
+  z.strictObject({ id, ...ROLLOUT_VERBS.change }),
   z.strictObject({ id, verb: z.literal('change-schedule'), taskId, change: z.enum(SCHEDULE_CHANGES) }),
   z.strictObject({ id, verb: z.literal('backfill-schedule'), taskId, afterMs: z.int(), endMs: z.int() }),
   z.strictObject({ id, verb: z.literal('run-schedule'), taskId, submissionId: shortText }),
@@ -103,6 +106,8 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>>
   schedules: 'reader',
   submit: 'operator',
   cancel: 'operator',
+  rollouts: 'reader',
+  'change-version': 'operator',
   'change-schedule': 'operator',
   'backfill-schedule': 'operator',
   'run-schedule': 'operator',

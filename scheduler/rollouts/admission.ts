@@ -1,0 +1,48 @@
+import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
+import { t } from '../../runtime/schema.js';
+import { KEYS, rolledBackKey } from '../store/keys.js';
+import { foundIn, isUnchanged } from '../store/operations.js';
+import { decode, type Execution, type Stored } from '../store/records.js';
+import { intendedVersion } from './choice.js';
+
+/*
+ * The dispatcher gives each attempt its version. It does not watch what is rolled back: the assignment compares what it
+ * believes, and where that is out of date the store refuses it and answers with the truth.
+ */
+
+/** The versions that are rolled back, by the key that lists them. What is missing is believed never to have been written. */
+export type KnownRollbacks = Map<string, Stored<readonly string[]>>;
+
+/** One that is forgotten costs one refused assignment. */
+const KNOWN_MAX = 10_000;
+
+/** The transaction that `assign` makes of an execution that has just been claimed, with the version of that attempt. */
+export function withVersion(
+  known: KnownRollbacks,
+  execution: Execution,
+  assign: (execution: Execution) => Transaction,
+): Transaction {
+  const { rollout, attributes } = execution.task;
+  if (rollout === undefined) return assign(execution);
+  const { executionId, attempt, versions = [] } = execution;
+  const key = rolledBackKey(rollout.name);
+  const { value: rolledBack = [], revision = 0 } = known.get(key) ?? {};
+  const intended = intendedVersion(rollout, executionId, attributes);
+  const version = rolledBack.includes(intended) ? rollout.stable : intended;
+  const assignment = assign({ ...execution, versions: [...versions.slice(0, attempt - 1), version] });
+  if (intended === rollout.stable) return assignment;
+  return {
+    compare: [...assignment.compare, isUnchanged(key, revision)],
+    then: assignment.then,
+    else: [...assignment.else, { kind: 'get', key }],
+  };
+}
+
+/** Takes the end of any assignment. */
+export function learnRollbacks(known: KnownRollbacks, settled: Settled): void {
+  if (settled.kind !== 'lost') return;
+  const entry = settled.results.map(foundIn).find((found) => found?.key.startsWith(KEYS.rolledBack));
+  if (entry === undefined) return;
+  if (known.size >= KNOWN_MAX) known.clear();
+  known.set(entry.key, decode(t.array(t.string), entry) ?? { value: [], revision: entry.modRevision });
+}

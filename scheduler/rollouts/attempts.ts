@@ -1,0 +1,32 @@
+import { addressOf } from '../../runtime/address.js';
+import type { Context } from '../../runtime/context.js';
+import type { StoredPlaced } from '../store/places.js';
+import type { Execution } from '../store/records.js';
+import { inItsVersion, versionOf } from './choice.js';
+import { JUDGE_ACTOR, type RolloutObservation } from './messages.js';
+import type { JudgeMessage } from './state.js';
+
+type WorkerContext = Pick<Context<never>, 'node' | 'send' | 'observe'>;
+
+/** What a worker runs of an execution that it was given. */
+export function beginVersion(context: WorkerContext, { value: { execution }, revision }: StoredPlaced): Execution {
+  const { executionId, attempt, task } = execution;
+  const version = versionOf(execution);
+  if (version === undefined || task.rollout === undefined) return execution;
+  const started = { rollout: task.rollout.name, version, executionId, attempt, revision };
+  context.observe({ type: 'version-started', ...started } satisfies RolloutObservation);
+  return inItsVersion(execution);
+}
+
+/** To be called when an attempt has ended. A lost worker and a cancellation say nothing of a version. */
+export function tellJudge(context: WorkerContext, ended: Execution, tookMs: number): void {
+  const { rollout } = ended.task;
+  if (rollout === undefined) return;
+  const [version, last] = [versionOf(ended), ended.history.at(-1)];
+  if (version === undefined || last === undefined) return;
+  const hasFailed = last.outcome === 'failed' || last.outcome === 'timed-out';
+  if (!hasFailed && last.outcome !== 'succeeded') return;
+  const { name, stable, rollBack: rule } = rollout;
+  const outcome = { version, hasFailed, tookMs: Math.round(tookMs), stable, rule };
+  context.send(addressOf<JudgeMessage>(context.node, JUDGE_ACTOR), { type: 'count-outcome', name, outcome });
+}

@@ -1,0 +1,52 @@
+import { t, type InferFields } from '../../runtime/schema.js';
+import { standingType } from './standing.js';
+
+export const JUDGE_ACTOR = 'judge';
+export const VERSION_CHANGES = ['roll-back', 'resume'] as const;
+/** Most rollouts in one list. */
+export const ROLLOUTS_LISTED = 100;
+
+export const rolloutRequests = {
+  /** A page of rollouts in the order of their names, or that of `name` alone. Answer: `rollouts`, `rejected` or `scheduler-failed`. */
+  rollouts: { name: t.optional(t.string), after: t.optional(t.string) },
+  /**
+   * Rolls a version back, or resumes it. One that is not known as a new version of that rollout is refused without `force`.
+   * Answer: `version-changed`, `rejected` (whose submission id is '') or `scheduler-failed`.
+   */
+  'change-version': {
+    name: t.string,
+    version: t.string,
+    change: t.oneOf(...VERSION_CHANGES),
+    force: t.optional(t.bool),
+  },
+};
+export type RolloutsWanted = InferFields<typeof rolloutRequests.rollouts>;
+export type VersionChange = InferFields<(typeof rolloutRequests)['change-version']>;
+
+export const rolloutAnswers = {
+  /** `next` is there where more are left: `after` for the next page. */
+  rollouts: { rollouts: t.array(standingType), next: t.optional(t.string) },
+  /** `isDuplicate`: it was so already. */
+  'version-changed': { isDuplicate: t.bool },
+};
+
+type OfVersion = { readonly rollout: string; readonly version: string };
+
+export type RolloutObservation =
+  /** A worker begins an attempt in this version, which it was given at `revision`. */
+  | (OfVersion & {
+      readonly type: 'version-started';
+      readonly executionId: string;
+      readonly attempt: number;
+      readonly revision: number;
+    })
+  /** The store holds these sums of a version since `revision`. */
+  | (OfVersion & {
+      readonly type: 'version-counted';
+      readonly attempts: number;
+      readonly failures: number;
+      readonly isRolledBack: boolean;
+      readonly revision: number;
+    })
+  | (OfVersion & { readonly type: 'version-rolled-back'; readonly reason: string; readonly revision: number })
+  | (OfVersion & { readonly type: 'version-resumed'; readonly revision: number });

@@ -1,0 +1,56 @@
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { Transaction } from '../../protocols/recipes/client/client.js';
+import { t, type Infer } from '../../runtime/schema.js';
+import { rolledBackKey, rolloutKey } from '../store/keys.js';
+import { isUnchanged, put } from '../store/operations.js';
+import { decode, type Stored } from '../store/records.js';
+import type { RolloutObservation } from './messages.js';
+import { newStanding, rolledBackIn, standingType, type RolloutStanding } from './standing.js';
+
+const rolloutRecordType = t.object({
+  standing: standingType,
+  /** The last batch of outcomes that each node has added. */
+  batches: t.array(t.object({ node: t.string, id: t.string })),
+});
+type RolloutRecord = Infer<typeof rolloutRecordType>;
+
+export function readingOfRollout(name: string): readonly Operation[] {
+  return [{ kind: 'get', key: rolloutKey(name) }];
+}
+
+/** A record that is missing, or is none of a rollout, begins anew. */
+export function rolloutIn(name: string, entry: KeyValue | undefined): Stored<RolloutRecord> {
+  const found = entry && decode(rolloutRecordType, entry);
+  return found ?? { value: { standing: newStanding(name), batches: [] }, revision: entry?.modRevision ?? 0 };
+}
+
+/** Assignments compare the list of what is rolled back, so that has a key of its own, which the counts leave alone. */
+export function rewriteRollout(before: Stored<RolloutRecord>, after: RolloutRecord): Transaction {
+  const { name } = after.standing;
+  const rolledBack = rolledBackIn(after.standing);
+  const isSame = rolledBack.join() === rolledBackIn(before.value.standing).join();
+  return {
+    compare: [isUnchanged(rolloutKey(name), before.revision)],
+    then: [put(rolloutKey(name), after), ...(isSame ? [] : [put(rolledBackKey(name), rolledBack)])],
+    else: readingOfRollout(name),
+  };
+}
+
+export type Rewriting = { readonly before: RolloutStanding; readonly after: RolloutStanding };
+
+/** What is to be told of a record that was rewritten at `revision`. */
+export function newsOf({ before, after }: Rewriting, revision: number): readonly RolloutObservation[] {
+  const news: RolloutObservation[] = [];
+  const wereRolledBack = rolledBackIn(before);
+  for (const { name: version, attempts, failures, rolledBack } of after.versions) {
+    const about = { rollout: after.name, version, revision };
+    const isRolledBack = rolledBack !== null;
+    if (attempts !== before.versions.find(({ name }) => name === version)?.attempts) {
+      news.push({ type: 'version-counted', ...about, attempts, failures, isRolledBack });
+    }
+    if (isRolledBack === wereRolledBack.includes(version)) continue;
+    if (isRolledBack) news.push({ type: 'version-rolled-back', ...about, reason: rolledBack.reason });
+    else news.push({ type: 'version-resumed', ...about });
+  }
+  return news;
+}

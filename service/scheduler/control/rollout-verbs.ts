@@ -1,0 +1,17 @@
+import { z } from 'zod';
+import { ID_FORM, isTaskId } from '../../../scheduler/index.js';
+import { VERSION_CHANGES } from '../../../scheduler/rollouts/messages.js';
+
+const name = z.string().refine(isTaskId, ID_FORM);
+
+/** The fields of the verbs about versions. */
+export const ROLLOUT_VERBS = {
+  list: { verb: z.literal('rollouts'), name: name.optional(), after: name.optional() },
+  change: {
+    verb: z.literal('change-version'),
+    name,
+    version: name,
+    change: z.enum(VERSION_CHANGES),
+    force: z.boolean().optional(),
+  },
+};
