@@ -1,11 +1,13 @@
 import { readTickSources } from '../../runtime/cron/tick-sources.js';
 import { t } from '../../runtime/schema.js';
+import { isRouted } from '../routing/route-class.js';
 import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
   FAILURES_VERSION,
   QUEUES_VERSION,
   ROLLOUTS_VERSION,
+  ROUTING_VERSION,
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
@@ -50,6 +52,7 @@ const firstReleaseType = t.object({
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
   if (findOrderedField(task) !== undefined) return ROLLOUTS_VERSION;
+  if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {

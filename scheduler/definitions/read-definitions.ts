@@ -5,6 +5,7 @@ import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.j
 import { readHttp } from './read-http.js';
 import { readVersioning } from './read-rollout.js';
 import { readWorkflow, WORK_FIELDS, type Work } from './read-steps.js';
+import { readRoute } from './route.js';
 import { readLimit } from './start-limit.js';
 import { readDayTexts, readSchedule, SCHEDULE_FORM, type NamedDays } from './read-schedule.js';
 import type { DefinitionFault, SourceNode } from './source.js';
@@ -40,6 +41,7 @@ export const TASK_FIELDS = [
   'rollout',
   'priority',
   'limit',
+  'route',
 ] as const;
 export const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
 const RUN_FORM = '{ shell: "a command" }, { function: name } or { http: address }';
@@ -124,6 +126,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
       : readWorkflow(reader, fields, steps, (step, ofStep) => readWork(reader, step, ofStep, RUN_FORM));
   const id = readId(reader, reader.required(task, fields, 'id', 'give the task a name of its own'));
   const limit = fields.get('limit');
+  const route = fields.get('route');
   const priorities = { min: 1, max: LIMITS.priority };
   const priority = reader.integer(fields.get('priority'), DEFAULT_PRIORITY, priorities);
   return {
@@ -142,6 +145,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     ...readVersioning(reader, fields, { id, executor }, (version, own) => readWork(reader, version, own, RUN_FORM)),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit: readLimit(reader, limit, id) }),
+    ...(route === undefined ? {} : { route: readRoute(reader, route) }),
   };
 }
 

@@ -1,8 +1,9 @@
 import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
 import { t } from '../../runtime/schema.js';
+import { workTypeOf } from '../routing/offer.js';
 import { KEYS, rolledBackKey } from '../store/keys.js';
 import { foundIn, isUnchanged } from '../store/operations.js';
-import { decode, type Execution, type Stored } from '../store/records.js';
+import { decode, type Announcement, type Execution, type Stored } from '../store/records.js';
 import { intendedVersion } from './choice.js';
 
 /*
@@ -20,6 +21,7 @@ const KNOWN_MAX = 10_000;
 export function withVersion(
   known: KnownRollbacks,
   execution: Execution,
+  { offer }: Announcement,
   assign: (execution: Execution) => Transaction,
 ): Transaction {
   const { rollout, attributes } = execution.task;
@@ -28,7 +30,10 @@ export function withVersion(
   const key = rolledBackKey(rollout.name);
   const { value: rolledBack = [], revision = 0 } = known.get(key) ?? {};
   const intended = intendedVersion(rollout, executionId, attributes);
-  const version = rolledBack.includes(intended) ? rollout.stable : intended;
+  const work = rollout.versions.find(({ name }) => name === intended)?.executor;
+  // Workers are chosen for the stable version, and new code reaches them one after the other.
+  const isLacking = work !== undefined && offer?.types?.includes(workTypeOf(work)) === false;
+  const version = isLacking || rolledBack.includes(intended) ? rollout.stable : intended;
   const assignment = assign({ ...execution, versions: [...versions.slice(0, attempt - 1), version] });
   if (intended === rollout.stable) return assignment;
   return {

@@ -7,6 +7,7 @@ import {
   DEFAULT_TIMEOUT_MS,
   type CronSchedule,
   type Retry,
+  type Route,
   type Schedule,
   type StartLimit,
   type TaskDefinition,
@@ -37,6 +38,11 @@ export interface TaskOptions {
    * most `starts` begin in any `perMs`. With a `breaker` they wait while one after the other fails.
    */
   readonly limit?: StartLimit;
+  /**
+   * Which workers may run it: those with all `labels`, that subscribe to `queue`, of `node`, and of these the owner of the
+   * key `shard`. Default: any of the queue `default` that has its handler. It waits as long as there is none.
+   */
+  readonly route?: Route;
 }
 
 /** When a submission runs, and what makes it one with another. */
@@ -52,6 +58,8 @@ export interface SubmitOptions {
   /** That of this submission alone, in place of its task's. */
   readonly priority?: number;
   readonly limit?: StartLimit;
+  /** What it names takes the place of the same field in the route of its task. */
+  readonly route?: Route;
 }
 
 /** When a schedule is due, and what becomes of ticks that are late or overlap. */
@@ -92,6 +100,7 @@ const SUBMIT_OPTIONS = {
   attributes: true,
   priority: true,
   limit: true,
+  route: true,
 } satisfies Record<keyof SubmitOptions, true>;
 const TASK_OPTIONS = {
   retry: true,
@@ -101,6 +110,7 @@ const TASK_OPTIONS = {
   limit: true,
   rollout: true,
   attributes: true,
+  route: true,
 } satisfies Record<keyof TaskOptions, true>;
 const SCHEDULE_OPTIONS = {
   cron: true,
@@ -144,6 +154,7 @@ export function definitionOf(
     leaseMs = DEFAULT_LEASE_MS,
     priority = DEFAULT_PRIORITY,
     limit,
+    route,
   }: TaskOptions,
   dedupeKey = '',
 ): TaskDefinition {
@@ -161,6 +172,7 @@ export function definitionOf(
     ...(attributes && { attributes }),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit }),
+    ...(route === undefined ? {} : { route }),
   };
 }
 

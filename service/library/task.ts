@@ -40,6 +40,7 @@ export class Task<Input, Result> {
       ...(options.attributes && { attributes: { ...this.options.attributes, ...options.attributes } }),
       ...(priority === undefined ? {} : { priority }),
       ...(limit === undefined ? {} : { limit }),
+      ...(options.route === undefined ? {} : { route: { ...this.options.route, ...options.route } }),
     };
     const schedule = scheduleOfSubmission(options, Date.now());
     const executionId = await submitTask(

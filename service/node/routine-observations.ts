@@ -15,6 +15,7 @@ export const ROUTINE_OBSERVATIONS: ReadonlySet<string> = new Set<ObservationType
   'version-started',
   'version-counted',
   'executions-assigned',
+  'shard-routed',
   'attempt-claimed',
   'attempt-started',
   'attempt-reported',
