@@ -20,7 +20,13 @@ import { HASHES, ROLLOUT_LIMITS } from '../scheduler/definitions/rollout.js';
 import type { SCHEDULE_FIELDS } from '../scheduler/definitions/read-schedule.js';
 import type { STEP_FIELDS } from '../scheduler/definitions/read-steps.js';
 import { LABEL, ROUTE_LIMITS, type ROUTE_FIELDS } from '../scheduler/definitions/route.js';
-import type { BREAKER_FIELDS, LIMIT_FIELDS } from '../scheduler/definitions/start-limit.js';
+import { BALANCINGS, HASH_KEY_LENGTH } from '../scheduler/definitions/service-url.js';
+import {
+  BUDGET_PERCENT_MAX,
+  type BREAKER_FIELDS,
+  type BUDGET_FIELDS,
+  type LIMIT_FIELDS,
+} from '../scheduler/definitions/start-limit.js';
 import {
   MISFIRE_POLICIES,
   OVERLAP_POLICIES,
@@ -86,6 +92,8 @@ const request = fields<typeof HTTP_FIELDS>(
   {
     url: text(LIMITS.urlLength),
     method: z.enum(HTTP_METHODS),
+    balance: z.enum(BALANCINGS).describe('How an instance is chosen for service://NAME.'),
+    hashKey: text(HASH_KEY_LENGTH).describe('The same key gets the same instance.'),
     headers: z.record(z.string(), text(LIMITS.headerLength)),
     body: text(LIMITS.bodyLength).describe('A text that is sent as it is.'),
     json: z.unknown().describe('Data that is sent as JSON.'),
@@ -180,6 +188,11 @@ const limit = fields<typeof LIMIT_FIELDS>({
     failures: count(1, LIMITS.breakerFailures).describe('So many in a row open the circuit breaker.'),
     pause: duration('Between two attempts while it is open.'),
   }),
+  retryBudget: fields<typeof BUDGET_FIELDS>({
+    percent: count(0, BUDGET_PERCENT_MAX).describe('Retries are at most this share of the first attempts.'),
+    floor: count(1, LIMITS.starts).describe('So many more in each period.'),
+    per: duration('That period.'),
+  }),
 });
 
 const route = fields<typeof ROUTE_FIELDS>({
@@ -200,6 +213,7 @@ const task = fields<typeof TASK_FIELDS>(
     steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, in place of "run".'),
     ...work,
     dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
+    dedupeFor: duration('The time to live of the dedupe key.'),
     attributes: z.record(z.string(), attribute).describe('By which a version is chosen.'),
     rollout,
     priority: count(1, LIMITS.priority).describe('Of what is due the highest goes first.'),

@@ -22,6 +22,8 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-etcd': { module: 'scheduler', export: 'schedulerEtcdScenario' },
   'scheduler-gossip': { module: 'scheduler', export: 'schedulerGossipScenario' },
   'scheduler-failures': { module: 'scheduler', export: 'schedulerFailuresScenario' },
+  'scheduler-rollouts': { module: 'scheduler-rollouts', export: 'schedulerRolloutsScenario' },
+  'scheduler-services': { module: 'scheduler-rollouts', export: 'schedulerServicesScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };
 

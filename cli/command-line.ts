@@ -131,6 +131,11 @@ const COMMANDS: readonly CommandSource[] = [
     summary: 'show how the versions of tasks fare, and roll one back',
     register: async (program) => (await import('./rollout/command.js')).registerRolloutCommands(program),
   },
+  {
+    name: 'service',
+    summary: 'register, list, watch and choose instances of services',
+    register: async (program) => (await import('./service/command.js')).registerServiceCommands(program),
+  },
 ];
 
 const HELP = `

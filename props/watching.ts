@@ -2,12 +2,19 @@ import type { RaftObservation } from '../protocols/raft/index.js';
 import type { Declared, ObservedRecord } from '../runtime/observation.js';
 import type { SchedulerObservation } from '../scheduler/index.js';
 import type { NodeFateObservation } from '../sim/world/node-host.js';
+import type { OperatorObservation } from './scheduler/users/operator.js';
 import type { SubmitterObservation } from './scheduler/users/submitter.js';
 
 /** What programs of several builds tell when they start: the newest version that theirs understands. */
 export type BuildObservation = { readonly type: 'build-started'; readonly newest: number };
 
-type Watched = RaftObservation | SchedulerObservation | SubmitterObservation | NodeFateObservation | BuildObservation;
+type Watched =
+  | RaftObservation
+  | SchedulerObservation
+  | SubmitterObservation
+  | NodeFateObservation
+  | BuildObservation
+  | OperatorObservation;
 
 /**
  * A monitor or lookout of observations of these types, and of no others: that the code looks at another one is an error of types.

@@ -12,6 +12,8 @@ import { RETENTION_ACTOR, retention } from './retention/retention.js';
 import { judge } from './rollouts/judge.js';
 import { JUDGE_ACTOR } from './rollouts/messages.js';
 import { runner } from './runner/runner.js';
+import { REGISTRY_ACTOR } from './services/messages.js';
+import { registry } from './services/registry.js';
 import { worker } from './worker/worker.js';
 import { CONDUCTOR_ACTOR, conductor } from './workflows/conductor.js';
 
@@ -49,6 +51,7 @@ export function schedulerActors(
           { name: 'runner', definition: runner, params, supervision: SUPERVISION },
           { name: CONDUCTOR_ACTOR, definition: conductor, params, supervision: SUPERVISION },
           { name: JUDGE_ACTOR, definition: judge, params, supervision: SUPERVISION },
+          { name: REGISTRY_ACTOR, definition: registry, params, supervision: SUPERVISION },
         ]
       : []),
   ];

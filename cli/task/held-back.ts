@@ -19,11 +19,11 @@ export async function readHeldBack(
   if (limited.length === 0) return held;
   const running = await countRunning(client);
   const open = new Set((await readDiagnosis(client)).openBreakers);
-  for (const { executionId, task } of limited) {
+  for (const { executionId, task, attempt } of limited) {
     const { key } = task.limit!;
     const reason = open.has(key)
       ? `held back by limit ${key}: its circuit breaker is open`
-      : toldLimit(task.limit!, running.get(key) ?? 0);
+      : toldLimit(task.limit!, running.get(key) ?? 0, attempt);
     if (reason !== undefined) held.set(executionId, reason);
   }
   return held;

@@ -8,6 +8,7 @@ import { isSubmissionKey, KEY_FORM } from '../definitions/limits.js';
 import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { JUDGE_ACTOR } from '../rollouts/messages.js';
+import { REGISTRY_ACTOR } from '../services/messages.js';
 import { followVersion, isVersionKnown } from '../upgrade/cluster-version.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
@@ -15,6 +16,7 @@ import { askForSlots, countGiven, slotsAnswered, slotsTimedOut } from './at-once
 import { awaitsVersion } from './awaited-version.js';
 import { backfill, backfillSettled, type BackfillPurpose } from './backfill.js';
 import { cancel, executionSettled, show, type ExecutionPurpose } from './executions.js';
+import { keySettled, type KeyPurpose } from './expiring-keys.js';
 import { forwardTo } from './forwarding.js';
 import { list, listingSettled, type ListingPurpose } from './listing.js';
 import { apiMessages, type ApiContext, type ApiMessage, type ApiState, type SubmissionPurpose } from './messages.js';
@@ -27,6 +29,7 @@ import { createOne, createTraced, finishSubmission, refuseMore, refuseWorkflow }
 /** What a request to the store was made for. Plain data. */
 export type ApiPurpose =
   | SubmissionPurpose
+  | KeyPurpose
   | SchedulePurpose
   | ExecutionPurpose
   | ListingPurpose
@@ -90,6 +93,10 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'backfill-schedule': backfill,
     rollouts: forwardTo(JUDGE_ACTOR),
     'change-version': forwardTo(JUDGE_ACTOR),
+    'register-instance': forwardTo(REGISTRY_ACTOR),
+    'deregister-instance': forwardTo(REGISTRY_ACTOR),
+    instances: forwardTo(REGISTRY_ACTOR),
+    'choose-instance': forwardTo(REGISTRY_ACTOR),
     'retry-run'(context, state, { type: _type, ...wishes }) {
       const { submissionId, task } = wishes;
       if (!hasKey(context, submissionId)) return;
@@ -127,6 +134,8 @@ function onStore(context: ApiContext, state: ApiState, event: StoreEvent): void 
   switch (purpose.kind) {
     case 'create':
       return finishSubmission(context, state, purpose, isDone, settled.results);
+    case 'dedupe':
+      return keySettled(context, state, purpose, isDone, settled.results);
     case 'register':
       return finishRegistration(context, state, purpose, isDone, settled.results);
     case 'change-read':

@@ -8,6 +8,7 @@ import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { slotAnswers } from '../dispatcher/slot-messages.js';
 import type { SchedulerOptions } from '../options.js';
 import { rolloutAnswers, rolloutRequests } from '../rollouts/messages.js';
+import { serviceAnswers, serviceRequests } from '../services/messages.js';
 import { cursorType, executionStateType, executionType, type Execution } from '../store/records.js';
 import { traceHeadersType } from '../store/trace.js';
 
@@ -39,6 +40,7 @@ export type KnownSchedule = Infer<typeof knownScheduleType>;
 /** What may be asked of a node's scheduler, at the actor path `scheduler`. Each is a question. */
 export const schedulerRequests = messages('scheduler-request', {
   ...rolloutRequests,
+  ...serviceRequests,
   /**
    * Runs a task, or registers its schedule. A repetition with the same `submissionId`, at whatever node, or of the same
    * task with the same dedupe key, is one submission. The attempts of what runs once go on with `trace`.
@@ -96,6 +98,7 @@ export type ListWishes = Omit<Extract<SchedulerRequest, { type: 'list' }>, 'type
 
 export const schedulerAnswers = messages('scheduler-answer', {
   ...rolloutAnswers,
+  ...serviceAnswers,
   /** Durable: it will be run. `executionId` is '' for a schedule; `generation` is 0 for a single execution. */
   accepted: {
     submissionId: t.string,

@@ -3,20 +3,20 @@ import { clusterMs } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
 import { newExecution } from '../store/execution.js';
-import { dedupedExecutionId, scheduleKey, submittedExecutionId } from '../store/keys.js';
-import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
-import { decodeCursor } from '../store/records.js';
-import { endedSchedule, isEnded } from '../store/schedule.js';
+import { dedupedExecutionId, submittedExecutionId } from '../store/keys.js';
+import { foundIn } from '../store/operations.js';
 import { traceIn, type TraceHeaders } from '../store/trace.js';
 import { TRACING_VERSION } from '../upgrade/versions.js';
-import { answer, answerFailure } from './answers.js';
+import { accept, endingOfSchedule } from './accepting.js';
+import { answerFailure } from './answers.js';
 import { createNow } from './at-once.js';
 import { reachedVersion } from './awaited-version.js';
 import { create } from './creating.js';
+import { createUnlessHeld } from './expiring-keys.js';
 import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
 
 /**
- * A task that runs once. Its execution's id follows from the dedupe key, or else from the submission. If it was a
+ * A task that runs once. Its execution's id follows from a dedupe key without a time to live, or else from the submission. If it was a
  * schedule until now, that ends in the same transaction, so that a late repetition ends no newer one.
  */
 export function createOne(
@@ -27,7 +27,9 @@ export function createOne(
   trace?: TraceHeaders,
 ): void {
   const executionId =
-    task.dedupeKey === '' ? submittedExecutionId(task.id, submissionId) : dedupedExecutionId(task.id, task.dedupeKey);
+    task.dedupeKey === '' || task.dedupeForMs !== undefined
+      ? submittedExecutionId(task.id, submissionId)
+      : dedupedExecutionId(task.id, task.dedupeKey);
   const createdMs = clusterMs(context, state);
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : 0;
   const notBeforeMs = createdMs + delayMs;
@@ -35,7 +37,8 @@ export function createOne(
   const execution = trace === undefined ? created : { ...created, trace };
   const asked = { submissionId, replyTo: context.replyTo() };
   const purpose: SubmissionPurpose = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...asked };
-  if (delayMs === 0) createNow(context, state, purpose);
+  if (task.dedupeForMs !== undefined) createUnlessHeld(context, state, purpose);
+  else if (delayMs === 0) createNow(context, state, purpose);
   else create(context, state, purpose);
 }
 
@@ -78,7 +81,7 @@ export function refuseWorkflow(context: ApiContext, submissionId: string): void 
 
 /**
  * The execution was created, or is there already: a repetition. Either way it is accepted. Else there is a schedule of
- * that task.
+ * that task, or another submission has taken its key.
  */
 export function finishSubmission(
   context: ApiContext,
@@ -87,33 +90,12 @@ export function finishSubmission(
   isDone: boolean,
   results: readonly OperationResult[],
 ): void {
-  const { submissionId, execution } = purpose;
-  const [open, done] = results.map(foundIn);
-  const isDuplicate = !isDone;
-  if (isDuplicate && open === undefined && done === undefined) return endSchedule(context, state, purpose, results);
-  const { executionId, task } = execution;
-  context.observe(observed.taskAccepted({ submissionId, taskId: task.id, executionId, isDuplicate }));
-  const accepted = { submissionId, taskId: task.id, executionId, generation: 0, isDuplicate };
-  answer(context, purpose, { type: 'accepted', ...accepted });
-}
-
-function endSchedule(
-  context: ApiContext,
-  state: ApiState,
-  purpose: SubmissionPurpose,
-  results: readonly OperationResult[],
-): void {
   const { execution, triesLeft } = purpose;
-  const schedule = results.map(foundIn)[2];
-  const cursor = schedule === undefined ? undefined : decodeCursor(schedule)?.value;
-  const hasEnded = cursor === undefined || isEnded(cursor);
-  const ended = hasEnded ? undefined : endedSchedule(cursor, clusterMs(context, state));
+  const [open, done, schedule] = results.map(foundIn);
+  if (isDone || (open ?? done) !== undefined) return accept(context, purpose, execution.executionId, !isDone);
+  if (execution.task.dedupeForMs !== undefined) return createUnlessHeld(context, state, purpose);
+  const ending = endingOfSchedule(execution.task.id, schedule, clusterMs(context, state));
   // Its last change is being worked off, or others change it: whoever asked tries again in a moment.
-  if (triesLeft === 0 || (!hasEnded && ended === undefined)) {
-    return answerFailure(context, purpose, 'unavailable', false);
-  }
-  const key = scheduleKey(execution.task.id);
-  const compare = [schedule === undefined ? isAbsent(key) : isUnchanged(key, schedule.modRevision)];
-  const then = ended === undefined ? [] : [put(key, ended)];
-  create(context, state, { ...purpose, triesLeft: triesLeft - 1, slotFrom: null }, { compare, then });
+  if (triesLeft === 0 || ending === undefined) return answerFailure(context, purpose, 'unavailable', false);
+  create(context, state, { ...purpose, triesLeft: triesLeft - 1, slotFrom: null }, ending);
 }

@@ -1,6 +1,7 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import type { Calendar, TickRules } from '../../runtime/ports.js';
 import { findForeignLimit, FULL_ID_FORM, isFullTaskId } from '../namespaces/names.js';
+import { findDedupeTimeFault } from './dedupe-time.js';
 import { findClassFault } from './failure-classes.js';
 import { findRequestFault } from './http-request.js';
 import { ID_FORM, isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
@@ -22,16 +23,18 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar): s
   if (routingFault !== undefined) return routingFault;
   if (task.dedupeKey !== '' && !isSubmissionKey(task.dedupeKey)) return `dedupeKey: use ${KEY_FORM}`;
   if (task.description.length > LIMITS.descriptionLength) return `description: longer than ${LIMITS.descriptionLength}`;
-  const rolloutFault = findRolloutFault(
+  const versionFault = findRolloutFault(
     task,
     (one) => findExecutorFault(one.executor) ?? findNumberFault({ ...task, ...one }),
   );
-  if (rolloutFault !== undefined) return rolloutFault;
+  if (versionFault !== undefined) return versionFault;
   const { executor } = task;
   const workFault =
     executor.kind === 'workflow' ? findWorkflowFault(task, executor.steps) : findExecutorFault(executor);
   const limitFault = task.limit === undefined ? undefined : findLimitFault(task.limit);
-  return workFault ?? limitFault ?? findNumberFault(task) ?? findScheduleFault(task, calendar);
+  return (
+    workFault ?? limitFault ?? findDedupeTimeFault(task) ?? findNumberFault(task) ?? findScheduleFault(task, calendar)
+  );
 }
 
 function findWorkflowFault({ retry, schedule }: TaskDefinition, steps: readonly Step[]): string | undefined {

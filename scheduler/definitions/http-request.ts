@@ -1,5 +1,6 @@
 import { t, type InferFields } from '../../runtime/schema.js';
 import { LIMITS } from './limits.js';
+import { balancingFields, findBalancingFault, readServiceUrl } from './service-url.js';
 
 export const HTTP_METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'] as const;
 
@@ -12,6 +13,7 @@ export const httpRequestFields = {
   body: t.string,
   /** Answers that count as done, such as `2xx` and `409`; with any other the attempt has failed. */
   done: t.array(t.string),
+  ...balancingFields,
 };
 export type HttpRequest = InferFields<typeof httpRequestFields>;
 
@@ -28,15 +30,16 @@ const OWN_HEADERS =
 
 export interface RequestFault {
   /** The field that is wrong; of a header also its name. */
-  readonly field: 'url' | 'headers' | 'body' | 'done';
+  readonly field: 'url' | 'headers' | 'body' | 'done' | 'hashKey';
   readonly header?: string;
   readonly message: string;
 }
 
 /** The first fault of a request, or undefined. */
-export function findRequestFault({ method, url, headers, body, done }: HttpRequest): RequestFault | undefined {
+export function findRequestFault(request: HttpRequest): RequestFault | undefined {
+  const { method, url, headers, body, done } = request;
   if (url.length > LIMITS.urlLength) return { field: 'url', message: `is longer than ${LIMITS.urlLength} characters` };
-  if (!URL_FORM.test(url)) {
+  if (!URL_FORM.test(url) && readServiceUrl(url) === undefined) {
     return { field: 'url', message: 'is no address such as https://example.org/hook, without a user or spaces' };
   }
   const headerFault = findHeaderFault(headers);
@@ -50,7 +53,7 @@ export function findRequestFault({ method, url, headers, body, done }: HttpReque
   if (done.length === 0 || done.length > LIMITS.listLength || wrong !== undefined) {
     return { field: 'done', message: 'takes a list of answers such as [2xx, 409]' };
   }
-  return undefined;
+  return findBalancingFault(request);
 }
 
 function findHeaderFault(headers: HttpRequest['headers']): { header?: string; message: string } | undefined {

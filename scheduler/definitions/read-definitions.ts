@@ -1,4 +1,5 @@
 import type { Calendar } from '../../runtime/ports.js';
+import { readDedupeTime } from './dedupe-time.js';
 import { readClasses, RETRY_TIMES } from './failure-classes.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
@@ -37,6 +38,7 @@ export const TASK_FIELDS = [
   'steps',
   ...WORK_FIELDS,
   'dedupeKey',
+  'dedupeFor',
   'attributes',
   'rollout',
   'priority',
@@ -142,6 +144,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     leaseMs,
     dedupeKey: readDedupeKey(reader, fields.get('dedupeKey')),
     simulate,
+    ...readDedupeTime(reader, fields),
     ...readVersioning(reader, fields, { id, executor }, (version, own) => readWork(reader, version, own, RUN_FORM)),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit: readLimit(reader, limit, id) }),

@@ -1,8 +1,9 @@
 import type { Field, FieldReader } from './field-reader.js';
 import { findRequestFault, HTTP_METHODS, type HttpRequest } from './http-request.js';
 import { LIMITS } from './limits.js';
+import { BALANCINGS, HASH_KEY_LENGTH } from './service-url.js';
 
-export const HTTP_FIELDS = ['method', 'url', 'headers', 'body', 'json', 'done'] as const;
+export const HTTP_FIELDS = ['method', 'url', 'headers', 'body', 'json', 'done', 'balance', 'hashKey'] as const;
 
 /** Reads `http: https://example.org/hook`, which asks by GET, or its fields. */
 export function readHttp(reader: FieldReader, field: Field): HttpRequest {
@@ -32,6 +33,8 @@ export function readHttp(reader: FieldReader, field: Field): HttpRequest {
     headers: json === undefined || hasType ? headers : { ...headers, 'content-type': 'application/json' },
     body: json === undefined ? reader.text(body, '', LIMITS.bodyLength) : JSON.stringify(reader.plain(json)),
     done: readDone(reader, fields.get('done')),
+    ...(fields.has('balance') && { balance: reader.oneOf(fields.get('balance'), BALANCINGS, 'hash') }),
+    ...(fields.has('hashKey') && { hashKey: reader.text(fields.get('hashKey'), '', HASH_KEY_LENGTH) }),
   });
 }
 

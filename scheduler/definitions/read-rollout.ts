@@ -28,7 +28,7 @@ export function readVersioning(
   };
   // What stands in for a field that could not be read would be blamed as well.
   const isSound = reader.faults.length === faultsBefore && id !== '';
-  const fault = isSound ? findRolloutFault({ ...read, executor }, () => undefined) : undefined;
+  const fault = isSound ? findRolloutFault({ ...read, id, executor }, () => undefined) : undefined;
   if (fault !== undefined) tellFault(reader, fields, fault);
   return read;
 }

@@ -1,4 +1,5 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
+import { FULL_ID_FORM, isFullTaskId, namespaceOf, qualified } from '../namespaces/names.js';
 import { ID_FORM, isTaskId, LIMITS } from './limits.js';
 import { HASHES, ROLLOUT_LIMITS, type RollBackRule } from './rollout.js';
 import type { Rollout, TaskDefinition, Version } from './task.js';
@@ -6,7 +7,7 @@ import { findRangeFault } from './range-fault.js';
 
 /** The first fault of the attributes and versions of a task, as `field: reason`. `findWorkFault` judges what a version runs. */
 export function findRolloutFault(
-  { attributes, rollout, executor }: Pick<TaskDefinition, 'attributes' | 'rollout' | 'executor'>,
+  { id, attributes, rollout, executor }: Pick<TaskDefinition, 'id' | 'attributes' | 'rollout' | 'executor'>,
   findWorkFault: (version: Version) => string | undefined,
 ): string | undefined {
   const attributeFault = attributes && findAttributeFault('attributes', attributes);
@@ -19,12 +20,15 @@ export function findRolloutFault(
     const fault = findShareFault(version) ?? findWorkFault(version);
     if (fault !== undefined) return `rollout.versions[${index}].${fault}`;
   }
-  const fault = findWholeFault(rollout) ?? findRuleFault(rollout.rollBack);
+  const fault = findWholeFault(rollout, id) ?? findRuleFault(rollout.rollBack);
   return fault && `rollout.${fault}`;
 }
 
-function findWholeFault({ name, stable, versions }: Rollout): string | undefined {
-  if (!isTaskId(name)) return `name: use ${ID_FORM}`;
+function findWholeFault({ name, stable, versions }: Rollout, taskId: string): string | undefined {
+  if (!isFullTaskId(name)) return `name: use ${FULL_ID_FORM}`;
+  // The failures of one tenant must not roll back the version of another.
+  const own = qualified(namespaceOf(taskId), name);
+  if (own !== name) return `name: is outside the namespace of its task; write ${own}`;
   if (!isTaskId(stable)) return `stable: use ${ID_FORM}`;
   if (versions.length === 0 || versions.length > ROLLOUT_LIMITS.versions) {
     return `versions: give a list of 1 to ${ROLLOUT_LIMITS.versions}`;

@@ -3,7 +3,7 @@ import { t, type Infer } from '../../runtime/schema.js';
 import type { Field, FieldReader } from './field-reader.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
 
-/** Holds for all tasks that name its key, whoever submits them. It has `atOnce`, `starts` or `breaker`, or several. */
+/** Holds for all tasks that name its key, whoever submits them. It has `atOnce`, `starts`, `breaker` or `retryBudget`, or several. */
 export const startLimitType = t.object({
   /** A customer, say, or a host. */
   key: t.string,
@@ -14,13 +14,19 @@ export const startLimitType = t.object({
   perMs: t.optional(t.int),
   /** When `failures` attempts in a row have failed, one begins in every `pauseMs`, until one succeeds. */
   breaker: t.optional(t.object({ failures: t.int, pauseMs: t.int })),
+  /** Retries are at most `percent` of the first attempts of the last `perMs`, and `floor` more in that time. Others wait. */
+  retryBudget: t.optional(t.object({ percent: t.int, floor: t.int, perMs: t.int })),
 });
 export type StartLimit = Infer<typeof startLimitType>;
 export type BreakerRule = NonNullable<StartLimit['breaker']>;
+export type RetryBudget = NonNullable<StartLimit['retryBudget']>;
 
-export const LIMIT_FIELDS = ['key', 'atOnce', 'starts', 'per', 'breaker'] as const;
+export const LIMIT_FIELDS = ['key', 'atOnce', 'starts', 'per', 'breaker', 'retryBudget'] as const;
+export const BUDGET_FIELDS = ['percent', 'floor', 'per'] as const;
+export const BUDGET_PERCENT_MAX = 1_000;
 export const BREAKER_FIELDS = ['failures', 'pause'] as const;
 const DEFAULT_BREAKER: BreakerRule = Object.freeze({ failures: 5, pauseMs: 30_000 });
+const DEFAULT_BUDGET: RetryBudget = Object.freeze({ percent: 20, floor: 10, perMs: 60_000 });
 const LIMIT_FORM = '{ key: customer-7, atOnce: 3 }, { key: customer-7, starts: 100, per: 1m } or both in one';
 const RANGES = Object.freeze({
   atOnce: { min: 1, max: LIMITS.atOnce },
@@ -28,12 +34,23 @@ const RANGES = Object.freeze({
   perMs: { min: LIMITS.perMsMin, max: LIMITS.perMs },
   'breaker.failures': { min: 1, max: LIMITS.breakerFailures },
   'breaker.pauseMs': { min: LIMITS.breakerPauseMsMin, max: LIMITS.breakerPauseMs },
+  'retryBudget.percent': { min: 0, max: BUDGET_PERCENT_MAX },
+  // Without a floor the last retries of a key would wait for ever.
+  'retryBudget.floor': { min: 1, max: LIMITS.starts },
+  'retryBudget.perMs': { min: LIMITS.perMsMin, max: LIMITS.perMs },
 });
 
 /** The first fault of a limit that came as data, as `field: reason`, or undefined. */
 export function findLimitFault(limit: StartLimit): string | undefined {
   if (!isSubmissionKey(limit.key)) return `limit.key: use ${KEY_FORM}`;
-  const numbers = { ...limit, 'breaker.failures': limit.breaker?.failures, 'breaker.pauseMs': limit.breaker?.pauseMs };
+  const numbers = {
+    ...limit,
+    'breaker.failures': limit.breaker?.failures,
+    'breaker.pauseMs': limit.breaker?.pauseMs,
+    'retryBudget.percent': limit.retryBudget?.percent,
+    'retryBudget.floor': limit.retryBudget?.floor,
+    'retryBudget.perMs': limit.retryBudget?.perMs,
+  };
   for (const name of Object.keys(RANGES) as (keyof typeof RANGES)[]) {
     const { min, max } = RANGES[name];
     const value = numbers[name] ?? min;
@@ -41,8 +58,8 @@ export function findLimitFault(limit: StartLimit): string | undefined {
   }
   if ((limit.starts === undefined) !== (limit.perMs === undefined))
     return 'limit: give both of starts and perMs, or none';
-  return (limit.atOnce ?? limit.starts ?? limit.breaker) === undefined
-    ? 'limit: limits nothing; give atOnce, or starts and perMs, or breaker'
+  return (limit.atOnce ?? limit.starts ?? limit.breaker ?? limit.retryBudget) === undefined
+    ? 'limit: limits nothing; give atOnce, or starts and perMs, or breaker, or retryBudget'
     : undefined;
 }
 
@@ -55,7 +72,9 @@ export function readLimit(reader: FieldReader, field: Field, taskId: string): St
     reader.fault(key.node.at, key.path, `"${text}" cannot be the key of a limit; use ${KEY_FORM}`);
   }
   const [atOnce, starts, per, breaker] = ['atOnce', 'starts', 'per', 'breaker'].map((name) => fields.get(name));
-  const isWhole = (starts === undefined) === (per === undefined) && (atOnce ?? starts ?? breaker) !== undefined;
+  const budget = fields.get('retryBudget');
+  const isWhole =
+    (starts === undefined) === (per === undefined) && (atOnce ?? starts ?? breaker ?? budget) !== undefined;
   if (!isWhole && field.node.kind === 'map')
     reader.fault(field.node.at, field.path, `is not whole; write ${LIMIT_FORM}`);
   return {
@@ -64,6 +83,7 @@ export function readLimit(reader: FieldReader, field: Field, taskId: string): St
     ...(starts === undefined ? {} : { starts: reader.integer(starts, 1, RANGES.starts) }),
     ...(per === undefined ? {} : { perMs: reader.durationMs(per, LIMITS.perMsMin, RANGES.perMs) }),
     ...(breaker === undefined ? {} : { breaker: readBreaker(reader, breaker) }),
+    ...(budget === undefined ? {} : { retryBudget: readBudget(reader, budget) }),
   };
 }
 
@@ -75,9 +95,23 @@ function readBreaker(reader: FieldReader, field: Field): BreakerRule {
   };
 }
 
-/** Why a limit lets no more begin, where so many run. */
-export function toldLimit({ key, atOnce, starts, perMs }: StartLimit, running: number): string | undefined {
+function readBudget(reader: FieldReader, field: Field): RetryBudget {
+  const fields = reader.map(field, BUDGET_FIELDS);
+  return {
+    percent: reader.integer(fields.get('percent'), DEFAULT_BUDGET.percent, RANGES['retryBudget.percent']),
+    floor: reader.integer(fields.get('floor'), DEFAULT_BUDGET.floor, RANGES['retryBudget.floor']),
+    perMs: reader.durationMs(fields.get('per'), DEFAULT_BUDGET.perMs, RANGES['retryBudget.perMs']),
+  };
+}
+
+/** Why a limit lets no more begin, where so many run, of an execution that has had so many attempts. */
+export function toldLimit(
+  { key, atOnce, starts, perMs, retryBudget }: StartLimit,
+  running: number,
+  attempts = 0,
+): string | undefined {
   if (atOnce !== undefined && running >= atOnce) return `held back by limit ${key}: ${running} of ${atOnce} run`;
+  if (retryBudget !== undefined && attempts > 0) return `waits for the retry budget of limit ${key}`;
   if (starts === undefined || perMs === undefined) return undefined;
   return `waits for its turn: limit ${key} lets ${starts} begin in ${formatDuration(perMs)}`;
 }

@@ -144,6 +144,8 @@ export const taskDefinitionType = t.object({
   leaseMs: t.int,
   /** Two submissions of one task with one key are one execution; '' for none. */
   dedupeKey: t.string,
+  /** The key is free again so long after the submission that took it. */
+  dedupeForMs: t.optional(t.int),
   simulate: simulateType,
   /** By which a version is chosen. */
   attributes: t.optional(t.record(t.string)),

@@ -4,6 +4,7 @@ import type { TaskDefinition } from '../definitions/task.js';
 import { namespaceOf } from '../namespaces/names.js';
 import { isQueueOfClass } from '../store/keys.js';
 import { decodePlaced } from '../store/places.js';
+import { findBudgetGate } from './breakers/retries.js';
 import { limitOf, untilBreakerLetsMs, untilMayStartMs } from './limits.js';
 import { knowsQuotas, quotaAsLimit, QUOTAS_UNREAD } from './quotas.js';
 import { awaitWorkers, candidatesFor } from './roster.js';
@@ -17,6 +18,8 @@ export function findGate(
   { prefix, entry }: { readonly prefix: string; readonly entry: KeyValue },
   workers: readonly FreeWorker[],
 ): string | undefined {
+  const budgetGate = findBudgetGate(context, state, prefix, entry);
+  if (budgetGate !== undefined) return budgetGate;
   if (!isQueueOfClass(prefix)) return findLimitGate(context, state, limitOf(entry));
   const task = decodePlaced(entry)?.value.execution.task;
   if (task === undefined) return undefined;

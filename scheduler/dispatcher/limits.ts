@@ -10,6 +10,7 @@ import { foundIn } from '../store/operations.js';
 import { mayHaveLimit } from '../store/packed-execution.js';
 import { decodePlaced, placeIn, type Placed } from '../store/places.js';
 import type { Execution } from '../store/records.js';
+import { countRetry } from './breakers/budgets.js';
 import { countProbe, untilProbeMs } from './breakers/circuits.js';
 import { knowsBreakers } from './breakers/stored.js';
 import { beginOne, hasBegun, paceOf } from './pace.js';
@@ -75,10 +76,10 @@ function keysIn(entry: KeyValue | undefined): readonly string[] {
   return execution === undefined ? NO_KEYS : keysOf(execution.task, execution.claim?.worker ?? '');
 }
 
-/** To be called before it is sent. Answers whether it is under a rate or a breaker. */
+/** To be called before it is sent. Answers whether it is under a rate, a breaker or a budget. */
 export function countStart(
   state: DispatcherState,
-  { executionId, task }: Execution,
+  { executionId, task, attempt }: Execution,
   worker: string,
   part: Part,
   nowMs: number,
@@ -100,7 +101,8 @@ export function countStart(
   forget(starts, starts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
   starts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, part });
   if (limit?.breaker !== undefined) countProbe(breakers.circuits, limit.key, nowMs);
-  return pacedKeys.length > 0 || limit?.breaker !== undefined;
+  if (limit?.retryBudget !== undefined && attempt > 0) countRetry(starts.budgets, limit.key, limit.retryBudget, nowMs);
+  return pacedKeys.length > 0 || (limit?.breaker ?? limit?.retryBudget) !== undefined;
 }
 
 function countRunning({ running }: StartCounts, keys: readonly string[], executionId: string): void {

@@ -12,6 +12,7 @@ import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { beginReading, type Reading } from '../store/pages.js';
 import type { Announcement } from '../store/records.js';
+import { noBudgets, type Budgets } from './breakers/budgets.js';
 import type { Circuits } from './breakers/circuits.js';
 import { slotRequests } from './slot-messages.js';
 
@@ -140,6 +141,7 @@ export interface StartCounts {
   begunMost: number;
   /** Since when this dispatcher has counted. */
   sinceMs: number;
+  readonly budgets: Budgets;
 }
 
 /** An execution that is being given out, under a limit. */
@@ -210,7 +212,14 @@ export function noRoster(): Roster {
 }
 
 export function noStarts(sinceMs: number): StartCounts {
-  return { running: new Map(), starting: new Map(), begun: new Map(), begunMost: 0, sinceMs };
+  return {
+    running: new Map(),
+    starting: new Map(),
+    begun: new Map(),
+    begunMost: 0,
+    sinceMs,
+    budgets: noBudgets(sinceMs),
+  };
 }
 
 export function noBreakers(): Breakers {

@@ -35,7 +35,8 @@ export function inNamespace(task: TaskDefinition, namespace: string = namespaceO
   if (namespace === '') return task;
   const { id, limit } = task;
   const limited = limit === undefined ? {} : { limit: { ...limit, key: qualified(namespace, limit.key) } };
-  return { ...task, id: qualified(namespace, id), ...limited };
+  const versioned = task.rollout && { rollout: { ...task.rollout, name: qualified(namespace, task.rollout.name) } };
+  return { ...task, id: qualified(namespace, id), ...limited, ...versioned };
 }
 
 /** A tenant must not use up the limit of another, nor open its breaker. */

@@ -20,8 +20,9 @@ import {
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
+import { expiringKeyIn } from '../store/expiring-key.js';
 import { KEYS } from '../store/keys.js';
-import { put } from '../store/operations.js';
+import { isUnchanged, put } from '../store/operations.js';
 import { packExecution } from '../store/packed-execution.js';
 import { beginReading, nextPage, turnPage, withoutPages, type Reading } from '../store/pages.js';
 import { decode, tickType, type Execution } from '../store/records.js';
@@ -105,7 +106,7 @@ function beginRound(
   nowMs: number,
   newestFrom: Bounds,
 ): void {
-  const reading = beginReading([KEYS.doneExecutions, KEYS.ticks]);
+  const reading = beginReading([KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys]);
   const executionsMs = Math.max(nowMs - state.options.retentionMs, newestFrom.executionsMs);
   const kept = { executionsMs: newTimes(), keysMs: newTimes() };
   state.round = { guard, nowMs, from: { ...newestFrom, executionsMs }, reading, changes: [], kept };
@@ -171,6 +172,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
 /** What is to be done about a record; one that cannot be read stays. */
 function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { key } = entry;
+  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(entry, round.nowMs);
   if (key.startsWith(KEYS.ticks)) {
     const tick = decode(tickType, entry)?.value;
     const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
@@ -184,6 +186,13 @@ function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): O
   if (left === execution) return undefined;
   if (left === undefined) return { kind: 'delete', key };
   return put(key, typeof entry.value === 'string' ? (packExecution(left) ?? left) : left);
+}
+
+/** A submission may take the key anew between the reading and the removal. */
+function removalOfExpired(entry: KeyValue, nowMs: number): Operation | undefined {
+  const { key, modRevision } = entry;
+  if ((expiringKeyIn(entry)?.untilMs ?? Infinity) > nowMs - LEAST_AGE_MS) return undefined;
+  return { kind: 'txn', compare: [isUnchanged(key, modRevision)], then: [{ kind: 'delete', key }], else: [] };
 }
 
 /** What stays of an execution: all, the memory of its key, or nothing. */

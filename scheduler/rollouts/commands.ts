@@ -2,6 +2,7 @@ import { readStore, transact, type Settled } from '../../protocols/recipes/clien
 import type { ReplyTo } from '../../runtime/context.js';
 import { answerTo, fail, refuse, TRY_AGAIN } from '../api/forwarded.js';
 import { ID_FORM, isTaskId } from '../definitions/limits.js';
+import { FULL_ID_FORM, isFullTaskId } from '../namespaces/names.js';
 import { KEYS, lastPartOf, rolloutKey } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import { ROLLOUTS_LISTED, type RolloutsWanted, type VersionChange } from './messages.js';
@@ -21,7 +22,7 @@ const TRIES = 20;
 
 export function listRollouts(context: JudgeContext, { store }: JudgeState, wanted: RolloutsWanted & Asked): void {
   const { name, after = '', replyTo } = wanted;
-  if (name !== undefined && !isTaskId(name)) return refuse(context, replyTo, `name: use ${ID_FORM}`);
+  if (name !== undefined && !isFullTaskId(name)) return refuse(context, replyTo, `name: use ${FULL_ID_FORM}`);
   const page = {
     kind: 'range',
     prefix: KEYS.rollouts,
@@ -42,8 +43,8 @@ export function listSettled(context: JudgeContext, { replyTo }: ListPurpose, { r
 }
 
 export function changeVersion(context: JudgeContext, { store }: JudgeState, wanted: VersionChange & Asked): void {
-  const wrong = (['name', 'version'] as const).find((field) => !isTaskId(wanted[field]));
-  if (wrong !== undefined) return refuse(context, wanted.replyTo, `${wrong}: use ${ID_FORM}`);
+  if (!isFullTaskId(wanted.name)) return refuse(context, wanted.replyTo, `name: use ${FULL_ID_FORM}`);
+  if (!isTaskId(wanted.version)) return refuse(context, wanted.replyTo, `version: use ${ID_FORM}`);
   const purpose: ChangePurpose = { ...wanted, kind: 'change', triesLeft: TRIES };
   readStore(context, store, readingOfRollout(wanted.name), purpose);
 }

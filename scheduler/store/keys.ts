@@ -26,6 +26,10 @@ export const KEYS = Object.freeze({
   rollouts: 'scheduler/rollouts/',
   /** Which versions of each rollout are rolled back. */
   rolledBack: 'scheduler/rolled-back/',
+  /** Dedupe keys with a time to live, and submissions that were duplicates by them. */
+  expiringKeys: 'scheduler/dedupe/',
+  /** Instances of services; each key is attached to a lease of its own. */
+  services: 'scheduler/services/',
   /** The quotas of namespaces. */
   quotas: 'scheduler/quotas/',
   /** By namespace, a key that is written whenever executions are admitted under its quota. */
@@ -169,6 +173,30 @@ export function rolloutKey(name: string): string {
 
 export function rolledBackKey(name: string): string {
   return `${KEYS.rolledBack}${name}`;
+}
+
+/** By the id of the execution that a dedupe key or a submission would make. */
+export function expiringKey(executionId: string): string {
+  return `${KEYS.expiringKeys}${executionId}`;
+}
+
+export function instancesPrefix(service: string): string {
+  return `${KEYS.services}${service}/`;
+}
+
+export function instanceKey({ service, instance }: { readonly service: string; readonly instance: string }): string {
+  return `${instancesPrefix(service)}${instance}`;
+}
+
+const RETRIES = '+retries';
+
+/** Stands for the key of a limit in the queues of retries that are under its budget. */
+export function retriesOfLimit(limitKey: string): string {
+  return `${limitKey}${RETRIES}`;
+}
+
+export function isQueueOfRetries(queue: string): boolean {
+  return queue.includes(RETRIES);
 }
 
 export function clockKey(node: string): string {

@@ -15,6 +15,7 @@ import {
   openKey,
   queuedKey,
   queuePrefix,
+  retriesOfLimit,
   runKey,
   workPrefix,
 } from './keys.js';
@@ -80,7 +81,7 @@ export function claimOf(
 }
 
 /** Where an open execution belongs. */
-export function placeOf({ executionId, task, state, claim, notBeforeMs, isSetAside }: Execution): string {
+export function placeOf({ executionId, task, state, attempt, claim, notBeforeMs, isSetAside }: Execution): string {
   assert(!isTerminal(state), `${executionId} has ended and has no place`);
   if (task.executor.kind === 'workflow') {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
@@ -90,7 +91,8 @@ export function placeOf({ executionId, task, state, claim, notBeforeMs, isSetAsi
   const routeClass = isSetAside === true || isRouted(task) ? routeClassOf(task) : '';
   if (priority === DEFAULT_PRIORITY && limit === undefined && routeClass === '')
     return dueKey(notBeforeMs, executionId);
-  return queuedKey(queuePrefix(limit?.key ?? '', priority, routeClass), notBeforeMs, executionId);
+  const limitKey = limit?.retryBudget !== undefined && attempt > 0 ? retriesOfLimit(limit.key) : limit?.key;
+  return queuedKey(queuePrefix(limitKey ?? '', priority, routeClass), notBeforeMs, executionId);
 }
 
 /** Creates an execution unless one of that id exists or existed. */

@@ -20,6 +20,7 @@ import { openApiRoute } from './api/openapi.js';
 import { readingRoutes } from './api/reading-routes.js';
 import { rolloutRoutes } from './api/rollout-routes.js';
 import { scheduleReadingRoutes } from './api/schedule-reading-routes.js';
+import { serviceRoutes } from './api/service-routes.js';
 import { changesPart } from './changes/changes-part.js';
 import { controlRoutes } from './control-routes.js';
 import { DefinitionsReader } from './definitions/definitions-reader.js';
@@ -76,6 +77,7 @@ function apiRoutes(
     ...scheduleReadingRoutes(verbs, definitions),
     ...changingRoutes(client, definitions),
     ...rolloutRoutes(client),
+    ...serviceRoutes(client),
     ...memberRoutes(verbs),
     backupRoute(verbs, config.dataDirectory),
   ];

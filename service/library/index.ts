@@ -6,6 +6,8 @@
  */
 export { Scheduler, type AttemptEnd, type SchedulerEvents, type SchedulerSettings } from './scheduler.js';
 export { Task } from './task.js';
+export { Services, type ChoiceOptions, type InstanceOptions } from './services.js';
+export type { ServiceInstance } from '../../scheduler/services/instance.js';
 export { Versions, type RolloutOptions, type VersionOptions } from './versions.js';
 export { Workflow, type EachOptions, type StepHandler, type StepOptions } from './workflow.js';
 export type { Run } from './runs.js';

@@ -12,6 +12,7 @@ import { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable } from './failures.js';
 import { taskFunctionOf, type Handler } from './handler.js';
 import { Runs, type Run } from './runs.js';
+import { Services } from './services.js';
 import { requireTaskOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
 import { Workflow } from './workflow.js';
@@ -58,6 +59,8 @@ const CLOSE_MS = 10_000;
  * handles, then `start` it. Its events tell of the work of this process.
  */
 export class Scheduler extends EventEmitter<SchedulerEvents> {
+  /** The registry of services of the cluster. */
+  readonly services = new Services(() => this.#connected());
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs = new Runs(() => this.#connected());
   #node: ConfiguredNode | undefined;
@@ -155,6 +158,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     await this.#starting?.catch(() => undefined);
     this.#runs.close();
     if (this.#node === undefined) return;
+    if (this.#client !== undefined) await this.services.close(this.#client);
     await drainRunner(this.#node.node, graceMs);
     this.#client?.close();
     await this.#node.stop();

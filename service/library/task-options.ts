@@ -22,6 +22,8 @@ export interface TaskOptions {
   readonly retry?: Partial<Retry>;
   /** New versions that take a share of the runs. */
   readonly rollout?: RolloutOptions;
+  /** The `key` of a submission is free again so long after it was taken. Milliseconds; default: as `history` says. */
+  readonly dedupeForMs?: number;
   /** By which a version is chosen: up to 16, each of up to 256 characters. */
   readonly attributes?: Readonly<Record<string, string>>;
   /** An attempt that takes longer is ended, and counts as failed. Milliseconds, default 60,000. */
@@ -109,6 +111,7 @@ const TASK_OPTIONS = {
   priority: true,
   limit: true,
   rollout: true,
+  dedupeForMs: true,
   attributes: true,
   route: true,
 } satisfies Record<keyof TaskOptions, true>;
@@ -149,6 +152,7 @@ export function definitionOf(
   {
     retry = {},
     rollout,
+    dedupeForMs,
     attributes,
     timeoutMs = DEFAULT_TIMEOUT_MS,
     leaseMs = DEFAULT_LEASE_MS,
@@ -168,6 +172,7 @@ export function definitionOf(
     leaseMs,
     dedupeKey,
     simulate: DEFAULT_SIMULATE,
+    ...(dedupeForMs === undefined || dedupeKey === '' ? {} : { dedupeForMs }),
     ...(rollout && { rollout: rolloutOf(handler, rollout) }),
     ...(attributes && { attributes }),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),

@@ -135,7 +135,9 @@ export class SchedulerClient {
   #giveUp(questionId: number, reason: string): void {
     const waiting = this.#take(questionId);
     const type = waiting?.request.type;
-    const changesNothing = type === 'show' || type === 'list' || type === 'schedules';
+    const changesNothing = ['show', 'list', 'schedules', 'rollouts', 'instances', 'choose-instance'].includes(
+      type ?? '',
+    );
     waiting?.reply(failure(reason, !changesNothing));
   }
 

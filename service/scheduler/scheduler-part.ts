@@ -10,6 +10,7 @@ import type { WorkRouter } from './executors/executor.js';
 import { loadFunctions, type TaskFunction } from './executors/function-executor.js';
 import { FailureLog } from './failure-log.js';
 import { logRollout } from './rollout-log.js';
+import { instanceFinder } from './services/instance-finder.js';
 
 /** The scheduler of a member: its actors, and the executors of their work. */
 export async function schedulerPart(
@@ -22,6 +23,7 @@ export async function schedulerPart(
   // After the module of functions, which may set tracing up in a way of its own.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
+  const instances = instanceFinder();
   let router: WorkRouter | undefined;
   return {
     actors: schedulerActors(coordinatorOf(config).guarantees, {
@@ -33,13 +35,16 @@ export async function schedulerPart(
       dedupeKeyMs: config.history.dedupeKeyDays * 86_400_000,
       dedupeKeyCount: config.history.dedupeKeyCount,
     }),
-    work: (host) => (router = routerOf(config, functions, host, failures)),
+    work: (host) => (router = routerOf(config, functions, host, failures, instances.find)),
     observed(record) {
       logNotUnderstood(log, record);
       logBreaker(log, record);
       logRollout(log, record);
     },
-    started: () => warnOfShellDirectory(config, log),
+    started(node) {
+      instances.started(node);
+      warnOfShellDirectory(config, log);
+    },
     endWork() {
       router?.stop();
       failures.close();

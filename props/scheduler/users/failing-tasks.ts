@@ -19,7 +19,7 @@ export function drawFailingTasks(random: Random): readonly TaskDefinition[] {
   ];
 }
 
-function failing(id: string, how: Partial<TaskDefinition['simulate']>): TaskDefinition {
+export function failing(id: string, how: Partial<TaskDefinition['simulate']>): TaskDefinition {
   return {
     id,
     description: '',

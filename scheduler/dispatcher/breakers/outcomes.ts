@@ -8,6 +8,7 @@ import { limitOf } from '../limits.js';
 import { releaseQueues } from '../heads.js';
 import type { DispatcherContext, DispatcherState } from '../state.js';
 import { countFailure, countSuccess, type Circuits } from './circuits.js';
+import { earnRetries } from './retries.js';
 import { breakersChanged, knowsBreakers } from './stored.js';
 
 /*
@@ -31,6 +32,7 @@ export function readOutcomes(context: DispatcherContext, state: DispatcherState,
   for (const { before, after } of changes) {
     const entry = before ?? after;
     const limit = entry && limitOf(entry);
+    if (limit !== undefined) earnRetries(context, state, limit, { before, after });
     if (limit === undefined || (limit.breaker ?? state.breakers.circuits.get(limit.key)) === undefined) continue;
     if (!knowsBreakers(context, state, limit.key)) continue;
     const ended = before && decodePlaced(before)?.value.execution;

@@ -13,6 +13,7 @@ import type { Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { RequestFailure } from '../scheduler-client.js';
 import { ROLLOUT_VERBS } from './rollout-verbs.js';
+import { SERVICE_VERBS } from './service-verbs.js';
 
 /**
  * How the command line speaks with a node on the same machine: one JSON document on a line for each request, one for
@@ -65,6 +66,10 @@ export const controlRequest = z.discriminatedUnion('verb', [
   }),
   z.strictObject({ id, ...ROLLOUT_VERBS.list }),
   z.strictObject({ id, ...ROLLOUT_VERBS.change }),
+  z.strictObject({ id, ...SERVICE_VERBS.register }),
+  z.strictObject({ id, ...SERVICE_VERBS.deregister }),
+  z.strictObject({ id, ...SERVICE_VERBS.list }),
+  z.strictObject({ id, ...SERVICE_VERBS.choose }),
   z.strictObject({ id, verb: z.literal('change-schedule'), taskId, change: z.enum(SCHEDULE_CHANGES) }),
   z.strictObject({ id, verb: z.literal('backfill-schedule'), taskId, afterMs: z.int(), endMs: z.int() }),
   z.strictObject({ id, verb: z.literal('run-schedule'), taskId, submissionId: shortText }),
@@ -108,6 +113,10 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>>
   cancel: 'operator',
   rollouts: 'reader',
   'change-version': 'operator',
+  instances: 'reader',
+  'choose-instance': 'reader',
+  'register-instance': 'operator',
+  'deregister-instance': 'operator',
   'change-schedule': 'operator',
   'backfill-schedule': 'operator',
   'run-schedule': 'operator',

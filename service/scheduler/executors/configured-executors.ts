@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs';
 import type { WorkHost } from '../../../runtime/node/index.js';
 import type { NodeConfig } from '../../node/config.js';
 import type { FailureLog } from '../failure-log.js';
+import { ServiceExecutor, type InstanceFinder } from '../services/service-executor.js';
 import { WorkRouter, type Executor } from './executor.js';
 import { FunctionExecutor, type TaskFunction } from './function-executor.js';
 import { HttpExecutor } from './http-executor.js';
@@ -14,13 +15,15 @@ export function routerOf(
   functions: ReadonlyMap<string, TaskFunction>,
   host: WorkHost,
   failures: FailureLog,
+  findInstances: InstanceFinder,
 ): WorkRouter {
   const router = new WorkRouter(host.done, (work, reason) => failures.attemptFailed(work, reason));
   const register = (kind: string, executor: Executor): void => router.register(kind, traced(executor, config.node));
   const sinkUrl = config.sink ?? '';
   register('function', new FunctionExecutor(functions, sinkUrl, host.lamport));
   const { allow, maxOutputBytes } = config.executors.http;
-  if (allow.length > 0) register('http', new HttpExecutor({ allow, maxOutputBytes }));
+  if (allow.length > 0)
+    register('http', new ServiceExecutor(new HttpExecutor({ allow, maxOutputBytes }), findInstances));
   const { enabled, directory = config.dataDirectory, ...shell } = config.executors.shell;
   mkdirSync(directory, { recursive: true });
   if (!enabled) return router;

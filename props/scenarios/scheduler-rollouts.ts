@@ -1,0 +1,54 @@
+import { leaseCoordinator } from '../../protocols/lease/index.js';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { Scenario, Setup } from '../../sim/index.js';
+import type { WorkItem } from '../../sim/setup.js';
+import { schedulerProperties, simulateTaskWork } from '../scheduler/index.js';
+import { withRolloutProperties } from '../scheduler/rollouts.js';
+import { withServiceProperties } from '../scheduler/services.js';
+import { drawInstances, simulateCheck } from '../scheduler/users/instances.js';
+import { operator, OPERATOR_ACTOR } from '../scheduler/users/operator.js';
+import { drawRolloutTasks, drawVersionChanges } from '../scheduler/users/rollout-tasks.js';
+import { schedulerLeaseScenario, schedulerRaftScenario } from './scheduler.js';
+
+function withOperator({ programs }: Scenario): Scenario['programs'] {
+  return {
+    ...programs,
+    client: (node, params) => [
+      ...programs['client']!(node, params),
+      { name: OPERATOR_ACTOR, definition: operator, params: null },
+    ],
+  };
+}
+
+function withItems(setup: Setup, items: readonly WorkItem[]): Setup {
+  return { ...setup, workload: [...setup.workload, ...items].sort((left, right) => left.atMs - right.atMs) };
+}
+
+/** Versions of tasks, retry budgets and dedupe keys that expire, where dispatchers change often. */
+export const schedulerRolloutsScenario: Scenario = Object.freeze<Scenario>({
+  ...schedulerLeaseScenario,
+  name: 'scheduler-rollouts',
+  programs: withOperator(schedulerLeaseScenario),
+  setup: (random) =>
+    withItems(
+      schedulerLeaseScenario.setup(random, { tasks: drawRolloutTasks(random), copies: 7 }),
+      drawVersionChanges(random),
+    ),
+  properties: withRolloutProperties(schedulerProperties(leaseCoordinator.guarantees)),
+});
+
+/** The registry of services over Raft, where leases must outlast changes of the leader. */
+export const schedulerServicesScenario: Scenario = Object.freeze<Scenario>({
+  ...schedulerRaftScenario,
+  name: 'scheduler-services',
+  programs: withOperator(schedulerRaftScenario),
+  setup(random) {
+    const { faultMs, healMs } = schedulerRaftScenario;
+    return withItems(
+      schedulerRaftScenario.setup(random, { tasks: [] }),
+      drawInstances(random, faultMs, faultMs + healMs),
+    );
+  },
+  simulateWork: (work) => simulateCheck(work) ?? simulateTaskWork(work),
+  properties: withServiceProperties(schedulerProperties(raftCoordinator.guarantees)),
+});

@@ -1,0 +1,26 @@
+import type { Properties } from '../../sim/properties/property.js';
+import { keysExpire, keysHoldTheirTime } from './expiring-keys.js';
+import { retriesWithinBudget } from './retry-budgets.js';
+import * as versions from './versions.js';
+
+/** What holds of the scheduler in general, and of versions, retry budgets and expiring dedupe keys besides. */
+export function withRolloutProperties({ always, eventually }: Properties): Properties {
+  return {
+    always: {
+      ...always,
+      'rolled-back-versions-rest': versions.rolledBackVersionsRest,
+      'bad-versions-are-rolled-back': versions.badVersionsAreRolledBack,
+      'outcomes-count-once': versions.outcomesCountOnce,
+      'attempts-run-their-version': versions.attemptsRunTheirVersion,
+      'retries-within-budget': retriesWithinBudget,
+      'keys-hold-their-time': keysHoldTheirTime,
+      'keys-expire': keysExpire,
+    },
+    eventually,
+    sometimes: {
+      'rolled-back-for-latency': versions.rolledBackForLatency,
+      'retried-in-stable-version': versions.retriedInStableVersion,
+      'resumed-version-ran': versions.resumedVersionRan,
+    },
+  };
+}

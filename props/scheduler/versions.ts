@@ -1,0 +1,111 @@
+import { taskIdOf } from '../../scheduler/store/keys.js';
+import type { Lookout, Monitor } from '../../sim/properties/property.js';
+import type { Setup } from '../../sim/setup.js';
+import { watching } from '../watching.js';
+import { tasksOf } from './users/workload.js';
+
+type OfVersion = { readonly rollout: string; readonly version: string };
+
+function nameOf({ rollout, version }: OfVersion): string {
+  return `${version} of ${rollout}`;
+}
+
+/** From when on a rollout may have been resumed, in true time: the answer to that may be lost. */
+function resumedMs({ workload }: Setup, rollout: string): number {
+  const resuming = workload.find(({ message }) => {
+    const { name, change } = (message['request'] ?? {}) as { readonly name?: string; readonly change?: string };
+    return name === rollout && change === 'resume';
+  });
+  return resuming?.atMs ?? Infinity;
+}
+
+/** After the revision of its rollback no attempt is given a version, by whichever dispatcher. */
+export function rolledBackVersionsRest(setup: Setup): Monitor {
+  const rolledBack = new Map<string, number>();
+  const started = new Map<string, number>();
+  return watching(['version-rolled-back', 'version-started'], (fact, { atUs }) => {
+    if (atUs / 1000 >= resumedMs(setup, fact.rollout)) return undefined;
+    const name = nameOf(fact);
+    if (fact.type === 'version-started') started.set(name, Math.max(fact.revision, started.get(name) ?? 0));
+    else rolledBack.set(name, Math.min(fact.revision, rolledBack.get(name) ?? Infinity));
+    const [since = Infinity, last = 0] = [rolledBack.get(name), started.get(name)];
+    return last < since ? undefined : `${name} was rolled back at revision ${since}, and given an attempt at ${last}`;
+  });
+}
+
+/** Where the stable version has no failures, a new one is rolled back at as many as its rule says, and not before. */
+export function badVersionsAreRolledBack(setup: Setup): Monitor {
+  const tasks = tasksOf(setup);
+  const stableFailed = new Set<string>();
+  const faults = new Map<string, string>();
+  return {
+    ...watching(['version-counted'], (fact) => {
+      const { rollout: name, version, attempts, failures, isRolledBack } = fact;
+      const { stable, rollBack: rule } = tasks.get(name)?.rollout ?? {};
+      if (version === stable && failures > 0) stableFailed.add(name);
+      if (version === stable || !rule || rule.slowerThanMs !== undefined || attempts > rule.window) return undefined;
+      if (isRolledBack === failures >= rule.failures) return undefined;
+      faults.set(
+        name,
+        `${nameOf(fact)} has ${failures} of ${rule.failures} failures, and is ${isRolledBack ? '' : 'not '}rolled back`,
+      );
+      return undefined;
+    }),
+    end: () => [...faults].find(([name]) => !stableFailed.has(name))?.[1],
+  };
+}
+
+/** No attempt counts twice, and none that has counted is lost when several nodes count at once. */
+export function outcomesCountOnce(): Monitor {
+  const started = new Map<string, number>();
+  const counts = new Map<string, { readonly revision: number; readonly attempts: number }[]>();
+  return watching(['version-started', 'version-counted'], (fact) => {
+    const name = nameOf(fact);
+    const begun = started.get(name) ?? 0;
+    if (fact.type === 'version-started') return void started.set(name, begun + 1);
+    const { revision, attempts } = fact;
+    if (attempts > begun) return `${attempts} attempts of ${name} are counted, and ${begun} have begun`;
+    const others = counts.get(name) ?? [];
+    counts.set(name, [...others, fact]);
+    const odd = others.find((other) => Math.sign(other.revision - revision) !== Math.sign(other.attempts - attempts));
+    return odd && `${name} has ${odd.attempts} attempts at revision ${odd.revision}, and ${attempts} at ${revision}`;
+  });
+}
+
+/** An attempt does the work of the version that its record names: here that shows in whether it fails. */
+export function attemptsRunTheirVersion(setup: Setup): Monitor {
+  const tasks = tasksOf(setup);
+  const versions = new Map<string, string>();
+  return watching(['version-started', 'attempt-reported'], (fact) => {
+    const attempt = `attempt ${fact.attempt} of ${fact.executionId}`;
+    if (fact.type === 'version-started') return void versions.set(attempt, fact.version);
+    const task = tasks.get(taskIdOf(fact.executionId));
+    if (task?.rollout === undefined || (fact.outcome !== 'succeeded' && fact.outcome !== 'failed')) return undefined;
+    const version = versions.get(attempt);
+    if (version === undefined) return `${attempt} has no version`;
+    const { exitCode } = task.rollout.versions.find(({ name }) => name === version)?.simulate ?? task.simulate;
+    return (exitCode === 0) === (fact.outcome === 'succeeded')
+      ? undefined
+      : `${attempt} ${fact.outcome}, unlike ${version}`;
+  });
+}
+
+export function rolledBackForLatency(): Lookout {
+  return watching(['version-rolled-back'], ({ reason }) => reason.includes('took longer'));
+}
+
+export function retriedInStableVersion(): Lookout {
+  const first = new Map<string, string>();
+  return watching(['version-started'], ({ executionId, version }) => {
+    if (!first.has(executionId)) first.set(executionId, version);
+    return first.get(executionId) !== version;
+  });
+}
+
+export function resumedVersionRan(): Lookout {
+  const resumed = new Set<string>();
+  return watching(['version-resumed', 'version-started'], (fact) => {
+    if (fact.type === 'version-resumed') resumed.add(nameOf(fact));
+    return fact.type === 'version-started' && resumed.has(nameOf(fact));
+  });
+}

@@ -1,0 +1,11 @@
+import type { KeyValue } from '../../protocols/coordinator/index.js';
+import { t, type Infer } from '../../runtime/schema.js';
+import { decode } from './records.js';
+
+/** Until when a dedupe key, or a submission that was a duplicate by such a key, stands for an execution. */
+const expiringKeyType = t.object({ executionId: t.string, untilMs: t.int });
+export type ExpiringKey = Infer<typeof expiringKeyType>;
+
+export function expiringKeyIn(entry: KeyValue | undefined): ExpiringKey | undefined {
+  return entry && decode(expiringKeyType, entry)?.value;
+}

@@ -1,0 +1,87 @@
+import { z } from 'zod';
+import { DEFAULT_TTL_MS, HEALTHS } from '../../../scheduler/services/instance.js';
+import { CHOICE_FIELDS, LISTING_FIELDS } from '../../scheduler/control/service-verbs.js';
+import type { SchedulerClient } from '../../scheduler/scheduler-client.js';
+import { checkOf } from '../../scheduler/services/registration.js';
+import { describedRoute, type DescribedRoute } from './described-route.js';
+import { fieldsPage } from './fields-page.js';
+
+const instanceAnswer = z.strictObject({
+  service: z.string(),
+  instance: z.string(),
+  url: z.string(),
+  ttlMs: z.int(),
+  load: z.int(),
+  check: z.strictObject({ path: z.string(), everyMs: z.int(), timeoutMs: z.int(), failures: z.int() }).optional(),
+  health: z.enum(HEALTHS),
+  reason: z.string().describe('why it is unhealthy'),
+});
+
+const count = z.coerce.number<string>().int().min(0);
+const instanceQuery = z.strictObject({ instance: z.string() });
+const registerQuery = instanceQuery.extend({
+  origin: z.string().describe('where it listens, such as http://billing-1.example.org:8080'),
+  ttlMs: count.default(DEFAULT_TTL_MS),
+  load: count.default(0),
+  check: z.string().optional().describe('a path whose GET must answer 2xx'),
+  checkEveryMs: count.optional(),
+  checkTimeoutMs: count.optional(),
+  checkFailures: count.optional(),
+});
+
+/** The registry of services. */
+export function serviceRoutes(client: () => SchedulerClient): readonly DescribedRoute[] {
+  return [
+    describedRoute(
+      'read',
+      'services',
+      {
+        name: 'listInstances',
+        summary: 'Instances of services, now or when they have changed',
+        query: z.strictObject(LISTING_FIELDS),
+        answer: z.strictObject({ instances: z.array(instanceAnswer), digest: z.string() }),
+      },
+      (_, query) => fieldsPage(client(), { type: 'instances', ...query }),
+    ),
+    describedRoute(
+      'read',
+      'services/{name}/choice',
+      {
+        name: 'chooseInstance',
+        summary: 'A healthy instance of a service, or null',
+        query: z.strictObject(CHOICE_FIELDS),
+        answer: z.strictObject({ chosen: instanceAnswer.nullable() }),
+      },
+      ({ named: { name = '' } }, query) => fieldsPage(client(), { type: 'choose-instance', service: name, ...query }),
+    ),
+    describedRoute(
+      'change',
+      'services/{name}/register',
+      {
+        name: 'registerInstance',
+        summary: 'Register an instance, or renew it',
+        query: registerQuery,
+        answer: z.strictObject({ isNew: z.boolean() }),
+      },
+      ({ named: { name = '' } }, { instance, origin: url, ttlMs, load, ...query }) => {
+        const { check: path, checkEveryMs: everyMs, checkTimeoutMs: timeoutMs, checkFailures: failures } = query;
+        const registration = {
+          service: name,
+          instance,
+          url,
+          ttlMs,
+          load,
+          ...checkOf({ path, everyMs, timeoutMs, failures }),
+        };
+        return fieldsPage(client(), { type: 'register-instance', registration });
+      },
+    ),
+    describedRoute(
+      'change',
+      'services/{name}/deregister',
+      { name: 'deregisterInstance', summary: 'Remove an instance', query: instanceQuery, answer: z.strictObject({}) },
+      ({ named: { name = '' } }, query) =>
+        fieldsPage(client(), { type: 'deregister-instance', service: name, ...query }),
+    ),
+  ];
+}
