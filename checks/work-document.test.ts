@@ -37,5 +37,5 @@ it('the definitions and configurations that the pages show are taken as they sta
     else expect(readConfig(file).node).toBe('n1');
     read.configurations += isDefinitions ? 0 : 1;
   }
-  expect(read).toEqual({ definitions: 8, configurations: 3 });
+  expect(read).toEqual({ definitions: 10, configurations: 3 });
 });

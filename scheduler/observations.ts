@@ -26,6 +26,8 @@ export type SchedulerObservation =
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
   /** The dispatcher is about to give work of a shard to its owner among the workers that fit. */
   | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
+  /** The store has this worker's labels, queues and types of work since `revision`. */
+  | { readonly type: 'work-offered'; readonly revision: number }
   | BreakerChanged
   | RolloutObservation
   /** The store has taken from the dispatcher that the breakers of these limits are open. */
@@ -195,6 +197,7 @@ export const observed = Object.freeze({
     revision,
     count,
   }),
+  workOffered: (revision: number): SchedulerObservation => ({ type: 'work-offered', revision }),
   shardRouted: (shard: string, owner: string, among: readonly string[]): SchedulerObservation => ({
     type: 'shard-routed',
     shard,

@@ -10,6 +10,9 @@ import type { SchedulerOptions } from '../options.js';
 import { JUDGE_ACTOR } from '../rollouts/messages.js';
 import { REGISTRY_ACTOR } from '../services/messages.js';
 import { followVersion, isVersionKnown } from '../upgrade/cluster-version.js';
+import { admissionSettled, type AdmissionPurpose } from './admission.js';
+import { listQuotas, quotaSettled, setQuota, type QuotaPurpose } from './quotas.js';
+import { listWorkers, workersRead, type WorkersPurpose } from './workers.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
 import { askForSlots, countGiven, slotsAnswered, slotsTimedOut } from './at-once.js';
@@ -35,6 +38,9 @@ export type ApiPurpose =
   | ListingPurpose
   | SchedulesPurpose
   | ChangePurpose
+  | AdmissionPurpose
+  | QuotaPurpose
+  | WorkersPurpose
   | BackfillPurpose
   | RetryPurpose;
 
@@ -50,6 +56,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     epochMs: null,
     startedMs: 0,
     slots: { wanted: [], askedNode: null, noneUntilMs: 0 },
+    admissions: new Map(),
     position: 0,
     given: { count: 0, token: 0 },
   }),
@@ -83,6 +90,9 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
+    'set-quota': setQuota,
+    quotas: listQuotas,
+    workers: listWorkers,
     'ask-for-slots': askForSlots,
     'slots-reserved': slotsAnswered,
     cancel: (context, state, { executionId }) => cancel(context, state, executionId),
@@ -126,6 +136,10 @@ function onStore(context: ApiContext, state: ApiState, event: StoreEvent): void 
   if (event.kind !== 'settled') return;
   const { settled } = event;
   const purpose = settled.purpose as ApiPurpose;
+  if (purpose.kind === 'admission') {
+    const ends = admissionSettled(context, state, purpose, settled);
+    return ends.forEach((end) => onStore(context, state, { kind: 'settled', settled: end }));
+  }
   if (purpose.kind === 'create') countGiven(context, state, purpose, settled);
   if (purpose.kind === 'list') return listingSettled(context, state, purpose, settled);
   if (purpose.kind === 'schedules') return schedulesSettled(context, state, purpose, settled);
@@ -136,6 +150,10 @@ function onStore(context: ApiContext, state: ApiState, event: StoreEvent): void 
       return finishSubmission(context, state, purpose, isDone, settled.results);
     case 'dedupe':
       return keySettled(context, state, purpose, isDone, settled.results);
+    case 'quota':
+      return quotaSettled(context, state, purpose, settled.results);
+    case 'workers':
+      return workersRead(context, purpose, settled.results);
     case 'register':
       return finishRegistration(context, state, purpose, isDone, settled.results);
     case 'change-read':

@@ -20,6 +20,8 @@ export function readDedupeTime(
 ): Pick<TaskDefinition, 'dedupeForMs'> {
   const field = fields.get('dedupeFor');
   if (field === undefined) return {};
-  if (!fields.has('dedupeKey')) reader.fault(field.node.at, field.path, NEEDS_KEY);
+  const key = fields.get('dedupeKey')?.node;
+  if (key === undefined || (key.kind === 'scalar' && key.value === ''))
+    reader.fault(field.node.at, field.path, NEEDS_KEY);
   return { dedupeForMs: reader.durationMs(field, RANGE.min, RANGE) };
 }

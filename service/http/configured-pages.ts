@@ -29,6 +29,7 @@ import { httpPart } from './http-part.js';
 import type { Site } from './listener.js';
 import { pageFiles } from './page-files.js';
 import type { Route } from './route.js';
+import { routingRoutes } from './api/routing-routes.js';
 
 /** What a node serves by HTTP and gRPC, where its configuration wants that. Throws NodeSetupError where its tokens or its certificate cannot be used. */
 export function configuredPages(
@@ -78,6 +79,7 @@ function apiRoutes(
     ...changingRoutes(client, definitions),
     ...rolloutRoutes(client),
     ...serviceRoutes(client),
+    ...routingRoutes(client),
     ...memberRoutes(verbs),
     backupRoute(verbs, config.dataDirectory),
   ];

@@ -1,5 +1,6 @@
 import { DEFAULT_STABLE, rollBackRuleOf, type RollBackRule } from '../../scheduler/definitions/rollout.js';
 import type { Rollout, Version } from '../../scheduler/definitions/task.js';
+import { qualified } from '../../scheduler/namespaces/names.js';
 import type { RolloutStanding } from '../../scheduler/rollouts/standing.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { answerOf } from './asking.js';
@@ -54,6 +55,11 @@ export class Versions {
     private readonly name: string,
     private readonly client: () => SchedulerClient,
   ) {}
+
+  /** Those of the runs in a namespace, which are counted and rolled back apart from all others. */
+  within(namespace: string): Versions {
+    return new Versions(qualified(namespace, this.name), this.client);
+  }
 
   /** How each version has fared of which an attempt has ended. */
   async list(): Promise<RolloutStanding['versions']> {

@@ -135,9 +135,16 @@ export class SchedulerClient {
   #giveUp(questionId: number, reason: string): void {
     const waiting = this.#take(questionId);
     const type = waiting?.request.type;
-    const changesNothing = ['show', 'list', 'schedules', 'rollouts', 'instances', 'choose-instance'].includes(
-      type ?? '',
-    );
+    const changesNothing = [
+      'show',
+      'list',
+      'schedules',
+      'quotas',
+      'workers',
+      'rollouts',
+      'instances',
+      'choose-instance',
+    ].includes(type ?? '');
     waiting?.reply(failure(reason, !changesNothing));
   }
 

@@ -11,6 +11,7 @@ import { loadFunctions, type TaskFunction } from './executors/function-executor.
 import { FailureLog } from './failure-log.js';
 import { logRollout } from './rollout-log.js';
 import { instanceFinder } from './services/instance-finder.js';
+import { WorkerOffer } from './worker-offer.js';
 
 /** The scheduler of a member: its actors, and the executors of their work. */
 export async function schedulerPart(
@@ -19,15 +20,17 @@ export async function schedulerPart(
   log: Log,
 ): Promise<NodePart> {
   const { functions: module } = config.executors;
-  const functions = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
+  const functions = new Map([...(module === undefined ? [] : await loadFunctions(module)), ...given]);
   // After the module of functions, which may set tracing up in a way of its own.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
   const instances = instanceFinder();
   let router: WorkRouter | undefined;
+  const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions: [...functions.keys()] }));
   return {
     actors: schedulerActors(coordinatorOf(config).guarantees, {
       slots: config.slots,
+      offer: WorkerOffer.NOTHING,
       auditsExecutions: config.journal !== undefined,
       retentionMs: config.history.hours * 3_600_000,
       retentionCount: config.history.count,
@@ -37,15 +40,24 @@ export async function schedulerPart(
     }),
     work: (host) => (router = routerOf(config, functions, host, failures, instances.find)),
     observed(record) {
+      offer.observed(record);
       logNotUnderstood(log, record);
       logBreaker(log, record);
       logRollout(log, record);
     },
     started(node) {
-      instances.started(node);
       warnOfShellDirectory(config, log);
+      offer.started(node);
+      instances.started(node);
     },
+    functionsAdded() {
+      for (const [name, work] of given) functions.set(name, work);
+      offer.changed();
+    },
+    reloadedFields: ['labels', 'queues'],
+    reload: (changed) => offer.changed(changed),
     endWork() {
+      offer.close();
       router?.stop();
       failures.close();
     },

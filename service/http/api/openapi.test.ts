@@ -66,7 +66,16 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ],
   ['get /api/v1/schedules/{task}', 'schedules/report?count=3'],
   ['post /api/v1/schedules/diff', 'schedules/diff', TASKS.replace('0 3', '0 4')],
+  ['get /api/v1/workers', 'workers'],
+  ['get /api/v1/quotas', 'quotas?namespace=acme'],
   ['get /api/v1/members', 'members'],
+  ['post /api/v1/rollouts/{name}/roll-back', 'rollouts/later/roll-back?version=2&force=true'],
+  ['get /api/v1/rollouts', 'rollouts'],
+  ['post /api/v1/rollouts/{name}/resume', 'rollouts/later/resume?version=2'],
+  ['post /api/v1/services/{name}/register', 'services/billing/register?instance=1&origin=http://billing.invalid'],
+  ['get /api/v1/services', 'services?service=billing'],
+  ['get /api/v1/services/{name}/choice', 'services/billing/choice?hashKey=7'],
+  ['post /api/v1/services/{name}/deregister', 'services/billing/deregister?instance=1'],
   ['post /api/v1/schedules/{task}/remove', 'schedules/report/remove'],
   ['get /api/v1/workflows', 'workflows?state=failed'],
   ['get /api/v1/workflows/{id}', 'workflows/flow=s'],
@@ -74,10 +83,11 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['post /api/v1/tasks/{id}/retry', 'tasks/later=s/retry'],
 ];
 
-/** These answer with no JSON, or need several nodes, and have tests of their own. */
+/** These answer with no JSON, or need several nodes or an admin, and have tests of their own. */
 const TRIED_ELSEWHERE = [
   'get /api/v1/changes',
   'post /api/v1/backup',
+  'post /api/v1/quotas/{namespace}',
   ...['add', 'remove', 'replace', 'hand-over'].map((verb) => `post /api/v1/members/{node}/${verb}`),
 ];
 
@@ -122,7 +132,7 @@ it('each route takes what the document says, and answers so', async () => {
     if (requestBody?.required === true) expect((await ask(method, path)).status).toBe(400);
     for (const { name, in: place, required } of parameters) {
       if (place !== 'query' || !required) continue;
-      const without = path.replace(new RegExp(`${name}=\\d+`), '');
+      const without = path.replace(new RegExp(`${name}=[^&]+`), '');
       expect([name, (await ask(method, without, body)).status]).toEqual([name, 400]);
     }
   }
