@@ -7,7 +7,7 @@ import { withRolloutProperties } from '../scheduler/rollouts.js';
 import { withServiceProperties } from '../scheduler/services.js';
 import { drawInstances, simulateCheck } from '../scheduler/users/instances.js';
 import { operator, OPERATOR_ACTOR } from '../scheduler/users/operator.js';
-import { drawRolloutTasks, drawVersionChanges } from '../scheduler/users/rollout-tasks.js';
+import { drawRolloutTasks, drawVersionChanges, rivalsOf } from '../scheduler/users/rollout-tasks.js';
 import { schedulerLeaseScenario, schedulerRaftScenario } from './scheduler.js';
 
 function withOperator({ programs }: Scenario): Scenario['programs'] {
@@ -29,11 +29,10 @@ export const schedulerRolloutsScenario: Scenario = Object.freeze<Scenario>({
   ...schedulerLeaseScenario,
   name: 'scheduler-rollouts',
   programs: withOperator(schedulerLeaseScenario),
-  setup: (random) =>
-    withItems(
-      schedulerLeaseScenario.setup(random, { tasks: drawRolloutTasks(random), copies: 7 }),
-      drawVersionChanges(random),
-    ),
+  setup(random) {
+    const setup = schedulerLeaseScenario.setup(random, { tasks: drawRolloutTasks(random), copies: 7 });
+    return withItems(setup, [...rivalsOf(setup.workload), ...drawVersionChanges(random)]);
+  },
   properties: withRolloutProperties(schedulerProperties(leaseCoordinator.guarantees)),
 });
 

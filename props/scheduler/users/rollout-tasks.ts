@@ -55,3 +55,13 @@ export function drawVersionChanges(random: Random): readonly WorkItem[] {
     });
   return [change(random.between(3_000, 12_000), 'roll-back'), change(random.between(18_000, 29_000), 'resume')];
 }
+
+/** For each submission with a key that expires another one at the same moment, so that two doors race for the key. */
+export function rivalsOf(items: readonly WorkItem[]): readonly WorkItem[] {
+  return items
+    .filter(({ message }) => (message['task'] as TaskDefinition | undefined)?.dedupeForMs !== undefined)
+    .map((item) => ({
+      ...item,
+      message: { ...item.message, submissionId: `rival-${String(item.message['submissionId'])}` },
+    }));
+}
