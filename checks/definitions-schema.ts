@@ -11,10 +11,23 @@ import type {
 } from '../scheduler/definitions/read-definitions.js';
 import type { COMPARISON_FIELDS } from '../scheduler/definitions/condition.js';
 import type { HTTP_FIELDS } from '../scheduler/definitions/read-http.js';
+import type {
+  HASH_FIELDS,
+  ROLL_BACK_FIELDS,
+  ROLLOUT_FIELDS,
+  VERSION_FIELDS,
+} from '../scheduler/definitions/read-rollout.js';
+import { HASHES, ROLLOUT_LIMITS } from '../scheduler/definitions/rollout.js';
 import type { SCHEDULE_FIELDS } from '../scheduler/definitions/read-schedule.js';
 import type { STEP_FIELDS } from '../scheduler/definitions/read-steps.js';
 import { LABEL, ROUTE_LIMITS, type ROUTE_FIELDS } from '../scheduler/definitions/route.js';
-import type { BREAKER_FIELDS, LIMIT_FIELDS } from '../scheduler/definitions/start-limit.js';
+import { BALANCINGS, HASH_KEY_LENGTH } from '../scheduler/definitions/service-url.js';
+import {
+  BUDGET_PERCENT_MAX,
+  type BREAKER_FIELDS,
+  type BUDGET_FIELDS,
+  type LIMIT_FIELDS,
+} from '../scheduler/definitions/start-limit.js';
 import {
   MISFIRE_POLICIES,
   OVERLAP_POLICIES,
@@ -83,6 +96,8 @@ const request = fields<typeof HTTP_FIELDS>(
   {
     url: text(LIMITS.urlLength),
     method: z.enum(HTTP_METHODS),
+    balance: z.enum(BALANCINGS).describe('How an instance is chosen for service://NAME.'),
+    hashKey: text(HASH_KEY_LENGTH).describe('The same key gets the same instance.'),
     headers: z.record(z.string(), text(LIMITS.headerLength)),
     body: text(LIMITS.bodyLength).describe('A text that is sent as it is.'),
     json: z.unknown().describe('Data that is sent as JSON.'),
@@ -189,6 +204,39 @@ const step: z.ZodType = fields<typeof STEP_FIELDS>(
   'id',
 ).meta({ id: 'step', anyOf: [{ required: ['run'] }, { required: ['steps'] }] });
 
+const attribute = text(ROLLOUT_LIMITS.attributeLength);
+const version = fields<typeof VERSION_FIELDS>(
+  {
+    name: id,
+    run: work.run,
+    weight: count(0, HASHES).describe('Percent of the executions.'),
+    when: z.record(z.string(), oneOrMore(attribute)).describe('Executions whose attributes have these values.'),
+    hash: fields<typeof HASH_FIELDS>(
+      { of: id, from: count(0, HASHES - 1), to: count(0, HASHES - 1) },
+      'of',
+      'to',
+    ).describe('Executions with the hash of an attribute in this range.'),
+    simulate: work.simulate,
+  },
+  'name',
+  'run',
+).meta({ id: 'version' });
+const rollBack = fields<typeof ROLL_BACK_FIELDS>({
+  window: count(1, ROLLOUT_LIMITS.window).describe('So many last attempts of each version are judged.'),
+  failures: count(1, ROLLOUT_LIMITS.window).describe('So many more than the stable version has roll one back.'),
+  slow: count(1, ROLLOUT_LIMITS.window).describe('The same of slow attempts.'),
+  slowerThan: duration('An attempt that takes longer is slow.'),
+});
+const rollout = fields<typeof ROLLOUT_FIELDS>(
+  {
+    name: id.describe('Tasks with the same name are rolled back together. Default: the id of the task.'),
+    stable: id.describe('The name of the version under "run" of the task.'),
+    versions: oneOrMore(version),
+    rollBack: z.union([z.literal('never'), rollBack]),
+  },
+  'versions',
+);
+
 const limit = fields<typeof LIMIT_FIELDS>({
   key: key.describe('Tasks with the same key share the limit. Default: the id of the task.'),
   atOnce: count(1, LIMITS.atOnce).describe('So many run at once in the whole cluster.'),
@@ -197,6 +245,11 @@ const limit = fields<typeof LIMIT_FIELDS>({
   breaker: fields<typeof BREAKER_FIELDS>({
     failures: count(1, LIMITS.breakerFailures).describe('So many in a row open the circuit breaker.'),
     pause: duration('Between two attempts while it is open.'),
+  }),
+  retryBudget: fields<typeof BUDGET_FIELDS>({
+    percent: count(0, BUDGET_PERCENT_MAX).describe('Retries are at most this share of the first attempts.'),
+    floor: count(1, LIMITS.starts).describe('So many more in each period.'),
+    per: duration('That period.'),
   }),
 });
 
@@ -219,6 +272,9 @@ const task = fields<typeof TASK_FIELDS>(
     ...fanOut,
     ...work,
     dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
+    dedupeFor: duration('The time to live of the dedupe key.'),
+    attributes: z.record(z.string(), attribute).describe('By which a version is chosen.'),
+    rollout,
     priority: count(1, LIMITS.priority).describe('Of what is due the highest goes first.'),
     limit,
     route,

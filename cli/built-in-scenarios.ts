@@ -25,6 +25,8 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-routing': { module: 'scheduler-routing', export: 'schedulerRoutingScenario' },
   'scheduler-long-work': { module: 'scheduler-long-work', export: 'schedulerLongWorkScenario' },
   'scheduler-failures': { module: 'scheduler', export: 'schedulerFailuresScenario' },
+  'scheduler-rollouts': { module: 'scheduler-rollouts', export: 'schedulerRolloutsScenario' },
+  'scheduler-services': { module: 'scheduler-rollouts', export: 'schedulerServicesScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };
 

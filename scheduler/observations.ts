@@ -1,4 +1,5 @@
 import { observationReader } from '../runtime/observation.js';
+import type { RolloutObservation } from './rollouts/messages.js';
 import type { AttemptOutcome, ExecutionState, TickOutcome } from './store/records.js';
 
 /**
@@ -28,6 +29,7 @@ export type SchedulerObservation =
   /** The store has this worker's labels, queues and types of work since `revision`. */
   | { readonly type: 'work-offered'; readonly revision: number }
   | BreakerChanged
+  | RolloutObservation
   /** The store has taken from the dispatcher that the breakers of these limits are open. */
   | { readonly type: 'breakers-stored'; readonly open: readonly string[] }
   | PlanCommitted

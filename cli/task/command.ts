@@ -3,6 +3,7 @@ import { wholeNumber } from '../option-values.js';
 import { LIMITS } from '../../scheduler/definitions/limits.js';
 import { namespaceValue, speaksWithNode, STATES, type ListFlags, type SubmitFlags, type TaskFlags } from './flags.js';
 import type { RetryFlags } from './retry-execution.js';
+import { addAttribute } from './attributes.js';
 
 const EXAMPLES = `
 Every command speaks with a node that --config or --url names.
@@ -32,6 +33,7 @@ export function registerTaskCommands(program: Command): void {
     .argument('<file>', 'definitions of tasks')
     .option('--only <id...>', 'these tasks of the file, not all')
     .option('--namespace <name>', 'as tasks of this namespace', namespaceValue)
+    .option('--attribute <name=value>', 'by which a version is chosen; may be given several times', addAttribute)
     .option('--once', 'nothing happens for definitions that were submitted so before, unchanged')
     .option('--submission-id <key>', 'makes it safe to repeat this command: the same key counts once')
     .option('--priority <n>', 'of these submissions alone: 9 goes first, 1 last', wholeNumber(1, LIMITS.priority))

@@ -19,6 +19,7 @@ export interface TaskFlags extends NodeFlags {
 export interface SubmitFlags extends TaskFlags {
   readonly only?: readonly string[];
   readonly once?: true;
+  readonly attribute?: Readonly<Record<string, string>>;
   readonly submissionId?: string;
   readonly priority?: number;
   readonly namespace?: string;

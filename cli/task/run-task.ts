@@ -11,12 +11,14 @@ import {
 import type { ControlResult } from '../../service/scheduler/control/control-protocol.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
 import { isRememberedKey } from '../../scheduler/retention/remembered-key.js';
+import { inItsVersion } from '../../scheduler/rollouts/choice.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { submissionIdOf } from '../../service/scheduler/submit-definitions.js';
 import { submitTogether } from '../../service/scheduler/submit-together.js';
 import { traceOfProcess } from '../../service/tracing/variables.js';
 import { EXIT } from '../exit-code.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
+import { withAttributes } from './attributes.js';
 import type { SubmitFlags, TaskFlags } from './flags.js';
 import { colouredState } from './list-tasks.js';
 import { shownProgress, shownText, shownWork } from './shown-text.js';
@@ -28,7 +30,9 @@ import { inNamespace } from '../../scheduler/namespaces/names.js';
 /** Answers the exit code. */
 export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
   const chosenTasks = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only);
-  const tasks = chosenTasks.map((task) => withPriority(inNamespace(task, flags.namespace), flags.priority));
+  const tasks = chosenTasks
+    .map((task) => withAttributes(task, flags.attribute))
+    .map((task) => withPriority(inNamespace(task, flags.namespace), flags.priority));
   const idOf = submissionIds(flags);
   return withNode(flags, async (client, output) => {
     const trace = traceOfProcess();
@@ -110,7 +114,8 @@ function printExecution(output: Output, execution: Execution, heldBack: string |
       '  its history is no longer kept; its key is known, so that the same submission does not run it again',
     );
   }
-  output.print(`  task ${task.id}: ${shownWork(task.executor)}`);
+  output.print(`  task ${task.id}: ${shownWork(inItsVersion(execution).task.executor)}`);
+  if (execution.versions !== undefined) output.print(`  version of each attempt: ${execution.versions.join(', ')}`);
   if (task.priority !== undefined) output.print(`  priority ${task.priority}`);
   if (task.route !== undefined) output.print(`  route ${shownText(JSON.stringify(task.route))}`);
   if (heldBack !== undefined) output.print(`  ${heldBack}`);

@@ -8,10 +8,12 @@ import {
   FAILURES_VERSION,
   NESTING_VERSION,
   QUEUES_VERSION,
+  ROLLOUTS_VERSION,
   ROUTING_VERSION,
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
+import { findOrderedField } from './ordered-fields.js';
 import { needsNesting } from './sub-workflows.js';
 import type { Retry, TaskDefinition } from './task.js';
 
@@ -52,6 +54,7 @@ const firstReleaseType = t.object({
 
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
+  if (findOrderedField(task) !== undefined) return ROLLOUTS_VERSION;
   if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
   if (needsNesting(task)) return NESTING_VERSION;

@@ -1,10 +1,12 @@
 import type { Calendar } from '../../runtime/ports.js';
+import { readDedupeTime } from './dedupe-time.js';
 import { isFullTaskId } from '../namespaces/names.js';
 import { readClasses, RETRY_TIMES } from './failure-classes.js';
 import { FAN_OUT_FIELDS } from './fan-out.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
+import { readVersioning } from './read-rollout.js';
 import { readTaskWork, WORK_FIELDS, type Work } from './read-steps.js';
 import { placeInNamespace, readNamespace } from './read-namespace.js';
 import { readRoute } from './route.js';
@@ -43,6 +45,9 @@ export const TASK_FIELDS = [
   ...FAN_OUT_FIELDS,
   ...WORK_FIELDS,
   'dedupeKey',
+  'dedupeFor',
+  'attributes',
+  'rollout',
   'priority',
   'limit',
   'route',
@@ -156,6 +161,8 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     leaseMs,
     dedupeKey: readDedupeKey(reader, fields.get('dedupeKey')),
     simulate,
+    ...readDedupeTime(reader, fields),
+    ...readVersioning(reader, fields, { id, executor }, (version, own) => readWork(reader, version, own, RUN_FORM)),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit: readLimit(reader, limit, id) }),
     ...(route === undefined ? {} : { route: readRoute(reader, route) }),

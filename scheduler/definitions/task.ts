@@ -2,6 +2,7 @@ import { t, type Infer, type InferFields } from '../../runtime/schema.js';
 import { conditionType } from './condition.js';
 import { httpRequestFields } from './http-request.js';
 import { nestedType } from './nesting.js';
+import { rollBackRuleType, shareFields } from './rollout.js';
 import { routeType } from './route.js';
 import { startLimitType } from './start-limit.js';
 import { grpcCallFields } from './grpc-call.js';
@@ -146,6 +147,20 @@ export const executorType = t.variants({
 });
 export type Executor = Infer<typeof executorType>;
 
+/** Versions that run beside the work of a task, which is the stable one. */
+const rolloutType = t.object({
+  /** Tasks with the same name here are counted, and rolled back, together. */
+  name: t.string,
+  stable: t.string,
+  /** A function whose input is null is given that of the task. */
+  versions: t.array(
+    t.object({ name: t.string, executor: t.variants(workFields), simulate: t.optional(simulateType), ...shareFields }),
+  ),
+  rollBack: t.nullable(rollBackRuleType),
+});
+export type Rollout = Infer<typeof rolloutType>;
+export type Version = Rollout['versions'][number];
+
 export const taskDefinitionType = t.object({
   id: t.string,
   description: t.string,
@@ -160,7 +175,12 @@ export const taskDefinitionType = t.object({
   leaseMs: t.int,
   /** Two submissions of one task with one key are one execution; '' for none. */
   dedupeKey: t.string,
+  /** The key is free again so long after the submission that took it. */
+  dedupeForMs: t.optional(t.int),
   simulate: simulateType,
+  /** By which a version is chosen. */
+  attributes: t.optional(t.record(t.string)),
+  rollout: t.optional(rolloutType),
   /** Of what is due the highest goes first: 1 to 9, `DEFAULT_PRIORITY` where it is absent. */
   priority: t.optional(t.int),
   limit: t.optional(startLimitType),

@@ -5,6 +5,7 @@ import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js
 import { clusterMs } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
+import { learnRollbacks, withVersion } from '../rollouts/admission.js';
 import { workTypeOf } from '../routing/offer.js';
 import { claimed } from '../store/execution.js';
 import { isQueueOfClass, KEYS, lastPartOf, workPrefix } from '../store/keys.js';
@@ -162,7 +163,9 @@ function assign(
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
   const part: Part = {
-    transaction: moveOn(before, claimed(execution, claim), state.position, [guard, isThere]),
+    transaction: withVersion(state.rollbacks, claimed(execution, claim), announcement, (after) =>
+      moveOn(before, after, state.position, [guard, isThere]),
+    ),
     purpose,
   };
   const isPaced = countStart(state, execution, name, part, context.nowMs());
@@ -183,6 +186,7 @@ export function assignmentSettled(
   { kind, executionId, queue }: AssignPurpose,
   settled: Settled,
 ): void {
+  learnRollbacks(state.rollbacks, settled);
   const isStart = kind === 'assign';
   const unsettled = isStart ? unsettledStart(state, executionId, settled) : undefined;
   if (unsettled !== undefined) return transactAll(context, state.store, LANE, [unsettled]);

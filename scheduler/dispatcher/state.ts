@@ -6,11 +6,13 @@ import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
+import type { KnownRollbacks } from '../rollouts/admission.js';
 import type { Ring } from '../routing/ring.js';
 import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { beginReading, type Reading } from '../store/pages.js';
 import type { Announcement } from '../store/records.js';
+import { noBudgets, type Budgets } from './breakers/budgets.js';
 import type { Circuits } from './breakers/circuits.js';
 import { slotRequests } from './slot-messages.js';
 
@@ -139,6 +141,7 @@ export interface StartCounts {
   begunMost: number;
   /** Since when this dispatcher has counted. */
   sinceMs: number;
+  readonly budgets: Budgets;
 }
 
 /** An execution that is being given out, under a limit. */
@@ -195,6 +198,7 @@ export interface DispatcherState extends KnowsTime {
   roster: Roster;
   starts: StartCounts;
   breakers: Breakers;
+  readonly rollbacks: KnownRollbacks;
   /** The search for executions that workers used to claim. */
   readonly search: { reading: Reading; found: number; isOver: boolean };
 }
@@ -208,7 +212,14 @@ export function noRoster(): Roster {
 }
 
 export function noStarts(sinceMs: number): StartCounts {
-  return { running: new Map(), starting: new Map(), begun: new Map(), begunMost: 0, sinceMs };
+  return {
+    running: new Map(),
+    starting: new Map(),
+    begun: new Map(),
+    begunMost: 0,
+    sinceMs,
+    budgets: noBudgets(sinceMs),
+  };
 }
 
 export function noBreakers(): Breakers {
@@ -243,6 +254,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     roster: noRoster(),
     starts: noStarts(0),
     breakers: noBreakers(),
+    rollbacks: new Map(),
     search: { reading: readingOfClaimable(), found: 0, isOver: false },
   };
 }

@@ -58,13 +58,13 @@ export class RecordedWork {
   }
 }
 
-/** What was cancelled or lost its worker says nothing of the work. */
+/** What was cancelled, handed over or lost its worker says nothing of the work. */
 function courseOf({ state, history, task, result }: Execution): readonly ExpectedAttempt[] {
   if ((state !== 'SUCCEEDED' && state !== 'FAILED') || task.executor.kind === 'workflow') return [];
   const wasGivenUp = state === 'FAILED' && history.length < task.retry.maxAttempts;
   return history.flatMap((attempt) => {
     const { outcome, startedMs, endedMs } = attempt;
-    if (outcome === 'lost' || outcome === 'cancelled') return [];
+    if (outcome === 'lost' || outcome === 'cancelled' || outcome === 'handed-over') return [];
     const classes = wasGivenUp && attempt === history.at(-1) ? [PERMANENT_FAILURE] : [];
     return [{ durationMs: Math.max(0, endedMs - startedMs), outcome, reason: reasonOf(attempt), classes, result }];
   });

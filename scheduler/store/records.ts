@@ -65,6 +65,8 @@ export const executionType = t.object({
   attempt: t.int,
   claim: t.nullable(claimType),
   history: t.array(attemptType),
+  /** Of a task with a rollout: the version of each attempt that has begun. */
+  versions: t.optional(t.array(t.string)),
   result: t.plain,
   finishedMs: t.int,
   /** No free worker fitted it when its turn came: since then it waits among those of its type of work. */

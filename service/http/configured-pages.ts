@@ -18,7 +18,9 @@ import type { DescribedRoute } from './api/described-route.js';
 import { nodeOverview } from './api/node-overview.js';
 import { openApiRoute } from './api/openapi.js';
 import { readingRoutes } from './api/reading-routes.js';
+import { rolloutRoutes } from './api/rollout-routes.js';
 import { scheduleReadingRoutes } from './api/schedule-reading-routes.js';
+import { serviceRoutes } from './api/service-routes.js';
 import { changesPart } from './changes/changes-part.js';
 import { controlRoutes } from './control-routes.js';
 import { DefinitionsReader } from './definitions/definitions-reader.js';
@@ -75,6 +77,8 @@ function apiRoutes(
     ...readingRoutes({ client, overview: () => nodeOverview(config, verbs().node, verbs().status()) }),
     ...scheduleReadingRoutes(verbs, definitions),
     ...changingRoutes(client, definitions),
+    ...rolloutRoutes(client),
+    ...serviceRoutes(client),
     ...routingRoutes(client),
     ...memberRoutes(verbs),
     backupRoute(verbs, config.dataDirectory),

@@ -15,6 +15,7 @@ import { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
 import { taskFunctionOf, type Handler } from './handler.js';
 import { Runs, type Run } from './runs.js';
+import { Services } from './services.js';
 import { taken } from './submitting.js';
 import { requireTaskOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
@@ -68,6 +69,8 @@ const CLOSE_MS = 10_000;
  * handles, then `start` it. Its events tell of the work of this process.
  */
 export class Scheduler extends EventEmitter<SchedulerEvents> {
+  /** The registry of services of the cluster. */
+  readonly services = new Services(() => this.#connected());
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs = new Runs(() => this.#connected());
   #node: ConfiguredNode | undefined;
@@ -199,6 +202,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     await this.#starting?.catch(() => undefined);
     this.#runs.close();
     if (this.#node === undefined) return;
+    if (this.#client !== undefined) await this.services.close(this.#client);
     await drainRunner(this.#node.node, graceMs);
     this.#client?.close();
     await this.#node.stop();

@@ -15,11 +15,18 @@ import {
 import type { Plain } from '../../runtime/data.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
+import { rolloutOf, type RolloutOptions } from './versions.js';
 import { inNamespace, isNamespace, NAMESPACE_FORM } from '../../scheduler/namespaces/names.js';
 
 /** How the attempts of a task are made. What is left out is as in `DEFAULT_RETRY`, and 60 s for an attempt. */
 export interface TaskOptions {
   readonly retry?: Partial<Retry>;
+  /** New versions that take a share of the runs. */
+  readonly rollout?: RolloutOptions;
+  /** The `key` of a submission is free again so long after it was taken. Milliseconds; default: as `history` says. */
+  readonly dedupeForMs?: number;
+  /** By which a version is chosen: up to 16, each of up to 256 characters. */
+  readonly attributes?: Readonly<Record<string, string>>;
   /** An attempt that takes longer is ended, and counts as failed. Milliseconds, default 60,000. */
   readonly timeoutMs?: number;
   /** The same of one that has called neither `progress` nor `heartbeat` for so long. At least 100; default: none. */
@@ -51,6 +58,8 @@ export interface SubmitOptions {
   readonly at?: Date;
   /** Submissions of one task with one key are one, also after it has ended. Letters, digits and `. _ : -`. */
   readonly key?: string;
+  /** By which a version is chosen, besides those of its task. */
+  readonly attributes?: Readonly<Record<string, string>>;
   /** That of this submission alone, in place of its task's. */
   readonly priority?: number;
   readonly limit?: StartLimit;
@@ -95,6 +104,7 @@ const SUBMIT_OPTIONS = {
   delayMs: true,
   at: true,
   key: true,
+  attributes: true,
   priority: true,
   limit: true,
   route: true,
@@ -107,6 +117,9 @@ const TASK_OPTIONS = {
   leaseMs: true,
   priority: true,
   limit: true,
+  rollout: true,
+  dedupeForMs: true,
+  attributes: true,
   route: true,
 } satisfies Record<keyof TaskOptions, true>;
 const SCHEDULE_OPTIONS = {
@@ -145,6 +158,9 @@ export function definitionOf(
   schedule: Schedule,
   {
     retry = {},
+    rollout,
+    dedupeForMs,
+    attributes,
     timeoutMs = DEFAULT_TIMEOUT_MS,
     heartbeatMs,
     leaseMs = DEFAULT_LEASE_MS,
@@ -165,6 +181,9 @@ export function definitionOf(
     leaseMs,
     dedupeKey,
     simulate: DEFAULT_SIMULATE,
+    ...(dedupeForMs === undefined || dedupeKey === '' ? {} : { dedupeForMs }),
+    ...(rollout && { rollout: rolloutOf(handler, rollout) }),
+    ...(attributes && { attributes }),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit }),
     ...(route === undefined ? {} : { route }),

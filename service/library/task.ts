@@ -15,6 +15,7 @@ import {
   type SubmitOptions,
   type TaskOptions,
 } from './task-options.js';
+import { Versions } from './versions.js';
 
 /** So many submissions are on their way at once. */
 const TOGETHER = 256;
@@ -29,6 +30,11 @@ export class Task<Input, Result> {
     private readonly runs: Runs,
     private readonly fanOut?: FanOut,
   ) {}
+
+  /** Shows, rolls back and resumes the versions of its `rollout`. */
+  get versions(): Versions {
+    return new Versions(this.name, this.client);
+  }
 
   /** The same work once for each shard, which the handler finds in `context.shard`. The result is a list by their indexes. */
   sharded(shards: Shards): Task<Input, Result[]> {
@@ -56,6 +62,7 @@ export class Task<Input, Result> {
     const { key = '', priority = this.options.priority, limit = this.options.limit } = options;
     const ownOptions = {
       ...this.options,
+      ...(options.attributes && { attributes: { ...this.options.attributes, ...options.attributes } }),
       ...(priority === undefined ? {} : { priority }),
       ...(limit === undefined ? {} : { limit }),
     };

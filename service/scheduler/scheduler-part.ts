@@ -9,6 +9,8 @@ import { routerOf } from './executors/configured-executors.js';
 import type { WorkRouter } from './executors/executor.js';
 import { loadFunctions, type TaskFunction } from './executors/function-executor.js';
 import { FailureLog } from './failure-log.js';
+import { logRollout } from './rollout-log.js';
+import { instanceFinder } from './services/instance-finder.js';
 import { WorkerOffer } from './worker-offer.js';
 import { withThreadFunctions } from './executors/threads/thread-functions.js';
 import { RunnerLink } from './runner-link.js';
@@ -27,6 +29,7 @@ export async function schedulerPart(
   // After the module of functions, which may set tracing up in a way of its own.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
+  const instances = instanceFinder();
   let router: WorkRouter | undefined;
   const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions: [...functions.keys()] }));
   return {
@@ -40,17 +43,19 @@ export async function schedulerPart(
       dedupeKeyMs: config.history.dedupeKeyDays * 86_400_000,
       dedupeKeyCount: config.history.dedupeKeyCount,
     }),
-    work: (host) => (router = routerOf(config, functions, host, failures, link)),
+    work: (host) => (router = routerOf(config, functions, host, failures, link, instances.find)),
     observed(record) {
       offer.observed(record);
       link.observed(record);
       logNotUnderstood(log, record);
       logBreaker(log, record);
+      logRollout(log, record);
     },
     started(node) {
       link.started(node);
       warnOfShellDirectory(config, log);
       offer.started(node);
+      instances.started(node);
     },
     handOver: () => link.handOver(router),
     functionsAdded() {

@@ -39,6 +39,9 @@ export function confineQuestion(question: ControlQuestion, namespace: string): C
   if (isOneOf(question, 'show', 'cancel', 'retry-run')) {
     return namespaceOf(question.executionId) === namespace ? question : undefined;
   }
+  if (isOneOf(question, 'rollouts', 'change-version')) {
+    return namespaceOf(question.name ?? '') === namespace ? question : undefined;
+  }
   const isOfSchedule = isOneOf(question, 'change-schedule', 'backfill-schedule', 'run-schedule');
   return isOfSchedule && namespaceOf(question.taskId) === namespace ? question : undefined;
 }

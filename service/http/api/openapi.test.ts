@@ -69,6 +69,13 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['get /api/v1/workers', 'workers'],
   ['get /api/v1/quotas', 'quotas?namespace=acme'],
   ['get /api/v1/members', 'members'],
+  ['post /api/v1/rollouts/{name}/roll-back', 'rollouts/later/roll-back?version=2&force=true'],
+  ['get /api/v1/rollouts', 'rollouts'],
+  ['post /api/v1/rollouts/{name}/resume', 'rollouts/later/resume?version=2'],
+  ['post /api/v1/services/{name}/register', 'services/billing/register?instance=1&origin=http://billing.invalid'],
+  ['get /api/v1/services', 'services?service=billing'],
+  ['get /api/v1/services/{name}/choice', 'services/billing/choice?hashKey=7'],
+  ['post /api/v1/services/{name}/deregister', 'services/billing/deregister?instance=1'],
   ['post /api/v1/schedules/{task}/remove', 'schedules/report/remove'],
   ['get /api/v1/workflows', 'workflows?state=failed'],
   ['get /api/v1/workflows/{id}', 'workflows/flow=s'],
@@ -125,7 +132,7 @@ it('each route takes what the document says, and answers so', async () => {
     if (requestBody?.required === true) expect((await ask(method, path)).status).toBe(400);
     for (const { name, in: place, required } of parameters) {
       if (place !== 'query' || !required) continue;
-      const without = path.replace(new RegExp(`${name}=\\d+`), '');
+      const without = path.replace(new RegExp(`${name}=[^&]+`), '');
       expect([name, (await ask(method, without, body)).status]).toEqual([name, 400]);
     }
   }

@@ -12,6 +12,8 @@ import type { Role } from '../../http/access/roles.js';
 import type { Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
 import type { RequestFailure } from '../scheduler-client.js';
+import { ROLLOUT_VERBS } from './rollout-verbs.js';
+import { SERVICE_VERBS } from './service-verbs.js';
 import { isFullTaskId, isNamespace, NAMESPACE_FORM } from '../../../scheduler/namespaces/names.js';
 import { quotaType, type Quota } from '../../../scheduler/namespaces/quota.js';
 
@@ -71,6 +73,12 @@ export const controlRequest = z.discriminatedUnion('verb', [
     task: taskId.optional(),
     namespace: namespaceName.optional(),
   }),
+  z.strictObject({ id, ...ROLLOUT_VERBS.list }),
+  z.strictObject({ id, ...ROLLOUT_VERBS.change }),
+  z.strictObject({ id, ...SERVICE_VERBS.register }),
+  z.strictObject({ id, ...SERVICE_VERBS.deregister }),
+  z.strictObject({ id, ...SERVICE_VERBS.list }),
+  z.strictObject({ id, ...SERVICE_VERBS.choose }),
   z.strictObject({ id, verb: z.literal('set-quota'), namespace: namespaceName, quota }),
   z.strictObject({
     id,
@@ -122,6 +130,12 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>>
   schedules: 'reader',
   submit: 'operator',
   cancel: 'operator',
+  rollouts: 'reader',
+  'change-version': 'operator',
+  instances: 'reader',
+  'choose-instance': 'reader',
+  'register-instance': 'operator',
+  'deregister-instance': 'operator',
   'change-schedule': 'operator',
   'backfill-schedule': 'operator',
   'run-schedule': 'operator',

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { WorkHost } from '../../../runtime/node/index.js';
 import type { NodeConfig } from '../../node/config.js';
 import type { FailureLog } from '../failure-log.js';
+import { ServiceExecutor, type InstanceFinder } from '../services/service-executor.js';
 import { WorkRouter } from './executor.js';
 import { FunctionExecutor, type TaskFunction } from './function-executor.js';
 import { HttpExecutor } from './http-executor.js';
@@ -20,13 +21,15 @@ export function routerOf(
   host: WorkHost,
   failures: FailureLog,
   cluster: ClusterLink,
+  findInstances: InstanceFinder,
 ): WorkRouter {
   const router = new WorkRouter(host.done, (work, reason) => failures.attemptFailed(work, reason), cluster);
   const register = (kind: string, executor: Executor): void => router.register(kind, traced(executor, config.node));
   const sinkUrl = config.sink ?? '';
   register('function', new FunctionExecutor(functions, sinkUrl, host.lamport));
   const { allow, maxOutputBytes } = config.executors.http;
-  if (allow.length > 0) register('http', new HttpExecutor({ allow, maxOutputBytes }));
+  if (allow.length > 0)
+    register('http', new ServiceExecutor(new HttpExecutor({ allow, maxOutputBytes }), findInstances));
   const { grpc, interpreters } = config.executors;
   if (grpc !== undefined) register('grpc', new GrpcExecutor(grpc));
   const { enabled, directory = config.dataDirectory, ...shell } = config.executors.shell;

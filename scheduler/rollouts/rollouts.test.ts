@@ -1,0 +1,119 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { parseSource } from '../../service/files/source-text.js';
+import { findDefinitionFault } from '../definitions/definition-fault.js';
+import { readDefinitions } from '../definitions/read-definitions.js';
+import { DEFAULT_ROLL_BACK } from '../definitions/rollout.js';
+import { formatFault } from '../definitions/source.js';
+import { intendedVersion } from './choice.js';
+import { newStanding, resumed, rolledBackByHand, rolledBackIn, VERSIONS_KEPT, withOutcome } from './standing.js';
+
+const calendar = createCalendar();
+const run = { function: 'f' };
+function read(fields: object) {
+  const text = JSON.stringify({ tasks: [{ id: 'a', schedule: 'now', run, ...fields }] }, null, 1);
+  return readDefinitions('t.json', parseSource('t.json', text), calendar);
+}
+const versions = (...shares: object[]) => ({
+  rollout: { versions: shares.map((share, n) => ({ name: `v${n + 2}`, run, ...share })) },
+});
+const rolloutOf = (...shares: object[]) => read(versions(...shares)).tasks[0]!.rollout!;
+
+test('weights are percentages of the executions', () => {
+  const rollout = rolloutOf({ weight: 10 }, { weight: 0 }, { weight: 30 });
+  const chosen = Array.from({ length: 10_000 }, (_, n) => intendedVersion(rollout, `a@${n}000.1`));
+  const shares = ['v2', 'v3', 'v4'].map((name) => chosen.filter((one) => one === name).length / 10_000);
+  expect(shares).toEqual([expect.closeTo(0.1, 1.5), 0, expect.closeTo(0.3, 1.5)]);
+});
+
+test('a range of a hash keeps its customers when it is widened, whatever the execution', () => {
+  const taken = (to: number): string[] => {
+    const rollout = rolloutOf({ hash: { of: 'customer', to } });
+    return Array.from({ length: 1_000 }, (_, n) => `c${n}`).filter(
+      (customer) => intendedVersion(rollout, `a=${to}`, { customer }) === 'v2',
+    );
+  };
+  expect(taken(9).length / 1_000).toBeCloseTo(0.1, 1);
+  expect(taken(19)).toEqual(expect.arrayContaining(taken(9)));
+  expect(taken(99)).toHaveLength(1_000);
+});
+
+test('all conditions must hold, and a missing attribute meets none', () => {
+  const rollout = rolloutOf({ when: { region: ['eu', 'uk'], plan: 'free' } }, { hash: { of: 'toString', to: 99 } });
+  expect(intendedVersion(rollout, 'a=1', { region: 'uk', plan: 'free' })).toBe('v2');
+  expect(intendedVersion(rollout, 'a=1', { region: 'uk' })).toBe('stable');
+});
+
+function fared(version: string, marks: string, before = newStanding('a')) {
+  const judged = { version, stable: 'v1', rule: { ...DEFAULT_ROLL_BACK, slowerThanMs: 10 } };
+  return [...marks].reduce(
+    (standing, mark) =>
+      withOutcome(standing, { ...judged, hasFailed: mark === 'f', tookMs: mark === 's' ? 11 : 10 }, 1),
+    before,
+  );
+}
+
+test.each([
+  ['', 'ffffssss', false],
+  ['', 'ffff.f', true],
+  ['', 'sssss', true],
+  ['', `ffff${'.'.repeat(16)}f`, false],
+  ['ffffffff', 'ffffffffff', false],
+  ['f.........', `${'.'.repeat(14)}ffffff`, false],
+  ['f.........', `${'.'.repeat(13)}fffffff`, true],
+])('beside a stable version with "%s" one with "%s" is rolled back: %s', (ofStable, ofNew, expected) => {
+  expect(rolledBackIn(fared('v2', ofNew, fared('v1', ofStable)))).toEqual(expected ? ['v2'] : []);
+});
+
+test('a version that is resumed begins anew, and no number of good ones pushes a rollback out', () => {
+  expect(rolledBackIn(fared('v2', 'f', resumed(fared('v2', 'fffff'), 'v2')))).toEqual([]);
+  let standing = rolledBackByHand(newStanding('a'), 'bad', 1);
+  for (let n = 0; n < 100; n++) standing = fared(`v${n}`, '.', standing);
+  expect([standing.versions.length, rolledBackIn(standing)]).toEqual([VERSIONS_KEPT + 1, ['bad']]);
+});
+
+test.each([
+  [versions({}), 't.json:11:6: tasks[0].rollout.versions[0].weight: is missing'],
+  [versions({ weight: 60 }, { weight: 60 }), 'the weights come to 120'],
+  [versions({ weight: 1, name: 'stable' }), 'two are named stable'],
+  [versions({ hash: { of: 'c', from: 9, to: 3 } }), 'hash.to: 3 is out of range; allowed is 9 to 99'],
+  [{ ...versions({ weight: 1 }), run: undefined, steps: [{ id: 's', run }] }, 'a workflow has no versions'],
+  [{ id: 'acme:a', rollout: { ...versions({ weight: 1 }).rollout, name: 'other:a' } }, 'outside the namespace'],
+  [{ dedupeFor: '1m' }, 'give "dedupeKey" too'],
+  [{ limit: { retryBudget: { floor: 0 } } }, 'floor: 0 is out of range'],
+  [{ run: { http: { url: 'https://a.invalid', balance: 'hash' } } }, 'names no service'],
+  [{ run: { http: 'service://billing@other.invalid/' } }, 'is no address'],
+])('a fault is told with its place: %#', (fields, told) => {
+  expect(read(fields).faults.map(formatFault)).toEqual([expect.stringContaining(told)]);
+});
+
+test('whatever a file says is refused, or is a definition that a node takes', () => {
+  const or = (usual: fc.Arbitrary<unknown>) =>
+    fc.oneof({ arbitrary: usual, weight: 15 }, fc.jsonValue({ maxDepth: 2 }));
+  const some = (fields: Record<string, fc.Arbitrary<unknown>>, ...requiredKeys: string[]) =>
+    or(fc.record(fields, { requiredKeys }));
+  const [name, count, time] = [or(fc.constantFrom('a', 'b.c', 'v2')), or(fc.nat(60)), or(fc.constant('2s'))];
+  const named = or(fc.dictionary(fc.constantFrom('a', 'b.c', 'x: y', '__proto__'), name, { maxKeys: 1 }));
+  const version = some(
+    { name, run: or(fc.constant(run)), weight: count, when: named, hash: some({ of: name, from: count, to: count }) },
+    'name',
+    'run',
+  );
+  const rollBack = some({ window: count, failures: count, slow: count, slowerThan: time });
+  const fields = fc.oneof(
+    fc.record({
+      rollout: some({ name, stable: name, versions: fc.array(version, { maxLength: 2 }), rollBack }, 'versions'),
+    }),
+    fc.record({ attributes: named }),
+    fc.record({ dedupeKey: fc.constantFrom('', 'k'), dedupeFor: time }),
+    fc.record({ limit: some({ retryBudget: some({ percent: count, floor: count, per: time }) }) }),
+  );
+  fc.assert(
+    fc.property(fields, (given) => {
+      const { tasks, faults } = read(given);
+      expect(tasks.map((task) => findDefinitionFault(task, calendar))).toEqual(faults.length > 0 ? [] : [undefined]);
+    }),
+    { numRuns: 1_000 },
+  );
+});

@@ -1,0 +1,20 @@
+import { raftCoordinator } from '../protocols/raft/coordinator/coordinator.js';
+import type { SchedulerAnswer, SchedulerRequest } from './api/messages.js';
+import { LonelyNode } from './lonely-node.fixture.js';
+import type { SchedulerOptions } from './options.js';
+import { schedulerActors } from './program.js';
+import { KEYS } from './store/keys.js';
+import { put } from './store/operations.js';
+import { NEWEST_VERSION } from './upgrade/versions.js';
+
+/** A member with all actors of the scheduler, in virtual time, whose cluster has been at a version for a while. */
+export class WholeNode extends LonelyNode {
+  constructor(version = NEWEST_VERSION, options: Partial<SchedulerOptions> = {}) {
+    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, options));
+    this.write([put(KEYS.clusterVersion, { version })]);
+    this.passMs(16_000, 100);
+  }
+  request(request: SchedulerRequest): SchedulerAnswer | undefined {
+    return this.ask('n1/scheduler', request) as SchedulerAnswer | undefined;
+  }
+}
