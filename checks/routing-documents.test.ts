@@ -50,9 +50,9 @@ it.each(['transcode', 'settle', 'acme:report', 'zeta:report'])('%s of the pages 
 });
 
 it.each([
-  ['misspelt', 'run: { function: cuont }', 'n1 has no function cuont'],
-  ['command', 'run: { shell: "true" }', 'n1 does not allow shell under "executors"'],
-  ['script', 'run: { script: { interpreter: ruby, source: exit } }', 'n1 does not allow interpreter ruby'],
+  ['misspelt', 'run: { function: cuont }, route: {}', 'n1 has no function cuont'],
+  ['command', 'run: { shell: "true" }, route: {}', 'n1 does not allow shell under "executors"'],
+  ['script', 'run: { script: { interpreter: ruby, source: exit } }, route: {}', 'n1 does not allow interpreter ruby'],
   ['abroad', 'run: { function: count }, route: { labels: [region=us] }', 'n1 has no label region=us'],
   ['absent', 'run: { function: count }, route: { node: n2 }', 'n2 is not there'],
 ])('%s waits without an attempt, and it is told why', async (id, fields, reason) => {
@@ -60,6 +60,11 @@ it.each([
   await submit(`tasks: [{ id: ${id}, schedule: now, ${fields} }]`, 's');
   await expect.poll(() => orrery(`task show ${id}=s`), PATIENCE).toContain(`no worker fits: ${reason}`);
   expect(await orrery(`task list --task ${id}`)).toContain('PENDING\t0');
+});
+
+it('without a route, work that nobody can do fails with the reason', async () => {
+  await submit('tasks: [{ id: typo, schedule: now, retry: { maxAttempts: 1 }, run: { function: cuont } }]', 's');
+  await expect.poll(() => orrery('task show typo=s'), PATIENCE).toMatch(/FAILED[^]*cuont/);
 });
 
 it('what a tenant submits is within its quota, which only an admin sets', async () => {

@@ -26,6 +26,13 @@ export type SchedulerObservation =
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
   /** The dispatcher is about to give work of a shard to its owner among the workers that fit. */
   | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
+  /** None of these workers can do the work of a task without a route, so that attempt is about to go to any. */
+  | {
+      readonly type: 'work-unoffered';
+      readonly executionId: string;
+      readonly attempt: number;
+      readonly among: readonly string[];
+    }
   /** The store has this worker's labels, queues and types of work since `revision`. */
   | { readonly type: 'work-offered'; readonly revision: number }
   | BreakerChanged
@@ -203,6 +210,12 @@ export const observed = Object.freeze({
     count,
   }),
   workOffered: (revision: number): SchedulerObservation => ({ type: 'work-offered', revision }),
+  workUnoffered: (executionId: string, attempt: number, among: readonly string[]): SchedulerObservation => ({
+    type: 'work-unoffered',
+    executionId,
+    attempt,
+    among,
+  }),
   shardRouted: (shard: string, owner: string, among: readonly string[]): SchedulerObservation => ({
     type: 'shard-routed',
     shard,

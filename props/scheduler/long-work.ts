@@ -80,8 +80,9 @@ function handOversCostNoAttempt(): Monitor {
       const execution = isMeant ? executionIn(entry)?.value : undefined;
       if (execution === undefined) continue;
       const { executionId, state, history, task } = execution;
-      const spent = history.filter(({ outcome }) => outcome !== 'handed-over').length;
       const allowed = task.retry.maxAttempts;
+      // Work with one attempt never begins twice.
+      const spent = history.filter(({ outcome }) => allowed === 1 || outcome !== 'handed-over').length;
       if (state === 'FAILED' ? spent !== allowed : spent > allowed)
         return `${executionId} is ${state} after ${spent} of ${allowed} attempts`;
     }

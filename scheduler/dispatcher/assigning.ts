@@ -170,6 +170,10 @@ function assign(
   };
   const isPaced = countStart(state, execution, name, part, context.nowMs());
   if (isPaced) context.observe(observed.pacedStartSent(executionId, execution.attempt + 1));
+  if (task.route === undefined && !takesPlain(worker, workTypeOf(task.executor))) {
+    const among = state.roster.workers.filter((one) => one.announcement.offer !== undefined).map((one) => one.name);
+    context.observe(observed.workUnoffered(executionId, execution.attempt + 1, among));
+  }
   const shard = task.route?.shard;
   if (shard !== undefined) context.observe(observed.shardRouted(shard, name, fittingWorkers(state.roster, task)));
   return part;

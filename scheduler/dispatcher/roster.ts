@@ -44,9 +44,16 @@ export function fittingWorkers({ workers }: Roster, demand: Demand): readonly st
     .map(({ name }) => name);
 }
 
-/** The names of those that may be given a task: all that fit or, of a shard, its owner among them. */
+/**
+ * The names of those that may be given a task: all that fit or, of a shard, its owner among them. A task without a route
+ * that nobody can do goes to anybody, who fails it with the reason: a misspelt function must not wait in silence.
+ */
 export function candidatesFor(roster: Roster, demand: Demand): readonly string[] {
   const fitting = fittingWorkers(roster, demand);
+  if (fitting.length === 0 && demand.route === undefined) {
+    const ofQueue = roster.workers.filter(({ announcement }) => subscribesTo(announcement.offer ?? {}, DEFAULT_QUEUE));
+    return ofQueue.map(({ name }) => name);
+  }
   const shard = demand.route?.shard;
   if (shard === undefined) return fitting;
   const { rings } = roster;

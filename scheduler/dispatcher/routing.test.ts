@@ -68,17 +68,26 @@ test('labels, queues and nodes each narrow the workers down', () => {
 });
 
 test.each([{}, { limit: { key: 'shared', atOnce: 3 } }])(
-  'with %j, more unfit tasks than the dispatcher holds are passed, and begin when a worker fits',
+  'with %j, more tasks than the dispatcher holds are passed while their worker is busy',
   (task) => {
     cluster.submit('shell', { ...task, executor: { kind: 'shell', command: 'true' } }, 1_100);
     cluster.submit('plain', task);
+    cluster.announce('b', 1, { types: ['shell'] });
     cluster.announce('a', 1, { types: ['function noop'] });
-    expect(cluster.given()).toEqual(['a/plain=0']);
+    expect(cluster.given()).toEqual(['a/plain=0', 'b/shell=0']);
     cluster.announce('b', 2, { types: ['shell'] });
     expect(cluster.given()).toEqual(['a/plain=0', 'b/shell=0', 'b/shell=1']);
     expect(cluster.read(KEYS.work).map((entry) => decodePlaced(entry)?.value.execution.attempt)).toEqual([1, 1, 1]);
   },
 );
+
+test('work that nobody can do waits if it has a route, and else goes to a worker that will fail it', () => {
+  cluster.announce('a', 5, { types: ['shell'] });
+  cluster.announce('reserved', 9, { queues: ['mail'] });
+  cluster.submit('patient', { route: {} });
+  cluster.submit('misspelt');
+  expect(cluster.given()).toEqual(['a/misspelt=0']);
+});
 
 test('a new worker is found by its tasks, also behind some that still fit nobody', () => {
   for (const label of ['x', 'y', 'z']) cluster.submit(label, { route: { labels: [label] } });

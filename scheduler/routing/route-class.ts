@@ -14,9 +14,9 @@ export function isRouted({ id, route }: TaskDefinition): boolean {
  * Tasks of one class have the same namespace and fit the same workers, so what holds back the first holds back all. It is
  * part of keys in the store, and may never change. Should two classes have one hash, they would only wait for each other.
  */
-export function routeClassOf({ id, executor, route = {} }: TaskDefinition): string {
-  const { labels = [], queue = DEFAULT_QUEUE, node = '', shard } = route;
-  const demand = JSON.stringify([workTypeOf(executor), labels.toSorted(), queue, node]);
+export function routeClassOf({ id, executor, route }: TaskDefinition): string {
+  const { labels = [], queue = DEFAULT_QUEUE, node = '', shard } = route ?? {};
+  const demand = JSON.stringify([workTypeOf(executor), labels.toSorted(), queue, node, route === undefined]);
   const hashes = [demand, `#${demand}`].map((text) => hash32(text).toString(36));
   return [namespaceOf(id), ...hashes, shard === undefined ? '' : partitionOf(shard)].join('.');
 }

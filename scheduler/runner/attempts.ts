@@ -47,7 +47,7 @@ export function takeChanges(context: RunnerContext, state: RunnerState, changes:
 }
 
 function begin(context: RunnerContext, state: RunnerState, given: StoredPlaced): void {
-  const execution = beginVersion(context, given);
+  const { execution } = given.value;
   const { executionId, attempt: number, task } = execution;
   const token = tokenOf(given);
   context.observe(observed.attemptClaimed(executionId, number, token, execution.claim?.dispatcherToken));
@@ -83,7 +83,7 @@ export function checkpointRead(
 
 function startWork(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { given, token } = attempt;
-  const execution = withProgress(given.value.execution, attempt.progress);
+  const execution = withProgress(beginVersion(context, given), attempt.progress);
   const { executionId, attempt: number, task, progress } = execution;
   if (progress !== undefined) {
     const from = { fromAttempt: progress.attempt, sequence: progress.sequence };

@@ -6,6 +6,7 @@ import { attemptFailed, claimed } from './execution.js';
 
 it.each<[Partial<Retry>, number]>([
   [{ maxAttempts: 2 }, 102],
+  [{ maxAttempts: 1 }, 1],
   [{ never: ['handed-over'] }, 1],
 ])('with %j work that is handed over every time fails in attempt %i', (retry, attempt) => {
   let current = execution('a=1', 'PENDING', 1);

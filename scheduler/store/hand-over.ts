@@ -14,7 +14,9 @@ export function attemptsSpent(execution: Execution): number {
 
 /** Whether the attempt that runs can be handed over at no cost. If not, that is a failure of the class `handed-over`. */
 export function isHandOverFree(execution: Execution): boolean {
-  return handOversOf(execution) < HAND_OVERS_MAX && execution.task.retry.never?.includes('handed-over') !== true;
+  const { maxAttempts, never } = execution.task.retry;
+  // Whoever allows one attempt means that the work must never begin twice.
+  return maxAttempts > 1 && handOversOf(execution) < HAND_OVERS_MAX && never?.includes('handed-over') !== true;
 }
 
 /** What is observed of an execution, with the number of its free hand-overs where it has had some. */

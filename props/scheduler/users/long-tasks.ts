@@ -37,7 +37,7 @@ export function drawLongTasks(random: Random): readonly TaskDefinition[] {
     long('long-steady', 6, {}),
     long('long-flaky', 6, { failFirst: 2 }),
     long('long-once', 1, {}),
-    long(HANDED_OVER_TASK, random.between(1, 2), { exitCode: random.between(0, 1), maxDurationMs: 1_000 }),
+    long(HANDED_OVER_TASK, random.between(1, 3), { exitCode: random.between(0, 1), maxDurationMs: 1_000 }),
   ];
 }
 

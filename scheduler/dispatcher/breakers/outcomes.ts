@@ -2,6 +2,7 @@ import { readStore, type Settled } from '../../../protocols/recipes/client/clien
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import type { BreakerChanged } from '../../observations.js';
 import { findExecution, readingOf } from '../../store/finding.js';
+import { attemptsSpent } from '../../store/hand-over.js';
 import { decodePlaced } from '../../store/places.js';
 import type { Execution } from '../../store/records.js';
 import { limitOf } from '../limits.js';
@@ -78,7 +79,8 @@ function count(
   const outcome = history[attempt - 1]?.outcome;
   if (outcome === 'succeeded') return countSuccess(circuits, limitKey);
   const rule = task.limit?.breaker;
-  const isPermanent = state === 'FAILED' && attempt === history.length && attempt < task.retry.maxAttempts;
+  const isPermanent =
+    state === 'FAILED' && attempt === history.length && attemptsSpent(execution) < task.retry.maxAttempts;
   const counts = outcome === 'timed-out' || (outcome === 'failed' && !isPermanent);
   return counts && rule !== undefined ? countFailure(circuits, limitKey, rule, nowMs) : [];
 }

@@ -3,7 +3,8 @@ import { chooseInstance, type Balancer } from '../../../scheduler/services/balan
 import type { ServiceInstance } from '../../../scheduler/services/instance.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { thrownText } from '../../node/user-code.js';
-import type { Executor, RunningWork } from '../executors/executor.js';
+import type { Beat } from '../executors/progress.js';
+import type { Executor, RunningWork } from '../executors/running-work.js';
 
 /** Resolves with undefined where the registry does not answer. */
 export type InstanceFinder = (service: string) => Promise<readonly ServiceInstance[] | undefined>;
@@ -21,10 +22,10 @@ export class ServiceExecutor implements Executor {
     private readonly find: InstanceFinder,
   ) {}
 
-  run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
     const { executor } = input;
     const named = executor.kind === 'http' ? readServiceUrl(executor.url) : undefined;
-    if (named === undefined || executor.kind !== 'http') return this.requests.run(input, done);
+    if (named === undefined || executor.kind !== 'http') return this.requests.run(input, done, beat);
     let request: RunningWork | undefined;
     const over = new AbortController();
     const end = (result: AttemptResult): void => {
@@ -39,7 +40,7 @@ export class ServiceExecutor implements Executor {
       const choice = executor.balance === 'hash' ? { hashKey: executor.hashKey ?? input.executionId } : executor;
       const origin = this.#take(instances, choice, over.signal);
       if (origin === undefined) return refuse(`${named.service} has no healthy instance; see "orrery service list"`);
-      request = this.requests.run({ ...input, executor: { ...executor, url: origin + named.path } }, end);
+      request = this.requests.run({ ...input, executor: { ...executor, url: origin + named.path } }, end, beat);
     };
     this.find(named.service)
       .then(begin)
@@ -51,7 +52,7 @@ export class ServiceExecutor implements Executor {
     return {
       cancel: stop('cancel'),
       kill: stop('kill'),
-      expire: () => (request ? request.expire() : refuse(NO_ANSWER)),
+      expire: (reason) => (request ? request.expire(reason) : refuse(NO_ANSWER)),
     };
   }
 

@@ -1,0 +1,67 @@
+import type { Program } from '../../runtime/actor.js';
+import type { PlainObject } from '../../runtime/data.js';
+import type { Random } from '../../runtime/ports.js';
+import type { Scenario, Setup } from '../../sim/index.js';
+import { withNestingProperties } from '../scheduler/children.js';
+import { withFailureProperties } from '../scheduler/failures.js';
+import { withLongWorkProperties } from '../scheduler/long-work.js';
+import { withRolloutProperties } from '../scheduler/rollouts.js';
+import { withRoutingProperties } from '../scheduler/routing.js';
+import { dispatcherChanged } from '../scheduler/sightings.js';
+import { drawFailingTasks } from '../scheduler/users/failing-tasks.js';
+import { drawLongTasks, PROGRESS_TELLER, simulateLongWork } from '../scheduler/users/long-tasks.js';
+import { drawNestedWorkflows } from '../scheduler/users/nested-workflows.js';
+import { drawRolloutTasks } from '../scheduler/users/rollout-tasks.js';
+import { drawRouting } from '../scheduler/users/routed-tasks.js';
+import { schedulerEtcdScenario, schedulerLeaseScenario, schedulerRaftScenario } from './scheduler.js';
+
+const WORLDS = Object.freeze([schedulerRaftScenario, schedulerLeaseScenario, schedulerEtcdScenario]);
+const WITH_PROPERTIES = Object.freeze([
+  withFailureProperties,
+  withLongWorkProperties,
+  withNestingProperties,
+  withRolloutProperties,
+  withRoutingProperties,
+]);
+
+/** The program of that name in the world that a run has drawn. */
+function ofWorld(program: string): Program {
+  return (node, params) => {
+    const world = WORLDS.find(({ name }) => name === (params as PlainObject)['world']);
+    return world?.programs[program]?.(node, params) ?? [];
+  };
+}
+
+function setup(random: Random): Setup {
+  const isDrawn = (): boolean => random.between(0, 1) === 0;
+  const world = WORLDS[random.between(0, WORLDS.length - 1)]!;
+  const tasks = [drawFailingTasks, drawLongTasks, drawRolloutTasks].filter(isDrawn).flatMap((draw) => draw(random));
+  const { nodes, workload } = world.setup(random, { tasks });
+  const clients = nodes.filter(({ role }) => role === 'client').map(({ id }) => id);
+  const nested = isDrawn() || tasks.length === 0 ? drawNestedWorkflows(random, clients, world.faultMs) : [];
+  const drawn = {
+    nodes: nodes.map((node) => ({ ...node, params: { ...(node.params as PlainObject | null), world: world.name } })),
+    workload: [...workload, ...nested].sort((left, right) => left.atMs - right.atMs),
+  };
+  return isDrawn() ? drawRouting(random, drawn, world.faultMs) : drawn;
+}
+
+/**
+ * The features that have scenarios of their own, in any combination and on any coordinator that has a dispatcher: they
+ * share its queues and its slots. What each of them should come upon, its own scenario says.
+ */
+export const schedulerFeaturesScenario: Scenario = Object.freeze<Scenario>({
+  ...schedulerRaftScenario,
+  name: 'scheduler-features',
+  programs: {
+    ...schedulerRaftScenario.programs,
+    member: (node, params) => [...ofWorld('member')(node, params), PROGRESS_TELLER],
+    store: ofWorld('store'),
+  },
+  setup,
+  simulateWork: simulateLongWork,
+  properties: {
+    ...WITH_PROPERTIES.reduce((properties, add) => add(properties), schedulerRaftScenario.properties),
+    sometimes: { 'dispatcher-changed': dispatcherChanged },
+  },
+});
