@@ -124,7 +124,10 @@ function quotasHold(setup: Setup): Monitor {
       return undefined;
     }),
     end() {
-      const starts = [...seen].map(([name, seenMs]) => ({ name, seenMs, sentMs: sent.get(name) ?? seenMs }));
+      // A leader with a slow disk tells of its sending when others have long seen the start: that bounds nothing.
+      const starts = [...seen]
+        .map(([name, seenMs]) => ({ name, seenMs, sentMs: sent.get(name) ?? Infinity }))
+        .filter(({ sentMs, seenMs }) => sentMs <= seenMs);
       const excess =
         findTooMany(histories.all().flatMap(spansOf), quota.atOnce ?? Infinity) ??
         findTooMany(histories.all().map(openSpanOf), quota.open ?? Infinity)?.replace(' run ', ' are open ') ??

@@ -97,7 +97,7 @@ tasks:
 
 /** Each fault with its place and remedy. */
 const faulty: readonly (readonly [what: string, text: string, expected: string])[] = [
-  ['an empty file', '', 'tasks.yaml:1:1: expected fields (version, days, tasks), found nothing'],
+  ['an empty file', '', 'tasks.yaml:1:1: expected fields (version, namespace, days, tasks), found nothing'],
   ['no tasks', 'version: 1', 'tasks.yaml:1:1: "tasks" is missing; give a list of tasks under it'],
   ['no task', 'tasks: []', 'tasks.yaml:1:8: tasks: has no task, so there is nothing to run; give at least one'],
   [

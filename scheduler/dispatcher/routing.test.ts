@@ -127,3 +127,12 @@ test('a quota holds beside a limit and over a take-over, for its namespace alone
   cluster.write([put(quotaKey('acme'), { atOnce: 9 })]);
   expect(cluster.given()).toEqual([...given, 'w/acme:plain=1', 'w/acme:plain=2'].sort());
 });
+
+test('the starts of a namespace are spread over its period, whichever queues they come from', () => {
+  cluster.write([put(quotaKey('acme'), { starts: 2, perMs: 2_000 })]);
+  for (const priority of [3, 5, 7]) cluster.submit(`acme:p${priority}`, { priority }, 5);
+  cluster.announce('w', 20);
+  expect(cluster.given()).toHaveLength(1);
+  cluster.passMs(2_800, 20);
+  expect(cluster.given()).toHaveLength(4);
+});

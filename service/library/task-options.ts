@@ -92,13 +92,13 @@ export interface ScheduleOptions {
 }
 
 const SUBMIT_OPTIONS = {
-  namespace: true,
   delayMs: true,
   at: true,
   key: true,
   priority: true,
   limit: true,
   route: true,
+  namespace: true,
 } satisfies Record<keyof SubmitOptions, true>;
 const TASK_OPTIONS = {
   retry: true,

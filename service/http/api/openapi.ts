@@ -63,7 +63,7 @@ function contentOf({ answer, isEndless }: Description): Plain {
 function inQuery({ query }: Description): readonly Plain[] {
   const { properties = {} } = query === undefined ? {} : schemaOf(query);
   return Object.entries(properties as Plain).map(([name, schema]) => {
-    const isOptional = query?.shape[name]?.safeParse(undefined).success === true;
+    const isOptional = z.object({ [name]: query?.shape[name] }).safeParse({}).success;
     return { name, in: 'query', required: !isOptional, schema };
   });
 }
