@@ -9,6 +9,7 @@ import type {
   SIMULATE_FIELDS,
   TASK_FIELDS,
 } from '../scheduler/definitions/read-definitions.js';
+import type { COMPARISON_FIELDS } from '../scheduler/definitions/condition.js';
 import type { HTTP_FIELDS } from '../scheduler/definitions/read-http.js';
 import type {
   HASH_FIELDS,
@@ -35,6 +36,8 @@ import {
   STEP_CONDITIONS,
 } from '../scheduler/definitions/task.js';
 import { NAMESPACE } from '../scheduler/namespaces/names.js';
+import { GRPC_STATUSES, type GRPC_FIELDS } from '../scheduler/definitions/grpc-call.js';
+import { SCRIPT_LIMITS, type SCRIPT_FIELDS } from '../scheduler/definitions/script.js';
 
 /*
  * The JSON Schema by which editors complete and check a definitions file. Each map has the very fields that its reader names,
@@ -103,12 +106,36 @@ const request = fields<typeof HTTP_FIELDS>(
   'url',
 );
 
+const script = fields<typeof SCRIPT_FIELDS>(
+  {
+    interpreter: id.describe('A name under executors.interpreters of the nodes.'),
+    source: text(SCRIPT_LIMITS.sourceLength),
+    args: z.array(text(SCRIPT_LIMITS.argLength)).max(SCRIPT_LIMITS.args),
+  },
+  'interpreter',
+  'source',
+);
+
+const grpc = fields<typeof GRPC_FIELDS>(
+  {
+    target: z.string().describe('grpcs://host:port, or grpc://host:port without TLS.'),
+    method: z.string().describe('package.Service/Method'),
+    request: z.record(z.string(), z.unknown()).describe('The fields of the message.'),
+    metadata: z.record(z.string(), text(LIMITS.headerLength)),
+    done: oneOrMore(z.enum(GRPC_STATUSES)).describe('Statuses that count as done besides OK.'),
+  },
+  'target',
+  'method',
+);
+
 const work = {
   run: fields<typeof RUN_FIELDS>({
     shell: text(LIMITS.commandLength).describe('A command.'),
     function: text(LIMITS.functionNameLength).describe('The name of a function that the nodes have.'),
     input: z.unknown().describe('What the function is given.'),
     http: z.union([text(LIMITS.urlLength), request]).describe('An address to GET, or a request.'),
+    script,
+    grpc,
   }).meta({ id: 'run' }),
   retry: fields<typeof RETRY_FIELDS>({
     maxAttempts: count(1, LIMITS.maxAttempts).describe('Attempts in all, the first included.'),
@@ -121,6 +148,7 @@ const work = {
     atOnce: classes('that are tried again without a delay'),
   }).meta({ id: 'retry' }),
   timeout: duration('What takes longer is ended, and has failed.'),
+  heartbeat: duration('Work that is silent for so long is ended, and has failed.'),
   lease: duration('A worker that is silent for so long has lost the task.'),
   simulate: fields<typeof SIMULATE_FIELDS>({
     duration: duration('How long the work takes at least.'),
@@ -132,7 +160,32 @@ const work = {
 };
 
 const elements = z.union([id, z.array(z.unknown())]);
-const step = fields<typeof STEP_FIELDS>(
+const atOnce = count(1, LIMITS.elementsAtOnce);
+const fanOut = {
+  shards: z
+    .union([count(1, LIMITS.elements), fields({ count: count(1, LIMITS.elements), atOnce }, 'count')])
+    .describe('Runs once for each of so many shards.'),
+  broadcast: z
+    .union([z.boolean(), fields({ atOnce, grace: duration('A worker that is gone for so long is left out.') })])
+    .describe('Runs once on each worker that fits.'),
+};
+const comparisons = oneOrMore(
+  fields<typeof COMPARISON_FIELDS>(
+    {
+      step: id,
+      path: text(LIMITS.expressionLength).describe('A part of its result, such as rows.0.price.'),
+      equals: z.unknown(),
+      notEquals: z.unknown(),
+      in: z.array(z.unknown()),
+      contains: z.unknown(),
+      above: z.number(),
+      below: z.number(),
+      exists: z.boolean(),
+    },
+    'step',
+  ).meta({ id: 'comparison' }),
+);
+const step: z.ZodType = fields<typeof STEP_FIELDS>(
   {
     id,
     after: oneOrMore(id).describe('The steps that must have ended before.'),
@@ -140,12 +193,16 @@ const step = fields<typeof STEP_FIELDS>(
     forEach: z
       .union([elements, fields({ of: elements, atOnce: count(1, LIMITS.elementsAtOnce) }, 'of')])
       .describe('A list, or a step that answers one.'),
+    if: z.union([comparisons, fields({ any: comparisons }, 'any')]).describe('What must hold of their results.'),
+    ...fanOut,
+    steps: z.lazy(() => z.array(step).max(LIMITS.stepsPerWorkflow)).describe('A sub-workflow, in place of "run".'),
+    plannedBy: id.describe('The step that answers which of "steps" are to run.'),
+    route: z.lazy(() => route),
     undo: fields(work, 'run').describe('What undoes the step where its run does not succeed.'),
     ...work,
   },
   'id',
-  'run',
-);
+).meta({ id: 'step', anyOf: [{ required: ['run'] }, { required: ['steps'] }] });
 
 const attribute = text(ROLLOUT_LIMITS.attributeLength);
 const version = fields<typeof VERSION_FIELDS>(
@@ -212,6 +269,7 @@ const task = fields<typeof TASK_FIELDS>(
     description: text(LIMITS.descriptionLength),
     schedule: z.union([z.literal('now'), schedule]),
     steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, in place of "run".'),
+    ...fanOut,
     ...work,
     dedupeKey: key.describe('Submissions of this task with one key are one execution.'),
     dedupeFor: duration('The time to live of the dedupe key.'),

@@ -21,10 +21,13 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-lease': { module: 'scheduler', export: 'schedulerLeaseScenario' },
   'scheduler-etcd': { module: 'scheduler', export: 'schedulerEtcdScenario' },
   'scheduler-gossip': { module: 'scheduler', export: 'schedulerGossipScenario' },
+  'scheduler-nesting': { module: 'scheduler-nesting', export: 'schedulerNestingScenario' },
   'scheduler-routing': { module: 'scheduler-routing', export: 'schedulerRoutingScenario' },
+  'scheduler-long-work': { module: 'scheduler-long-work', export: 'schedulerLongWorkScenario' },
   'scheduler-failures': { module: 'scheduler', export: 'schedulerFailuresScenario' },
   'scheduler-rollouts': { module: 'scheduler-rollouts', export: 'schedulerRolloutsScenario' },
   'scheduler-services': { module: 'scheduler-rollouts', export: 'schedulerServicesScenario' },
+  'scheduler-features': { module: 'scheduler-features', export: 'schedulerFeaturesScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };
 

@@ -26,6 +26,13 @@ export type SchedulerObservation =
   | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
   /** The dispatcher is about to give work of a shard to its owner among the workers that fit. */
   | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
+  /** None of these workers can do the work of a task without a route, so that attempt is about to go to any. */
+  | {
+      readonly type: 'work-unoffered';
+      readonly executionId: string;
+      readonly attempt: number;
+      readonly among: readonly string[];
+    }
   /** The store has this worker's labels, queues and types of work since `revision`. */
   | { readonly type: 'work-offered'; readonly revision: number }
   | BreakerChanged
@@ -45,6 +52,9 @@ export type SchedulerObservation =
   /** `dispatcherToken`: who gave it to this worker, where its record says so. */
   | ({ readonly type: 'attempt-claimed'; readonly dispatcherToken?: number } & AttemptFields)
   | ({ readonly type: 'attempt-started' } & AttemptFields)
+  /** It is about to start, with this progress of an earlier attempt as its checkpoint. */
+  | ({ readonly type: 'attempt-resumed'; readonly fromAttempt: number; readonly sequence: number } & AttemptFields)
+  | ({ readonly type: 'progress-stored'; readonly sequence: number; readonly revision: number } & AttemptFields)
   /** The worker gave it up: its claim or its lease is gone. */
   | ({ readonly type: 'attempt-preempted'; readonly reason: string } & AttemptFields)
   | AttemptReported
@@ -153,6 +163,8 @@ export type TicksAudited = {
 /** An execution is in `state` since `revision`. `token` is the fencing token of the attempt, 0 where none runs. */
 export type ExecutionChanged = {
   readonly type: 'execution-changed';
+  /** So many of its attempts were handed over, and do not count; absent for none. */
+  readonly handOvers?: number;
   readonly executionId: string;
   readonly taskId: string;
   readonly state: ExecutionState;
@@ -198,6 +210,12 @@ export const observed = Object.freeze({
     count,
   }),
   workOffered: (revision: number): SchedulerObservation => ({ type: 'work-offered', revision }),
+  workUnoffered: (executionId: string, attempt: number, among: readonly string[]): SchedulerObservation => ({
+    type: 'work-unoffered',
+    executionId,
+    attempt,
+    among,
+  }),
   shardRouted: (shard: string, owner: string, among: readonly string[]): SchedulerObservation => ({
     type: 'shard-routed',
     shard,

@@ -8,8 +8,12 @@ import { ID_FORM, isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
 import { findRolloutFault } from './rollout-faults.js';
 import { findRouteFault } from './route.js';
 import { findLimitFault } from './start-limit.js';
-import { findOverlapFault, findSizeFault, findStepFaults } from './step-faults.js';
-import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition } from './task.js';
+import { findOverlapFault, findRangeFault, findSizeFault, findStepFaults } from './step-faults.js';
+import { enclosingOf, type Enclosing } from './sub-workflows.js';
+import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition, type WorkExecutor } from './task.js';
+import { findCallFault } from './grpc-call.js';
+import { findHeartbeatFault } from './heartbeat.js';
+import { findScriptFault } from './script.js';
 
 /**
  * The first fault of a definition that came as data (by message or from code), as `field: reason`, or undefined. Everything
@@ -42,14 +46,22 @@ function findWorkflowFault({ retry, schedule }: TaskDefinition, steps: readonly 
     return 'retry.maxAttempts: is 1 for a workflow; its steps are tried again each by itself';
   const overlap = findOverlapFault(schedule, steps);
   if (overlap !== undefined) return `schedule.overlap: ${overlap}`;
+  return findStepsFault(steps, undefined);
+}
+
+function findStepsFault(steps: readonly Step[], outer: Enclosing | undefined): string | undefined {
   const size = findSizeFault(steps);
   if (size !== undefined) return `executor.steps: ${size}`;
-  const [order] = findStepFaults(steps);
+  const [order] = findStepFaults(steps, outer?.told);
   if (order !== undefined) return `executor.steps[${order.step}].${order.field}: ${order.message}`;
   for (const [index, step] of steps.entries()) {
     const place = `executor.steps[${index}]`;
     if (step.id === '') return `${place}.id: use ${ID_FORM}`;
-    const fault = findExecutorFault(step.executor) ?? findNumberFault(step);
+    const workFault =
+      step.executor.kind === 'workflow'
+        ? findStepsFault(step.executor.steps, enclosingOf(step, outer))
+        : findExecutorFault(step.executor);
+    const fault = workFault ?? findRouteFault(step.route) ?? findNumberFault(step);
     if (fault !== undefined) return `${place}.${fault}`;
     const undoFault =
       step.undo === undefined ? undefined : (findExecutorFault(step.undo.executor) ?? findNumberFault(step.undo));
@@ -58,7 +70,7 @@ function findWorkflowFault({ retry, schedule }: TaskDefinition, steps: readonly 
   return undefined;
 }
 
-function findExecutorFault(executor: Step['executor']): string | undefined {
+function findExecutorFault(executor: WorkExecutor): string | undefined {
   if (executor.kind === 'function' && plainSizeBytes(executor.input) > LIMITS.inputBytes) {
     return `input: takes more than about ${LIMITS.inputBytes / 2} characters; keep large data elsewhere, and give its place`;
   }
@@ -67,6 +79,10 @@ function findExecutorFault(executor: Step['executor']): string | undefined {
     if (fault === undefined) return undefined;
     const { field, header, message } = fault;
     return `executor.${field}${header === undefined ? '' : `.${header}`}: ${message}`;
+  }
+  if (executor.kind === 'script' || executor.kind === 'grpc') {
+    const fault = executor.kind === 'script' ? findScriptFault(executor) : findCallFault(executor);
+    return fault && `executor.${fault.field}: ${fault.message}`;
   }
   const [text, longest] =
     executor.kind === 'shell' ? [executor.command, LIMITS.commandLength] : [executor.name, LIMITS.functionNameLength];
@@ -88,6 +104,7 @@ export function findNumberFault(
     findRangeFault('retry.multiplier', retry.multiplier, 1, LIMITS.multiplier) ??
     findRangeFault('retry.jitterPercent', retry.jitterPercent, 0, 100) ??
     findClassFault(retry) ??
+    findHeartbeatFault(work) ??
     findRangeFault('timeoutMs', timeoutMs, 1, longestMs) ??
     findRangeFault('leaseMs', leaseMs, LIMITS.leaseMsMin, LIMITS.leaseMs) ??
     findRangeFault('simulate.minDurationMs', minDurationMs, 0, LIMITS.simulatedDurationMs) ??
@@ -95,11 +112,6 @@ export function findNumberFault(
     findRangeFault('simulate.exitCode', exitCode, 0, LIMITS.exitCode) ??
     findRangeFault('simulate.failFirst', failFirst, 0, LIMITS.maxAttempts)
   );
-}
-
-function findRangeFault(name: string, value: number, min: number, max: number): string | undefined {
-  const isBroken = value < min || value > max;
-  return isBroken ? `${name}: ${value} is out of range; allowed is ${min} to ${max}` : undefined;
 }
 
 function findScheduleFault({ schedule }: TaskDefinition, calendar: Calendar): string | undefined {

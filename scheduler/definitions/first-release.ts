@@ -4,7 +4,9 @@ import { isRouted } from '../routing/route-class.js';
 import {
   COMPOSING_VERSION,
   DEFINITIONS_VERSION,
+  EXECUTORS_VERSION,
   FAILURES_VERSION,
+  NESTING_VERSION,
   QUEUES_VERSION,
   ROLLOUTS_VERSION,
   ROUTING_VERSION,
@@ -12,6 +14,7 @@ import {
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
 import { findOrderedField } from './ordered-fields.js';
+import { needsNesting } from './sub-workflows.js';
 import type { Retry, TaskDefinition } from './task.js';
 
 /** A definition as the first release reads it. Whatever else one holds, that release takes its record for damaged. */
@@ -54,6 +57,8 @@ export function neededVersion(task: TaskDefinition): number {
   if (findOrderedField(task) !== undefined) return ROLLOUTS_VERSION;
   if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
+  if (needsNesting(task)) return NESTING_VERSION;
+  if (needsNewerExecutors(task)) return EXECUTORS_VERSION;
   if (limit?.breaker !== undefined || retriesOf(task).some(namesClasses)) return FAILURES_VERSION;
   if (executor.kind === 'workflow') {
     const isNewer = executor.steps.some(({ undo, forEach }) => (undo ?? forEach) !== undefined);
@@ -69,4 +74,10 @@ export function neededVersion(task: TaskDefinition): number {
 function retriesOf({ retry, executor }: TaskDefinition): readonly Retry[] {
   if (executor.kind !== 'workflow') return [retry];
   return [retry, ...executor.steps.flatMap((step) => [step.retry, step.undo?.retry ?? retry])];
+}
+
+function needsNewerExecutors({ executor, heartbeatMs }: Pick<TaskDefinition, 'executor' | 'heartbeatMs'>): boolean {
+  if (executor.kind !== 'workflow')
+    return heartbeatMs !== undefined || executor.kind === 'script' || executor.kind === 'grpc';
+  return executor.steps.some((step) => needsNewerExecutors(step) || (step.undo && needsNewerExecutors(step.undo)));
 }

@@ -2,11 +2,12 @@ import type { Calendar } from '../../runtime/ports.js';
 import { readDedupeTime } from './dedupe-time.js';
 import { isFullTaskId } from '../namespaces/names.js';
 import { readClasses, RETRY_TIMES } from './failure-classes.js';
+import { FAN_OUT_FIELDS } from './fan-out.js';
 import { FieldReader, describe, type Field } from './field-reader.js';
 import { ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS } from './limits.js';
 import { readHttp } from './read-http.js';
 import { readVersioning } from './read-rollout.js';
-import { readWorkflow, WORK_FIELDS, type Work } from './read-steps.js';
+import { readTaskWork, WORK_FIELDS, type Work } from './read-steps.js';
 import { placeInNamespace, readNamespace } from './read-namespace.js';
 import { readRoute } from './route.js';
 import { readLimit } from './start-limit.js';
@@ -25,6 +26,9 @@ import {
   type Step,
   type TaskDefinition,
 } from './task.js';
+import { readGrpcCall } from './grpc-call.js';
+import { readHeartbeat } from './heartbeat.js';
+import { readScript } from './script.js';
 
 /** What a definitions file held: the tasks, or every fault (then no task may be used). */
 export interface DefinitionsRead {
@@ -38,6 +42,7 @@ export const TASK_FIELDS = [
   'description',
   'schedule',
   'steps',
+  ...FAN_OUT_FIELDS,
   ...WORK_FIELDS,
   'dedupeKey',
   'dedupeFor',
@@ -47,7 +52,7 @@ export const TASK_FIELDS = [
   'limit',
   'route',
 ] as const;
-export const RUN_FIELDS = ['shell', 'function', 'input', 'http'] as const;
+export const RUN_FIELDS = ['shell', 'function', 'input', 'http', 'script', 'grpc'] as const;
 const RUN_FORM = '{ shell: "a command" }, { function: name } or { http: address }';
 const WORK_FORM = `${RUN_FORM}; or several of these under "steps"`;
 export const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent', ...RETRY_TIMES] as const;
@@ -131,11 +136,12 @@ function readTasks(
 function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: NamedDays): TaskDefinition {
   const fields = reader.map(task, TASK_FIELDS);
   const schedule = reader.required(task, fields, 'schedule', `write ${SCHEDULE_FORM}`);
-  const steps = fields.get('steps');
-  const { executor, retry, timeoutMs, leaseMs, simulate } =
-    steps === undefined
-      ? readWork(reader, task, fields, WORK_FORM)
-      : readWorkflow(reader, fields, steps, (step, ofStep) => readWork(reader, step, ofStep, RUN_FORM));
+  const { executor, retry, timeoutMs, leaseMs, simulate, ...heartbeat } = readTaskWork(
+    reader,
+    task,
+    fields,
+    (owner, ofOwner) => readWork(reader, owner, ofOwner, owner === task ? WORK_FORM : RUN_FORM),
+  );
   const id = readId(reader, reader.required(task, fields, 'id', 'give the task a name of its own'));
   const limit = fields.get('limit');
   const route = fields.get('route');
@@ -151,6 +157,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     executor,
     retry,
     timeoutMs,
+    ...heartbeat,
     leaseMs,
     dedupeKey: readDedupeKey(reader, fields.get('dedupeKey')),
     simulate,
@@ -179,8 +186,10 @@ function readWhen(
 function readWork(reader: FieldReader, owner: Field, fields: ReadonlyMap<string, Field>, form: string): Work {
   const run = reader.required(owner, fields, 'run', `write ${form}`);
   const lease = { min: LIMITS.leaseMsMin, max: LIMITS.leaseMs };
+  const executor: Work['executor'] = run === undefined ? { kind: 'shell', command: '' } : readExecutor(reader, run);
   return {
-    executor: run === undefined ? { kind: 'shell', command: '' } : readExecutor(reader, run),
+    executor,
+    ...readHeartbeat(reader, fields.get('heartbeat'), executor),
     retry: readRetry(reader, fields.get('retry')),
     timeoutMs: reader.durationMs(fields.get('timeout'), DEFAULT_TIMEOUT_MS, { min: 1, max: LIMITS.timeoutMs }),
     leaseMs: reader.durationMs(fields.get('lease'), DEFAULT_LEASE_MS, lease),
@@ -207,6 +216,12 @@ function readDedupeKey(reader: FieldReader, field: Field | undefined): string {
 
 function readExecutor(reader: FieldReader, run: Field): Work['executor'] {
   const fields = reader.map(run, RUN_FIELDS);
+  const [script, grpc] = [fields.get('script'), fields.get('grpc')];
+  if ((script ?? grpc) !== undefined && fields.size > 1) {
+    reader.fault(run.node.at, run.path, `has ${[...fields.keys()].join(' beside ')}; a script or a call stands alone`);
+  }
+  if (script !== undefined) return { kind: 'script', ...readScript(reader, script) };
+  if (grpc !== undefined) return { kind: 'grpc', ...readGrpcCall(reader, grpc) };
   const shell = fields.get('shell');
   const named = fields.get('function');
   const http = fields.get('http');
@@ -242,7 +257,9 @@ function findWaysFault(
     return shell === undefined && named === undefined ? undefined : 'has "http" beside another way to work; keep one';
   }
   if (shell !== undefined && named !== undefined) return `${one} both; remove one`;
-  return shell === undefined && named === undefined ? `${one} neither; add one, or "http"` : undefined;
+  return shell === undefined && named === undefined
+    ? `${one} neither; add one, or "http", "script" or "grpc"`
+    : undefined;
 }
 
 function assertField(field: Field | undefined): asserts field is Field {

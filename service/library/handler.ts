@@ -1,7 +1,9 @@
+import type { Shard } from '../../scheduler/workflows/steps.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
+import type { ProgressContext } from '../scheduler/executors/progress.js';
 
 /** What a handler is told besides its input. */
-export interface TaskContext {
+export interface TaskContext extends ProgressContext {
   /**
    * Aborted when the attempt is over its time, cancelled, or no longer this process's: what is begun after that is in
    * vain.
@@ -18,6 +20,8 @@ export interface TaskContext {
   readonly attempt: number;
   /** For a tick of a schedule: when it was due. */
   readonly dueAt: Date | undefined;
+  /** Of sharded work: which shard this call is for, from 0, and how many there are. */
+  readonly shard?: Shard | undefined;
 }
 
 /**
@@ -43,6 +47,10 @@ export function taskContextOf(context: FunctionContext): TaskContext {
     idempotencyKey,
     fencingToken,
     attempt,
+    progress: context.progress,
+    heartbeat: context.heartbeat,
+    checkpoint: context.checkpoint,
     dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
+    shard: context.shard,
   };
 }

@@ -6,11 +6,18 @@
  */
 export { Scheduler, type AttemptEnd, type SchedulerEvents, type SchedulerSettings } from './scheduler.js';
 export { Task } from './task.js';
+export { Workflow } from './workflow.js';
+export type { EachOptions, PlannedStep, StepHandler, StepOptions } from './workflow-types.js';
+export type { StepComparison, StepCondition } from './step-conditions.js';
+export type { BroadcastOptions, Shards } from './fan-out.js';
+export type { Shard } from '../../scheduler/workflows/steps.js';
+export type { Run, RunProgress } from './runs.js';
+export { inThread, type ThreadOptions } from './in-thread.js';
+export type { ProgressContext } from '../scheduler/executors/progress.js';
+export type { ScalingSettings } from '../scaling/scaling-config.js';
 export { Services, type ChoiceOptions, type InstanceOptions } from './services.js';
 export type { ServiceInstance } from '../../scheduler/services/instance.js';
 export { Versions, type RolloutOptions, type VersionOptions } from './versions.js';
-export { Workflow, type EachOptions, type StepHandler, type StepOptions } from './workflow.js';
-export type { Run } from './runs.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
 export type { Quota, Route, StartLimit } from '../../scheduler/index.js';

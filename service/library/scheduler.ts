@@ -8,6 +8,7 @@ import { readConfig, singleNodeConfig, type NodeConfig } from '../node/config.js
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import { lineLog, type Log } from '../node/log.js';
 import { findVainQueues, routingSchema } from '../node/routing-config.js';
+import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
@@ -28,6 +29,8 @@ export type SchedulerSettings = {
   readonly labels?: readonly string[];
   /** This process takes work of these queues alone, up to 64. Default `['default']`; with `config` what that says. */
   readonly queues?: readonly string[];
+  /** Makes `slots` a maximum, below which this process follows its load. */
+  readonly scaling?: ScalingSettings;
   /** Takes what is worth knowing. Default: warnings and errors as lines on standard error. */
   readonly log?: Log;
 } & (
@@ -133,6 +136,14 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     return (this.#starting ??= this.#start());
   }
 
+  /** @internal One that counts as started, and asks this client. */
+  static withoutNode(client: SchedulerClient): Scheduler {
+    const scheduler = new Scheduler({ folder: '' });
+    scheduler.#client = client;
+    scheduler.#starting = Promise.resolve();
+    return scheduler;
+  }
+
   /** A run by its id, also of another process. */
   run<Result>(id: string): Run<Result> {
     return this.#runs.of(id);
@@ -165,7 +176,12 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
         : singleNodeConfig(settings.folder, settings.slots ?? DEFAULT_SLOTS);
     const log = settings.log ?? warningsOf(lineLog(config.node));
     this.#node = await startConfiguredNode(
-      { ...config, ...routingOf(settings, config), slots: settings.slots ?? config.slots },
+      {
+        ...config,
+        ...routingOf(settings, config),
+        slots: settings.slots ?? config.slots,
+        ...scalingOf(settings.scaling),
+      },
       {
         log,
         functions: this.#functions,

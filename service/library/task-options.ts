@@ -29,6 +29,8 @@ export interface TaskOptions {
   readonly attributes?: Readonly<Record<string, string>>;
   /** An attempt that takes longer is ended, and counts as failed. Milliseconds, default 60,000. */
   readonly timeoutMs?: number;
+  /** The same of one that has called neither `progress` nor `heartbeat` for so long. At least 100; default: none. */
+  readonly heartbeatMs?: number;
   /**
    * A process that has been silent for so long has lost the task, which another one then tries. Milliseconds, default
    * 3,000.
@@ -99,7 +101,6 @@ export interface ScheduleOptions {
 }
 
 const SUBMIT_OPTIONS = {
-  namespace: true,
   delayMs: true,
   at: true,
   key: true,
@@ -107,10 +108,12 @@ const SUBMIT_OPTIONS = {
   priority: true,
   limit: true,
   route: true,
+  namespace: true,
 } satisfies Record<keyof SubmitOptions, true>;
 const TASK_OPTIONS = {
   retry: true,
   timeoutMs: true,
+  heartbeatMs: true,
   leaseMs: true,
   priority: true,
   limit: true,
@@ -136,7 +139,7 @@ const SCHEDULE_OPTIONS = {
 } satisfies Record<keyof ScheduleOptions, true>;
 
 /** What nobody reads would be left out without a word, where a program is not checked by types. */
-function requireKnown(options: object, known: object): void {
+export function requireKnown(options: object, known: object): void {
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(known, name));
   if (unknown === undefined) return;
   throw new TaskRejected(`${unknown}: there is no such option; there are ${Object.keys(known).join(', ')}`);
@@ -159,6 +162,7 @@ export function definitionOf(
     dedupeForMs,
     attributes,
     timeoutMs = DEFAULT_TIMEOUT_MS,
+    heartbeatMs,
     leaseMs = DEFAULT_LEASE_MS,
     priority = DEFAULT_PRIORITY,
     limit,
@@ -173,6 +177,7 @@ export function definitionOf(
     executor: { kind: 'function', name: handler, input },
     retry: { ...DEFAULT_RETRY, ...retry },
     timeoutMs,
+    ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
     leaseMs,
     dedupeKey,
     simulate: DEFAULT_SIMULATE,

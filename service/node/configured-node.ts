@@ -76,6 +76,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...control,
   ];
   const work = parts.find((part) => part.work !== undefined)?.work;
+  let hasHalted = false;
   const node = await startNode({
     node: config.node,
     cluster: config.cluster,
@@ -101,7 +102,10 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       logEvent(log, event);
       for (const part of parts) part.noticed?.(event);
     },
-    halted,
+    halted(reason) {
+      hasHalted = true;
+      halted(reason);
+    },
   });
   try {
     for (const part of parts) await part.started?.(node);
@@ -115,12 +119,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     node,
     reload: (changed) => reloader.reload(changed),
     functionsAdded: () => parts.forEach((part) => part.functionsAdded?.()),
-    async stop() {
-      endWork(parts);
-      // What rests on another part leaves before it.
-      for (const { farewell } of parts.toReversed()) if (farewell) await sayFarewell(node, farewell, log);
-      await close(node, parts);
-    },
+    stop: () => stop(node, parts, log, hasHalted),
   };
 }
 
@@ -130,12 +129,20 @@ async function clusterPartsOf(
   { log, functions = new Map() }: ConfiguredNodeOptions,
 ): Promise<readonly NodePart[]> {
   const parts: NodePart[] = [];
-  if (config.stores.includes(config.node)) parts.push(storePart(config));
+  if (config.stores.includes(config.node)) parts.push(storePart(config, log));
   if (config.etcd !== undefined) parts.push(etcdPart(config, config.etcd, log));
   if (isMember(config)) {
     parts.push(memberPart(config, log), definitionsPart(config, log), await schedulerPart(config, functions, log));
   }
   return parts;
+}
+
+async function stop(node: RunningNode, parts: readonly NodePart[], log: Log, hasHalted: boolean): Promise<void> {
+  if (!hasHalted) for (const part of parts) await part.handOver?.();
+  endWork(parts);
+  // What rests on another part leaves before it.
+  for (const { farewell } of parts.toReversed()) if (farewell) await sayFarewell(node, farewell, log);
+  await close(node, parts);
 }
 
 function endWork(parts: readonly NodePart[]): void {
