@@ -3,6 +3,7 @@ import type { Lookout, Monitor, Properties } from '../../sim/properties/property
 import type { Setup } from '../../sim/setup.js';
 import { watching } from '../watching.js';
 import { leastTrueMs } from './rates.js';
+import { HANDED_OVER_TASK } from './users/long-tasks.js';
 import { tasksOf } from './users/workload.js';
 
 /** Finds the task of an execution that was submitted without a dedupe key. */
@@ -17,6 +18,8 @@ function failuresRetriedByClass(setup: Setup): Monitor {
   return watching(['attempt-reported'], ({ executionId, attempt, outcome, state }) => {
     const task = taskOf(executionId);
     if (task === undefined || outcome !== 'failed') return undefined;
+    // Steps have retries and deadlines of their own, and hand-overs are counted by `hand-overs-cost-no-attempt`.
+    if (task.executor.kind === 'workflow' || task.id === HANDED_OVER_TASK) return undefined;
     const { never = [], maxAttempts } = task.retry;
     const expected = never.includes(String(task.simulate.exitCode)) || attempt === maxAttempts ? 'FAILED' : 'PENDING';
     return state === expected ? undefined : `${executionId} is ${state} after attempt ${attempt}, not ${expected}`;
