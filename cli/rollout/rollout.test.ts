@@ -110,6 +110,11 @@ describe('versions', () => {
     });
   });
 
+  it('are refused for a step', () => {
+    const addStep = () => scheduler.workflow('flow').step('only', [], () => null, { rollout: { versions: [] } });
+    expect(addStep).toThrow('a step has no versions');
+  });
+
   it('work in a program as the page shows', async () => {
     const listed = await runExample('versions', 'resize.versions.list()', {
       resizeFaster: () => 2,

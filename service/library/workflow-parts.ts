@@ -8,6 +8,7 @@ import { whyNotKept } from '../../scheduler/workflows/answers.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
 import { taskContextOf } from './handler.js';
 import { definitionOf, requireTaskOptions } from './task-options.js';
+import { requireNoRollout } from './versions.js';
 import type { StepOptions } from './workflow-types.js';
 
 /** Where a step stands in its workflow, and how it fans out. */
@@ -27,6 +28,7 @@ export function functionPart(position: Position, work: TaskFunction, options: St
   const { id } = position;
   const { undo, ...taskOptions } = options;
   requireTaskOptions(taskOptions);
+  requireNoRollout(taskOptions);
   const undoWork: TaskFunction = (input, context) => {
     const { [id]: own } = context.steps;
     const answer = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
