@@ -1,4 +1,5 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
+import { findNotPlain } from '../../runtime/data.js';
 import type { Calendar, TickRules } from '../../runtime/ports.js';
 import { findForeignLimit, FULL_ID_FORM, isFullTaskId } from '../namespaces/names.js';
 import { findDedupeTimeFault } from './dedupe-time.js';
@@ -8,12 +9,15 @@ import { ID_FORM, isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
 import { findRolloutFault } from './rollout-faults.js';
 import { findRouteFault } from './route.js';
 import { findLimitFault } from './start-limit.js';
-import { findOverlapFault, findRangeFault, findSizeFault, findStepFaults } from './step-faults.js';
+import { findRangeFault } from './range-fault.js';
+import { findOverlapFault, findSizeFault, findStepFaults } from './step-faults.js';
 import { enclosingOf, type Enclosing } from './sub-workflows.js';
 import { DEFAULT_PRIORITY, taskDefinitionType, type Step, type TaskDefinition, type WorkExecutor } from './task.js';
 import { findCallFault } from './grpc-call.js';
 import { findHeartbeatFault } from './heartbeat.js';
 import { findScriptFault } from './script.js';
+
+const DATA_FORM = `give plain data of up to ${LIMITS.storedDepth} levels in all`;
 
 /**
  * The first fault of a definition that came as data (by message or from code), as `field: reason`, or undefined. Everything
@@ -22,6 +26,8 @@ import { findScriptFault } from './script.js';
 export function findDefinitionFault(task: TaskDefinition, calendar: Calendar): string | undefined {
   const shape = taskDefinitionType.check(task, 'task');
   if (shape !== undefined) return shape;
+  const notPlain = findNotPlain(task, 'task', LIMITS.storedDepth);
+  if (notPlain !== undefined) return `${notPlain}; ${DATA_FORM}`;
   if (!isFullTaskId(task.id)) return `id: use ${FULL_ID_FORM}`;
   const routingFault = findRouteFault(task.route) ?? findForeignLimit(task);
   if (routingFault !== undefined) return routingFault;

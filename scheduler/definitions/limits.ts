@@ -29,6 +29,8 @@ export const LIMITS = Object.freeze({
   bodyLength: 65_536,
   jsonDepth: 64,
   inputDepth: 16,
+  /** Of a definition, a result or progress. Peers refuse a message of more than 64 levels, with all that is around these. */
+  storedDepth: 44,
   inputValues: 1_000,
   /** From 1 on. */
   priority: 9,

@@ -114,7 +114,7 @@ const faulty: readonly (readonly [what: string, text: string, expected: string])
   [
     'a field that means nothing',
     taskWith('    zzz: 5s\n'),
-    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, dedupeKey, priority, limit, route',
+    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, dedupeKey, dedupeFor, attributes, rollout, priority, limit, route',
   ],
   [
     'a wrong unit',

@@ -1,6 +1,7 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { findConditionFault } from './condition.js';
 import { ID_FORM, isTaskId, LIMITS } from './limits.js';
+import { findRangeFault } from './range-fault.js';
 import { hasUndo, stepsIn } from './sub-workflows.js';
 import type { Schedule, Step } from './task.js';
 
@@ -168,11 +169,6 @@ function findUndoFault({ undo, executor, forEach, shards }: Step): string | unde
   if (executor.kind === 'workflow') return 'stands beside "steps"; each step has its own, so move it there';
   if ((forEach ?? shards) === undefined) return undefined;
   return `cannot stand beside "${shards === undefined ? 'forEach' : 'shards'}"; put "run" and "undo" into a step under "steps"`;
-}
-
-export function findRangeFault(name: string, value: number, min: number, max: number): string | undefined {
-  const isBroken = value < min || value > max;
-  return isBroken ? `${name}: ${value} is out of range; allowed is ${min} to ${max}` : undefined;
 }
 
 /** Steps that wait for each other would never begin. */

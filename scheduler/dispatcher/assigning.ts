@@ -158,7 +158,9 @@ function assign(
   const { name, entry: workerEntry, announcement } = worker;
   const { execution } = before.value;
   const { executionId, task } = execution;
-  const claim = claimOf({ worker: name, session: announcement.session, token }, clusterMs(context, state), before.form);
+  // A budget earns by the token in the claim, which all nodes that know budgets can read in either form.
+  const form = task.limit?.retryBudget === undefined ? before.form : 'packed';
+  const claim = claimOf({ worker: name, session: announcement.session, token }, clusterMs(context, state), form);
   const isThere = isUnchanged(workerEntry.key, workerEntry.modRevision);
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;

@@ -6,6 +6,7 @@ import type { TaskDefinition } from '../definitions/task.js';
 import { namespaceOf } from '../namespaces/names.js';
 import { isRouted } from '../routing/route-class.js';
 import { KEYS, lastPartOf } from '../store/keys.js';
+import { awaitsRetry } from '../store/hand-over.js';
 import { foundIn } from '../store/operations.js';
 import { mayHaveLimit } from '../store/packed-execution.js';
 import { decodePlaced, placeIn, type Placed } from '../store/places.js';
@@ -79,11 +80,12 @@ function keysIn(entry: KeyValue | undefined): readonly string[] {
 /** To be called before it is sent. Answers whether it is under a rate, a breaker or a budget. */
 export function countStart(
   state: DispatcherState,
-  { executionId, task, attempt }: Execution,
+  execution: Execution,
   worker: string,
   part: Part,
   nowMs: number,
 ): boolean {
+  const { executionId, task } = execution;
   const { limit } = task;
   if (limit === undefined && !isRouted(task)) return false;
   const { starts, breakers } = state;
@@ -101,7 +103,9 @@ export function countStart(
   forget(starts, starts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
   starts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, part });
   if (limit?.breaker !== undefined) countProbe(breakers.circuits, limit.key, nowMs);
-  if (limit?.retryBudget !== undefined && attempt > 0) countRetry(starts.budgets, limit.key, limit.retryBudget, nowMs);
+  if (limit?.retryBudget !== undefined && awaitsRetry(execution)) {
+    countRetry(starts.budgets, limit.key, limit.retryBudget, nowMs);
+  }
   return pacedKeys.length > 0 || (limit?.breaker ?? limit?.retryBudget) !== undefined;
 }
 

@@ -11,7 +11,7 @@ import { attemptFailed, isSameEnd, isTerminal, lastOutcome, succeeded, withoutTe
 import { lastPartOf, openKey } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import { decodePlaced, moveOn, placeOf, tokenOf, type StoredPlaced } from '../store/places.js';
-import { mayHaveLeftProgress, progressIn, readProgress, withProgress } from '../store/progress.js';
+import { isStorable, mayHaveLeftProgress, progressIn, readProgress, withProgress } from '../store/progress.js';
 import type { Execution } from '../store/records.js';
 import type { RetryAdvice } from '../store/retry.js';
 import { executionIn } from '../store/stored-execution.js';
@@ -131,7 +131,7 @@ export function workEnded(
   result: AttemptResult,
 ): void {
   const { execution } = attempt.given.value;
-  if (result.progress !== undefined) noteProgress(context, state, attempt, result.progress);
+  if (isStorable(result.progress)) noteProgress(context, state, attempt, result.progress);
   if (!result.ok) {
     const outcome = result.outcome ?? failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
     return failed(context, state, attempt, outcome, result.error, result);

@@ -5,6 +5,7 @@ import type { Plain } from '../../runtime/data.js';
 import { askForTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 import { workPrefix } from '../store/keys.js';
+import { isStorable } from '../store/progress.js';
 import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { leaseTagOf } from '../worker/leases.js';
 import {
@@ -76,7 +77,7 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     'review-attempts': giveUpUnconfirmed,
     progress(context, state, { executionId, token, value }) {
       const attempt = attemptOf(state, { executionId, token });
-      if (attempt === undefined) return;
+      if (attempt === undefined || !isStorable(value)) return;
       noteProgress(context, state, attempt, value);
       writeProgress(context, state, attempt);
     },

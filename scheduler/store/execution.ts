@@ -1,9 +1,10 @@
 import { assert } from '../../runtime/assert.js';
-import type { Plain } from '../../runtime/data.js';
+import { isPlain, type Plain } from '../../runtime/data.js';
 import type { Random } from '../../runtime/ports.js';
+import { LIMITS } from '../definitions/limits.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { untilRetryMs, type RetryAdvice } from './retry.js';
-import type { StepRun } from '../workflows/steps.js';
+import { shortened, type StepRun } from '../workflows/steps.js';
 import { isAnyToUndo } from '../workflows/tree.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
 import { attemptsSpent, isHandOverFree } from './hand-over.js';
@@ -67,7 +68,11 @@ function withTimeLeft(execution: Execution, leftMs: number): Execution {
 }
 
 /** The attempt succeeded. */
-export function succeeded(execution: Execution, atMs: number, result: Plain): Execution {
+export function succeeded(execution: Execution, atMs: number, answered: Plain): Execution {
+  const { storedDepth } = LIMITS;
+  const result = isPlain(answered, storedDepth)
+    ? answered
+    : { notKept: `the result has more than ${storedDepth} levels` };
   return { ...ended(execution, 'SUCCEEDED', 'succeeded', atMs, ''), result };
 }
 
@@ -147,7 +152,7 @@ function ended(
   const { claim, attempt } = execution;
   assert(claim !== null, `${execution.executionId}: an attempt ends that nobody had claimed`);
   const { worker, claimedMs: startedMs } = claim;
-  const last: Attempt = { attempt, worker, startedMs, endedMs, outcome, detail: detail.slice(0, DETAIL_LENGTH) };
+  const last: Attempt = { attempt, worker, startedMs, endedMs, outcome, detail: shortened(detail, DETAIL_LENGTH) };
   const history = withinLength([...execution.history, last]);
   assert(history.length === attempt, `${execution.executionId}: ${history.length} ends of ${attempt} attempts`);
   assertMayFollow(execution, state);
@@ -159,7 +164,7 @@ function ended(
  * has refused.
  */
 export function withoutTexts({ progress: _progress, ...execution }: Execution): Execution {
-  const history = execution.history.map((attempt) => ({ ...attempt, detail: reasonOf(attempt).slice(0, 50) }));
+  const history = execution.history.map((attempt) => ({ ...attempt, detail: shortened(reasonOf(attempt), 50) }));
   const notKept = 'the result, since the task itself fills the record';
   return { ...execution, history, result: execution.result === null ? null : { notKept } };
 }
@@ -177,7 +182,7 @@ function withinLength(history: readonly Attempt[]): readonly Attempt[] {
     .map((attempt) => {
       length += attempt.detail.length;
       if (length <= DETAILS_LENGTH) return attempt;
-      return { ...attempt, detail: reasonOf(attempt).slice(0, REASON_LENGTH) };
+      return { ...attempt, detail: shortened(reasonOf(attempt), REASON_LENGTH) };
     })
     .toReversed();
 }

@@ -19,6 +19,11 @@ export function isHandOverFree(execution: Execution): boolean {
   return maxAttempts > 1 && handOversOf(execution) < HAND_OVERS_MAX && never?.includes('handed-over') !== true;
 }
 
+/** Whether the next attempt of an execution that waits is a retry. After a hand-over it only carries the last one on. */
+export function awaitsRetry({ attempt, history }: Execution): boolean {
+  return attempt > 0 && history.at(-1)?.outcome !== 'handed-over';
+}
+
 /** What is observed of an execution, with the number of its free hand-overs where it has had some. */
 export function withHandOvers<Fields extends object>(fields: Fields, execution: Execution): Fields {
   const handOvers = handOversOf(execution);

@@ -5,6 +5,7 @@ import { t, type Infer } from '../../runtime/schema.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { isRouted, routeClassOf } from '../routing/route-class.js';
 import { claimed, isTerminal } from './execution.js';
+import { awaitsRetry } from './hand-over.js';
 import { newsOfEnd } from '../workflows/news.js';
 import {
   doneKey,
@@ -82,7 +83,8 @@ export function claimOf(
 }
 
 /** Where an open execution belongs. */
-export function placeOf({ executionId, task, state, attempt, claim, notBeforeMs, isSetAside }: Execution): string {
+export function placeOf(execution: Execution): string {
+  const { executionId, task, state, claim, notBeforeMs, isSetAside } = execution;
   assert(!isTerminal(state), `${executionId} has ended and has no place`);
   if (task.executor.kind === 'workflow') {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
@@ -92,7 +94,7 @@ export function placeOf({ executionId, task, state, attempt, claim, notBeforeMs,
   const routeClass = isSetAside === true || isRouted(task) ? routeClassOf(task) : '';
   if (priority === DEFAULT_PRIORITY && limit === undefined && routeClass === '')
     return dueKey(notBeforeMs, executionId);
-  const limitKey = limit?.retryBudget !== undefined && attempt > 0 ? retriesOfLimit(limit.key) : limit?.key;
+  const limitKey = limit?.retryBudget !== undefined && awaitsRetry(execution) ? retriesOfLimit(limit.key) : limit?.key;
   return queuedKey(queuePrefix(limitKey ?? '', priority, routeClass), notBeforeMs, executionId);
 }
 

@@ -1,4 +1,6 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import { isPlain, type Plain } from '../../runtime/data.js';
+import { LIMITS } from '../definitions/limits.js';
 import { progressKey } from './keys.js';
 import { decode, progressType, type Execution, type Progress } from './records.js';
 
@@ -16,6 +18,11 @@ export function mayHaveLeftProgress({ task, history }: Execution): boolean {
 /** Goes with the end of an execution. */
 export function dropLeftProgress(after: Execution): readonly Operation[] {
   return mayHaveLeftProgress(after) ? [{ kind: 'delete', key: progressKey(after.executionId) }] : [];
+}
+
+/** Progress that cannot be stored is left out, and the checkpoint stays the one before. */
+export function isStorable(value: Plain | undefined): value is Plain {
+  return isPlain(value, LIMITS.storedDepth);
 }
 
 export function readProgress(executionId: string): Operation {

@@ -13,7 +13,7 @@ import { executionIn } from '../store/stored-execution.js';
 import { isLeaseAlive, type WorkerLease } from './leases.js';
 import { OPEN_MIRROR, type RunningAttempt, type WorkerContext, type WorkerState } from './state.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from './work-input.js';
-import { withProgress } from '../store/progress.js';
+import { isStorable, withProgress } from '../store/progress.js';
 
 export interface AttemptPurpose {
   readonly kind: 'claim' | 'report';
@@ -123,7 +123,7 @@ export function workEnded(
     ? succeeded(execution, nowMs, result.value)
     : attemptFailed(execution, outcome, nowMs, result.error, context.random('retry-jitter'), result);
   const { progress: value } = result;
-  const progress = value === undefined ? undefined : { attempt: execution.attempt, sequence: 1, atMs: nowMs, value };
+  const progress = isStorable(value) ? { attempt: execution.attempt, sequence: 1, atMs: nowMs, value } : undefined;
   finish(context, state, attempt, withProgress(after, progress));
 }
 

@@ -2,7 +2,7 @@ import type { Plain } from '../../runtime/data.js';
 import { LIMITS } from '../definitions/limits.js';
 import type { Step } from '../definitions/task.js';
 import { stepExecutionId } from '../store/keys.js';
-import { LEFT_OUT, WROTE_TOO_MUCH } from './answers.js';
+import { isObject, LEFT_OUT, whyNotKept, WROTE_TOO_MUCH } from './answers.js';
 import { toldOfElement, type Scope } from './scope.js';
 import type { StepRun, Told } from './steps.js';
 
@@ -41,9 +41,9 @@ export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | st
 /** A list as it is; of a command or a request the lines of what it wrote or answered. */
 function listIn(result: Plain): readonly Plain[] | string {
   if (Array.isArray(result)) return result as readonly Plain[];
-  const isObject = typeof result === 'object' && result !== null;
-  if (isObject && 'notKept' in result) return `has no list to hand on: ${String(result.notKept)}`;
-  const text = isObject && 'output' in result ? result.output : result;
+  const notKept = whyNotKept(result);
+  if (notKept !== undefined) return `has no list to hand on: ${notKept}`;
+  const text = isObject(result) ? result.output : result;
   if (typeof text !== 'string') return 'answered no list; let it answer one, or write a line for each element';
   if (LEFT_OUT.test(text)) return WROTE_TOO_MUCH;
   return text.split(/\r?\n/).filter((line) => line !== '');

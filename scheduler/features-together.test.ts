@@ -1,0 +1,124 @@
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { Plain } from '../runtime/data.js';
+import { flowOf } from '../service/scheduler/driven-run.fixture.js';
+import type { TaskDefinition } from './definitions/task.js';
+import { inNamespace } from './namespaces/names.js';
+import type { Execution } from './store/records.js';
+import { WholeNode } from './whole-node.fixture.js';
+import type { AttemptResult, WorkInput } from './worker/work-input.js';
+
+/** A node whose work ends as the test says. */
+class WorkingNode extends WholeNode {
+  submit(task: TaskDefinition, submissionId = '1'): string | undefined {
+    return this.request({ type: 'submit', submissionId, task })?.type;
+  }
+  /** The attempts that run a moment later. */
+  running(): readonly WorkInput[] {
+    this.passMs(1_000, 20);
+    return this.node.works.map(({ input }) => input as WorkInput);
+  }
+  /** Ends that which has run the longest. */
+  end(result: AttemptResult): void {
+    expect(this.running()).not.toEqual([]);
+    this.node.node.workDone(this.node.works.shift()!.workId, result);
+    this.passMs(200, 20);
+  }
+  shown(executionId = 'flow=1'): Execution | null {
+    const answer = this.request({ type: 'show', executionId });
+    return answer?.type === 'shown' ? answer.execution : null;
+  }
+}
+
+const DONE = { ok: true, value: null } as const;
+const FAILED = { ok: false, error: 'no', mayHaveHappened: false } as const;
+const HANDED_OVER = { ...FAILED, outcome: 'handed-over', classes: ['handed-over'] } as const;
+const nested = (levels: number): Plain => (levels === 0 ? 1 : [nested(levels - 1)]);
+
+let node: WorkingNode;
+beforeEach(() => {
+  node = new WorkingNode();
+});
+afterEach(() => {
+  expect(node.node.types().filter((type) => type.startsWith('actor-') && type !== 'actor-started')).toEqual([]);
+});
+
+test('a hand-over neither waits for a retry budget nor uses it', () => {
+  node.submit(flowOf('RUN, route: { shard: a }, limit: { retryBudget: { percent: 100, floor: 1, per: 1h } }'));
+  for (const result of [HANDED_OVER, HANDED_OVER, FAILED, HANDED_OVER, FAILED]) node.end(result);
+  node.passMs(3_000, 100);
+  expect(node.shown()).toMatchObject({ state: 'PENDING', attempt: 5 });
+});
+
+test('a first attempt earns its retry also where its record cannot be packed', () => {
+  const task = flowOf('RUN, limit: { retryBudget: { percent: 100, floor: 1, per: 1h } }');
+  node.submit({ ...task, executor: { kind: 'function', name: 'resize', input: new Uint8Array(3) } });
+  node.end(FAILED);
+  expect(node.running()).toMatchObject([{ attempt: 2 }]);
+});
+
+test('a checkpoint outlasts a hand-over and a rollback', () => {
+  const rollout = 'rollout: { versions: [{ name: v2, run: { shell: new }, weight: 100 }], rollBack: { failures: 1 } }';
+  node.submit(flowOf(`RUN, ${rollout}, route: { node: n1 }`));
+  node.end({ ...HANDED_OVER, progress: 7 });
+  expect(node.running()).toMatchObject([{ checkpoint: 7, executor: { command: 'new' } }]);
+  node.end(FAILED);
+  expect(node.running()).toMatchObject([{ checkpoint: 7, executor: { command: 'work' } }]);
+});
+
+test('progress of too many levels is left out', () => {
+  node.submit(flowOf('RUN'));
+  node.end({ ...FAILED, progress: 7 });
+  node.end({ ...HANDED_OVER, progress: nested(62) });
+  expect(node.running()).toMatchObject([{ attempt: 3, checkpoint: 7 }]);
+});
+
+test('a result of too many levels is left out', () => {
+  node.submit(flowOf('RUN'));
+  node.end({ ok: true, value: nested(62) });
+  expect(node.shown()).toMatchObject({ state: 'SUCCEEDED', result: { notKept: expect.any(String) as string } });
+});
+
+test('a definition of too many levels is refused', () => {
+  const task = flowOf('RUN');
+  expect(node.submit({ ...task, executor: { kind: 'function', name: 'f', input: nested(60) } })).toBe('rejected');
+});
+
+test('a long reason is not cut within a character', () => {
+  node.submit(flowOf('RUN, retry: { maxAttempts: 6, initial: 1ms }'));
+  for (let attempt = 1; attempt <= 6; attempt++) node.end({ ...FAILED, error: `a${'😀'.repeat(3_000)}` });
+  expect(node.shown()?.history.map(({ outcome }) => outcome)).toEqual(Array(6).fill('failed'));
+});
+
+test('an answer that is no list fails its step, whatever its fields are called', () => {
+  node.submit(flowOf('steps: [{ id: a, RUN }, { id: b, after: a, forEach: a, RUN }]'));
+  node.end({ ok: true, value: { notKept: { toString: 1 } } });
+  expect(node.shown()?.history[0]?.detail).toContain('answered no list');
+});
+
+test('under a full quota a duplicate is acknowledged, while a new key and a retry are refused', () => {
+  node.request({ type: 'set-quota', namespace: 'acme', quota: { open: 1 } });
+  const task = inNamespace(flowOf('RUN, dedupeKey: k, dedupeFor: 1h'), 'acme');
+  const other = { ...task, dedupeKey: 'other' };
+  const retry = () => node.request({ type: 'retry-run', executionId: 'acme:flow=1', submissionId: 'r' });
+  expect([node.submit(task), node.submit(task, '2'), node.submit(other, '3')]).toEqual([
+    'accepted',
+    'accepted',
+    'rejected',
+  ]);
+  node.end(DONE);
+  expect([node.submit(other, '4'), retry()?.type]).toEqual(['accepted', 'rejected']);
+  node.end(DONE);
+  expect(retry()).toMatchObject({ executionId: 'acme:flow=r', isDuplicate: false });
+});
+
+test('shards keep to their limit, and one that was handed over is undone though it then says that it failed', () => {
+  node.submit(flowOf('shards: 2, limit: { atOnce: 1 }, steps: [{ id: a, RUN, UNDO, retry: { never: [3] } }]'));
+  expect(node.running()).toHaveLength(1);
+  const movedId = node.running()[0]!.executionId;
+  const failed = { ...FAILED, classes: ['3'] };
+  for (const result of [HANDED_OVER, failed, failed]) node.end(result);
+  node.passMs(3_000, 100);
+  expect(node.running()).toMatchObject([{ executionId: `${movedId}+undo` }]);
+  node.end(DONE);
+  expect(node.shown()?.undo?.state).toBe('UNDONE');
+});
