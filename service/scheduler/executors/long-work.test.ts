@@ -112,13 +112,18 @@ it('a thread that crashes fails its own attempt, in doubt, and no other', async 
 
 it('a stop hands work over with what it saved in its grace, also below a shell, and costs no attempt', async () => {
   node.write('saves.sh', `trap 'sleep 0.1; echo saved >&3; exit 0' TERM; ${LOOP}`);
-  const shell = '[ -n "$ORRERY_CHECKPOINT" ] || sh saves.sh; printf %s "$ORRERY_CHECKPOINT"';
-  const [command, thread] = [await node.submit({ run: { shell } }), await node.submit({ run: { function: 'waits' } })];
+  const shell =
+    '[ -n "$ORRERY_CHECKPOINT" ] || sh saves.sh; [ "$ORRERY_ATTEMPT" = 3 ] && printf %s "$ORRERY_CHECKPOINT"';
+  const command = await node.submit({ run: { shell }, retry: twice });
+  const thread = await node.submit({ run: { function: 'waits' }, retry: twice });
   for (const id of [command, thread]) await node.until(id, hasBegun);
   await node.stop();
   await node.start({ executors });
   const history = [{ outcome: 'handed-over' }, { outcome: 'succeeded' }];
-  expect(await node.until(command)).toMatchObject({ history, result: { output: 'saved' } });
+  expect(await node.until(command)).toMatchObject({
+    history: history.toSpliced(1, 0, { outcome: 'failed' }),
+    result: { output: 'saved' },
+  });
   expect(await node.until(thread)).toMatchObject({ history, result: 'saved' });
 });
 
@@ -132,7 +137,7 @@ it('so it does where workers claim, with SIGKILL for what ignores SIGTERM', asyn
   await gossip.start(config);
   onTestFinished(() => gossip.remove());
   const shell = `[ "$ORRERY_CHECKPOINT" = 7 ] && exit; trap '' TERM; echo 7 >&3; touch begun; sleep 600`;
-  const id = await gossip.submit({ run: { shell } });
+  const id = await gossip.submit({ run: { shell }, retry: twice });
   await vi.waitUntil(() => existsSync(join(gossip.folder, 'begun')), WAIT);
   await gossip.stop();
   await gossip.start(config);
