@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { singleNodeConfig } from '../../service/node/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../../service/node/configured-node.js';
 import { freePort } from '../../service/node/free-port.fixture.js';
+import type { TaskFunction } from '../../service/scheduler/executors/function-executor.js';
 import { Browser, findBrowser } from './browser.fixture.js';
 
 const program = findBrowser();
@@ -31,9 +32,16 @@ describe.skipIf(program === undefined)('the page of a node', () => {
     origin = `http://127.0.0.1:${port}`;
     const config = { ...singleNodeConfig(folder, 4), http: { listen: { host: '127.0.0.1', port }, changes: true } };
     const failing = (): Promise<never> => Promise.reject(new Error('<img src=x onerror=alert(1)>'));
-    const functions = new Map<string, () => Promise<null>>([
+    const functions = new Map<string, TaskFunction>([
       ['failing', failing],
       ['held', () => held],
+      [
+        'stuck',
+        (_input, { progress }) => {
+          progress('page 7');
+          return failing();
+        },
+      ],
     ]);
     node = await startConfiguredNode(config, { log: () => undefined, halted: () => undefined, functions });
     await submit(DEFINITIONS);
@@ -58,6 +66,10 @@ describe.skipIf(program === undefined)('the page of a node', () => {
   const textOf = (selector: string): Promise<unknown> =>
     browser.value(`document.querySelector(${JSON.stringify(selector)})?.innerText`);
   const shown = (selector: string) => expect.poll(() => textOf(selector), { timeout: 20_000 });
+  const type = (text: string): Promise<unknown> =>
+    browser.value(
+      `{ const field = document.querySelector('input'); field.value = ${JSON.stringify(text)}; field.dispatchEvent(new Event('input', { bubbles: true })); }`,
+    );
 
   it('shows first what failed, and what users wrote as text', async () => {
     await shown('main > section:first-child').toMatch(/bad[^]*<img src=x onerror=alert\(1\)>[^]*failed 2 times/);
@@ -95,10 +107,6 @@ describe.skipIf(program === undefined)('the page of a node', () => {
   });
 
   it('shows the tasks that are asked for', async () => {
-    const type = (text: string): Promise<unknown> =>
-      browser.value(
-        `{ const field = document.querySelector('input'); field.value = ${JSON.stringify(text)}; field.dispatchEvent(new Event('input', { bubbles: true })); }`,
-      );
     await type('later');
     await shown('#tasks').toMatch(/^pending\s+later\s+in 60 min\.$/);
     await type('no such');
@@ -133,6 +141,24 @@ describe.skipIf(program === undefined)('the page of a node', () => {
     await browser.press('Enter');
     await shown('.chosen-step').toMatch(/Step first[^]*succeeded/);
     expect(await browser.value('document.documentElement.scrollWidth')).toBe(400);
+  });
+
+  it('leads to the attempt that has failed within a sub-workflow', async () => {
+    await submit(`tasks: [{ id: nest, schedule: now, steps: [{ id: shop, forEach: [Wien], steps: [
+      { id: load, run: { function: failing }, retry: { maxAttempts: 1 } },
+      { id: check, after: load, run: { function: failing } }] }] }]`);
+    await shown('#workflows').toMatch(/^failed\s+nest/);
+    await browser.value("document.querySelector('#workflows summary').click()");
+    await shown('.chosen-step').toMatch(/load failed · check unreached[^]*element 1 › load\s+Attempt 1 on n1/);
+  });
+
+  it('finds a task of a namespace, with its progress and its version', async () => {
+    await submit(`{ namespace: acme, tasks: [{ id: pages, schedule: now, run: { function: failing }, retry: { maxAttempts: 1 },
+      rollout: { versions: [{ name: v2, run: { function: stuck }, weight: 100 }] } }] }`);
+    await type('acme:pages');
+    await shown('#tasks').toMatch(/^failed\s+acme:pages/);
+    await browser.value("document.querySelector('#tasks summary').click()");
+    await shown('#tasks .inside').toMatch(/"page 7"\s+Attempt 1 \(v2\)/);
   });
 
   it('has broken none of its own rules', () => {

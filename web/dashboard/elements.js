@@ -37,6 +37,16 @@ export function say(shown, text) {
 }
 
 /**
+ * Like `say`, for several parts: a text that is replaced by the same would lose what the reader has selected in it.
+ *
+ * @param {Element} shown
+ * @param {readonly Node[]} parts
+ */
+export function showParts(shown, parts) {
+  if (parts.map(({ textContent }) => textContent).join('') !== shown.textContent) shown.replaceChildren(...parts);
+}
+
+/**
  * @param {string} label
  * @param {() => void} pressed
  * @returns {HTMLButtonElement}

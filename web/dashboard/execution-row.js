@@ -1,5 +1,5 @@
 import { attemptsOf } from './attempts.js';
-import { button, element, say } from './elements.js';
+import { button, element, say, showParts } from './elements.js';
 import { change, read } from './node-api.js';
 import { runView } from './run-view.js';
 import { fromNow } from './times.js';
@@ -78,8 +78,8 @@ function insideOf(executionId, actions) {
   let run;
   const versionOf = (/** @type {TaskRow} */ { state, attempt }) => `${state} ${attempt}`;
   const show = async (/** @type {TaskRow} */ row) => {
-    // The steps of a run go on while its own state stays the same.
-    if (shown === versionOf(row) && !(run !== undefined && row.state === 'RUNNING')) return;
+    // Steps and progress go on while the state stays the same.
+    if (shown === versionOf(row) && row.state !== 'RUNNING') return;
     try {
       const execution = await read(`tasks/${encodeURIComponent(executionId)}`);
       const { steps } = execution.task.executor;
@@ -87,9 +87,9 @@ function insideOf(executionId, actions) {
         head.replaceChildren(element('p', 'said', executionId), ...buttonsFor(execution, steps !== undefined, actions));
       }
       shown = versionOf(execution);
-      if (steps === undefined) return body.replaceChildren(...attemptsOf(execution));
+      if (steps === undefined) return showParts(body, attemptsOf(execution));
       if (run === undefined) {
-        run = runView(steps);
+        run = runView(executionId, steps);
         body.append(...run.parts);
       }
       await run.update(execution.steps);

@@ -1,16 +1,19 @@
 import { attemptsOf } from './attempts.js';
-import { element } from './elements.js';
+import { element, showParts } from './elements.js';
 import { read } from './node-api.js';
 import { workflowGraph } from './workflow-graph.js';
 
 /** @typedef {import('./workflow-graph.js').StepRun} StepRun */
+/** @typedef {import('./workflow-graph.js').Branch} Branch */
+/** @typedef {import('./graph-layout.js').Step & { shards?: unknown, executor?: { steps?: readonly Definition[] } }} Definition */
 
 /**
  * A run of a workflow: its graph, and below it the step that was chosen or else the first that has failed.
  *
- * @param {readonly import('./graph-layout.js').Step[]} steps
+ * @param {string} runId
+ * @param {readonly Definition[]} steps
  */
-export function runView(steps) {
+export function runView(runId, steps) {
   /** @type {readonly StepRun[]} */
   let runs = [];
   /** @type {string | undefined} */
@@ -27,16 +30,57 @@ export function runView(steps) {
     updateGraph(runs, step?.id);
     if (step === undefined) return;
     const turn = ++turns;
-    const parts = [element('h3', '', `Step ${step.id}`), ...(await detailsOf(step))];
-    // A text that is replaced by the same would lose what the reader has selected in it.
-    const isNew = parts.map(({ textContent }) => textContent).join('') !== below.textContent;
-    if (turn === turns && isNew) below.replaceChildren(...parts);
+    const parts = await partsOf(`Step ${step.id}`, `${runId}+${step.id}`, step, definitionOf(step, steps));
+    if (turn === turns) showParts(below, parts);
   };
   return { parts: [graph, below], update };
 }
 
-/** @param {StepRun} step */
-async function detailsOf({ executionId, state, reason }) {
+/**
+ * @param {StepRun} step
+ * @param {readonly Definition[]} definitions
+ */
+function definitionOf({ id, planned }, definitions = []) {
+  return definitions.find((definition) => definition.id === (planned?.use ?? id));
+}
+
+/**
+ * A step or an element. Where it has steps or elements itself, the first that has failed or else runs follows it.
+ *
+ * @param {string} title
+ * @param {string} id with which those of its executions begin
+ * @param {Branch} branch
+ * @param {Definition | undefined} definition
+ * @returns {Promise<readonly Node[]>}
+ */
+async function partsOf(title, id, branch, definition) {
+  const { steps = [], elements = [], reason } = branch;
+  const parts = [element('h3', '', title)];
+  const states = steps.map((step) => `${step.id} ${step.state.toLowerCase()}`).join(' · ');
+  if (states !== '') parts.push(...[states, reason].filter(Boolean).map((text) => element('p', 'said', text)));
+  const step = firstNotable(steps);
+  if (step !== undefined) {
+    const inner = definitionOf(step, definition?.executor?.steps);
+    return [...parts, ...(await partsOf(`${title} › ${step.id}`, `${id}+${step.id}`, step, inner))];
+  }
+  const one = firstNotable(elements);
+  if (one === undefined) return states === '' ? [...parts, ...(await detailsOf(branch))] : parts;
+  const index = elements.indexOf(one);
+  const name = one.node ?? (definition?.shards === undefined ? `element ${index + 1}` : `shard ${index}`);
+  const executionId = `${id}+${index + 1}`;
+  return partsOf(`${title} › ${name}`, executionId, { ...one, executionId }, definition);
+}
+
+/**
+ * @template {Branch} B
+ * @param {readonly B[]} branches
+ */
+function firstNotable(branches) {
+  return branches.find(({ state }) => state === 'FAILED') ?? branches.find(({ state }) => state === 'RUNNING');
+}
+
+/** @param {Branch} branch */
+async function detailsOf({ executionId = '', state, reason }) {
   const brief = [element('p', 'said', reason || state.toLowerCase())];
   if (executionId === '') return brief;
   // The history of a step may have been removed before that of its run.

@@ -4,8 +4,8 @@ import { duration } from './times.js';
 
 /**
  * @typedef {import('./graph-layout.js').Place} Place
- * @typedef {{ id: string, state: string, executionId: string, reason: string, startedMs: number, endedMs: number,
- *   elements?: readonly { state: string }[], undo?: { state: string } }} StepRun as the API shows it
+ * @typedef {{ state: string, reason: string, executionId?: string, node?: string, steps?: readonly StepRun[], elements?: readonly Branch[] }} Branch a step or an element
+ * @typedef {Branch & { id: string, startedMs: number, endedMs: number, undo?: { state: string }, planned?: { use: string } }} StepRun as the API shows it
  */
 
 /** In pixels: the box of a step, and the cell that it lies in, along the edges and across them. */
