@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../option-values.js';
-import { speaksWithNode, takesRemoteNode, type TaskFlags } from '../task/flags.js';
+import { namespaceValue, speaksWithNode, takesRemoteNode, type TaskFlags } from '../task/flags.js';
 import type { BackfillFlags } from './backfill-schedule.js';
+import type { DiffFlags } from './diff-schedules.js';
 import type { PreviewFlags } from './preview-schedules.js';
 import { registerWhatIfCommand } from './what-if/command.js';
 
@@ -89,7 +90,8 @@ export function registerScheduleCommands(program: Command): void {
     .summary('show what a definitions file would change')
     .description('Compares a YAML or JSON file with the schedules in force. Nothing is changed.')
     .argument('<file>', 'definitions of tasks')
-    .action(async (file: string, flags: TaskFlags) => {
+    .option('--namespace <name>', 'as tasks of this namespace', namespaceValue)
+    .action(async (file: string, flags: DiffFlags) => {
       process.exitCode = await (await import('./diff-schedules.js')).diffSchedules(file, flags);
     });
 }

@@ -8,7 +8,7 @@ import { RemoteClient } from '../../service/scheduler/control/remote-client.js';
 import { EXIT } from '../exit-code.js';
 import { renderTable, type Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
-import { REFUSED, withNode, type Result } from '../task/with-node.js';
+import { REFUSED, withNode, type NodeClient, type Result } from '../task/with-node.js';
 import { readDiagnosis } from './read-diagnosis.js';
 
 /** Answers the exit code. */
@@ -22,10 +22,7 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       return code;
     }
     output.print(describeStatus(status));
-    const nodes =
-      client instanceof RemoteClient
-        ? ((await client.read('/api/v1/status')) as NodeOverview).nodes
-        : clusterNodes(readConfig(flags.config ?? ''), status.connectedTo, status.members);
+    const nodes = status.confinedTo === undefined ? await readNodes(client, status, flags) : [];
     const rows = nodes.map(({ node, address, state }) => [node, address, state + standingOf(node, diagnosis)]);
     if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
@@ -39,6 +36,15 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
     if (advice !== undefined) output.note(`${consequence}${advice}`);
     return code;
   });
+}
+
+async function readNodes(
+  client: NodeClient,
+  status: NodeStatus,
+  { config = '' }: TaskFlags,
+): Promise<NodeOverview['nodes']> {
+  if (client instanceof RemoteClient) return ((await client.read('/api/v1/status')) as NodeOverview).nodes;
+  return clusterNodes(readConfig(config), status.connectedTo, status.members);
 }
 
 function standingOf(node: string, { leader, behind }: Diagnosis): string {

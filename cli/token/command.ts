@@ -8,8 +8,8 @@ const EXAMPLES = `
 Roles, each with all that those above it may do:
   monitor    metrics and status
   reader     tasks, schedules and workflows, with their definitions and output
-  operator   submit, cancel, pause, run, retry
-  admin      members and backups
+  operator   submit, cancel, pause, run, retry; roll versions back, register services
+  admin      members, backups and quotas
 
 Examples:
   orrery token create deploy --role operator > deploy.token

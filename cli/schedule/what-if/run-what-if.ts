@@ -1,12 +1,12 @@
 import { createCalendar } from '../../../runtime/node/index.js';
-import type { Calendar } from '../../../runtime/ports.js';
 import type { Execution, TaskDefinition } from '../../../scheduler/index.js';
+import { inNamespace } from '../../../scheduler/namespaces/names.js';
 import { membersOf, readConfig } from '../../../service/node/config.js';
 import { readDefinitionsFile } from '../../../service/scheduler/definitions-file.js';
 import { EXIT } from '../../exit-code.js';
 import { processOutput } from '../../output.js';
 import { namesNode, withDefaultNode } from '../../task/flags.js';
-import { withNode } from '../../task/with-node.js';
+import { namespaceOfToken, withNode } from '../../task/with-node.js';
 import { UsageError } from '../../usage-error.js';
 import { readSchedules } from '../list-schedules.js';
 import type { WhatIfFlags } from './flags.js';
@@ -25,9 +25,11 @@ export async function runWhatIf(file: string | undefined, given: WhatIfFlags): P
   const calendar = createCalendar();
   const size = sizeOf(flags);
   const defined = file === undefined ? undefined : readDefinitionsFile(file, calendar);
+  const changed = flags.with === undefined ? undefined : readDefinitionsFile(flags.with, calendar);
   const saved = flags.history && readHistories(flags.history);
-  const answer = (tasks: readonly TaskDefinition[], history: readonly Execution[]): number => {
-    const variants = variantsOf({ name: 'today', ...size, tasks }, flags, calendar);
+  const answer = (tasks: readonly TaskDefinition[], history: readonly Execution[], namespace?: string): number => {
+    const placed = (task: TaskDefinition): TaskDefinition => inNamespace(task, namespace);
+    const variants = variantsOf({ name: 'today', ...size, tasks: tasks.map(placed) }, flags, changed?.map(placed));
     const { from: fromMs = Date.now() } = flags;
     const question = { variants, history, deadlinesMs: new Map(flags.deadline), fromMs, untilMs: fromMs + flags.for };
     const document = whatIf(question, calendar);
@@ -39,7 +41,7 @@ export async function runWhatIf(file: string | undefined, given: WhatIfFlags): P
   if (defined !== undefined && (saved !== undefined || !namesNode(flags))) return answer(defined, saved ?? []);
   return withNode(flags, async (client) => {
     const tasks = defined ?? (await readSchedules(client)).flatMap(({ task, isPaused }) => (isPaused ? [] : [task]));
-    return answer(tasks, saved ?? (await askForHistory(client)));
+    return answer(tasks, saved ?? (await askForHistory(client)), await namespaceOfToken(client));
   });
 }
 
@@ -52,9 +54,8 @@ function sizeOf(flags: WhatIfFlags): Pick<Variant, 'workers' | 'slots'> {
   );
 }
 
-function variantsOf(today: Variant, flags: WhatIfFlags, calendar: Calendar): readonly Variant[] {
+function variantsOf(today: Variant, flags: WhatIfFlags, tasks = today.tasks): readonly Variant[] {
   if ((flags.with ?? flags.withWorkers ?? flags.withSlots ?? flags.withLimit) === undefined) return [today];
   const { withWorkers: workers = today.workers, withSlots: slots = today.slots, withLimit: limits = [] } = flags;
-  const tasks = flags.with === undefined ? today.tasks : readDefinitionsFile(flags.with, calendar);
   return [today, { name: 'what if', workers, slots, tasks: limits.reduce(withLimit, tasks) }];
 }

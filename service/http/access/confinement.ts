@@ -6,8 +6,10 @@ import { plainText, type Asked, type Page, type Route } from '../route.js';
 
 /** These take a namespace in their query. */
 const COLLECTIONS = /^\/api\/v1\/(tasks|workflows|schedules|quotas)$/;
-/** These concern the one execution or schedule that their path names. */
-const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\})(\/\w+)?$/;
+/** These concern the one execution, schedule or rollout that their path names. */
+const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\}|rollouts\/\{name\})(\/[\w-]+)?$/;
+/** Clients are made from these, which are the same for everybody. */
+const DESCRIPTIONS = /^\/api\/v1\/(openapi\.json|orrery\.proto)$/;
 
 export function outsideOf(namespace: string): Page {
   return plainText(403, `this token is confined to the tasks and schedules of the namespace ${namespace}`);
@@ -18,7 +20,11 @@ export function confineRequest({ path }: Route, asked: Asked): Asked | Page {
   const { namespace } = asked.caller;
   // The verbs of the command line say in their bodies what they concern: `confineQuestion`.
   if (namespace === undefined || path.startsWith(REMOTE_PATH)) return asked;
-  if (ITEMS.test(path) && Object.values(asked.named).every((id) => namespaceOf(id) === namespace)) return asked;
+  if (DESCRIPTIONS.test(path)) return asked;
+  const areOwn = (ids: readonly string[]): boolean =>
+    ids.length > 0 && ids.every((id) => namespaceOf(id) === namespace);
+  if (ITEMS.test(path) && areOwn(Object.values(asked.named))) return asked;
+  if (path === '/api/v1/rollouts' && areOwn(asked.query.getAll('name'))) return asked;
   const isOwn = asked.query.getAll('namespace').every((named) => named === namespace);
   if (!COLLECTIONS.test(path) || !isOwn) return outsideOf(namespace);
   const query = new URLSearchParams(asked.query);
@@ -53,9 +59,11 @@ function isOneOf<Verb extends ControlQuestion['verb']>(
   return verbs.includes(question.verb as Verb);
 }
 
-/** A diagnosis names the keys of limits, which are their tenants' business. */
+/** A status tells the client its namespace. A diagnosis names the keys of limits, which are their tenants' business. */
 export function confineReply(reply: ControlReply, namespace: string | undefined): ControlReply {
-  if (namespace === undefined || !reply.ok || reply.result.type !== 'diagnosis') return reply;
+  if (namespace === undefined || !reply.ok) return reply;
+  if (reply.result.type === 'status') return { ok: true, result: { ...reply.result, confinedTo: namespace } };
+  if (reply.result.type !== 'diagnosis') return reply;
   const openBreakers = reply.result.openBreakers.filter((key) => namespaceOf(key) === namespace);
   return { ok: true, result: { ...reply.result, openBreakers } };
 }

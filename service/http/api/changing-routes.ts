@@ -22,7 +22,7 @@ import {
   scheduleChangedAnswer,
   submittedAnswer,
 } from './answer-schemas.js';
-import { describedRoute, type DescribedRoute, type Description } from './described-route.js';
+import { describedRoute, queryCount, type DescribedRoute, type Description } from './described-route.js';
 import { inNamespace, isFullTaskId, namespaceOf } from '../../../scheduler/namespaces/names.js';
 import { namespaceName } from '../../scheduler/control/control-protocol.js';
 
@@ -32,7 +32,7 @@ const submitQuery = z.strictObject({
   namespace: namespaceName.optional().describe('of all these tasks'),
 });
 
-const pastMs = z.coerce.number<string>().int().min(0).describe('milliseconds since 1970');
+const pastMs = queryCount.describe('milliseconds since 1970');
 const spanQuery = z.strictObject({ fromMs: pastMs, toMs: pastMs });
 
 /** What can be changed through a node: submissions, cancellations, schedules, and runs of workflows. */

@@ -43,6 +43,9 @@ export function describedRoute<Query extends z.ZodObject = typeof NO_QUERY>(
   };
 }
 
+/** A whole number in a query. `-0` is one of at least 0, but no plain data. */
+export const queryCount = z.coerce.number<string>().int().min(0).overwrite(Math.abs);
+
 /** The names that stand in braces in a path. */
 export function namesInPath(path: string): readonly string[] {
   return [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);

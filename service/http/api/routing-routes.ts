@@ -4,11 +4,9 @@ import { namespaceName } from '../../scheduler/control/control-protocol.js';
 import type { SchedulerClient } from '../../scheduler/scheduler-client.js';
 import { jsonPage, plainText } from '../route.js';
 import { answerPage } from './answer-page.js';
-import { describedRoute, type DescribedRoute } from './described-route.js';
+import { describedRoute, queryCount, type DescribedRoute } from './described-route.js';
 
-/** `-0` is a number of at least 0, but no plain data. */
-const count = (meaning: string) =>
-  z.coerce.number<string>().int().min(0).overwrite(Math.abs).describe(meaning).exactOptional();
+const count = (meaning: string) => queryCount.describe(meaning).exactOptional();
 const quota = z.strictObject({
   atOnce: count('attempts that run at once'),
   starts: count('attempts that begin within perMs'),

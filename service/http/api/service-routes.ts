@@ -3,7 +3,7 @@ import { DEFAULT_TTL_MS, HEALTHS } from '../../../scheduler/services/instance.js
 import { CHOICE_FIELDS, LISTING_FIELDS } from '../../scheduler/control/service-verbs.js';
 import type { SchedulerClient } from '../../scheduler/scheduler-client.js';
 import { checkOf } from '../../scheduler/services/registration.js';
-import { describedRoute, type DescribedRoute } from './described-route.js';
+import { describedRoute, queryCount, type DescribedRoute } from './described-route.js';
 import { fieldsPage } from './fields-page.js';
 
 const instanceAnswer = z.strictObject({
@@ -17,16 +17,15 @@ const instanceAnswer = z.strictObject({
   reason: z.string().describe('why it is unhealthy'),
 });
 
-const count = z.coerce.number<string>().int().min(0);
 const instanceQuery = z.strictObject({ instance: z.string() });
 const registerQuery = instanceQuery.extend({
   origin: z.string().describe('where it listens, such as http://billing-1.example.org:8080'),
-  ttlMs: count.default(DEFAULT_TTL_MS),
-  load: count.default(0),
+  ttlMs: queryCount.default(DEFAULT_TTL_MS),
+  load: queryCount.default(0),
   check: z.string().optional().describe('a path whose GET must answer 2xx'),
-  checkEveryMs: count.optional(),
-  checkTimeoutMs: count.optional(),
-  checkFailures: count.optional(),
+  checkEveryMs: queryCount.optional(),
+  checkTimeoutMs: queryCount.optional(),
+  checkFailures: queryCount.optional(),
 });
 
 /** The registry of services. */

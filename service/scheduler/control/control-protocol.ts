@@ -155,7 +155,7 @@ export type ControlQuestion = ControlRequest extends infer R
 
 export type ControlResult =
   | SchedulerAnswer
-  | ({ readonly type: 'status' } & NodeStatus)
+  | ({ readonly type: 'status'; readonly confinedTo?: string } & NodeStatus)
   | ({ readonly type: 'diagnosis' } & Diagnosis)
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
   | { readonly type: 'handed-over'; readonly leader: string }
