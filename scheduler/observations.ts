@@ -23,7 +23,13 @@ export type SchedulerObservation =
       readonly count: number;
     }
   /** The dispatcher is about to give this attempt to a worker, and not sooner: its limit has a rate or a breaker. */
-  | { readonly type: 'paced-start-sent'; readonly executionId: string; readonly attempt: number }
+  | {
+      readonly type: 'paced-start-sent';
+      readonly executionId: string;
+      readonly attempt: number;
+      /** By the dispatcher's monotonic clock. The record's own time is later by what it has waited for the disk. */
+      readonly sentMs: number;
+    }
   /** The dispatcher is about to give work of a shard to its owner among the workers that fit. */
   | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
   /** None of these workers can do the work of a task without a route, so that attempt is about to go to any. */
@@ -165,6 +171,8 @@ export type ExecutionChanged = {
   readonly type: 'execution-changed';
   /** So many of its attempts were handed over, and do not count; absent for none. */
   readonly handOvers?: number;
+  /** It has been moved into the queue of its class, which is a write and no step; absent otherwise. */
+  readonly isSetAside?: boolean;
   readonly executionId: string;
   readonly taskId: string;
   readonly state: ExecutionState;
@@ -222,10 +230,11 @@ export const observed = Object.freeze({
     owner,
     among,
   }),
-  pacedStartSent: (executionId: string, attempt: number): SchedulerObservation => ({
+  pacedStartSent: (executionId: string, attempt: number, sentMs: number): SchedulerObservation => ({
     type: 'paced-start-sent',
     executionId,
     attempt,
+    sentMs,
   }),
   breakersStored: (open: readonly string[]): SchedulerObservation => ({ type: 'breakers-stored', open }),
   executionTakenBack: (

@@ -79,7 +79,9 @@ function clusterOf(headers: readonly LifeHeader[]): {
   }
   const paramsOf = (actor: string): PlainObject =>
     header.actors.find(({ name }) => name === actor)?.params as PlainObject;
-  const options = { scheduler: paramsOf(SCHEDULER_ACTOR), coordinator: coordinatorOptions };
+  // Simulated members do whatever work there is.
+  const { offer: _offer, ...scheduler } = paramsOf(SCHEDULER_ACTOR);
+  const options = { scheduler, coordinator: coordinatorOptions };
   const newestVersion = Number(paramsOf(UPGRADER_ACTOR)['newest']);
   return { cluster: { coordinator, members, options, newestVersion }, store: stores[0] };
 }

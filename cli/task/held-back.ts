@@ -1,5 +1,6 @@
 import { toldLimit } from '../../scheduler/definitions/start-limit.js';
 import type { Execution } from '../../scheduler/index.js';
+import { awaitsRetry } from '../../scheduler/store/hand-over.js';
 import { readDiagnosis } from '../status/read-diagnosis.js';
 import type { NodeClient, Result } from './with-node.js';
 import { NONE_FITS, readRoutingWaits } from './routing-waits.js';
@@ -16,16 +17,18 @@ export async function readHeldBack(
   const due = executions.filter(({ state, notBeforeMs }) => state === 'PENDING' && notBeforeMs <= nowMs);
   const held = await readRoutingWaits(client, due, () => readRunning(client));
   const limited = due.filter(
-    ({ executionId, task }) => task.limit !== undefined && held.get(executionId)?.startsWith(NONE_FITS) !== true,
+    ({ executionId, task }) =>
+      task.limit !== undefined && (task.route === undefined || held.get(executionId)?.startsWith(NONE_FITS) !== true),
   );
   if (limited.length === 0) return held;
   const running = await countRunning(client);
   const open = new Set((await readDiagnosis(client)).openBreakers);
-  for (const { executionId, task, attempt } of limited) {
+  for (const execution of limited) {
+    const { executionId, task, attempt } = execution;
     const { key } = task.limit!;
     const reason = open.has(key)
       ? `held back by limit ${key}: its circuit breaker is open`
-      : toldLimit(task.limit!, running.get(key) ?? 0, attempt);
+      : toldLimit(task.limit!, running.get(key) ?? 0, awaitsRetry(execution) ? attempt : 0);
     if (reason !== undefined) held.set(executionId, reason);
   }
   return held;

@@ -74,8 +74,10 @@ function behavioursOf(work: LifeTraffic['work']): ReadonlyMap<string, Simulate> 
   return behaviours;
 }
 
+/** Simulated members are alike, so routes are left out; so are versions and attributes, which hold the user's data. */
 function simulated(task: TaskDefinition, behaviours: ReadonlyMap<string, Simulate>): TaskDefinition {
-  const bare = { ...task, description: '', simulate: behaviours.get(task.id) ?? task.simulate };
+  const { route: _route, rollout: _rollout, attributes: _attributes, ...kept } = task;
+  const bare = { ...kept, description: '', simulate: behaviours.get(task.id) ?? task.simulate };
   if (task.executor.kind !== 'workflow') return { ...bare, executor: NO_WORK };
   return { ...bare, executor: { kind: 'workflow', steps: simulatedSteps(task.id, task.executor.steps, behaviours) } };
 }
@@ -86,7 +88,7 @@ function simulatedSteps(
   steps: readonly Step[],
   behaviours: ReadonlyMap<string, Simulate>,
 ): readonly Step[] {
-  return steps.map(({ undo, forEach, executor, if: _condition, plannedBy: _planner, ...step }) => ({
+  return steps.map(({ undo, forEach, executor, if: _condition, plannedBy: _planner, route: _route, ...step }) => ({
     ...step,
     executor:
       executor.kind === 'workflow'

@@ -228,6 +228,7 @@ function tellExecution(
     nominalMs,
     generation,
     notBeforeMs,
+    ...(execution.isSetAside === true && { isSetAside: true }),
   };
   context.observe(observed.executionChanged(withHandOvers(fields, execution)));
 }

@@ -171,7 +171,7 @@ function assign(
     purpose,
   };
   const isPaced = countStart(state, execution, name, part, context.nowMs());
-  if (isPaced) context.observe(observed.pacedStartSent(executionId, execution.attempt + 1));
+  if (isPaced) context.observe(observed.pacedStartSent(executionId, execution.attempt + 1, context.nowMs()));
   if (task.route === undefined && !takesPlain(worker, workTypeOf(task.executor))) {
     const among = state.roster.workers.filter((one) => one.announcement.offer !== undefined).map((one) => one.name);
     context.observe(observed.workUnoffered(executionId, execution.attempt + 1, among));

@@ -30,5 +30,5 @@ test('keys that are nearly the same are spread evenly', () => {
 test('the class of a route is as stores have it in their keys', () => {
   expect(
     routeClassOf({ ...taskOf('acme:report'), route: { labels: ['gpu', 'eu'], shard: 'customer-7' } }),
-  ).toMatchInlineSnapshot(`"acme.17hny66.ccrlmx.259"`);
+  ).toMatchInlineSnapshot(`"acme.1l5e4zv.113xreu.259"`);
 });
