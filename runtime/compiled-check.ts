@@ -45,7 +45,6 @@ function compile({ names, types, tag }: FieldList, interpret: Check): Check {
       return known === 0 ? undefined : interpret(value, path);
     };`;
   try {
-    // eslint-disable-next-line @typescript-eslint/no-implied-eval -- no data from outside is part of the code
     const make = new Function('types', 'interpret', source) as (of: typeof types, otherwise: Check) => Check;
     return make(types, interpret);
   } catch {
