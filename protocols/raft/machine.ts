@@ -40,6 +40,8 @@ export interface ImageInParts<State> {
   next(state: State, most: number): readonly Plain[] | { readonly encoded: Uint8Array; readonly length: number };
   /** All were read, or nobody wants the rest. */
   end(state: State): void;
+  /** In place of `ofImage`: that list is empty in `image`, and comes as `parts`, each a list in MessagePack. */
+  readonly restoring?: { readonly list: string; restore(image: Plain, parts: readonly Uint8Array[]): State };
 }
 
 /** A state machine of which only the outside is known. */

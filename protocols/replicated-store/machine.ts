@@ -102,6 +102,10 @@ const storeInParts: ImageInParts<Store> = Object.freeze({
     return page === undefined ? [] : { encoded: page.bytes, length: page.keyHashes.length };
   },
   end: thawEntries,
+  restoring: {
+    list: 'entries',
+    restore: (image: Plain, parts: readonly Uint8Array[]) => storeOfImage(image as StoreImage, parts),
+  },
 });
 
 function applyEntry(

@@ -1,15 +1,6 @@
 import type { KeyValue } from '../coordinator/index.js';
 import { mayPack } from './entries.js';
-import {
-  decodePage,
-  encodePage,
-  isWorthAPage,
-  openPage,
-  PAGE_BYTES,
-  PAGE_ENTRIES,
-  pageFrom,
-  sealPage,
-} from './pages.js';
+import { decodePage, pageOf, isWorthAPage, openPage, PAGE_BYTES, PAGE_ENTRIES, pageFrom, sealPage } from './pages.js';
 import { plainSizeBytes } from './plain-value.js';
 import { addKey, emptyKeys, keysWithin, type Span } from './sorted-keys.js';
 import type { FrozenEntries, Page, Store } from './store.js';
@@ -41,7 +32,7 @@ export function readFrozenPage(store: Store): Page | undefined {
   const next = readOn(store, PAGE_ENTRIES);
   if (!Array.isArray(next)) return next;
   if (next.length === 0) return undefined;
-  const page = encodePage(next);
+  const page = pageOf(next);
   if (isWorthAPage(next) && next.every((entry) => store.entries.get(entry.key) === entry)) sealPage(store, page, next);
   return page;
 }

@@ -1,11 +1,12 @@
+import { RecordCodec } from '../../runtime/storage/record-codec.js';
 import type { KeyValue } from '../coordinator/index.js';
 import type { Outcome } from './command.js';
 import { entriesWithin } from './entries.js';
 import { firstKeptRevision } from './history.js';
 import type { StoreLimits } from './limits.js';
 import { unpackEntry, type PackedEntry } from './packing/packed-entry.js';
-import { addPage, encodePage, PAGE_BYTES, PAGE_ENTRIES } from './pages.js';
-import { digestHex, digestPlain, newDigest, plainSizeBytes } from './plain-value.js';
+import { addPage, isWorthAPage, pageOf } from './pages.js';
+import { digestHex, digestPlain, newDigest } from './plain-value.js';
 import { appendKey } from './sorted-keys.js';
 import { emptyStore, type Change, type PastVersion, type Store } from './store.js';
 import { indexPast, supersede } from './versions.js';
@@ -58,8 +59,8 @@ function imageWith(store: Store, entries: readonly KeyValue[]): StoreImage {
   };
 }
 
-/** The store of an image that `imageOfStore` made. Its `entries` may be packed, and come from elsewhere. */
-export function storeOfImage(image: StoreImage, entries: Iterable<KeyValue | PackedEntry> = image.entries): Store {
+/** The store of an image that `imageOfStore` made. Its entries may be packed, and follow it as encoded `lists`. */
+export function storeOfImage(image: StoreImage, lists: readonly Uint8Array[] = []): Store {
   const store = emptyStore(image.limits);
   store.revision = image.revision;
   store.compactedRevision = image.compactedRevision;
@@ -67,7 +68,9 @@ export function storeOfImage(image: StoreImage, entries: Iterable<KeyValue | Pac
   for (const { leaseId, ttlMs, remainingMs } of image.leases) {
     store.leases.set(leaseId, { ttlMs, remainingMs, keys: new Set() });
   }
-  restoreEntries(store, entries);
+  restoreEntries(store, image.entries);
+  const codec = new RecordCodec();
+  for (const list of lists) restoreEntries(store, codec.decodePlain(list) as (KeyValue | PackedEntry)[], list);
   store.history = [...image.history];
   store.historyEvents = image.history.reduce((sum, change) => sum + change.events.length, 0);
   restorePast(store, image.past);
@@ -78,21 +81,14 @@ export function storeOfImage(image: StoreImage, entries: Iterable<KeyValue | Pac
   return store;
 }
 
-/** What comes packed goes into pages. */
-function restoreEntries(store: Store, items: Iterable<KeyValue | PackedEntry>): void {
-  const unsealed: KeyValue[] = [];
-  let bytes = 0;
-  for (const item of items) {
-    const entry = unpackEntry(item);
-    if (entry.leaseId !== '') store.leases.get(entry.leaseId)?.keys.add(entry.key);
-    unsealed.push(entry);
-    if (!Array.isArray(item)) continue;
-    bytes += plainSizeBytes(entry.value);
-    if (unsealed.length < PAGE_ENTRIES && bytes < PAGE_BYTES) continue;
-    addPage(store, encodePage(unsealed.splice(0)));
-    bytes = 0;
+/** The bytes of a list of packed entries are a page as they are. */
+function restoreEntries(store: Store, items: readonly (KeyValue | PackedEntry)[], encoded?: Uint8Array): void {
+  const entries = items.map(unpackEntry);
+  for (const { key, leaseId } of entries) if (leaseId !== '') store.leases.get(leaseId)?.keys.add(key);
+  if (encoded !== undefined && Array.isArray(items[0]) && isWorthAPage(entries)) {
+    return addPage(store, pageOf(entries, encoded));
   }
-  for (const entry of unsealed) {
+  for (const entry of entries) {
     store.entries.set(entry.key, entry);
     appendKey(store.keys, entry.key);
   }

@@ -46,7 +46,7 @@ export { addKey, emptyKeys, isWithin, keysWithin, removeKey, type SortedKeys, ty
 export { versionBefore } from './versions.js';
 export { boundsInto, compareOutOf, eventsOutOf, operationsInto, resultsOutOf, transactionInto } from './namespace.js';
 export { clusterVersionIn, countEntries, mayPack } from './entries.js';
-export { packEntry, type PackedEntry } from './packing/packed-entry.js';
+export { packEntry } from './packing/packed-entry.js';
 export { packOutcome, unpackOutcome, type PackedOutcome } from './packing/packed-outcome.js';
 export { packedText } from './packing/packed-text.js';
 export { packTransaction, unpackTransaction, type PackedTransaction } from './packing/packed-transaction.js';

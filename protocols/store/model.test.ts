@@ -288,7 +288,7 @@ it('packing gives back every transaction, what it came to, and the store that al
         if (next.kind === 'txn') expect(unpackTransaction(packTransaction(next)!)).toEqual({ ...next, requestId: '' });
       }
       const image = imageOfStore(store);
-      expect(imageOfStore(storeOfImage(image, image.entries.map(packEntry)))).toEqual(image);
+      expect(imageOfStore(storeOfImage({ ...image, entries: image.entries.map(packEntry) as never }))).toEqual(image);
     }),
   );
 });

@@ -1,13 +1,12 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { KeyValue, Operation } from '../coordinator/index.js';
+import type { Operation } from '../coordinator/index.js';
 import {
   applyCommand,
   countEntries,
   emptyStore,
   freezeEntries,
   imageOfStore,
-  packEntry,
   readFrozenPage,
   readStore,
   storeOfImage,
@@ -16,6 +15,7 @@ import {
   type StoreCommand,
 } from './index.js';
 import { decodePage, PAGE_BYTES } from './pages.js';
+import type { Page } from './store.js';
 
 const KEYS = 200;
 /** Eight of them fill a page. */
@@ -36,11 +36,11 @@ function filled(stride: number): Store {
   return store;
 }
 
-function takeSnapshot(store: Store, meanwhile = (): void => undefined): KeyValue[] {
-  const read: KeyValue[] = [];
+function takeSnapshot(store: Store, meanwhile = (): void => undefined): Page[] {
+  const read: Page[] = [];
   freezeEntries(store);
   for (let page = readFrozenPage(store); page !== undefined; page = readFrozenPage(store)) {
-    read.push(...decodePage(page));
+    read.push(page);
     meanwhile();
   }
   thawEntries(store);
@@ -85,12 +85,16 @@ it('answers, and makes snapshots, as a store that has no pages does', () => {
           for (const next of left.splice(0, 1)) expect(applyCommand(paged, next)).toEqual(applyCommand(plain, next));
         };
         const { entries } = imageOfStore(plain);
-        expect(takeSnapshot(paged, applyNext)).toEqual(entries);
+        expect(takeSnapshot(paged, applyNext).flatMap(decodePage)).toEqual(entries);
         while (left.length > 0) applyNext();
         const image = imageOfStore(paged);
         expect(image).toEqual(imageOfStore(plain));
         expect(countEntries(paged)).toBe(plain.entries.size);
-        if (restarts) paged = storeOfImage(image, image.entries.map(packEntry));
+        if (restarts)
+          paged = storeOfImage(
+            { ...image, entries: [] },
+            takeSnapshot(paged).map(({ bytes }) => bytes),
+          );
       }
     }),
   );

@@ -24,16 +24,24 @@ export function isWorthAPage(entries: readonly KeyValue[]): boolean {
 }
 
 /** Of at least one entry, in key order. */
-export function encodePage(entries: readonly KeyValue[]): Page {
+export function pageOf(
+  entries: readonly KeyValue[],
+  bytes = new RecordCodec().encodePlain(entries.map(packEntry)),
+): Page {
   const created = entries.map(({ createRevision }) => createRevision);
   return {
-    firstKey: entries[0]!.key,
-    lastKey: entries.at(-1)!.key,
-    bytes: new RecordCodec().encodePlain(entries.map(packEntry)),
+    firstKey: ownText(entries[0]!.key),
+    lastKey: ownText(entries.at(-1)!.key),
+    bytes,
     keyHashes: new Int32Array(entries.map(({ key }) => hashOf(key))),
     minCreateRevision: Math.min(...created),
     maxCreateRevision: Math.max(...created),
   };
+}
+
+/** A decoded text may be a view of a much longer one, which it keeps alive, and is then slow to compare. */
+function ownText(text: string): string {
+  return JSON.parse(JSON.stringify(text)) as string;
 }
 
 export function decodePage({ bytes }: Page): KeyValue[] {

@@ -1,10 +1,8 @@
-import { RecordCodec } from '../../../runtime/storage/record-codec.js';
 import {
   mayPack,
   packTransaction,
   storeOfImage,
   unpackTransaction,
-  type PackedEntry,
   type PackedTransaction,
   type Store,
   type StoreEntry,
@@ -33,10 +31,5 @@ export function entryOfLogged(logged: LoggedEntry): StoreEntry {
 }
 
 export function storeOfSnapshot({ image, pages }: ServerSnapshot): Store {
-  return storeOfImage(image, pages === undefined ? image.entries : entriesIn(pages));
-}
-
-function* entriesIn(pages: readonly Uint8Array[]): Generator<PackedEntry> {
-  const codec = new RecordCodec();
-  for (const page of pages) yield* codec.decodePlain(page) as PackedEntry[];
+  return storeOfImage(image, pages);
 }

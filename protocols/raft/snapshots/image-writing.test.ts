@@ -1,12 +1,13 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/data.js';
+import { CLUSTER_VERSION_KEY, PACKING_VERSION } from '../../coordinator/index.js';
 import { replicatedStore } from '../../replicated-store/index.js';
 import { emptyStore, type Store } from '../../store/index.js';
 import { noSessions } from '../sessions/sessions.js';
 import type { Replica } from '../state.js';
 import { beginImage, continueImage } from './image-writing.js';
-import { imageBesideMachine, makeSnapshot } from './snapshot.js';
+import { imageBesideMachine, makeSnapshot, replicaOf } from './snapshot.js';
 
 const machine = replicatedStore();
 const head = { index: 1, term: 1, prefixHash: 0, configurationIndex: 0, configuration: { voters: ['n1'] } as never };
@@ -68,3 +69,27 @@ it('keeps its steps short where a list of heavy items follows one of light ones'
   while (!continueImage(writing, machine, emptyStore(), 100_000));
   expect(Math.max(...writing.pieces.map((step) => Buffer.concat(step).length))).toBeLessThan(131_000);
 });
+
+it.each([
+  [1, 0],
+  [PACKING_VERSION, 3],
+])(
+  'a store at version %i comes back from its snapshot, with %i pages, and makes the same bytes again',
+  (version, pages) => {
+    const store = emptyStore();
+    put(store, CLUSTER_VERSION_KEY, { version });
+    for (let n = 0; n < 300; n++) put(store, `key-${n}`, [n, 'ü', Uint8Array.of(n)]);
+    const snapshot = makeSnapshot(
+      machine,
+      { machine: store, requests: new Map(), sessions: noSessions(), stateHash: 7 },
+      head,
+    );
+    const replica = replicaOf(machine, snapshot)!;
+    expect((replica.machine as Store).pages).toHaveLength(pages);
+    const begun = machine.inParts!.begin(replica.machine as Store);
+    const writing = beginImage(begun.image, { name: begun.list, length: begun.length }, imageBesideMachine(replica));
+    while (!continueImage(writing, machine, replica.machine, 1_000));
+    expect(Buffer.concat(writing.pieces.flat()).equals(snapshot.image)).toBe(true);
+    expect(replicaOf(machine, { ...snapshot, image: snapshot.image.subarray(0, 2_000) })).toBeUndefined();
+  },
+);

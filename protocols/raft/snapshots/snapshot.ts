@@ -5,6 +5,7 @@ import type { AnyStateMachine } from '../machine.js';
 import { Digest } from '../log/digest.js';
 import { imageOfSessions, sessionsOfImage, type SessionsImage } from '../sessions/session-image.js';
 import type { Replica } from '../state.js';
+import { splitImage } from './image-reading.js';
 import type { Snapshot, SnapshotHead } from './types.js';
 
 export function makeSnapshot(
@@ -32,7 +33,9 @@ export function sessionOf({ index, term }: Pick<SnapshotHead, 'index' | 'term'>,
 
 /** The replica in a snapshot, or undefined where the bytes are none. */
 export function replicaOf(machine: AnyStateMachine, { image }: Snapshot): Replica | undefined {
-  const decoded = new RecordCodec().decodePlain(image) as unknown as
+  const restoring = machine.inParts?.restoring;
+  const split = restoring && splitImage(image, restoring.list);
+  const decoded = new RecordCodec().decodePlain(split?.rest ?? image) as unknown as
     | {
         readonly machine: Plain;
         readonly requests: readonly (readonly [string, number, Plain])[];
@@ -42,7 +45,10 @@ export function replicaOf(machine: AnyStateMachine, { image }: Snapshot): Replic
     | undefined;
   if (decoded === undefined) return undefined;
   return {
-    machine: (machine.ofImage ?? stateFromPlain)(decoded.machine),
+    machine:
+      restoring && split
+        ? restoring.restore(decoded.machine, split.parts)
+        : (machine.ofImage ?? stateFromPlain)(decoded.machine),
     requests: new Map(decoded.requests.map(([requestId, index, result]) => [requestId, { index, result }])),
     sessions: sessionsOfImage(decoded.sessions),
     stateHash: decoded.stateHash,

@@ -1,0 +1,50 @@
+import { listHead } from '../../../runtime/message-pack-heads.js';
+import { MessagePackReader } from '../../../runtime/message-pack-reader.js';
+import { RecordCodec } from '../../../runtime/storage/record-codec.js';
+import { concatenated } from '../../../runtime/storage/snapshot-payload.js';
+
+/** A part ends with so many items, or bytes. */
+const PART_ITEMS = 128;
+const PART_BYTES = 64 * 1024;
+
+/**
+ * Takes one list of the machine out of an image, as encoded lists of a few items each: millions of them as objects at
+ * once would cost more than all the rest of a start. Undefined where the bytes have no such list.
+ */
+export function splitImage(
+  image: Uint8Array,
+  list: string,
+): { readonly rest: Uint8Array; readonly parts: readonly Uint8Array[] } | undefined {
+  const reader = new MessagePackReader(image);
+  try {
+    if (!seekField(reader, 'machine') || !seekField(reader, list)) return undefined;
+    const before = image.subarray(0, reader.at);
+    const parts: Uint8Array[] = [];
+    for (let left = reader.enter(); left > 0;) {
+      const from = reader.at;
+      let count = 0;
+      for (; count < Math.min(left, PART_ITEMS) && reader.at - from < PART_BYTES; count++) reader.skip();
+      parts.push(joined(listHead(count), image.subarray(from, reader.at)));
+      left -= count;
+    }
+    return { rest: joined(before, listHead(0), image.subarray(reader.at)), parts };
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
+}
+
+/** Goes into an object, up to the value of one field. */
+function seekField(reader: MessagePackReader, name: string): boolean {
+  const codec = new RecordCodec();
+  for (let left = reader.enter(); left > 0; left -= 2) {
+    if (codec.decodePlain(reader.skip()) === name) return true;
+    reader.skip();
+  }
+  return false;
+}
+
+function joined(...pieces: readonly Uint8Array[]): Uint8Array {
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  return concatenated(pieces, length);
+}
