@@ -1,5 +1,5 @@
 import { execFile, execFileSync, spawn } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
@@ -84,7 +84,8 @@ export class Processes {
 
   /** @param build the `dist` of the build that the node runs; this one's where it is not given. */
   startNode(node: string, build = dist): void {
-    this.#askForWholeJournal(node, build === dist);
+    // Release 0.1.0 has no such folder.
+    this.#askForWholeJournal(node, existsSync(join(build, 'service')));
     const args = ['cli/main.js', 'node', '--config', this.configOf(node)];
     this.#start(node, args, join(this.directory, `${node}.out`), build);
   }
