@@ -59,3 +59,17 @@ describe('a clock that was an hour ahead when its node fell silent', () => {
     expect(time.epochMs).toBe(0);
   });
 });
+
+test('does not follow one of three clocks back while another is away, but does follow two', () => {
+  const time = newClusterTime();
+  hearClock(time, 'away', 900_000, 0);
+  settleTime(time, 1);
+  const epochWith = (...epochsMs: number[]): number | null => {
+    const nowMs = 2 * SILENT_MS;
+    for (const [n, epochMs] of epochsMs.entries()) hearClock(time, `n${n}`, epochMs + nowMs, nowMs);
+    forgetClocks(time, 3, nowMs);
+    settleTime(time, 1);
+    return time.epochMs;
+  };
+  expect([epochWith(900_000, 100_000), epochWith(100_000, 100_000)]).toEqual([900_000, 100_000]);
+});

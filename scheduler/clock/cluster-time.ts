@@ -32,12 +32,17 @@ export function hearClock(time: ClusterTime, member: string, wallMs: number, now
 
 /**
  * Lets go of the clocks of nodes that are silent, once most members are heard without them. Whoever is cut off keeps
- * them, since it would else go by its own clock alone.
+ * them, since it would else go by its own clock alone. Beside an even number one of them votes for the time in force:
+ * otherwise, of three members with one away, a single clock that is behind would take the cluster back.
  */
-export function forgetClocks({ clocks }: ClusterTime, memberCount: number, nowMs: number): void {
+export function forgetClocks({ clocks, epochMs }: ClusterTime, memberCount: number, nowMs: number): void {
   const silent = [...clocks].filter(([, { heardMs }]) => nowMs - heardMs > SILENT_MS);
   if (2 * (clocks.size - silent.length) <= memberCount) return;
   for (const [node] of silent) clocks.delete(node);
+  const [gone] = silent;
+  if (gone === undefined || epochMs === null || clocks.size % 2 === 1) return;
+  const [node, { heardMs }] = gone;
+  clocks.set(node, { epochMs, heardMs });
 }
 
 /**
