@@ -24,6 +24,15 @@ function edition(generation: number, fromS: number, toS: number, missingS?: numb
   return [...told, ['n1', 0, 'schedule-changed', { ...ofSchedule, ...planned }]];
 }
 
+function missedBy(node: string): readonly Told[] {
+  return [
+    [node, 0, 'tick-unaccounted', tick],
+    [node, 0, 'ticks-audited', { taskId: 't', unaccounted: 1 }],
+  ];
+}
+
+const RECORDED: Told = ['n1', 0, 'tick-recorded', tick];
+
 const cases: readonly PropertyCase[] = [
   [
     'ticks-fall-to-one-edition',
@@ -70,6 +79,8 @@ const cases: readonly PropertyCase[] = [
       ['n2', 9, 'ticks-audited', { taskId: 't', unaccounted: 0 }],
     ],
   ],
+  ['ticks-accounted-at-last', ticksAccountedAtLast, [RECORDED, ...missedBy('cut-off')], missedBy('cut-off')],
+  ['ticks-accounted-at-last', ticksAccountedAtLast, [RECORDED], [RECORDED, ...missedBy('n2')]],
   [
     'ticks-make-executions',
     ticksMakeExecutions,

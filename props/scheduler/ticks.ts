@@ -129,17 +129,32 @@ export function ticksAccounted(): Monitor {
   return watching(['tick-unaccounted'], (fact, { node }) => `${node} misses tick ${keyOf(fact)} in the ledger`);
 }
 
-/** As `ticksAccounted`, where replicas need time to agree: nothing is missing in the last audit of any node. */
+/**
+ * As `ticksAccounted`, where replicas need time to agree: nothing is missing in the last audit of any node. Nobody can
+ * bring a tick to a node that stays down or cut off, so what such a one misses must be in the ledger of another.
+ */
 export function ticksAccountedAtLast(): Monitor {
-  const last = new Map<string, string>();
+  const lastAudits = new Map<
+    string,
+    { readonly node: string; readonly taskId: string; readonly unaccounted: number }
+  >();
+  const missed = new Map<string, readonly string[]>();
+  const recorded = new Set<string>();
   return {
-    ...watching(['ticks-audited'], (fact, record) => {
-      const place = `${record.node} ${fact.taskId}`;
-      if (fact.unaccounted === 0) last.delete(place);
-      else last.set(place, `${record.node} misses ${fact.unaccounted} ticks of ${fact.taskId} in the ledger`);
+    ...watching(['ticks-audited', 'tick-unaccounted', 'tick-recorded'], (fact, { node }) => {
+      const place = `${node} ${fact.taskId}`;
+      if (fact.type === 'tick-recorded') recorded.add(keyOf(fact));
+      else if (fact.type === 'tick-unaccounted') missed.set(place, [...(missed.get(place) ?? []), keyOf(fact)]);
+      else lastAudits.set(place, { ...fact, node });
       return undefined;
     }),
-    end: () => [...last.values()][0],
+    end({ core }) {
+      for (const [place, { node, taskId, unaccounted }] of lastAudits) {
+        const isOutOfReach = !core.includes(node) && missed.get(place)?.every((tick) => recorded.has(tick)) === true;
+        if (unaccounted > 0 && !isOutOfReach) return `${node} misses ${unaccounted} ticks of ${taskId} in the ledger`;
+      }
+      return undefined;
+    },
   };
 }
 
