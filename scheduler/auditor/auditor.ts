@@ -57,7 +57,7 @@ export interface AuditorState extends KnowsTime {
 /** Prefixes of the keys that are copied, by the name of each copy. */
 type Copies = Readonly<Record<string, string>>;
 
-/** Most changes told of one reading: after a restart the recent past is told again, not all of it. */
+/** Most changes told of the first reading: after a restart the recent past is told again, not all of it. */
 const CHANGES_TOLD = 2_000;
 /** Most ticks looked for at one move of a cursor. */
 const TICKS_AUDITED = 1_000;
@@ -103,7 +103,10 @@ function onStore(context: AuditorContext, state: AuditorState, event: StoreEvent
   if (event.kind !== 'changed') return;
   const { auditRecordsMax } = state.options;
   if (auditRecordsMax > 0 && recordsCopied(state) > auditRecordsMax) return pause(context, state);
-  for (const change of event.changes.slice(-CHANGES_TOLD)) tellChange(context, state, change);
+  const { changes, mirror } = event;
+  const isFirst =
+    changes.length === entriesOf(state.store, mirror).size && changes.every(({ before }) => before === undefined);
+  for (const change of isFirst ? changes.slice(-CHANGES_TOLD) : changes) tellChange(context, state, change);
 }
 
 function begin(context: AuditorContext, state: AuditorState): void {
