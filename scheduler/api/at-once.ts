@@ -116,7 +116,7 @@ function createWith(
   node: NodeId,
 ): void {
   const { token, guards } = slots;
-  const claim = claimOf(slots, clusterMs(context, state), 'packed');
+  const claim = claimOf(slots, clusterMs(context, state));
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
   const { compare, then } = placeClaimed(purpose.execution, claim, state.position, guards);

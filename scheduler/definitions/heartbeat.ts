@@ -1,5 +1,6 @@
 import type { Field, FieldReader } from './field-reader.js';
 import { LIMITS } from './limits.js';
+import { findRangeFault } from './range-fault.js';
 import type { Executor } from './task.js';
 
 type Heartbeat = { readonly heartbeatMs?: number };
@@ -30,8 +31,5 @@ export function findHeartbeatFault({
 }: Heartbeat & { readonly executor: Executor }): string | undefined {
   if (heartbeatMs === undefined) return undefined;
   if (!canBeat(executor)) return `heartbeatMs: ${CANNOT_BEAT}`;
-  const { min, max } = RANGE_MS;
-  return heartbeatMs >= min && heartbeatMs <= max
-    ? undefined
-    : `heartbeatMs: ${heartbeatMs} is out of range; allowed is ${min} to ${max}`;
+  return findRangeFault('heartbeatMs', heartbeatMs, RANGE_MS.min, RANGE_MS.max);
 }

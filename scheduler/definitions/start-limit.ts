@@ -2,6 +2,7 @@ import { formatDuration } from '../../runtime/duration.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import type { Field, FieldReader } from './field-reader.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
+import { findRangeFault } from './range-fault.js';
 
 /** Holds for all tasks that name its key, whoever submits them. It has `atOnce`, `starts`, `breaker` or `retryBudget`, or several. */
 export const startLimitType = t.object({
@@ -43,24 +44,31 @@ const RANGES = Object.freeze({
 /** The first fault of a limit that came as data, as `field: reason`, or undefined. */
 export function findLimitFault(limit: StartLimit): string | undefined {
   if (!isSubmissionKey(limit.key)) return `limit.key: use ${KEY_FORM}`;
-  const numbers = {
-    ...limit,
-    'breaker.failures': limit.breaker?.failures,
-    'breaker.pauseMs': limit.breaker?.pauseMs,
-    'retryBudget.percent': limit.retryBudget?.percent,
-    'retryBudget.floor': limit.retryBudget?.floor,
-    'retryBudget.perMs': limit.retryBudget?.perMs,
-  };
-  for (const name of Object.keys(RANGES) as (keyof typeof RANGES)[]) {
-    const { min, max } = RANGES[name];
-    const value = numbers[name] ?? min;
-    if (value < min || value > max) return `limit.${name}: ${value} is out of range; allowed is ${min} to ${max}`;
-  }
+  const fault =
+    findOutOfRange('atOnce', limit.atOnce) ??
+    findOutOfRange('starts', limit.starts) ??
+    findOutOfRange('perMs', limit.perMs) ??
+    findFailureRuleFault(limit);
+  if (fault !== undefined) return `limit.${fault}`;
   if ((limit.starts === undefined) !== (limit.perMs === undefined))
     return 'limit: give both of starts and perMs, or none';
   return (limit.atOnce ?? limit.starts ?? limit.breaker ?? limit.retryBudget) === undefined
     ? 'limit: limits nothing; give atOnce, or starts and perMs, or breaker, or retryBudget'
     : undefined;
+}
+
+function findFailureRuleFault({ breaker, retryBudget }: StartLimit): string | undefined {
+  return (
+    findOutOfRange('breaker.failures', breaker?.failures) ??
+    findOutOfRange('breaker.pauseMs', breaker?.pauseMs) ??
+    findOutOfRange('retryBudget.percent', retryBudget?.percent) ??
+    findOutOfRange('retryBudget.floor', retryBudget?.floor) ??
+    findOutOfRange('retryBudget.perMs', retryBudget?.perMs)
+  );
+}
+
+function findOutOfRange(name: keyof typeof RANGES, value: number | undefined): string | undefined {
+  return value === undefined ? undefined : findRangeFault(name, value, RANGES[name].min, RANGES[name].max);
 }
 
 /** Reads a limit of a definitions file. Its key is the id of the task where none is given. */

@@ -12,6 +12,7 @@ import { isQueueOfClass, KEYS, lastPartOf, workPrefix } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import type { Office } from '../store/offices.js';
 import { claimOf, decodePlaced, moveOn, POSITIONS, setAside, type StoredPlaced } from '../store/places.js';
+import { assignmentOf, forgetAssignments, noteAssignment } from './assignments.js';
 import { releaseQueues } from './heads.js';
 import { countStart, startSettled, unsettledStart } from './limits.js';
 import { readQueue } from './queues.js';
@@ -67,7 +68,7 @@ export function findFreeWorkers(state: DispatcherState): FreeWorker[] {
   const work = entriesOf(state.store, MIRRORS.work);
   for (const { worker } of state.reserved.values()) promised.set(worker, (promised.get(worker) ?? 0) + 1);
   const shown = state.store.mirrors.get(MIRRORS.work)?.revision ?? 0;
-  for (const [executionId, { worker, revision }] of state.assignments) {
+  for (const [executionId, { worker, revision }] of state.assignments.underWay) {
     // What the copy has shown is held by its worker, or has ended.
     const isShown = (revision > 0 && revision <= shown) || work.has(workPrefix(worker) + executionId);
     if (worker === '' || isShown) continue;
@@ -125,14 +126,14 @@ function giveOut(
   // What this build cannot carry on is left to another dispatcher.
   if (before === undefined) return undefined;
   const { executionId, task } = before.value.execution;
-  const earlier = state.assignments.get(executionId);
+  const earlier = assignmentOf(state.assignments, executionId);
   // For a moment the copies may show what was set aside in both places.
   if (earlier !== undefined && (earlier.revision === 0 || earlier.fromRevision > entry.modRevision)) {
     readAgainSoon(context, queue);
     return undefined;
   }
   const worker = takeSlot(workers, fitnessFor(state, task, queue));
-  state.assignments.set(executionId, {
+  noteAssignment(state.assignments, executionId, {
     worker: worker?.name ?? '',
     queue,
     fromRevision: entry.modRevision,
@@ -159,8 +160,8 @@ function assign(
   const { execution } = before.value;
   const { executionId, task } = execution;
   // A budget earns by the token in the claim, which all nodes that know budgets can read in either form.
-  const form = task.limit?.retryBudget === undefined ? before.form : 'packed';
-  const claim = claimOf({ worker: name, session: announcement.session, token }, clusterMs(context, state), form);
+  const isTokenRead = before.form === 'packed' || task.limit?.retryBudget !== undefined;
+  const claim = claimOf({ worker: name, session: announcement.session, token }, clusterMs(context, state), isTokenRead);
   const isThere = isUnchanged(workerEntry.key, workerEntry.modRevision);
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
@@ -197,7 +198,7 @@ export function assignmentSettled(
   const unsettled = isStart ? unsettledStart(state, executionId, settled) : undefined;
   if (unsettled !== undefined) return transactAll(context, state.store, LANE, [unsettled]);
   if (isStart) releaseQueues(state.queues, startSettled(state, executionId, settled, context.nowMs()));
-  const assignment = state.assignments.get(executionId);
+  const assignment = assignmentOf(state.assignments, executionId);
   if (assignment !== undefined && settled.kind === 'done') {
     assignment.revision = settled.revision;
     // The copy of what workers hold will never show it.
@@ -205,7 +206,12 @@ export function assignmentSettled(
     if (assignment.hasReturned) readQueue(context, state, queue);
   } else if (assignment !== undefined) {
     const untilMs = context.nowMs() + AGAIN_MS;
-    state.assignments.set(executionId, { ...assignment, worker: '', revision: Number.MAX_SAFE_INTEGER, untilMs });
+    noteAssignment(state.assignments, executionId, {
+      ...assignment,
+      worker: '',
+      revision: Number.MAX_SAFE_INTEGER,
+      untilMs,
+    });
     readAgainSoon(context, queue);
   }
   if (isStart && settled.kind === 'done') state.assigned++;
@@ -219,11 +225,8 @@ export function assignmentSettled(
 
 /** Forgets assignments that the mirrors show, and refusals that are over. */
 export function forgetShown(context: DispatcherContext, { store, assignments }: DispatcherState): void {
-  const shown = Math.min(...[MIRRORS.due, MIRRORS.work].map((name) => store.mirrors.get(name)?.revision ?? 0));
-  for (const [executionId, { revision, untilMs }] of assignments) {
-    const isShown = revision > 0 && revision <= shown;
-    if (isShown || untilMs <= context.nowMs()) assignments.delete(executionId);
-  }
+  const revisionOf = (mirror: string): number => store.mirrors.get(mirror)?.revision ?? 0;
+  forgetAssignments(assignments, { due: revisionOf(MIRRORS.due), work: revisionOf(MIRRORS.work) }, context.nowMs());
 }
 
 /** Keeps count of what each worker holds. */

@@ -10,6 +10,7 @@ import { KEYS } from '../store/keys.js';
 import { campaign, officeHandlers, resign, type Candidate, type Office } from '../store/offices.js';
 import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { assignmentSettled, countHeld, dispatch, forgetShown, type AssignPurpose } from './assigning.js';
+import { noAssignments } from './assignments.js';
 import { outcomeRead, readOutcomes, type OutcomePurpose } from './breakers/outcomes.js';
 import {
   breakersRead,
@@ -162,7 +163,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   forgetRequests(context, state.store);
   for (const name of [...Object.values(MIRRORS), QUOTAS_MIRROR]) closeMirror(context, state.store, name);
   for (const timer of ['dispatch', 'take-back', 'place', 'whereabouts']) context.cancelTimer(timer);
-  state.assignments.clear();
+  state.assignments = noAssignments();
   state.reserved.clear();
   answerSlotQuestions(context, state);
   state.assigned = 0;

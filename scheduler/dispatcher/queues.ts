@@ -2,6 +2,7 @@ import type { KeyValue, OperationResult, WatchEvent } from '../../protocols/coor
 import { askCoordinator, readStore, tellCoordinator, type Settled } from '../../protocols/recipes/client/client.js';
 import { FIRST_PAGE, nextPageSize, weighBytes } from '../../protocols/recipes/client/page-size.js';
 import { endOfQueue, KEYS, lastPartOf, queueOf } from '../store/keys.js';
+import { assignmentOf } from './assignments.js';
 import { moveHead } from './heads.js';
 import { noQueues, type DispatcherContext, type DispatcherState, type Queue, type Queues } from './state.js';
 
@@ -159,7 +160,7 @@ function queueAt(queues: Queues, prefix: string): Queue {
 
 /** Whether this dispatcher is giving an entry out, or has done so. How that ended decides whether it is read again. */
 function isLeaving(context: DispatcherContext, { assignments }: DispatcherState, entry: KeyValue): boolean {
-  const assignment = assignments.get(lastPartOf(entry.key));
+  const assignment = assignmentOf(assignments, lastPartOf(entry.key));
   if (assignment === undefined) return false;
   // It was set aside, and has arrived.
   if (entry.modRevision > assignment.fromRevision && queueOf(entry.key) !== assignment.queue) return false;

@@ -156,5 +156,6 @@ export function withdrawQuestion(
 
 /** Forgets slots that were not used in time. */
 export function forgetReserved(context: DispatcherContext, { reserved }: DispatcherState): void {
-  for (const [executionId, { untilMs }] of reserved) if (untilMs <= context.nowMs()) reserved.delete(executionId);
+  const nowMs = context.nowMs();
+  for (const [executionId, { untilMs }] of reserved) if (untilMs <= nowMs) reserved.delete(executionId);
 }

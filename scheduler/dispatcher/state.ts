@@ -12,6 +12,7 @@ import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { beginReading, type Reading } from '../store/pages.js';
 import type { Announcement } from '../store/records.js';
+import { noAssignments, type Assignments } from './assignments.js';
 import { noBudgets, type Budgets } from './breakers/budgets.js';
 import type { Circuits } from './breakers/circuits.js';
 import { slotRequests } from './slot-messages.js';
@@ -41,22 +42,6 @@ export const dispatcherMessages = combineMessages(
 );
 export type DispatcherMessage = MessageOf<typeof dispatcherMessages>;
 export type DispatcherContext = Context<DispatcherMessage>;
-
-/** What a transaction of this dispatcher has done to an execution, or is doing. */
-export interface Assignment {
-  /** '' where it goes to none. */
-  readonly worker: string;
-  /** The queue that it was taken from, '' for none. */
-  readonly queue: string;
-  /** The revision at which the execution lay where it was taken from. */
-  readonly fromRevision: number;
-  /** The revision of that transaction, 0 while it is under way. Copies from before it are out of date. */
-  revision: number;
-  /** Monotonic: the execution is left alone until then, after a transaction that was refused. */
-  untilMs: number;
-  /** It waits again, which was told before how this ended. */
-  hasReturned: boolean;
-}
 
 /** What waits of one priority, one limit and one class of route, as far as this dispatcher holds it. */
 export interface Queue {
@@ -171,8 +156,7 @@ export interface DispatcherState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
   office: Office | null;
-  /** Executions whose assignment the mirrors may not show yet, by id. */
-  readonly assignments: Map<string, Assignment>;
+  assignments: Assignments;
   /** Slots of executions that are about to be made, by the id of the execution. */
   readonly reserved: Map<string, Reservation>;
   /** In the order of their coming. */
@@ -239,7 +223,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     store: newStoreClient(options.store),
     epochMs: null,
     office: null,
-    assignments: new Map(),
+    assignments: noAssignments(),
     reserved: new Map(),
     slotQuestions: [],
     lastQuestions: new Map(),

@@ -3,6 +3,7 @@ import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { dueMsOf, lastPartOf } from '../store/keys.js';
 import { POSITIONS } from '../store/places.js';
+import { assignmentOf } from './assignments.js';
 import { findGate } from './gates.js';
 import { firstQueue, holdBack, type QueueHead } from './heads.js';
 import { takeFirst } from './queues.js';
@@ -37,7 +38,7 @@ export interface Turn {
 
 /** `most`: so many turns are taken at most. */
 export function beginTurns(state: DispatcherState, timeMs: number, workers: readonly FreeWorker[], most: number): Due {
-  const ordinary = firstEntries(state.store, MIRRORS.due, state.assignments.size + most + 1);
+  const ordinary = firstEntries(state.store, MIRRORS.due, state.assignments.underWay.size + most + 1);
   return { timeMs, ordinary, workers, taken: 0, wakeInMs: state.options.planEveryMs };
 }
 
@@ -108,7 +109,7 @@ function nextOrdinary(context: DispatcherContext, state: DispatcherState, due: D
 
 /** How long an execution is left alone that this dispatcher has dealt with already; 0 for not at all. */
 function pauseOf(context: DispatcherContext, { assignments }: DispatcherState, { key, modRevision }: KeyValue): number {
-  const assignment = assignments.get(lastPartOf(key));
+  const assignment = assignmentOf(assignments, lastPartOf(key));
   if (assignment === undefined) return 0;
   const isOutOfDate = assignment.revision === 0 || assignment.revision > modRevision;
   return isOutOfDate ? Math.max(0, assignment.untilMs - context.nowMs()) : 0;

@@ -1,6 +1,7 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { LIMITS } from '../definitions/limits.js';
+import { findRangeFault } from '../definitions/range-fault.js';
 import { decode } from '../store/records.js';
 
 /** What all tasks of a namespace may use together, in the whole cluster. What is absent is not limited. */
@@ -25,8 +26,8 @@ export const QUOTA_RANGES = Object.freeze({
 /** The first fault of a quota, as `field: reason`, or undefined. */
 export function findQuotaFault(quota: Quota): string | undefined {
   for (const [name, { min, max }] of Object.entries(QUOTA_RANGES)) {
-    const value = quota[name as keyof Quota] ?? min;
-    if (value < min || value > max) return `quota.${name}: ${value} is out of range; allowed is ${min} to ${max}`;
+    const fault = findRangeFault(`quota.${name}`, quota[name as keyof Quota] ?? min, min, max);
+    if (fault !== undefined) return fault;
   }
   const isWhole = (quota.starts === undefined) === (quota.perMs === undefined);
   return isWhole ? undefined : 'quota: give both of starts and perMs, or none';

@@ -56,7 +56,7 @@ const created = fc
 it('is read as it was written at each step of its life, in either form', () => {
   fc.assert(
     fc.property(created, timeMs, data, fc.constantFrom('packed', 'fields'), (first, atMs, result, form) => {
-      const claim = claimOf({ worker: 'n1', session: 's', token: 3 }, atMs, form);
+      const claim = claimOf({ worker: 'n1', session: 's', token: 3 }, atMs, form === 'packed');
       const failed = attemptFailed(claimed(first, claim), 'failed', atMs + 1, 'why\n"so"', randomStream('test'));
       const life: Execution[] = [first, claimed(first, claim), failed];
       if (failed.state === 'PENDING')

@@ -76,9 +76,9 @@ export function revisionOfToken(token: number): number {
 export function claimOf(
   { worker, session, token }: { readonly worker: string; readonly session: string; readonly token: number },
   claimedMs: number,
-  form: RecordForm,
+  isTokenRead = true,
 ): Claim {
-  if (form === 'fields') return { worker, session, leaseId: '', claimedMs };
+  if (!isTokenRead) return { worker, session, leaseId: '', claimedMs };
   return { worker, session, leaseId: '', claimedMs, dispatcherToken: token };
 }
 
