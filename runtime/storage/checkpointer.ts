@@ -16,6 +16,13 @@ interface Prepared {
 }
 
 /**
+ * A large image is mostly the log of an actor, and to copy that saves nothing. Its checkpoint waits until the actor has
+ * compacted that log, or else for so many times the usual growth.
+ */
+const LARGE_BYTES = 4 * 1024 * 1024;
+const GROWTH_WITHOUT_COMPACTION = 8;
+
+/**
  * Puts the image in the place of the log before it, when the log has grown by `checkpointBytes`, and by as much as the last
  * checkpoint was long, so that what is written over and over stays in proportion to what is written.
  *
@@ -26,6 +33,7 @@ export class Checkpointer {
   private state: 'idle' | 'preparing' | 'replacing' = 'idle';
   private prepared: Prepared | undefined;
   private lastCheckpointBytes = 0;
+  private compactionsSeen = 0;
   private appendedBytesAtLast: number;
 
   constructor(
@@ -45,10 +53,11 @@ export class Checkpointer {
   /** To be called whenever more is durable. `image` is the state as of `imageLsn`, which may be ahead of that. */
   advance(image: DurableImage, imageLsn: Lsn): void {
     if (this.prepared !== undefined && this.prepared.lsn <= this.writer.durableLsn) return this.replace(this.prepared);
+    const hasShrunk = image.compactions > this.compactionsSeen;
+    this.compactionsSeen = image.compactions;
     const grown = this.writer.appendedBytes - this.appendedBytesAtLast;
     if (this.state !== 'idle' || grown <= 0) return;
-    const isDue = grown >= Math.max(this.limits.checkpointBytes, this.lastCheckpointBytes);
-    if (!isDue && !this.events.firesAt('log.checkpoint-early')) return;
+    if (!this.isDue(grown, hasShrunk) && !this.events.firesAt('log.checkpoint-early')) return;
     this.state = 'preparing';
     this.appendedBytesAtLast = this.writer.appendedBytes;
     const chunks = encodeCheckpoint(this.codec, image.writes(), imageLsn, this.limits.batchBytes);
@@ -63,6 +72,12 @@ export class Checkpointer {
       this.prepared = { lsn: imageLsn, bytes };
       if (imageLsn <= this.writer.durableLsn) this.replace(this.prepared);
     });
+  }
+
+  private isDue(grownBytes: number, hasShrunk: boolean): boolean {
+    const { lastCheckpointBytes } = this;
+    const factor = hasShrunk || lastCheckpointBytes < LARGE_BYTES ? 1 : GROWTH_WITHOUT_COMPACTION;
+    return grownBytes >= Math.max(this.limits.checkpointBytes, factor * lastCheckpointBytes);
   }
 
   private replace({ lsn, bytes }: Prepared): void {

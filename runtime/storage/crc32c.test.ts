@@ -14,6 +14,16 @@ describe('CRC-32C', () => {
     expect(crc32c(new Uint8Array(0))).toBe(0);
   });
 
+  test('is the same of a long part of a buffer as byte by byte', () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ minLength: 90, maxLength: 300 }), fc.nat(9), fc.nat(9), (buffer, offset, start) => {
+        const bytes = buffer.subarray(offset);
+        const oneByOne = bytes.subarray(start).reduce((crc, byte) => crc32c(Uint8Array.of(byte), 0, 1, crc), 0);
+        expect(crc32c(bytes, start)).toBe(oneByOne);
+      }),
+    );
+  });
+
   test('goes on from a seed, from any offset', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat(64), fc.nat(64), (bytes, first, second) => {

@@ -1,16 +1,16 @@
 /** Reflected form of the Castagnoli polynomial. */
 const POLYNOMIAL = 0x82f63b78;
 
-/** Slicing by four: table k holds the effect of a byte that stands k places before the end of a word. */
+/** Slicing by eight: table k holds the effect of a byte that stands k places before the end of eight. */
 function buildTables(): Int32Array {
-  const tables = new Int32Array(4 * 256);
+  const tables = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
     tables[byte] = crc;
   }
   for (let byte = 0; byte < 256; byte++) {
-    for (let k = 1; k < 4; k++) {
+    for (let k = 1; k < 8; k++) {
       const before = tables[(k - 1) * 256 + byte]!;
       tables[k * 256 + byte] = (before >>> 8) ^ tables[before & 0xff]!;
     }
@@ -20,18 +20,32 @@ function buildTables(): Int32Array {
 
 const TABLES: ArrayLike<number> = buildTables();
 
+/** For fewer bytes a view costs more than it saves. */
+const VIEWED_FROM_BYTES = 96;
+
 /** CRC-32C (RFC 3720, appendix B.4) of `bytes[start .. end-1]`, uint32. `seed` is the CRC of what stands before. */
 export function crc32c(bytes: Uint8Array, start = 0, end: number = bytes.length, seed = 0): number {
-  let crc = ~seed;
-  let at = start;
-  for (; at + 4 <= end; at += 4) {
-    const word = crc ^ (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24));
-    crc =
-      TABLES[768 + (word & 0xff)]! ^
-      TABLES[512 + ((word >>> 8) & 0xff)]! ^
-      TABLES[256 + ((word >>> 16) & 0xff)]! ^
-      TABLES[word >>> 24]!;
-  }
-  for (; at < end; at++) crc = (crc >>> 8) ^ TABLES[(crc ^ bytes[at]!) & 0xff]!;
+  const sliced = end - start > VIEWED_FROM_BYTES ? (end - start) & ~7 : 0;
+  let crc = sliced === 0 ? ~seed : addEights(~seed, new DataView(bytes.buffer, bytes.byteOffset + start, sliced));
+  for (let at = start + sliced; at < end; at++) crc = (crc >>> 8) ^ TABLES[(crc ^ bytes[at]!) & 0xff]!;
   return ~crc >>> 0;
+}
+
+function addEights(before: number, view: DataView): number {
+  const tables = TABLES;
+  let crc = before;
+  for (let at = 0, end = view.byteLength; at < end; at += 8) {
+    const first = crc ^ view.getInt32(at, true);
+    const second = view.getInt32(at + 4, true);
+    crc =
+      tables[768 + (second & 0xff)]! ^
+      tables[512 + ((second >>> 8) & 0xff)]! ^
+      tables[256 + ((second >>> 16) & 0xff)]! ^
+      tables[second >>> 24]! ^
+      tables[1792 + (first & 0xff)]! ^
+      tables[1536 + ((first >>> 8) & 0xff)]! ^
+      tables[1280 + ((first >>> 16) & 0xff)]! ^
+      tables[1024 + (first >>> 24)]!;
+  }
+  return crc;
 }

@@ -24,6 +24,8 @@ const NOT_READ: Plain = null;
  */
 export class DurableImage {
   incarnation = 0;
+  /** How often an actor has compacted its log. */
+  compactions = 0;
   private readonly actors = new Map<string, ActorImage>();
 
   /**
@@ -55,6 +57,7 @@ export class DurableImage {
         return undefined;
       case 'compact':
         compact(actor, write.uptoIndex);
+        this.compactions++;
         return undefined;
       case 'snapshot':
         actor.snapshot = { file: write.file, value };
