@@ -49,6 +49,8 @@ const LOOK_AT_MOST_MS = 2_000;
 export class Runs {
   /** What ends the pause of each who waits, by run. */
   readonly #waiting = new Map<string, Set<() => void>>();
+  /** Runs that were accepted in this turn of the event loop, and have not been seen to end. */
+  readonly #new = new Set<string>();
   #isClosed = false;
 
   constructor(private readonly client: () => SchedulerClient) {}
@@ -61,6 +63,13 @@ export class Runs {
       cancel: () => this.#cancel(id),
       retry: async ({ input } = {}) => this.of(await retryRun(this.client, id, input)),
     };
+  }
+
+  /** The same of one that has just been accepted: whoever waits for it at once need not ask whether it has ended. */
+  ofNew<Result>(id: string): Run<Result> {
+    if (this.#new.size === 0) setImmediate(() => this.#new.clear());
+    this.#new.add(id);
+    return this.of(id);
   }
 
   /** What this process observes of its own work ends the waiting at once. */
@@ -79,7 +88,7 @@ export class Runs {
       // It begins before the question, so that an end in between is not missed.
       const pause = this.#pause(id, pauseMs);
       try {
-        const execution = await this.#show(id);
+        const execution = this.#new.delete(id) ? undefined : await this.#show(id);
         if (execution !== undefined && isTerminal(execution.state)) return resultOf(execution);
         await pause.over;
       } finally {
@@ -104,6 +113,7 @@ export class Runs {
   }
 
   #wake(id: string): void {
+    this.#new.delete(id);
     for (const wake of this.#waiting.get(id) ?? []) wake();
   }
 

@@ -4,6 +4,7 @@ import { inNamespace } from '../../scheduler/namespaces/names.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
 import type { Run, Runs } from './runs.js';
+import { submitAll } from './submit-all.js';
 import { plainOf, submitTask } from './submitting.js';
 import {
   cronOf,
@@ -16,9 +17,6 @@ import {
   type TaskOptions,
 } from './task-options.js';
 import { Versions } from './versions.js';
-
-/** So many submissions are on their way at once. */
-const TOGETHER = 256;
 
 /** A kind of work with its handler. Made by `Scheduler.handle`; input and result have the types of the handler. */
 export class Task<Input, Result> {
@@ -70,20 +68,13 @@ export class Task<Input, Result> {
     const executionId = await this.#submit(
       routedAs(definitionOf(this.name, this.name, plainOf(input), schedule, ownOptions, key), options),
     );
-    return this.runs.of(executionId);
+    // A key may lead to a run that ended long ago.
+    return key === '' ? this.runs.ofNew(executionId) : this.runs.of(executionId);
   }
 
   /** The same for any number of inputs; the runs are in their order. Where it rejects, some may have been taken. */
-  async submitMany(inputs: Iterable<Input>, options: Omit<SubmitOptions, 'key'> = {}): Promise<readonly Run<Result>[]> {
-    const runs: Run<Result>[] = [];
-    let group: Promise<Run<Result>>[] = [];
-    for (const input of inputs) {
-      group.push(this.submit(input, options));
-      if (group.length < TOGETHER) continue;
-      runs.push(...(await Promise.all(group)));
-      group = [];
-    }
-    return [...runs, ...(await Promise.all(group))];
+  submitMany(inputs: Iterable<Input>, options: Omit<SubmitOptions, 'key'> = {}): Promise<readonly Run<Result>[]> {
+    return submitAll(inputs, (input) => this.submit(input, options));
   }
 
   /**

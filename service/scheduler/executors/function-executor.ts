@@ -63,31 +63,46 @@ export class FunctionExecutor implements Executor {
       return refusedWork(error, done);
     }
     const attempt = new FunctionAttempt(name, input, done);
-    const { taskId, executionId, attempt: number, fencingToken, nominalMs } = input;
-    attempt.call(() =>
-      found(copyPlain(given), {
-        taskId,
-        executionId,
-        idempotencyKey: input.idempotencyKey ?? executionId,
-        attempt: number,
-        fencingToken,
-        nominalMs,
-        sinkUrl: this.sinkUrl,
-        steps: copyPlain(input.stepsBefore ?? {}),
-        ...(input.element === undefined ? {} : { element: copyPlain(input.element) }),
-        ...(input.shard === undefined ? {} : { shard: { ...input.shard } }),
-        clock: this.lamport(),
-        progress: (value) => beat(checkedProgress(value)),
-        heartbeat: () => beat(),
-        checkpoint: input.checkpoint && copyPlain(input.checkpoint),
-        get signal() {
-          return attempt.signal;
-        },
-      }),
-    );
+    attempt.call(() => found(copyPlain(given), withSignal(this.#contextOf(input, beat), attempt)));
     const cancel = (): void => attempt.giveUp();
     return { cancel, kill: cancel, expire: (reason) => attempt.expire(reason), stopped: () => attempt.stopped() };
   }
+
+  #contextOf(input: WorkInput, beat: Beat): Omit<FunctionContext, 'signal'> {
+    const { taskId, executionId, attempt, fencingToken, nominalMs } = input;
+    return {
+      taskId,
+      executionId,
+      idempotencyKey: input.idempotencyKey ?? executionId,
+      attempt,
+      fencingToken,
+      nominalMs,
+      sinkUrl: this.sinkUrl,
+      steps: copyPlain(input.stepsBefore ?? {}),
+      clock: this.lamport(),
+      progress: (value) => beat(checkedProgress(value)),
+      heartbeat: () => beat(),
+      checkpoint: input.checkpoint && copyPlain(input.checkpoint),
+      ...(input.element !== undefined && { element: copyPlain(input.element) }),
+      ...(input.shard !== undefined && { shard: { ...input.shard } }),
+    };
+  }
+}
+
+const ATTEMPT = Symbol('attempt');
+
+/** All contexts share one getter: V8 keeps that of a literal, and all that it refers to, until its next full collection. */
+const SIGNAL: PropertyDescriptor = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [ATTEMPT]: FunctionAttempt }) {
+    return this[ATTEMPT].signal;
+  },
+};
+
+function withSignal(context: Omit<FunctionContext, 'signal'>, attempt: FunctionAttempt): FunctionContext {
+  Object.defineProperty(context, ATTEMPT, { value: attempt });
+  return Object.defineProperty(context, 'signal', SIGNAL) as FunctionContext;
 }
 
 /**

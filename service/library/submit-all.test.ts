@@ -1,0 +1,28 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { submitAll } from './submit-all.js';
+
+const INPUTS = Array.from({ length: 600 }, (_, n) => n);
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
+afterEach(() => void vi.useRealTimers());
+
+test('lets the event loop turn between costly submissions, and answers in order', async () => {
+  let submitted = 0;
+  const atFirstTurn = new Promise((resolve) => setImmediate(() => resolve(submitted)));
+  const answers = await submitAll(INPUTS, async (input) => {
+    vi.advanceTimersByTime(1);
+    submitted++;
+    return input;
+  });
+  expect(answers).toEqual(INPUTS);
+  expect(await atFirstTurn).toBe(4);
+});
+
+test('rejects once, and submits no further group, where submissions fail between two turns', async () => {
+  const submit = vi.fn(async (input: number) => {
+    vi.advanceTimersByTime(1);
+    throw new Error(`not ${input}`);
+  });
+  await expect(submitAll(INPUTS, submit)).rejects.toThrow('not 0');
+  expect(submit).toHaveBeenCalledTimes(256);
+});
