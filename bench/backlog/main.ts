@@ -9,6 +9,7 @@ const HELP = `Measures what tasks that wait cost those that run, memory, a resta
   --pending N,N,...  tasks that wait (10000,100000)
   --held             they are due, and held back by a limit; otherwise they are due in days
   --queued           the tasks that run have three priorities and ten limits
+  --control          compare with a second cluster that has none pending and works at the same time
   --input-bytes N    so much more input each of them has (0)
   --seconds N        how long the speed of others is measured (10)
   --coordinator C    ${COORDINATORS.join(', ')} (raft)
@@ -20,6 +21,7 @@ const { values } = parseArgs({
     pending: { type: 'string', default: '10000,100000' },
     held: { type: 'boolean', default: false },
     queued: { type: 'boolean', default: false },
+    control: { type: 'boolean', default: false },
     'input-bytes': { type: 'string', default: '0' },
     seconds: { type: 'string', default: '10' },
     coordinator: { type: 'string', default: 'raft' },
@@ -34,7 +36,8 @@ const BAR_LENGTH = 10;
 
 function print(all: readonly Figures[]): void {
   const none = all[0]!;
-  const share = ({ tasksPerSecond }: Figures): number => tasksPerSecond / none.tasksPerSecond;
+  const share = ({ tasksPerSecond, controlTasksPerSecond = none.tasksPerSecond }: Figures): number =>
+    tasksPerSecond / controlTasksPerSecond;
   const columns: Readonly<Record<string, (figures: Figures) => string>> = {
     pending: ({ pending }) => pending.toLocaleString('en'),
     'tasks/s': ({ tasksPerSecond }) => tasksPerSecond.toFixed(0),
@@ -73,6 +76,7 @@ function planOfFlags(): Plan {
     seconds,
     inFlight: 50,
     isQueued: values.queued,
+    hasControl: values.control,
   };
 }
 

@@ -14,11 +14,15 @@ export interface Plan {
   readonly inFlight: number;
   /** Whether the tasks that run have priorities and limits. */
   readonly isQueued: boolean;
+  /** Whether a second cluster with nothing pending works at the same time, so that the moods of the machine strike both. */
+  readonly hasControl: boolean;
 }
 
 export interface Figures {
   readonly pending: number;
   readonly tasksPerSecond: number;
+  /** The same of the control, where there is one. */
+  readonly controlTasksPerSecond: number | undefined;
   /** 99.9 of a hundred moments, and the longest, of the worst node, while tasks were submitted and run. */
   readonly loopDelayMs: readonly [number, number];
   /** Snapshots that were taken meanwhile, by all nodes together. */
@@ -37,38 +41,45 @@ const WARM_UP_SECONDS = 8;
 /** The figures with nothing pending, and with each number of the plan. */
 export async function measureBacklog(plan: Plan, tell: (what: string) => void): Promise<readonly Figures[]> {
   const cluster = new Cluster();
+  const control = plan.hasControl ? new Cluster() : undefined;
   try {
-    await cluster.start(plan.coordinator, plan.nodes, plan.inputBytes > 0);
+    for (const one of [cluster, control]) await one?.start(plan.coordinator, plan.nodes, plan.inputBytes > 0);
     const figures: Figures[] = [];
     for (const pending of [0, ...plan.pending]) {
       const from = figures.at(-1)?.pending ?? 0;
       tell(`${pending} pending: ${pending - from} more are submitted`);
-      const atWork = await measureWork(cluster, plan, from, pending);
+      const atWork = await measureWork(cluster, control, plan, from, pending);
       tell(`${pending} pending: ${atWork.tasksPerSecond.toFixed(0)} tasks/s; each process is killed in turn`);
       figures.push({ pending, ...atWork, memoryBytes: await cluster.memoryBytes(), ...(await measureDeaths(cluster)) });
     }
     return figures;
   } finally {
-    await cluster.close();
+    await Promise.all([cluster.close(), control?.close()]);
   }
 }
 
 async function measureWork(
   cluster: Cluster,
+  control: Cluster | undefined,
   { waiting, inputBytes, inFlight, isQueued, seconds }: Plan,
   from: number,
   pending: number,
-): Promise<Pick<Figures, 'tasksPerSecond' | 'loopDelayMs' | 'snapshots' | 'losses'>> {
+): Promise<Pick<Figures, 'tasksPerSecond' | 'controlTasksPerSecond' | 'loopDelayMs' | 'snapshots' | 'losses'>> {
   const first = cluster.members[0]!;
-  await first.order({ kind: 'run', inFlight, isQueued, seconds: WARM_UP_SECONDS });
+  const runFor = (lengthSeconds: number): Promise<[number, number | undefined]> => {
+    const order = { kind: 'run', inFlight, isQueued, seconds: lengthSeconds } as const;
+    return Promise.all([first.order(order), control?.members[0]?.order(order)]);
+  };
+  await runFor(WARM_UP_SECONDS);
   const [snapshotsBefore, lossesBefore] = [cluster.count(isSnapshot), cluster.count(isLoss)];
   await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'watch-loop' })));
   await first.order({ kind: 'fill', from, count: pending - from, waiting, inputBytes });
-  const tasksPerSecond = await first.order({ kind: 'run', inFlight, isQueued, seconds });
+  const [tasksPerSecond, controlTasksPerSecond] = await runFor(seconds);
   const delayMs = async (percentile: number): Promise<number> =>
     Math.max(...(await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'loop-delay', percentile })))));
   return {
     tasksPerSecond,
+    controlTasksPerSecond,
     loopDelayMs: [await delayMs(99.9), await delayMs(100)],
     snapshots: cluster.count(isSnapshot) - snapshotsBefore,
     losses: cluster.count(isLoss) - lossesBefore,
