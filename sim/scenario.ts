@@ -2,7 +2,7 @@ import type { Program } from '../runtime/actor.js';
 import type { AnyAddress, NodeId } from '../runtime/address.js';
 import type { Message, Plain } from '../runtime/data.js';
 import type { Random } from '../runtime/ports.js';
-import type { FaultPlan } from './faults/plan.js';
+import type { FaultPlan, PlannedFault } from './faults/plan.js';
 import type { StateAbstraction } from './exploration/state-abstraction.js';
 import type { ArrivalPlan } from './network/arrival-plan.js';
 import type { LatencyModel } from './network/latency.js';
@@ -41,6 +41,8 @@ export interface SwarmOptions {
   readonly maxDriftPpm?: number | ((setup: Setup) => number);
   /** A minority may be left broken for ever, which healing passes by: in one seed of four. Default false. */
   readonly leavesBroken?: boolean;
+  /** What happens in every run besides the faults that are drawn, such as an upgrade. It has the first claim to the budget. Default: nothing. */
+  readonly scripted?: (setup: Setup, random: Random) => readonly PlannedFault[];
 }
 
 /**

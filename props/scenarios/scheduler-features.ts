@@ -32,9 +32,9 @@ function ofWorld(program: string): Program {
   };
 }
 
-function setup(random: Random): Setup {
+function setup(random: Random, worlds: readonly Scenario[]): Setup {
   const isDrawn = (): boolean => random.between(0, 1) === 0;
-  const world = WORLDS[random.between(0, WORLDS.length - 1)]!;
+  const world = worlds[random.between(0, worlds.length - 1)]!;
   const tasks = [drawFailingTasks, drawLongTasks, drawRolloutTasks].filter(isDrawn).flatMap((draw) => draw(random));
   const { nodes, workload } = world.setup(random, { tasks });
   const clients = nodes.filter(({ role }) => role === 'client').map(({ id }) => id);
@@ -58,10 +58,15 @@ export const schedulerFeaturesScenario: Scenario = Object.freeze<Scenario>({
     member: (node, params) => [...ofWorld('member')(node, params), PROGRESS_TELLER],
     store: ofWorld('store'),
   },
-  setup,
+  setup: (random) => setup(random, WORLDS),
   simulateWork: simulateLongWork,
   properties: {
     ...WITH_PROPERTIES.reduce((properties, add) => add(properties), schedulerRaftScenario.properties),
     sometimes: { 'dispatcher-changed': dispatcherChanged },
   },
 });
+
+/** The same on the coordinator of one of the scheduler's scenarios. */
+export function featuresOn(world: Scenario): Scenario {
+  return { ...schedulerFeaturesScenario, name: `${world.name}-features`, setup: (random) => setup(random, [world]) };
+}

@@ -83,10 +83,11 @@ export function drawPlan(scenario: Scenario, setup: Setup, seed: number): FaultP
       });
   const mostInAll = Math.min(palette.maxFaults, pickOne(random, profile.mostInAll));
   const kept = dealFairly(families).slice(0, mostInAll);
-  const mayLast = scenario.faults !== 'none' && scenario.faults.leavesBroken === true;
-  const lasting = mayLast ? drawLasting(palette, seed) : [];
+  const options = scenario.faults === 'none' ? {} : scenario.faults;
+  const scripted = options.scripted?.(setup, randomStream(`${seed}/swarm/scripted`)) ?? [];
+  const lasting = options.leavesBroken === true ? drawLasting(palette, seed) : [];
   kept.splice(Math.max(0, palette.maxFaults - lasting.length));
-  return planWithinBudget([...lasting, ...kept], palette);
+  return planWithinBudget([...scripted, ...lasting, ...kept], palette);
 }
 
 function oftenNarrowed(palette: FaultPalette, seed: number): FaultPalette {

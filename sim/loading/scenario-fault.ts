@@ -39,6 +39,7 @@ const FAULT_OPTIONS = namesOf<SwarmOptions>({
   builds: 0,
   faultPoints: 0,
   leavesBroken: 0,
+  scripted: 0,
 });
 
 function namesOf<T>(all: Readonly<Record<keyof T, 0>>): readonly string[] {

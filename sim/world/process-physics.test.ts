@@ -242,6 +242,17 @@ describe('another build', () => {
     expect(['a', 'b', 'c'].map(crashes)).toEqual([1, 0, 1]);
   });
 
+  it('reaches a store whose program it names, also as what is scripted for every seed', () => {
+    const walk = fault('rolling-upgrade', { kind: 'all' }, { program: 'next', from: 'probe', downMs: 20, everyMs: 10 });
+    const scenario = probing({ programs, faults: { faults: [], maxDown: 1, scripted: () => [walk] } });
+    const setup: Scenario['setup'] = (...given) => {
+      const { nodes, workload } = scenario.setup(...given);
+      return { nodes: nodes.map((node) => (node.id === 'b' ? { ...node, role: 'store' } : node)), workload };
+    };
+    const result = runInline({ ...scenario, setup }, { seed: 1 }, { calendar: noCalendar, keepTrace: true });
+    expect(['a', 'b', 'c'].map((node) => observed(result, node, 'next').length)).toEqual([1, 1, 1]);
+  });
+
   it('alone brings to light that it cannot read what the old one wrote', () => {
     const careless = run([fault('switch-program', onB, { program: 'careless', downMs: 20 })], { programs });
     expect(careless.violations[0]).toMatchObject({ property: 'actor-failed', atMs: expect.any(Number) });

@@ -100,7 +100,7 @@ const rollingUpgrade: FaultEntry = {
   ...forNodes,
   name: 'rolling-upgrade',
   describes:
-    'the servers are given another program of the scenario one after the other, each stopped for downMs, with everyMs between two and no more down than the budget has; undone, it goes no further, and each keeps what it runs',
+    'the servers, or all nodes that run the program named by from, are given another program of the scenario one after the other, each stopped for downMs, with everyMs between two and no more down than the budget has; undone, it goes no further, and each keeps what it runs',
   parameters: {
     program: t.string,
     from: replaced,
@@ -110,11 +110,11 @@ const rollingUpgrade: FaultEntry = {
   findFault: findProgramFault,
   begin() {},
   proceed(control, { nodes }, params, name, reached) {
-    const servers = nodes.filter((node) => control.isServer(node));
+    const line = params['from'] === undefined ? nodes.filter((node) => control.isServer(node)) : nodes;
     let cursor = reached;
-    while (cursor % 2 === 0 && cursor >> 1 < servers.length && !isReplaced(control, servers[cursor >> 1]!, params))
+    while (cursor % 2 === 0 && cursor >> 1 < line.length && !isReplaced(control, line[cursor >> 1]!, params))
       cursor += 2;
-    const node = servers[cursor >> 1];
+    const node = line[cursor >> 1];
     if (node === undefined) return undefined;
     if (cursor % 2 === 1) {
       control.release(node, name);

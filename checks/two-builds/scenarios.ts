@@ -1,0 +1,33 @@
+/**
+ * The built-in scenarios on a cluster of two builds. `OTHER_BUILD` names a clone at another commit that has been built:
+ *
+ *     OTHER_BUILD=../released npx orrery hunt 'dist/checks/two-builds/scenarios.js#schedulerRaft' --seeds 1..500
+ */
+import { basename, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { builtInReference } from '../../cli/built-in-scenarios.js';
+import { featuresOn } from '../../props/scenarios/scheduler-features.js';
+import type { Scenario } from '../../sim/index.js';
+import { loadScenario } from '../../sim/loading/load-scenario.js';
+import { mixing } from './mixing.js';
+import { upgrading } from './upgrading.js';
+
+const clone = process.env['OTHER_BUILD'];
+if (clone === undefined) throw new Error('OTHER_BUILD is not set: name a clone of Orrery at another commit, built');
+
+async function besideOther(builtIn: string, vary = (scenario: Scenario) => scenario): Promise<Scenario> {
+  const reference = builtInReference(builtIn)!;
+  const module = pathToFileURL(join(resolve(clone!), 'dist/props/scenarios', basename(reference.module))).href;
+  const other = await loadScenario({ ...reference, module });
+  return mixing(vary(await loadScenario(reference)), other.programs);
+}
+
+export const raft = await besideOther('raft');
+export const lease = await besideOther('lease');
+export const leaseReplicated = await besideOther('lease-replicated');
+export const gossip = await besideOther('gossip');
+export const schedulerRaft = upgrading(await besideOther('scheduler-raft'));
+export const schedulerLease = upgrading(await besideOther('scheduler-lease'));
+export const schedulerGossip = upgrading(await besideOther('scheduler-gossip'));
+export const featuresRaft = upgrading(await besideOther('scheduler-raft', featuresOn));
+export const featuresLease = upgrading(await besideOther('scheduler-lease', featuresOn));
