@@ -4,7 +4,8 @@ import type { EtcdOptions } from './client.js';
 import { EtcdConnection } from './connection.js';
 import { failureOf } from './failures.js';
 import { keepAlive } from './keep-alives.js';
-import { listLeases, read, readTimeToLive } from './readings.js';
+import { LongRanges } from './long-ranges.js';
+import { listLeases, read, readPresent, readTimeToLive } from './readings.js';
 import { Watches } from './watches.js';
 
 export type { EtcdOptions } from './client.js';
@@ -24,6 +25,7 @@ export interface EtcdStoreEvents {
 export class EtcdStore {
   private readonly connection: EtcdConnection;
   private readonly watches: Watches;
+  private readonly ranges = new LongRanges((operations) => readPresent(this.connection, operations));
   /** Reads under way, by their ids, and who was asked: a repetition waits for the same answer, unless somebody else is asked by now. */
   private readonly reading = new Map<string, object>();
   private readonly answer: (message: StoreAnswer) => void;
@@ -48,7 +50,7 @@ export class EtcdStore {
       case 'store-execute':
         return this.execute(request);
       case 'store-read':
-        return this.read(request.readId, () => read(this.connection, request));
+        return this.read(request.readId, () => read(this.connection, this.ranges, request));
       case 'store-time-to-live':
         return this.read(request.readId, () => readTimeToLive(this.connection, request));
       case 'store-leases':

@@ -6,6 +6,7 @@ import { ETCD_LIMITS } from './commands.js';
 import type { EtcdConnection } from './connection.js';
 import { failureOf } from './failures.js';
 import { isLeaseId } from './lease-ids.js';
+import type { CountedReading, LongRanges } from './long-ranges.js';
 import { NOTHING, rangeRequest, requestFor } from './requests.js';
 import { readingOf, resultsOf } from './results.js';
 
@@ -15,6 +16,7 @@ type Asked<T extends StoreRequest['type']> = Extract<StoreRequest, { type: T }>;
 /** Reads the present at one moment, and each past revision by itself, so that one which is gone does not spoil the rest. */
 export async function read(
   connection: EtcdConnection,
+  ranges: LongRanges,
   { readId, operations }: Asked<'store-read'>,
 ): Promise<StoreAnswer> {
   const fault = findReadFault(operations, ETCD_LIMITS);
@@ -22,7 +24,7 @@ export async function read(
   // A read has no operations but these.
   const reads = operations as readonly ReadOperation[];
   try {
-    const { revision, results } = await readPresent(connection, reads.filter(isOfPresent));
+    const { revision, results } = await ranges.read(reads.filter(isOfPresent));
     const present = results[Symbol.iterator]();
     const all = reads.map((operation) =>
       isOfPresent(operation) ? (present.next().value as OperationResult) : readPast(connection, operation, revision),
@@ -39,15 +41,16 @@ function isOfPresent({ revision = 0 }: ReadOperation): boolean {
   return revision === 0;
 }
 
-async function readPresent(
+export async function readPresent(
   connection: EtcdConnection,
-  operations: readonly ReadOperation[],
-): Promise<{ readonly revision: number; readonly results: readonly OperationResult[] }> {
+  operations: readonly Operation[],
+): Promise<CountedReading> {
   // etcd answers a transaction without operations from what one member knows.
   const success = operations.length === 0 ? [NOTHING] : operations.map(requestFor);
   const response = await connection.read(({ kv }, options) => kv.txn({ success }, options));
   const results = resultsOf({ then: operations, else: [] }, response);
-  return { revision: Number(response.header.revision), results };
+  const counts = operations.map((_, at) => Number(response.responses[at]?.response_range.count));
+  return { revision: Number(response.header.revision), results, counts };
 }
 
 /** The revision that the store has reached, as all of etcd's members see it. */

@@ -1,0 +1,124 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import type { Operation, OperationResult } from '../../protocols/coordinator/index.js';
+
+/*
+ * However few keys are asked for, etcd counts all keys of a range, and no write goes on meanwhile: a third of a second for
+ * a million. So a page of a long range is asked for with an end close behind it. Where etcd has `more` before that end, the
+ * page is what the whole range would have given; otherwise it is asked again with a later end, and at last with none.
+ */
+
+type Range = Extract<Operation, { kind: 'range' }>;
+
+/** What was read at one moment. */
+export interface CountedReading {
+  readonly revision: number;
+  readonly results: readonly OperationResult[];
+  /** How many keys etcd has counted for each operation. */
+  readonly counts: readonly number[];
+}
+
+/** A page is expected to end among the keys that share their first `depth` characters with `key`. */
+interface Landmark {
+  readonly key: string;
+  readonly depth: number;
+}
+
+/** To count fewer keys takes etcd no longer than another question would. */
+const LONG_KEYS = 2_000;
+const LANDMARKS_MAX = 4_096;
+/** The characters that each try takes off the depth. */
+const WIDENINGS = Object.freeze([0, 1, 2, 3, 4, 6, 8, 12, 16, 20, 24, 28, 32]);
+/** A question may be lost, so the same one waits no longer for it. */
+const PATIENCE_MS = 2_000;
+const LAST_CHARACTER = '\u{10ffff}';
+
+/** Reads so that a page costs about the same however many keys lie behind it, but for the first page of a range. */
+export class LongRanges {
+  /** By where a page begins, those used longest ago first. */
+  readonly #landmarks = new Map<string, Landmark>();
+  readonly #underWay = new Map<string, Promise<unknown>>();
+
+  constructor(
+    private readonly ask: (operations: readonly Operation[]) => Promise<CountedReading>,
+    private readonly longKeys = LONG_KEYS,
+  ) {}
+
+  /** Answers, and rejects, as `ask` does. */
+  async read(operations: readonly Operation[]): Promise<CountedReading> {
+    const starts = operations.filter(isPage).map(startOf).join();
+    if (starts === '') return this.ask(operations);
+    // Whoever repeats a slow question would make etcd count again, and slower still.
+    const earlier = this.#underWay.get(starts);
+    if (earlier !== undefined) return earlier.then(() => this.#readPages(operations));
+    const reading = this.#readPages(operations).finally(() => this.#underWay.delete(starts));
+    this.#underWay.set(starts, Promise.race([Promise.allSettled([reading]), wait(PATIENCE_MS, null, { ref: false })]));
+    return reading;
+  }
+
+  async #readPages(operations: readonly Operation[]): Promise<CountedReading> {
+    const guesses = operations.map((operation) => (isPage(operation) ? this.#guessesFor(operation) : []));
+    for (;;) {
+      const reading = await this.ask(operations.map((operation, at) => endingAt(operation, guesses[at]![0])));
+      const tooNear = guesses.filter((left, at) => left.length > 0 && !hasMore(reading.results[at]!));
+      for (const left of tooNear) left.shift();
+      if (tooNear.length > 0) continue;
+      operations.forEach((operation, at) => {
+        if (isPage(operation)) this.#learn(operation, reading.results[at]!, reading.counts[at]!, guesses[at]![0]);
+      });
+      return reading;
+    }
+  }
+
+  /** The nearest first. */
+  #guessesFor(page: Range): Landmark[] {
+    const known = this.#landmarks.get(startOf(page));
+    if (known === undefined) return [];
+    const all = WIDENINGS.map((widening) => ({ key: known.key, depth: known.depth - widening }));
+    return all.filter(({ depth }) => depth > page.prefix.length);
+  }
+
+  /** The end of a page tells where the same page will end the next time, and where the next page will. */
+  #learn(page: Range, result: OperationResult, count: number, guess: Landmark | undefined): void {
+    this.#landmarks.delete(startOf(page));
+    if (!hasMore(result)) return;
+    const { key } = result.found.at(-1)!;
+    // The first keys of a page may be of another kind than the many behind it.
+    const middle = result.found[(result.found.length - 1) >> 1]!;
+    const depth =
+      count >= this.longKeys
+        ? Math.max(sharedLength(middle.key, key), (guess?.depth ?? page.prefix.length) + 1)
+        : guess?.depth;
+    if (depth === undefined) return;
+    for (const one of [page, { ...page, from: `${key}\0` }])
+      this.#landmarks.set(startOf(one), { key, depth: Math.min(depth, key.length) });
+    for (const oldest of this.#landmarks.keys()) {
+      if (this.#landmarks.size <= LANDMARKS_MAX) break;
+      this.#landmarks.delete(oldest);
+    }
+  }
+}
+
+/** Whether the answer depends on the first keys of a range alone. */
+function isPage(operation: Operation): operation is Range {
+  if (operation.kind !== 'range' || operation.limit === 0) return false;
+  return (operation.sort ?? operation.end ?? operation.count ?? operation.countOnly) === undefined;
+}
+
+function startOf({ prefix, from = '' }: Range): string {
+  return `${prefix}\n${from}`;
+}
+
+function endingAt(operation: Operation, landmark: Landmark | undefined): Operation {
+  if (landmark === undefined || operation.kind !== 'range') return operation;
+  return { ...operation, end: landmark.key.slice(0, landmark.depth) + LAST_CHARACTER };
+}
+
+function hasMore(result: OperationResult): result is Extract<OperationResult, { kind: 'range' }> {
+  return result.kind === 'range' && result.more;
+}
+
+function sharedLength(left: string, right: string): number {
+  let length = 0;
+  while (length < left.length && left[length] === right[length]) length++;
+  return length;
+}
