@@ -1,4 +1,5 @@
 import { RecordCodec } from '../../runtime/storage/record-codec.js';
+import { fnv1a } from '../../runtime/text-hash.js';
 import type { KeyValue } from '../coordinator/index.js';
 import { packEntry, unpackEntry, type PackedEntry } from './packing/packed-entry.js';
 import { plainSizeBytes } from './plain-value.js';
@@ -33,7 +34,7 @@ export function pageOf(
     firstKey: ownText(entries[0]!.key),
     lastKey: ownText(entries.at(-1)!.key),
     bytes,
-    keyHashes: new Int32Array(entries.map(({ key }) => hashOf(key))),
+    keyHashes: new Int32Array(entries.map(({ key }) => fnv1a(key))),
     minCreateRevision: Math.min(...created),
     maxCreateRevision: Math.max(...created),
   };
@@ -81,7 +82,7 @@ export function pageFrom(store: Store, key: string): Page | undefined {
 /** The page that holds a key or, once in many millions, another key of the same hash. */
 export function pageWith(store: Store, key: string): Page | undefined {
   const page = pageFrom(store, key);
-  return page !== undefined && page.firstKey <= key && page.keyHashes.includes(hashOf(key)) ? page : undefined;
+  return page !== undefined && page.firstKey <= key && page.keyHashes.includes(fnv1a(key)) ? page : undefined;
 }
 
 /** The pages that may hold keys of a span, in order. */
@@ -107,11 +108,4 @@ function pageIndexFrom({ pages }: Store, key: string): number {
     else high = middle;
   }
   return low;
-}
-
-/** FNV-1a. */
-function hashOf(key: string): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
-  return hash;
 }

@@ -4,6 +4,7 @@ import { PERMANENT_FAILURE } from '../definitions/failure-classes.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { namedWorkOf, workNameOf, type NamedWork } from '../definitions/work-names.js';
 import { reasonOf } from '../store/execution.js';
+import { attemptsSpent } from '../store/hand-over.js';
 import type { Execution } from '../store/records.js';
 
 /** How an attempt is expected to go, if it is given the time. */
@@ -59,9 +60,10 @@ export class RecordedWork {
 }
 
 /** What was cancelled, handed over or lost its worker says nothing of the work. */
-function courseOf({ state, history, task, result }: Execution): readonly ExpectedAttempt[] {
+function courseOf(execution: Execution): readonly ExpectedAttempt[] {
+  const { state, history, task, result } = execution;
   if ((state !== 'SUCCEEDED' && state !== 'FAILED') || task.executor.kind === 'workflow') return [];
-  const wasGivenUp = state === 'FAILED' && history.length < task.retry.maxAttempts;
+  const wasGivenUp = state === 'FAILED' && attemptsSpent(execution) < task.retry.maxAttempts;
   return history.flatMap((attempt) => {
     const { outcome, startedMs, endedMs } = attempt;
     if (outcome === 'lost' || outcome === 'cancelled' || outcome === 'handed-over') return [];

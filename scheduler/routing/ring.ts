@@ -1,4 +1,4 @@
-import { hash32 } from './hash.js';
+import { hash32 } from '../../runtime/text-hash.js';
 
 /*
  * Consistent hashing. Shard keys fall into a fixed number of partitions, which lie evenly around a ring; each worker has

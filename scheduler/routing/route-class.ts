@@ -1,7 +1,7 @@
+import { hash32 } from '../../runtime/text-hash.js';
 import { DEFAULT_QUEUE } from '../definitions/route.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { namespaceOf } from '../namespaces/names.js';
-import { hash32 } from './hash.js';
 import { workTypeOf } from './offer.js';
 import { partitionOf } from './ring.js';
 

@@ -1,9 +1,9 @@
 import { readStore } from '../../protocols/recipes/client/client.js';
 import { closeMirror, openMirror } from '../../protocols/recipes/client/mirror.js';
 import type { ReplyTo } from '../../runtime/context.js';
+import { hash32 } from '../../runtime/text-hash.js';
 import { answerTo, refuse } from '../api/forwarded.js';
 import { findHashKeyFault, type Balanced } from '../definitions/service-url.js';
-import { hash32 } from '../routing/hash.js';
 import { instancesPrefix, KEYS } from '../store/keys.js';
 import { chooseInstance } from './balancer.js';
 import { findNameFault, instancesIn, type ServiceInstance } from './instance.js';
