@@ -11,7 +11,7 @@ const HELP = `Measures what tasks that wait cost those that run, memory, a resta
   --queued           the tasks that run have three priorities and ten limits
   --control          compare with a second cluster that has none pending and works at the same time
   --input-bytes N    so much more input each of them has (0)
-  --seconds N        how long the speed of others is measured (10)
+  --seconds N,N,...  how long the speed of others is measured: with none pending, and so on; the last holds for the rest (10)
   --coordinator C    ${COORDINATORS.join(', ')} (raft)
   --nodes N          members, all on this machine: 1 to 3 (1)
   --json             print one JSON document`;
@@ -65,7 +65,7 @@ function planOfFlags(): Plan {
   if (coordinator === undefined) throw new RangeError(`--coordinator: give one of ${COORDINATORS.join(', ')}`);
   const pending = wholeNumbers('pending', values.pending, 1, 2_000_000).toSorted((left, right) => left - right);
   const [inputBytes = 0] = wholeNumbers('input-bytes', values['input-bytes'], 0, 400_000);
-  const [seconds = 10] = wholeNumbers('seconds', values.seconds, 1, 600);
+  const seconds = wholeNumbers('seconds', values.seconds, 1, 600);
   const [nodes = 1] = wholeNumbers('nodes', values.nodes, 1, 3);
   return {
     coordinator,

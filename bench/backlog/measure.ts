@@ -10,7 +10,8 @@ export interface Plan {
   readonly pending: readonly number[];
   readonly waiting: Waiting;
   readonly inputBytes: number;
-  readonly seconds: number;
+  /** With nothing pending, and with each number; the last holds for the rest. */
+  readonly seconds: readonly number[];
   readonly inFlight: number;
   /** Whether the tasks that run have priorities and limits. */
   readonly isQueued: boolean;
@@ -48,7 +49,8 @@ export async function measureBacklog(plan: Plan, tell: (what: string) => void): 
     for (const pending of [0, ...plan.pending]) {
       const from = figures.at(-1)?.pending ?? 0;
       tell(`${pending} pending: ${pending - from} more are submitted`);
-      const atWork = await measureWork(cluster, control, plan, from, pending);
+      const seconds = plan.seconds[figures.length] ?? plan.seconds.at(-1)!;
+      const atWork = await measureWork(cluster, control, plan, { from, pending, seconds });
       tell(`${pending} pending: ${atWork.tasksPerSecond.toFixed(0)} tasks/s; each process is killed in turn`);
       figures.push({ pending, ...atWork, memoryBytes: await cluster.memoryBytes(), ...(await measureDeaths(cluster)) });
     }
@@ -61,9 +63,8 @@ export async function measureBacklog(plan: Plan, tell: (what: string) => void): 
 async function measureWork(
   cluster: Cluster,
   control: Cluster | undefined,
-  { waiting, inputBytes, inFlight, isQueued, seconds }: Plan,
-  from: number,
-  pending: number,
+  { waiting, inputBytes, inFlight, isQueued }: Plan,
+  { from, pending, seconds }: { readonly from: number; readonly pending: number; readonly seconds: number },
 ): Promise<Pick<Figures, 'tasksPerSecond' | 'controlTasksPerSecond' | 'loopDelayMs' | 'snapshots' | 'losses'>> {
   const first = cluster.members[0]!;
   const runFor = (lengthSeconds: number): Promise<[number, number | undefined]> => {
