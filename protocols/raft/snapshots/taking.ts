@@ -14,8 +14,9 @@ const PAUSE_MS = 2;
 const PAUSE_PER_STEP = 2;
 const DISK_PAUSE_MS = 20;
 
-/** To put together is so much quicker than to encode. */
+/** To put together is so much quicker than to encode; but the digest takes about 4 ms a megabyte. */
 const JOINED_STEPS = 8;
+const JOINED_BYTES = 512 * 1024;
 
 export function beginTaking(turn: RaftTurn, head: SnapshotTaking['head']): void {
   const { context, state, machine } = turn;
@@ -76,10 +77,13 @@ function beginJoining(size: number): NonNullable<SnapshotTaking['joining']> {
 /** Answers whether that was all. */
 function joinPieces({ pieces }: ImageWriting, joining: NonNullable<SnapshotTaking['joining']>): boolean {
   const digest = Digest.resumed(joining.lanes);
-  for (const piece of pieces.splice(0, JOINED_STEPS).flat()) {
-    joining.image.set(piece, joining.at);
-    joining.at += piece.length;
-    digest.octets(piece);
+  const endAt = joining.at + JOINED_BYTES;
+  for (let steps = 0; steps < JOINED_STEPS && joining.at < endAt; steps++) {
+    for (const piece of pieces.shift() ?? []) {
+      joining.image.set(piece, joining.at);
+      joining.at += piece.length;
+      digest.octets(piece);
+    }
   }
   joining.lanes = digest.lanes;
   return pieces.length === 0;
