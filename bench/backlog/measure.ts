@@ -53,6 +53,8 @@ export async function measureBacklog(plan: Plan, tell: (what: string) => void): 
       const atWork = await measureWork(cluster, control, plan, { from, pending, seconds });
       tell(`${pending} pending: ${atWork.tasksPerSecond.toFixed(0)} tasks/s; each process is killed in turn`);
       figures.push({ pending, ...atWork, memoryBytes: await cluster.memoryBytes(), ...(await measureDeaths(cluster)) });
+      // The control has to compile its code anew as well.
+      if (control !== undefined && pending !== plan.pending.at(-1)) await measureDeaths(control);
     }
     return figures;
   } finally {
