@@ -31,4 +31,11 @@ describe('a change of the members', () => {
   ])('that %s is carried out', async (_what, change, reached) => {
     expect(await refusalOf(THREE, reached, change)).toBe('raft was asked');
   });
+
+  it('waits for connections that are just being made anew', async () => {
+    const reached: string[] = [];
+    const outcome = refusalOf(THREE, reached, { add: 'n4' });
+    reached.push('n2', 'n3', 'n4');
+    expect(await outcome).toBe('raft was asked');
+  });
 });

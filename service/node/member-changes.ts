@@ -17,6 +17,7 @@ export class UnsettledChange extends Error {}
 /** In which a new member should have caught up. One that needs longer goes on with that, and the change is asked for again. */
 const PATIENCE_MS = 60_000;
 const AGAIN_AFTER_MS = 300;
+const RECONNECT_MS = 2_000;
 /** Longer than raft itself tries. */
 const ANSWER_MS = 20_000;
 
@@ -38,6 +39,10 @@ export async function changeMembers(
   if (add !== undefined && add === remove) {
     throw new Error(`${add} cannot take its own place; start that machine under a new name, and put that in its place`);
   }
+  await awaitConnections(
+    node,
+    [...members, add ?? node.node].filter((one) => one !== remove),
+  );
   if (add !== undefined && add !== node.node && !node.isConnectedTo(add)) {
     throw new Error(
       `${node.node} does not reach ${add}; start it, and see that "peers" names it at each node (SIGHUP makes a node read that)`,
@@ -66,6 +71,16 @@ export async function handOverLeadership(node: Pick<RunningNode, 'connect'>, to 
   if (answer?.type !== 'transfer-failed') throw new UnsettledChange('the cluster does not answer');
   if (answer.error === 'unknown') throw new UnsettledChange(answer.detail);
   throw new Error(answer.error === 'invalid' ? answer.detail : `${answer.detail}. Try again at the node that leads`);
+}
+
+/** Connections are made anew whenever a cluster goes up a version, as a young one does several times. */
+async function awaitConnections(
+  node: Pick<RunningNode, 'node' | 'isConnectedTo'>,
+  peers: readonly string[],
+): Promise<void> {
+  const untilMs = performance.now() + RECONNECT_MS;
+  const isMissing = (peer: string): boolean => peer !== node.node && !node.isConnectedTo(peer);
+  while (peers.some(isMissing) && performance.now() < untilMs) await wait(AGAIN_AFTER_MS);
 }
 
 /** The new members are in force at once: without a majority of them nothing would be agreed on any more, not even the way back. */
