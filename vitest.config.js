@@ -1,5 +1,8 @@
+import { availableParallelism } from 'node:os';
 import { configDefaults, defineConfig } from 'vitest/config';
 import { builtModules } from './checks/built-modules.js';
+import { considerateTests } from './checks/considerate-tests.js';
+import { sized } from './checks/long-run.fixture.ts';
 import { LongestFirst } from './checks/longest-first.js';
 import edgeProject from './tsconfig.edge.json' with { type: 'json' };
 import pureProject from './tsconfig.pure.json' with { type: 'json' };
@@ -9,16 +12,18 @@ const testsOf = (sources) => sources.map((glob) => glob.replace(/\.ts$/, '.test.
 const EDGES = pureProject.exclude.filter((place) => !place.startsWith('*'));
 /** Those with sources. */
 const FOLDERS = [...new Set([...pureProject.include, ...edgeProject.include].map((glob) => glob.split('/')[0]))];
+const CONSIDERATE = considerateTests(import.meta.dirname);
 const NO_TESTS = [...configDefaults.exclude, 'dist/**', 'coverage/**', 'orrery-out/**'];
 
 export default defineConfig({
   test: {
+    tags: [{ name: 'long', description: 'Runs only in `npm run test:long`.', skip: sized(true, false) }],
     // Separate processes, so that a test may start, watch and terminate worker threads of its own.
     pool: 'forks',
     // What was built is loaded as it is.
     server: { deps: { external: [/\/dist\//] } },
-    // The process that hands out the files has next to nothing to do, so that it needs no core of its own.
-    maxWorkers: '100%',
+    // Tests of real processes mostly wait, for elections and leases, and others use their core meanwhile.
+    maxWorkers: Math.ceil(1.5 * availableParallelism()),
     // Far above what a test takes: a machine can be four times slower than another, and busy.
     testTimeout: 400_000,
     hookTimeout: 600_000,
@@ -44,8 +49,13 @@ export default defineConfig({
         test: {
           name: 'edge',
           include: testsOf(edgeProject.include),
-          exclude: NO_TESTS,
+          exclude: [...NO_TESTS, ...CONSIDERATE],
         },
+      },
+      {
+        extends: true,
+        plugins: [builtModules(import.meta.dirname, FOLDERS)],
+        test: { name: 'node', include: CONSIDERATE, isolate: false },
       },
     ],
   },

@@ -4,7 +4,7 @@ import ts from 'typescript';
 import { expect, it } from 'vitest';
 
 const repository = resolve(import.meta.dirname, '..');
-const OUTPUTS = ['node_modules', 'dist', 'coverage', 'orrery-out'];
+const OUTPUTS = ['**/node_modules', 'dist', 'coverage', 'orrery-out'];
 
 /** The sources of a project, and the tests beside them. */
 function filesOf(project: string): readonly string[] {

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { sized } from '../checks/long-run.fixture.js';
 import { loadBuiltInScenarios } from '../cli/built-in-scenarios.js';
 import { createCalendar } from '../runtime/node/calendar.js';
-import { frozenFingerprints, type Fingerprints } from './frozen-fingerprints.js';
+import { FROZEN_SEEDS, frozenFingerprints, type Fingerprints } from './frozen-fingerprints.js';
 
 const FILE = new URL('./frozen-fingerprints.json', import.meta.url);
 const REMEDY = [
@@ -11,7 +12,11 @@ const REMEDY = [
   'Where it was meant: `npm run fingerprints`, and say in the commit that fingerprints change, and why.',
 ].join(' ');
 
-test('the same seeds give the same fingerprints as ever', async () => {
-  const frozen = (JSON.parse(readFileSync(FILE, 'utf8')) as { fingerprints: Fingerprints }).fingerprints;
-  expect(frozenFingerprints(await loadBuiltInScenarios(), createCalendar()), REMEDY).toEqual(frozen);
-});
+test.each(sized(FROZEN_SEEDS.slice(0, 2), FROZEN_SEEDS))(
+  'seed %i gives the same fingerprints as ever',
+  async (seed) => {
+    const frozen = (JSON.parse(readFileSync(FILE, 'utf8')) as { fingerprints: Fingerprints }).fingerprints;
+    const ofSeed = Object.fromEntries(Object.entries(frozen).map(([name, all]) => [name, { [seed]: all[seed] }]));
+    expect(frozenFingerprints(await loadBuiltInScenarios(), createCalendar(), [seed]), REMEDY).toEqual(ofSeed);
+  },
+);

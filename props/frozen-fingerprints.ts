@@ -1,19 +1,23 @@
 import type { Calendar } from '../runtime/ports.js';
 import { runInline, type Scenario } from '../sim/index.js';
 
-const SEEDS = Object.freeze([1, 2, 3, 4, 5]);
+export const FROZEN_SEEDS: readonly number[] = Object.freeze([1, 2, 3, 4, 5]);
 
 /** By scenario, then by seed. */
 export type Fingerprints = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /** The fingerprints of a few seeds of each scenario: they change where anything that a run does has changed. */
-export function frozenFingerprints(scenarios: readonly Scenario[], calendar: Calendar): Fingerprints {
+export function frozenFingerprints(
+  scenarios: readonly Scenario[],
+  calendar: Calendar,
+  seeds = FROZEN_SEEDS,
+): Fingerprints {
   const fingerprintOf = (scenario: Scenario, seed: number): string =>
     runInline(scenario, { seed }, { calendar }).fingerprint;
   return Object.fromEntries(
     scenarios.map((scenario) => [
       scenario.name,
-      Object.fromEntries(SEEDS.map((seed) => [String(seed), fingerprintOf(scenario, seed)])),
+      Object.fromEntries(seeds.map((seed) => [String(seed), fingerprintOf(scenario, seed)])),
     ]),
   );
 }

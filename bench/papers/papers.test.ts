@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import { CONFIGURATIONS, countFalsePositives, measureDetectionTimes } from './lifeguard.js';
 import { measureDowntimes, type Downtimes } from './raft-elections.js';
 import { measureDetection, measureLoad, measureProbeGaps } from './swim.js';
@@ -8,12 +9,16 @@ import { measureDetection, measureLoad, measureProbeGaps } from './swim.js';
 const LONG_MS = 600_000;
 
 describe('SWIM', () => {
-  it('picks a crashed member within e / (e - 1) periods on average, and leaves it unpicked for j periods in e^-j of the cases', () => {
-    const { periods, paperFinite, tail } = measureDetection(32, 150);
-    expect(Math.abs(periods.mean - paperFinite)).toBeLessThanOrEqual(periods.tolerance);
-    for (const { share, paper } of tail.slice(0, 3))
-      expect(Math.abs(share.mean - paper)).toBeLessThanOrEqual(share.tolerance);
-  });
+  it(
+    'picks a crashed member within e / (e - 1) periods on average, and leaves it unpicked for j periods in e^-j of the cases',
+    { tags: 'long' },
+    () => {
+      const { periods, paperFinite, tail } = measureDetection(32, 150);
+      expect(Math.abs(periods.mean - paperFinite)).toBeLessThanOrEqual(periods.tolerance);
+      for (const { share, paper } of tail.slice(0, 3))
+        expect(Math.abs(share.mean - paper)).toBeLessThanOrEqual(share.tolerance);
+    },
+  );
 
   it('probes every member again within 2n - 1 periods, and does take so long', () => {
     for (const members of [4, 8]) {
@@ -24,13 +29,13 @@ describe('SWIM', () => {
   });
 
   it(
-    'burdens a member the same in groups of 10, 100 and 1000',
+    'burdens a member the same in small groups and in large ones',
     () => {
-      const [ten = 0, hundred = 0, thousand = 0] = [10, 100, 1000].map(
+      const [ten = 0, ...larger] = sized([10, 100], [10, 100, 1000]).map(
         (members) => measureLoad(members).messagesPerPeriod,
       );
       expect(ten).toBeCloseTo(2, 1);
-      for (const load of [hundred, thousand]) expect(load / ten).toBeLessThan(1.1);
+      for (const load of larger) expect(load / ten).toBeLessThan(1.1);
     },
     LONG_MS,
   );

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 
 const MAIN = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'orrery-compare-'));
@@ -24,7 +25,7 @@ interface Document {
 
 describe('orrery compare', () => {
   it('names the worst seed of each coordinator in its document, and where it can be replayed from', async () => {
-    const args = ['--seeds', '1..2', '--thread-seeds', '0', '--workers', '1', '--out', 'found'];
+    const args = ['--seeds', sized('1..1', '1..2'), '--thread-seeds', '0', '--workers', '1', '--out', 'found'];
     const { stdout, stderr } = await compare(...args, '--json', '-', '--report', 'report.html');
     expect(stderr).not.toContain('error');
     const { worst } = JSON.parse(stdout) as Document;

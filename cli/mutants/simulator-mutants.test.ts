@@ -31,7 +31,7 @@ describe('the broken simulators', () => {
   );
 });
 
-describe('the trial of a broken simulator', () => {
+describe('the trial of a broken simulator', { tags: 'long' }, () => {
   // All of the corpus takes minutes: `npm run mutants:simulator`.
   it('catches two of them, and tells a change that breaks nothing, another test and one that does not load', async () => {
     // Of the same file of tests, which is quick.

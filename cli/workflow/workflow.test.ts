@@ -1,16 +1,14 @@
-import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCalendar } from '../../runtime/node/index.js';
 import { readConfig } from '../../service/node/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../../service/node/configured-node.js';
 import { ControlClient } from '../../service/scheduler/control/control-client.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
+import { runHere, type EndedCommand } from '../command-line.fixture.js';
 
-const MAIN = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'orrery-workflow-'));
 let node: ConfiguredNode;
 let client: ControlClient;
@@ -48,12 +46,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-function orrery(...args: readonly string[]): Promise<{ code: number; stdout: string; stderr: string }> {
-  return new Promise((resolve) => {
-    execFile(process.execPath, [MAIN, 'workflow', ...args], { cwd: folder }, (error, stdout, stderr) => {
-      resolve({ code: error === null ? 0 : Number(error.code ?? -1), stdout, stderr });
-    });
-  });
+function orrery(...args: readonly string[]): Promise<EndedCommand> {
+  return runHere(folder, 'workflow', ...args);
 }
 
 async function reaches(executionId: string, state: string): Promise<void> {

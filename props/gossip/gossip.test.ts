@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import type { ActorSpec } from '../../runtime/actor.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
@@ -7,7 +8,7 @@ import { runInline, type RunResult, type Scenario } from '../../sim/index.js';
 import { gossipScenario } from '../scenarios/gossip.js';
 
 const calendar = createCalendar();
-const SEEDS = 60;
+const SEEDS = sized(20, 60);
 
 describe('the gossip scenario', () => {
   const reached = new Set<string>();
@@ -19,6 +20,9 @@ describe('the gossip scenario', () => {
       expect(run.failures ?? [], `seed ${seed}`).toEqual([]);
       for (const [name, count] of Object.entries(run.reached)) if (count > 0) reached.add(name);
     }
+  });
+
+  it('has come upon all that it should in those seeds', { tags: 'long' }, () => {
     expect([...reached].sort()).toEqual(Object.keys(gossipScenario.properties.sometimes ?? {}).sort());
   });
 

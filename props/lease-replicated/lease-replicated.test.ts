@@ -1,6 +1,7 @@
+import { sized } from '../../checks/long-run.fixture.js';
 import { simulate } from '../vitest.js';
 import { leaseReplicatedScenario } from '../scenarios/lease-replicated.js';
 
 simulate('a replicated lease store keeps the promises of the single one under faults', leaseReplicatedScenario, {
-  seeds: 15,
+  seeds: sized(5, 15),
 });

@@ -1,4 +1,5 @@
+import { sized } from '../../checks/long-run.fixture.js';
 import { simulate } from '../vitest.js';
 import { leaseScenario } from '../scenarios/lease.js';
 
-simulate('a lease store and its members keep their promises under faults', leaseScenario, { seeds: 20 });
+simulate('a lease store and its members keep their promises under faults', leaseScenario, { seeds: sized(6, 20) });

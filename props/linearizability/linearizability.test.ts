@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import type { Operation } from '../histories/index.js';
 import * as arbitrary from './arbitrary-history.fixture.js';
 import { isLinearizableByForce, isOrderRight } from './brute-force.fixture.js';
@@ -19,7 +20,8 @@ import {
   type AnyModel,
 } from './index.js';
 
-const RUNS = 3000;
+const RUNS = sized(1000, 3000);
+const FEWER_RUNS = sized(400, 1000);
 const OPERATIONS_MAX = 7;
 
 const SUBJECTS: readonly {
@@ -33,14 +35,14 @@ const SUBJECTS: readonly {
   { name: 'queue', model: queue(), call: arbitrary.queueCall },
   { name: 'mutex', model: mutex(), call: arbitrary.mutexCall },
   { name: 'multi-register', model: multiRegister(), call: arbitrary.transactionCall },
-  { name: 'counter of ticks', model: counter(), call: arbitrary.tickCall, runs: 1000 },
-  { name: 'counter', model: counter(), call: arbitrary.counterCall, runs: 1000 },
-  { name: 'counter that only rises', model: counter(), call: arbitrary.risingCall, runs: 1000 },
-  { name: 'set', model: growingSet(), call: arbitrary.setCall, runs: 1000 },
-  { name: 'list', model: appendOnly(), call: arbitrary.appendCall, runs: 1000 },
-  { name: 'unordered queue', model: unorderedQueue(), call: arbitrary.bagCall, runs: 1000 },
-  { name: 'unordered queue that never is empty', model: unorderedQueue(), call: arbitrary.takenCall, runs: 1000 },
-  { name: 'bank', model: bank(), call: arbitrary.bankCall, runs: 1000 },
+  { name: 'counter of ticks', model: counter(), call: arbitrary.tickCall, runs: FEWER_RUNS },
+  { name: 'counter', model: counter(), call: arbitrary.counterCall, runs: FEWER_RUNS },
+  { name: 'counter that only rises', model: counter(), call: arbitrary.risingCall, runs: FEWER_RUNS },
+  { name: 'set', model: growingSet(), call: arbitrary.setCall, runs: FEWER_RUNS },
+  { name: 'list', model: appendOnly(), call: arbitrary.appendCall, runs: FEWER_RUNS },
+  { name: 'unordered queue', model: unorderedQueue(), call: arbitrary.bagCall, runs: FEWER_RUNS },
+  { name: 'unordered queue that never is empty', model: unorderedQueue(), call: arbitrary.takenCall, runs: FEWER_RUNS },
+  { name: 'bank', model: bank(), call: arbitrary.bankCall, runs: FEWER_RUNS },
 ];
 
 /** A model without any of what lets a search save work. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import type { RaftParameters } from '../../protocols/raft/index.js';
 import { triedSeeds } from '../../checks/tried-seeds.fixture.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
@@ -46,7 +47,7 @@ function caseOf(name: string): ConnectivityCase {
   return found;
 }
 
-describe.each(Object.entries(TIMINGS))('%s', (_name, timing) => {
+describe.each(Object.entries(TIMINGS).slice(sized(1, 0)))('%s', (_name, timing) => {
   const { max } = timing.electionTimeoutMs;
   const possible = CONNECTIVITY_CASES.filter(({ expects }) => expects !== 'impossible');
 
@@ -73,7 +74,7 @@ describe.each(Object.entries(TIMINGS))('%s', (_name, timing) => {
   });
 });
 
-describe('what each protection is for', () => {
+describe('what each protection is for', { tags: 'long' }, () => {
   const timing = TIMINGS["the paper's time-outs"] as Timing;
   const few = SEEDS.slice(0, 6);
 

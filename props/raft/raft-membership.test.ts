@@ -1,6 +1,7 @@
+import { sized } from '../../checks/long-run.fixture.js';
 import { raftMembershipScenario } from '../scenarios/raft-membership.js';
 import { simulate } from '../vitest.js';
 
 simulate('a group that changes its members keeps the promises of Raft under faults', raftMembershipScenario, {
-  seeds: 30,
+  seeds: sized(15, 30),
 });

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { runInline, type PlannedFault, type RunResult, type Scenario } from '../../sim/index.js';
 import { raftReadsScenario } from '../scenarios/raft-reads.js';
 import { simulate } from '../vitest.js';
 
-simulate('reads by lease and by read index are linearizable under faults', raftReadsScenario, { seeds: 25 });
+simulate('reads by lease and by read index are linearizable under faults', raftReadsScenario, { seeds: sized(10, 25) });
 
 const calendar = createCalendar();
 

@@ -1,4 +1,5 @@
+import { sized } from '../../checks/long-run.fixture.js';
 import { simulate } from '../vitest.js';
 import { raftScenario } from '../scenarios/raft.js';
 
-simulate('three or five members keep the promises of Raft under faults', raftScenario, { seeds: 50 });
+simulate('three or five members keep the promises of Raft under faults', raftScenario, { seeds: sized(20, 50) });

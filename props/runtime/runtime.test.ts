@@ -1,4 +1,5 @@
+import { sized } from '../../checks/long-run.fixture.js';
 import { runtimeScenario } from '../scenarios/runtime.js';
 import { simulate } from '../vitest.js';
 
-simulate('actors get what the runtime promises while their nodes crash', runtimeScenario, { seeds: 150 });
+simulate('actors get what the runtime promises while their nodes crash', runtimeScenario, { seeds: sized(50, 150) });

@@ -1,3 +1,4 @@
+import { sized } from '../../checks/long-run.fixture.js';
 import { actor, type Program } from '../../runtime/actor.js';
 import type { PlainObject } from '../../runtime/data.js';
 import { messages, t } from '../../runtime/schema.js';
@@ -119,9 +120,9 @@ const otherHabits = (params: PlainObject): PlainObject => ({
 });
 
 simulate('two builds of raft members keep its promises in one cluster', withNextBuild(raftScenario, otherHabits), {
-  seeds: 40,
+  seeds: sized(8, 40),
 });
 
 simulate('two builds of the scheduler on raft keep its promises', withNextBuild(schedulerRaftScenario, otherHabits), {
-  seeds: 8,
+  seeds: sized(2, 8),
 });

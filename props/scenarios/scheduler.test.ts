@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import type { Plain } from '../../runtime/data.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
@@ -13,7 +14,7 @@ import {
 
 const calendar = createCalendar();
 const scenarios = [schedulerRaftScenario, schedulerLeaseScenario, schedulerEtcdScenario, schedulerGossipScenario];
-const SEEDS = Array.from({ length: 12 }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: sized(6, 12) }, (_, index) => index + 1);
 
 function run(scenario: Scenario, seed: number, params: Plain = {}): RunResult {
   return runInline(scenario, { seed, params }, { calendar });

@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { runHere } from '../../cli/command-line.fixture.js';
 import { createCalendar } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
@@ -58,7 +59,7 @@ it('a backup that is taken under load has all that was acknowledged before, and 
   const loads = [load('n1', quick!), load('n2', later!)];
   await expect.poll(() => loads.every(({ acknowledged }) => acknowledged.length > 100), { timeout: 60_000 }).toBe(true);
   const before = loads.flatMap(({ acknowledged }) => [...acknowledged]);
-  expect(await nodes.orrery('backup', 'a.backup', '--config', 'n3.json')).toMatchObject({ code: 0 });
+  expect(await runHere(nodes.folder, 'backup', 'a.backup', '--config', 'n3.json')).toMatchObject({ code: 0 });
   for (const { end } of loads) await end();
   for (const node of OLD) await nodes.end(node);
 
@@ -67,7 +68,7 @@ it('a backup that is taken under load has all that was acknowledged before, and 
   for (const node of NEW) {
     // As a new volume has it.
     mkdirSync(join(nodes.folder, node, 'lost+found'), { recursive: true });
-    expect(await nodes.orrery('restore', 'a.backup', '--config', `${node}.json`)).toMatchObject({ code: 0 });
+    expect(await runHere(nodes.folder, 'restore', 'a.backup', '--config', `${node}.json`)).toMatchObject({ code: 0 });
   }
   nodes.start(...NEW);
   await nodes.ask('m1', { verb: 'list', limit: 1 });
@@ -87,7 +88,7 @@ it('a backup that is taken under load has all that was acknowledged before, and 
 it('a backup that is damaged, cut off or none is refused, and so is a directory with data', async () => {
   const whole = readFileSync(join(nodes.folder, 'a.backup'));
   const refused = async (message: RegExp): Promise<void> => {
-    const { code, stderr } = await nodes.orrery('restore', 'b.backup', '--config', 'm4.json');
+    const { code, stderr } = await runHere(nodes.folder, 'restore', 'b.backup', '--config', 'm4.json');
     expect([code, stderr]).toEqual([2, expect.stringMatching(message)]);
   };
   await nodes.configure('new', ['m4']);
@@ -101,6 +102,6 @@ it('a backup that is damaged, cut off or none is refused, and so is a directory 
   await refused(/damaged or not whole/);
   writeFileSync(file, 'tasks: []\n');
   await refused(/is no backup/);
-  const again = await nodes.orrery('restore', 'a.backup', '--config', 'm1.json');
+  const again = await runHere(nodes.folder, 'restore', 'a.backup', '--config', 'm1.json');
   expect([again.code, again.stderr]).toEqual([2, expect.stringMatching(/holds data already/)]);
 }, 60_000);

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import type { WatchEvent } from '../../protocols/coordinator/index.js';
 import {
   applyCommand,
@@ -16,7 +17,7 @@ import { hasPrograms, startEtcd, type EtcdCluster } from './etcd-cluster.fixture
 import { changesOutOf, commandInto, outcomeOutOf, readInto, readOutOf, type Place } from './placed-steps.fixture.js';
 import { LEASES, sequence, type Step } from './store-sequences.fixture.js';
 
-const SEQUENCES = 1000;
+const SEQUENCES = sized(250, 1000);
 
 describe.skipIf(!hasPrograms('a store in etcd beside the embedded one', 'etcd'))('a store in etcd', () => {
   let etcd: EtcdCluster;

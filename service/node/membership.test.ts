@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { runHere } from '../../cli/command-line.fixture.js';
 import { createCalendar } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { parseSource } from '../files/source-text.js';
@@ -29,11 +30,13 @@ it('a member that has lost its disk says so and takes no part, and another takes
   rmSync(join(nodes.folder, 'n3'), { recursive: true });
   nodes.start('n3', 'n4');
   await expect.poll(() => nodes.said('n3'), { timeout: 60_000 }).toContain('"message":"disk-lost"');
-  const status = await nodes.orrery('status', '--config', 'n3.json');
+  const status = await runHere(nodes.folder, 'status', '--config', 'n3.json');
   expect([status.code, status.stderr]).toEqual([1, expect.stringContaining('orrery member replace n3 NEW')]);
-  const asked = await nodes.orrery('task', 'list', '--config', 'n3.json');
+  const asked = await runHere(nodes.folder, 'task', 'list', '--config', 'n3.json');
   expect([asked.code, asked.stderr]).toEqual([1, expect.stringContaining('has lost what was on its disk')]);
-  expect((await nodes.orrery('status', '--config', 'n4.json')).stderr).toContain('n4 is no member of its cluster');
+  expect((await runHere(nodes.folder, 'status', '--config', 'n4.json')).stderr).toContain(
+    'n4 is no member of its cluster',
+  );
   await nodes.end('n3');
 
   let isOver = false;
@@ -43,7 +46,7 @@ it('a member that has lost its disk says so and takes no part, and another takes
       expect(answer).toMatchObject({ type: 'accepted' });
     }
   })();
-  const replaced = await nodes.orrery('member', 'replace', 'n3', 'n4', '--config', 'n2.json');
+  const replaced = await runHere(nodes.folder, 'member', 'replace', 'n3', 'n4', '--config', 'n2.json');
   expect(replaced).toMatchObject({ code: 0, stdout: 'members are now n1, n2, n4\n' });
   isOver = true;
   await submissions;
@@ -57,26 +60,26 @@ it('a member that has lost its disk says so and takes no part, and another takes
   expect(shown).toMatchObject({ execution: { state: 'SUCCEEDED' } });
   nodes.start('n1');
   await nodes.ask('n1', { verb: 'list', limit: 1 });
-  expect((await nodes.orrery('status', '--config', 'n1.json')).stdout).toMatch(/n3\t\S+\tno member\n/);
+  expect((await runHere(nodes.folder, 'status', '--config', 'n1.json')).stdout).toMatch(/n3\t\S+\tno member\n/);
 }, 200_000);
 
 it('a founder that was not given the backup of the others does not begin an empty cluster, and says what it lacks', async () => {
   await nodes.configure('old', ['n1']);
   nodes.start('n1');
   await nodes.ask('n1', { verb: 'submit', submissionId: 'before', task: quick });
-  await nodes.orrery('backup', 'a.backup', '--config', 'n1.json');
+  await runHere(nodes.folder, 'backup', 'a.backup', '--config', 'n1.json');
   await nodes.end('n1');
   const members = ['m1', 'm2', 'm3'];
   await nodes.configure('new', members);
-  await nodes.orrery('restore', 'a.backup', '--config', 'm1.json');
+  await runHere(nodes.folder, 'restore', 'a.backup', '--config', 'm1.json');
   nodes.start(...members);
   for (const node of ['m2', 'm3']) {
     await expect.poll(() => nodes.said(node), { timeout: 60_000 }).toContain('"message":"not-restored"');
-    const { code, stderr } = await nodes.orrery('status', '--config', `${node}.json`);
+    const { code, stderr } = await runHere(nodes.folder, 'status', '--config', `${node}.json`);
     expect([code, stderr]).toEqual([1, expect.stringContaining('say "orrery restore" with the same file here')]);
     await nodes.end(node);
     rmSync(join(nodes.folder, node), { recursive: true });
-    expect(await nodes.orrery('restore', 'a.backup', '--config', `${node}.json`)).toMatchObject({ code: 0 });
+    expect(await runHere(nodes.folder, 'restore', 'a.backup', '--config', `${node}.json`)).toMatchObject({ code: 0 });
     nodes.start(node);
   }
   const shown = await nodes.ask('m1', { verb: 'show', executionId: 'quick=before' });

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import { drawFate, hashText } from '../fate.js';
 import type { DiskImage } from './crash-choice.js';
 import { imageKey, RecordedDisk } from './crash-states.fixture.js';
@@ -38,13 +39,13 @@ function recordSimulated(scenario: LogScenario, seed: number): LogRecord {
 }
 
 describe.each(LOG_SCENARIOS)('crash states of "$name"', (scenario) => {
-  test('the simulator can leave exactly what the record of calls allows', () => {
+  test('the simulator can leave exactly what the record of calls allows', { tags: 'long' }, () => {
     expect(judgeSimulator(recordSimulated(scenario, 1)).differentImages).toBeGreaterThan(100);
   });
 
   // Whatever a journal may leave, names that survive in any order may leave too.
   test('the log recovers from each, also where names survive in any order', () => {
-    for (let seed = 1; seed <= 2; seed++) {
+    for (let seed = 1; seed <= sized(1, 2); seed++) {
       expect(judgeRecoveries(recordSimulated(scenario, seed), 'any-order', equal).differentImages).toBeGreaterThan(100);
     }
   });

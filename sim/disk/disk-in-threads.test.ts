@@ -56,7 +56,7 @@ async function expectEqual(faults: readonly PlannedFault[], threads: number | 'p
   expect(result, `${faults.map(({ name }) => name).join(' ')}, ${threads} threads`).toEqual(inline);
 }
 
-it('every disk fault does the same in threads as inline', async () => {
+it('every disk fault does the same in threads as inline', { tags: 'long' }, async () => {
   for (const name of all) await expectEqual([planned(name, 60, 150), crash(120, 1), crash(180, 2)], 2, 3);
 });
 

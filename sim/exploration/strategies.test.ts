@@ -30,7 +30,7 @@ function search(strategy: StrategyName, scenario: Scenario, runs: number, firstS
 describe('an ordering bug of depth two', () => {
   const BUDGET = 1_500;
 
-  it.each<StrategyName>(['random', 'swarm'])('%s does not find it', (strategy) => {
+  it.each<StrategyName>(['random', 'swarm'])('%s does not find it', { tags: 'long' }, (strategy) => {
     const { found, runs } = search(strategy, courierScenario, BUDGET);
     expect(found).toBeUndefined();
     expect(runs).toBe(BUDGET);
@@ -47,11 +47,11 @@ describe('a bug of several stages', () => {
   const found = (strategy: StrategyName, starts = STARTS): number =>
     starts.filter((firstSeed) => search(strategy, copierScenario, BUDGET, firstSeed).found !== undefined).length;
 
-  it.each<StrategyName>(['random', 'swarm'])('%s does not find it', (strategy) => {
+  it.each<StrategyName>(['random', 'swarm'])('%s does not find it', { tags: 'long' }, (strategy) => {
     expect(found(strategy, STARTS.slice(0, 2))).toBe(0);
   });
 
-  it('coverage does', () => {
+  it('coverage does', { tags: 'long' }, () => {
     // Four or five, as faults are drawn today; a change of what seeds draw moves all of them.
     expect(found('coverage')).toBeGreaterThanOrEqual(1);
   });

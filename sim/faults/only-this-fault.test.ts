@@ -23,7 +23,7 @@ it('tries each kind of fault in a cluster', () => {
 });
 
 describe.each(families)('$name', ({ kinds }) => {
-  it.each(kinds)('%s alone brings a mistake to light', (kind) => {
+  it.each(kinds)('%s alone brings a mistake to light', { tags: 'long' }, (kind) => {
     const own = mistakes.filter((mistake) => mistake.kind === kind);
     expect(own, 'add a mistake that only this kind of fault brings to light').not.toEqual([]);
     for (const { mistake, tried, isRightWithoutFaults, finders } of own) {

@@ -134,26 +134,30 @@ describe('a seed that does not come to an end', () => {
     }
   });
 
-  it('is none where only its run in a fresh thread is that slow: that is told, and it passes', async () => {
-    const outcomes = await huntFew({
-      imports: "import { workerData } from 'node:worker_threads'; const isFresh = workerData?.isRecorded === false;",
-      property: 'if (isFresh) for (;;);',
-      verify: 'all',
-    });
-    expect(outcomes.map(({ run }) => run.verdict)).toEqual(Array.from({ length: SEEDS }, () => 'passed'));
-    expect(outcomes.flatMap(({ run }) => (run.notVerified === undefined ? [] : [[run.seed, run.notVerified]]))).toEqual(
-      [[SEEDS, 'a run in a thread of its own did not come back within 3 s']],
-    );
-  });
+  it(
+    'is none where only its run in a fresh thread is that slow: that is told, and it passes',
+    { tags: 'long' },
+    async () => {
+      const outcomes = await huntFew({
+        imports: "import { workerData } from 'node:worker_threads'; const isFresh = workerData?.isRecorded === false;",
+        property: 'if (isFresh) for (;;);',
+        verify: 'all',
+      });
+      expect(outcomes.map(({ run }) => run.verdict)).toEqual(Array.from({ length: SEEDS }, () => 'passed'));
+      expect(
+        outcomes.flatMap(({ run }) => (run.notVerified === undefined ? [] : [[run.seed, run.notVerified]])),
+      ).toEqual([[SEEDS, 'a run in a thread of its own did not come back within 3 s']]);
+    },
+  );
 
-  it('is told to hang in a property where it does', async () => {
+  it('is told to hang in a property where it does', { tags: 'long' }, async () => {
     const outcomes = failuresOf(await huntFew({ property: 'if (observation.seed === 3) for (;;);' }));
     expect(outcomes[0]!.run.violations[0]!.message).toMatch(
       /^between nodes, in a property of the scenario or in the simulator/,
     );
   });
 
-  it('is told to hang before any node ran where it does', async () => {
+  it('is told to hang before any node ran where it does', { tags: 'long' }, async () => {
     const outcomes = failuresOf(await huntFew({ setup: 'if (random.between(1, 4) === 3) for (;;);' }));
     expect(outcomes[0]!.run.violations[0]!.message).toMatch(/^before any node ran, in the setup/);
     expect(outcomes[0]!.details).toBeUndefined();

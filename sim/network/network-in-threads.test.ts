@@ -1,5 +1,6 @@
 import { afterAll, expect, it } from 'vitest';
 // Worker threads load what was built; `npm test` builds first.
+import { sized } from '../../checks/long-run.fixture.js';
 import { createCalendar } from '../../dist/runtime/node/calendar.js';
 import { faultFamilies } from '../../dist/sim/faults/registry.js';
 import { chatteringOften } from '../../dist/sim/network/chatter.fixture.js';
@@ -52,13 +53,13 @@ async function expectEqual(faults: readonly PlannedFault[], threads: number | 'p
   expect(result, `${faults.map(({ name }) => name).join(' ')}, ${threads} threads`).toEqual(inline);
 }
 
-it('every network fault does the same in threads as inline', async () => {
+it('every network fault does the same in threads as inline', { tags: 'long' }, async () => {
   for (const { name } of networkFaults) await expectEqual([planned(name, 101, 150)], 2, 3);
 });
 
 it('all of them at once, too', async () => {
   const all = networkFaults.map(({ name }, index) => planned(name, 60 + 17 * index, 40 + 13 * (index % 7)));
-  for (let seed = 1; seed <= 3; seed++) await expectEqual(all, seed === 1 ? 'per-node' : seed, seed);
+  for (let seed = 1; seed <= sized(1, 3); seed++) await expectEqual(all, seed === 1 ? 'per-node' : seed, seed);
 });
 
 it.each([
@@ -74,7 +75,8 @@ it.each([
         ? planned(kind, 100, 80)
         : { ...planned(kind, 180, 60), target: { kind: 'node', node: 'a' } as const },
     );
-    for (const threads of [2, 'per-node'] as const) await expectEqual(faults, threads, 3);
+    for (const threads of sized<readonly (2 | 'per-node')[]>([2], [2, 'per-node']))
+      await expectEqual(faults, threads, 3);
     const { trace } = runInline(chatteringOften, { seed: 3, plan: { faults } }, { calendar, keepTrace: true });
     const lost = trace!.filter((line) => line.kind === 'lost' && line.sentAtUs > 100_000 && line.atUs === 180_000);
     expect(lost.length).toBeGreaterThan(10);

@@ -1,5 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 // Worker threads load what was built; `npm test` builds first.
+import { sized } from '../../checks/long-run.fixture.js';
 import { createCalendar } from '../../dist/runtime/node/calendar.js';
 import { randomStream } from '../../dist/runtime/random.js';
 import { faultRegistry } from '../../dist/sim/faults/registry.js';
@@ -35,7 +36,7 @@ describe.each([...faultRegistry.values()].map((entry) => [entry.name, entry] as 
     const calm = runInline(countingRing, { seed: 5, plan: { faults: [] } }, { calendar });
     const { wallMs: _, ...inline } = runInline(countingRing, { seed: 5, plan }, { calendar, deepFingerprint: true });
     expect(inline.faults).toEqual({ [name]: 1 });
-    for (const threads of [2, 'per-node'] as const) {
+    for (const threads of sized<readonly (2 | 'per-node')[]>([2], [2, 'per-node'])) {
       const result = await runInThreads(ring, { seed: 5, plan }, { threads, pool, deepFingerprint: true });
       const { wallMs: __, threadsOfNodes: ___, ...threaded } = result;
       expect(threaded).toEqual(inline);

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { threadId } from 'node:worker_threads';
 import { afterAll, describe, expect, it } from 'vitest';
 // Worker threads load what was built; `npm test` builds first.
+import { sized } from '../../checks/long-run.fixture.js';
 import { createCalendar } from '../../dist/runtime/node/calendar.js';
 import {
   loadScenario,
@@ -51,8 +52,8 @@ export const bad = {
 }
 
 describe('runInThreads', () => {
-  it('gives the whole result of the inline placement, with 1, 2 and one thread per node, over 20 seeds', async () => {
-    for (let seed = 1; seed <= 20; seed++) {
+  it('gives the whole result of the inline placement, with 1, 2 and one thread per node', async () => {
+    for (let seed = 1; seed <= sized(4, 20); seed++) {
       const { wallMs: _, ...inline } = runInline(countingRing, { seed }, { calendar, keepTrace: true });
       for (const threads of [1, 2, 'per-node'] as const) {
         const { wallMs, threadsOfNodes, ...result } = await runInThreads(

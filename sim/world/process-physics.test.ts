@@ -249,8 +249,8 @@ describe('another build', () => {
       const { nodes, workload } = scenario.setup(...given);
       return { nodes: nodes.map((node) => (node.id === 'b' ? { ...node, role: 'store' } : node)), workload };
     };
-    const result = runInline({ ...scenario, setup }, { seed: 1 }, { calendar: noCalendar, keepTrace: true });
-    expect(['a', 'b', 'c'].map((node) => observed(result, node, 'next').length)).toEqual([1, 1, 1]);
+    const { trace = [] } = runInline({ ...scenario, setup }, { seed: 1 }, { calendar: noCalendar, keepTrace: true });
+    expect(['a', 'b', 'c'].map((node) => observed({ trace }, node, 'next').length)).toEqual([1, 1, 1]);
   });
 
   it('alone brings to light that it cannot read what the old one wrote', () => {

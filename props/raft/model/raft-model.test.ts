@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../../checks/long-run.fixture.js';
 import { triedSeeds } from '../../../checks/tried-seeds.fixture.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { Random } from '../../../runtime/ports.js';
@@ -14,7 +15,7 @@ import { NOBODY, type TraceEvent } from './event.js';
 import { refusalOf } from './refusal.fixture.js';
 
 const calendar = createCalendar();
-const SEEDS = triedSeeds(25);
+const SEEDS = triedSeeds(sized(10, 25));
 /** Of the seeds, so many have to show what is looked for. */
 const MANY = SEEDS.length / 5;
 /** The workload of the scenario needs less than its whole length to show elections, crashes and partitions. */
