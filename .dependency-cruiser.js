@@ -160,7 +160,7 @@ const hygiene = [
     name: 'no-fixture-in-shipped-code',
     comment: 'Fixtures serve tests, benchmarks and checks, and are left out of the package.',
     severity: 'error',
-    from: { pathNot: [test, fixture, '^bench/', '^checks/'] },
+    from: { pathNot: [test, fixture, '^bench/', '^checks/', '^vitest\\.config\\.js$'] },
     to: { path: fixture },
   },
 ];
