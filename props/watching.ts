@@ -8,7 +8,11 @@ import type { SubmitterObservation } from './scheduler/users/submitter.js';
 /** What programs of several builds tell when they start: the newest version that theirs understands. */
 export type BuildObservation = { readonly type: 'build-started'; readonly newest: number };
 
+/** What every node tells first in each of its lives. */
+export type NodeStarted = { readonly type: 'node-started' };
+
 type Watched =
+  | NodeStarted
   | RaftObservation
   | SchedulerObservation
   | SubmitterObservation

@@ -15,7 +15,7 @@ const limited = (limit: TaskDefinition['limit']) => ({
 /** Attempts that were sent and first seen at these times. */
 function startsAt(...times: readonly (readonly [sentMs: number, seenMs: number])[]): readonly Told[] {
   return times.flatMap(([sentMs, seenMs], n) => [
-    ['n1', sentMs, 'paced-start-sent', { executionId: `e${n}`, attempt: 1 }],
+    ['n1', sentMs, 'paced-start-sent', { executionId: `e${n}`, attempt: 1, sentMs }],
     changed({ ...RUNNING, executionId: `e${n}`, revision: n + 2 }, 'n2', seenMs),
   ]);
 }
@@ -33,6 +33,21 @@ test.each([
   const found = complaint(ratesKept(limited({ key: 'host', starts: 4, perMs: 1_000 })), told);
   if (expected === undefined) expect(found).toBeUndefined();
   else expect(found).toContain(expected);
+});
+
+test.each([
+  [260, false],
+  [220, true],
+])('a start that a slow disk tells late counts from when it was sent: the next at %i ms', (nextMs, isTooFast) => {
+  const told: readonly Told[] = [
+    ['n1', 0, 'node-started'],
+    changed({ ...RUNNING, executionId: 'a' }, 'n2', 5),
+    ['n1', 150, 'paced-start-sent', { executionId: 'a', attempt: 1, sentMs: 0 }],
+    changed({ ...RUNNING, executionId: 'a' }, 'n1', 150),
+    ['n1', nextMs, 'paced-start-sent', { executionId: 'b', attempt: 1, sentMs: nextMs }],
+    changed({ ...RUNNING, executionId: 'b' }, 'n2', nextMs + 5),
+  ];
+  expect(complaint(ratesKept(limited({ key: 'host', starts: 4, perMs: 1_000 })), told) !== undefined).toBe(isTooFast);
 });
 
 test('where nobody keeps to limits, no task is taken that has one', () => {

@@ -4,14 +4,8 @@ import type { Lookout, Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
 import { runIdOf } from '../../scheduler/store/keys.js';
 import { watching } from '../watching.js';
+import { PacedStarts, START_FACTS, type Start } from './paced-starts.js';
 import { tasksOf } from './users/workload.js';
-
-/** An attempt was given to a worker somewhen between these two moments of true time. */
-interface Start {
-  readonly name: string;
-  readonly sentMs: number;
-  readonly seenMs: number;
-}
 
 /**
  * By so much the clock of a dispatcher may go faster than true time: that of a bad quartz gains 0.05 %, and in a run
@@ -33,34 +27,19 @@ export function leastTrueMs(waitedMs: number): number {
  */
 export function ratesKept(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
-  const sentMs = new Map<string, number>();
-  const starts = new Map<string, Start>();
-  const limits = new Map<string, StartLimit>();
+  const starts = new PacedStarts();
+  // The steps of a workflow have its limit.
+  const limitOf = ({ taskId }: Start): StartLimit | undefined => tasks.get(runIdOf(taskId))?.limit;
   return {
-    ...watching(['paced-start-sent', 'execution-changed'], (fact, { atUs }) => {
-      const atMs = atUs / 1000;
-      const name = `${fact.executionId}#${fact.attempt}`;
-      if (fact.type === 'paced-start-sent') {
-        // Where it was sent again, either may be what the store took.
-        if (!sentMs.has(name)) sentMs.set(name, atMs);
-        return undefined;
-      }
-      // The steps of a workflow have its limit.
-      const limit = tasks.get(runIdOf(fact.taskId))?.limit;
-      const sent = sentMs.get(name);
-      if (fact.state !== 'RUNNING' || limit === undefined || sent === undefined || starts.has(name)) return undefined;
-      starts.set(name, { name, sentMs: sent, seenMs: atMs });
-      limits.set(name, limit);
-      return undefined;
-    }),
+    ...watching(START_FACTS, (fact, record) => starts.add(fact, record)),
     end() {
       const byKey = new Map<string, Start[]>();
-      for (const [name, start] of starts) {
-        const key = limits.get(name)!.key;
-        byKey.set(key, [...(byKey.get(key) ?? []), start]);
+      for (const start of starts.all()) {
+        const key = limitOf(start)?.key;
+        if (key !== undefined) byKey.set(key, [...(byKey.get(key) ?? []), start]);
       }
       for (const [key, ofKey] of byKey) {
-        const limit = limits.get(ofKey[0]!.name)!;
+        const limit = limitOf(ofKey[0]!)!;
         const tooFast = findTooFast(ofKey, limit);
         if (tooFast !== undefined) return `limit ${key}: ${tooFast}`;
       }

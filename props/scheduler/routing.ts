@@ -7,6 +7,7 @@ import type { Lookout, Monitor, Properties } from '../../sim/properties/property
 import type { Setup } from '../../sim/setup.js';
 import { watching } from '../watching.js';
 import { spansOf } from './limits.js';
+import { PacedStarts, START_FACTS } from './paced-starts.js';
 import { findTooFast } from './rates.js';
 import { findTooMany, type Span } from './spans.js';
 import { offerOf, quotaOf, TENANT } from './users/routed-tasks.js';
@@ -119,26 +120,18 @@ function rebalancingIsMinimal(): Monitor {
 function quotasHold(setup: Setup): Monitor {
   const quota = quotaOf(setup);
   const histories = new Histories();
-  const sent = new Map<string, number>();
-  const seen = new Map<string, number>();
+  const starts = new PacedStarts();
   return {
-    ...watching(['execution-changed', 'paced-start-sent'], (fact, { atUs }) => {
-      if (namespaceOf(fact.executionId) !== TENANT) return undefined;
+    ...watching(START_FACTS, (fact, record) => {
+      if (fact.type !== 'node-started' && namespaceOf(fact.executionId) !== TENANT) return undefined;
       if (fact.type === 'execution-changed') histories.add(fact);
-      const times = fact.type === 'paced-start-sent' ? sent : fact.state === 'RUNNING' ? seen : undefined;
-      const name = `${fact.executionId}#${fact.attempt}`;
-      if (times?.has(name) === false) times.set(name, atUs / 1000);
-      return undefined;
+      return starts.add(fact, record);
     }),
     end() {
-      // A leader with a slow disk tells of its sending when others have long seen the start: that bounds nothing.
-      const starts = [...seen]
-        .map(([name, seenMs]) => ({ name, seenMs, sentMs: sent.get(name) ?? Infinity }))
-        .filter(({ sentMs, seenMs }) => sentMs <= seenMs);
       const excess =
         findTooMany(histories.all().flatMap(spansOf), quota.atOnce ?? Infinity) ??
         findTooMany(histories.all().map(openSpanOf), quota.open ?? Infinity)?.replace(' run ', ' are open ') ??
-        findTooFast(starts, { key: TENANT, ...quota });
+        findTooFast(starts.all(), { key: TENANT, ...quota });
       return excess === undefined ? undefined : `namespace ${TENANT}: ${excess}`;
     },
   };
