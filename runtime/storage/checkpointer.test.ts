@@ -80,12 +80,12 @@ function mebibytesOnDisk(bench: LogBench): number {
   return [...bench.image().values()].reduce((sum, bytes) => sum + bytes.length, 0) / MEBIBYTE;
 }
 
-it('a long log of an actor is not copied again and again, and leaves the disk when it is compacted', () => {
+it('a long log of an actor is not copied, and leaves the disk when it is compacted', () => {
   const bench = new LogBench({ log: { checkpointBytes: 5 * MEBIBYTE, segmentBytes: MEBIBYTE } });
   const entry = 'x'.repeat(MEBIBYTE);
   for (let index = 1; index <= 24; index++) bench.write({ kind: 'append', actor: 'a', index, entry });
   bench.write({ kind: 'compact', actor: 'a', uptoIndex: 23 });
-  expect(appendedTo(bench, /^checkpoint-/).filter((length) => length > MEBIBYTE)).toHaveLength(5 + 1);
+  expect(appendedTo(bench, /^checkpoint-/).filter((length) => length > MEBIBYTE)).toHaveLength(1);
   expect(mebibytesOnDisk(bench)).toBeLessThan(3);
 });
 
@@ -94,4 +94,14 @@ it('large cells that are written over leave the disk without any compaction', ()
   const value = 'x'.repeat(MEBIBYTE);
   for (let n = 1; n <= 40; n++) bench.write({ kind: 'put', actor: 'a', cell: `c${n % 4}`, value });
   expect(mebibytesOnDisk(bench)).toBeLessThan(10);
+});
+
+it('entries that are taken back again and again leave the disk without any compaction', () => {
+  const bench = new LogBench({ log: { checkpointBytes: 5 * MEBIBYTE, segmentBytes: MEBIBYTE } });
+  const entry = 'x'.repeat(MEBIBYTE);
+  for (let round = 0; round < 6; round++) {
+    for (let index = 1; index <= 6; index++) bench.write({ kind: 'append', actor: 'a', index, entry });
+    bench.write({ kind: 'truncate', actor: 'a', fromIndex: 1 });
+  }
+  expect(mebibytesOnDisk(bench)).toBeLessThan(3);
 });

@@ -2,7 +2,7 @@ import type { Lsn } from '../envelope.js';
 import type { Disk } from '../ports.js';
 import { encodeCheckpoint } from './checkpoint-file.js';
 import { append, remove, rename, runDiskScript, sync, syncDirectory, type DiskScript } from './disk-script.js';
-import type { DurableImage } from './durable-image.js';
+import type { DurableImage, LogWrite } from './durable-image.js';
 import type { FaultPoints } from './fault-points.js';
 import { checkpointName, segmentName, TEMPORARY_SUFFIX } from './file-names.js';
 import type { LogWriter } from './log-writer.js';
@@ -16,8 +16,8 @@ interface Prepared {
 }
 
 /**
- * A large image is mostly the log of an actor, and to copy that saves nothing. Its checkpoint waits until the actor has
- * compacted that log, or else for so many times the usual growth.
+ * To copy a large log of an actor saves nothing. Its checkpoint waits until the actor has cut that log, or else until so
+ * many times as much has been written.
  */
 const LARGE_BYTES = 4 * 1024 * 1024;
 const GROWTH_WITHOUT_COMPACTION = 8;
@@ -33,7 +33,8 @@ export class Checkpointer {
   private state: 'idle' | 'preparing' | 'replacing' = 'idle';
   private prepared: Prepared | undefined;
   private lastCheckpointBytes = 0;
-  private compactionsSeen = 0;
+  /** Of the records that have appended to logs of actors since one was last cut. */
+  private uncutBytes = 0;
   private appendedBytesAtLast: number;
 
   constructor(
@@ -50,14 +51,17 @@ export class Checkpointer {
     this.appendedBytesAtLast = -logBytes;
   }
 
+  noteRecord(writes: readonly LogWrite[], bytes: number): void {
+    if (writes.some(({ kind }) => kind === 'compact' || kind === 'truncate')) this.uncutBytes = 0;
+    else if (writes.some(({ kind }) => kind === 'append')) this.uncutBytes += bytes;
+  }
+
   /** To be called whenever more is durable. `image` is the state as of `imageLsn`, which may be ahead of that. */
   advance(image: DurableImage, imageLsn: Lsn): void {
     if (this.prepared !== undefined && this.prepared.lsn <= this.writer.durableLsn) return this.replace(this.prepared);
-    const hasShrunk = image.compactions > this.compactionsSeen;
-    this.compactionsSeen = image.compactions;
     const grown = this.writer.appendedBytes - this.appendedBytesAtLast;
     if (this.state !== 'idle' || grown <= 0) return;
-    if (!this.isDue(grown, hasShrunk) && !this.events.firesAt('log.checkpoint-early')) return;
+    if (!this.isDue(grown) && !this.events.firesAt('log.checkpoint-early')) return;
     this.state = 'preparing';
     this.appendedBytesAtLast = this.writer.appendedBytes;
     const chunks = encodeCheckpoint(this.codec, image.writes(), imageLsn, this.limits.batchBytes);
@@ -74,10 +78,10 @@ export class Checkpointer {
     });
   }
 
-  private isDue(grownBytes: number, hasShrunk: boolean): boolean {
-    const { lastCheckpointBytes } = this;
-    const factor = hasShrunk || lastCheckpointBytes < LARGE_BYTES ? 1 : GROWTH_WITHOUT_COMPACTION;
-    return grownBytes >= Math.max(this.limits.checkpointBytes, factor * lastCheckpointBytes);
+  private isDue(grownBytes: number): boolean {
+    const copiedBytes = this.uncutBytes < LARGE_BYTES ? 0 : this.uncutBytes;
+    const { checkpointBytes } = this.limits;
+    return grownBytes >= Math.max(checkpointBytes, this.lastCheckpointBytes, GROWTH_WITHOUT_COMPACTION * copiedBytes);
   }
 
   private replace({ lsn, bytes }: Prepared): void {

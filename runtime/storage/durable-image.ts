@@ -24,8 +24,6 @@ const NOT_READ: Plain = null;
  */
 export class DurableImage {
   incarnation = 0;
-  /** How often an actor has compacted its log. */
-  compactions = 0;
   private readonly actors = new Map<string, ActorImage>();
 
   /**
@@ -57,7 +55,6 @@ export class DurableImage {
         return undefined;
       case 'compact':
         compact(actor, write.uptoIndex);
-        this.compactions++;
         return undefined;
       case 'snapshot':
         actor.snapshot = { file: write.file, value };

@@ -145,6 +145,7 @@ class WriteAheadLog implements NodeStorage {
     }
     const lsn = ++this.lastLsn;
     for (let i = 0; i < logged.length; i++) this.applyToImage(log.image, lsn, logged[i]!, writes[i]);
+    log.checkpointer.noteRecord(logged, payload.length);
     log.writer.add(lsn, payload, snapshots.length);
     for (const snapshot of snapshots) this.writeSnapshot(log.writer, lsn, snapshot);
     return lsn;
