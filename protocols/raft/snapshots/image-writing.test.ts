@@ -32,7 +32,8 @@ it('makes the very bytes that the whole makes at once, while other commands are 
     fc.property(
       fc.array(fc.tuple(fc.string({ minLength: 1, maxLength: 20 }), value), { maxLength: 80 }),
       fc.integer({ min: 1, max: 3000 }),
-      (entries, stepBytes) => {
+      fc.infiniteStream(fc.boolean()),
+      (entries, stepBytes, timeIsOver) => {
         const store = emptyStore();
         const requests: Replica['requests'] = new Map();
         for (const [n, [key, content]] of entries.entries()) {
@@ -47,7 +48,7 @@ it('makes the very bytes that the whole makes at once, while other commands are 
           imageBesideMachine(replica),
         );
         let steps = 0;
-        while (!continueImage(writing, machine, store, stepBytes)) {
+        while (!continueImage(writing, machine, store, stepBytes, () => timeIsOver.next().value === true)) {
           put(store, entries[steps % entries.length]?.[0] ?? 'a', steps);
           put(store, `new-${steps}`, steps);
           requests.set(`later-${steps}`, { index: steps, result: null });
@@ -93,3 +94,11 @@ it.each([
     expect(replicaOf(machine, { ...snapshot, image: snapshot.image.subarray(0, 2_000) })).toBeUndefined();
   },
 );
+
+it('ends a step when its time is over, but not before it has got on', () => {
+  const items = Array.from({ length: 100 }, (_, n) => n);
+  const writing = beginImage({ entries: [] }, { name: 'entries', length: 0 }, { items });
+  while (!continueImage(writing, machine, emptyStore(), 100_000, () => true));
+  expect(writing.pieces.length).toBeGreaterThan(items.length);
+  expect(writing.pieces.filter((step) => Buffer.concat(step).length === 0)).toEqual([]);
+});

@@ -84,18 +84,19 @@ function addObjectHead(parts: ImagePart[], object: PlainObject): void {
 /** Items that are encoded together at most; more where they are small, so that a step does not go far beyond its bytes. */
 const ITEMS_MAX = 64;
 
-/** Encodes about `stepBytes` more. Answers whether all is done. */
+/** Encodes about `stepBytes` more, or less where the time is over before. Answers whether all is done. */
 export function continueImage(
   writing: ImageWriting,
   machine: AnyStateMachine,
   state: unknown,
   stepBytes: number,
+  isTimeOver: () => boolean = () => false,
 ): boolean {
   const codec = new RecordCodec();
   const encoded: Uint8Array[] = [];
   let bytes = 0;
   let most = 1;
-  while (bytes < stepBytes) {
+  while (bytes === 0 || (bytes < stepBytes && !isTimeOver())) {
     const part = writing.parts.at(-1);
     if (part === undefined) break;
     const next = encodeNext(codec, part, machine, state, most);

@@ -14,6 +14,9 @@ const PAUSE_MS = 2;
 const PAUSE_PER_STEP = 2;
 const DISK_PAUSE_MS = 20;
 
+/** Requests wait for a step, so it ends after this time; on a busy member, after half of what it was late itself. */
+const STEP_MS = 1;
+
 /** To put together is so much quicker than to encode; but the digest takes about 4 ms a megabyte. */
 const JOINED_STEPS = 8;
 const JOINED_BYTES = 512 * 1024;
@@ -27,13 +30,14 @@ export function beginTaking(turn: RaftTurn, head: SnapshotTaking['head']): void 
       writing: { parts: [], pieces: [], size: 0 },
       joining: undefined,
       stored: undefined,
+      dueMs: 0,
     };
     state.taking = taking;
     return prepare(turn, taking, makeSnapshot(machine, replica, head));
   }
   const { image, list, length } = machine.inParts.begin(replica.machine);
   const writing = beginImage(image, { name: list, length }, imageBesideMachine(replica));
-  state.taking = { head, writing, joining: undefined, stored: undefined };
+  state.taking = { head, writing, joining: undefined, stored: undefined, dueMs: context.nowMs() + PAUSE_MS };
   context.setTimer(TIMER, PAUSE_MS, { type: 'snapshot-due' });
 }
 
@@ -54,7 +58,9 @@ export function onSnapshotDue(turn: RaftTurn): void {
   const sinceMs = context.nowMs();
   const { writing, joining } = taking;
   if (joining === undefined) {
-    if (continueImage(writing, machine, state.replica.machine, state.parameters.snapshotStepBytes)) {
+    const untilMs = sinceMs + Math.max(STEP_MS, (sinceMs - taking.dueMs) / PAUSE_PER_STEP);
+    const isTimeOver = (): boolean => context.nowMs() >= untilMs;
+    if (continueImage(writing, machine, state.replica.machine, state.parameters.snapshotStepBytes, isTimeOver)) {
       machine.inParts?.end(state.replica.machine);
       taking.joining = beginJoining(writing.size);
     }
@@ -65,6 +71,7 @@ export function onSnapshotDue(turn: RaftTurn): void {
     return prepare(turn, taking, { head: { ...head, size: image.length, session }, image });
   }
   const pauseMs = Math.max(PAUSE_MS, PAUSE_PER_STEP * (context.nowMs() - sinceMs));
+  taking.dueMs = context.nowMs() + pauseMs;
   context.setTimer(TIMER, pauseMs, { type: 'snapshot-due' });
 }
 

@@ -61,4 +61,6 @@ export interface SnapshotTaking {
   joining: { readonly image: Uint8Array; at: number; lanes: readonly [number, number] } | undefined;
   /** From when all of it is known: what the disk is writing. */
   stored: StoredSnapshot | undefined;
+  /** When its next step is to begin (monotonic). */
+  dueMs: number;
 }
