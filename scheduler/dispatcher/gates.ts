@@ -9,18 +9,21 @@ import { limitOf, untilBreakerLetsMs, untilMayStartMs } from './limits.js';
 import { knowsQuotas, quotaAsLimit, QUOTAS_UNREAD } from './quotas.js';
 import { awaitWorkers, candidatesFor } from './roster.js';
 import { findHandOver } from './shards.js';
-import type { DispatcherContext, DispatcherState, FreeWorker } from './state.js';
+import type { DispatcherContext, DispatcherState, FreeWorker, Queue } from './state.js';
 
 /** The gate at which the first entry of a queue has to wait, or undefined where it may begin. */
 export function findGate(
   context: DispatcherContext,
   state: DispatcherState,
-  { prefix, entry }: { readonly prefix: string; readonly entry: KeyValue },
+  { prefix, queue, entry }: { readonly prefix: string; readonly queue: Queue; readonly entry: KeyValue },
   workers: readonly FreeWorker[],
 ): string | undefined {
   const budgetGate = findBudgetGate(context, state, prefix, entry);
   if (budgetGate !== undefined) return budgetGate;
-  if (!isQueueOfClass(prefix)) return findLimitGate(context, state, limitOf(entry));
+  if (!isQueueOfClass(prefix)) {
+    if (queue.known?.entry !== entry) queue.known = { entry, limit: limitOf(entry) };
+    return findLimitGate(context, state, queue.known.limit);
+  }
   const task = decodePlaced(entry)?.value.execution.task;
   if (task === undefined) return undefined;
   return (

@@ -64,7 +64,8 @@ export interface QueueHead {
 /** Of a priority the queue whose first entry is due first, or is so after `afterMs`. */
 export function firstQueue({ heads }: Queues, priority: number, afterMs = -1): QueueHead | undefined {
   const ofPriority = `${priority}/`;
-  const [head] = keysWithin(heads, { prefix: ofPriority, from: ofPriority + inKey(afterMs + 1) }, 1);
+  const from = afterMs < 0 ? ofPriority : ofPriority + inKey(afterMs + 1);
+  const [head] = keysWithin(heads, { prefix: ofPriority, from }, 1);
   if (head === undefined) return undefined;
   return { prefix: head.slice(PREFIX_START), dueMs: Number(head.slice(TIME_START, TIME_START + TIME_DIGITS)) };
 }

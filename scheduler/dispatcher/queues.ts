@@ -150,6 +150,7 @@ function queueAt(queues: Queues, prefix: string): Queue {
     isReading: false,
     pageSize,
     firstKey: '',
+    known: null,
     head: '',
     heldBy: '',
     releasedBy: '',

@@ -5,6 +5,7 @@ import { emptyKeys, type SortedKeys } from '../../protocols/store/index.js';
 import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
+import type { StartLimit } from '../definitions/start-limit.js';
 import type { SchedulerOptions } from '../options.js';
 import type { KnownRollbacks } from '../rollouts/admission.js';
 import type { Ring } from '../routing/ring.js';
@@ -53,6 +54,8 @@ export interface Queue {
   pageSize: number;
   /** The key of the entry by which it stands where it does. */
   firstKey: string;
+  /** The limit of an entry that has been first: a gate asks for it at every turn. */
+  known: { readonly entry: KeyValue; readonly limit: StartLimit | undefined } | null;
   /** Where it stands in `heads` or at its gate, '' for nowhere. */
   head: string;
   /** The gate at which it waits, '' for none. */

@@ -81,7 +81,7 @@ function firstFree(
     const { prefix } = head;
     const queue = queues.byPrefix.get(prefix);
     const entry = queue?.entries[0];
-    const gate = entry && findGate(context, state, { prefix, entry }, workers);
+    const gate = queue && entry && findGate(context, state, { prefix, queue, entry }, workers);
     if (queue === undefined || gate === undefined) return head;
     holdBack(queues, queue, gate);
   }

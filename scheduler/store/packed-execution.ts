@@ -93,6 +93,11 @@ export function mayHaveLimit(text: string): boolean {
   return text.includes('"limit":');
 }
 
+/** The same of a breaker or a budget in its limit. */
+export function mayHeedOutcomes(text: string): boolean {
+  return text.includes('"breaker":') || text.includes('"retryBudget":');
+}
+
 function taskRow(task: TaskDefinition): TaskRow {
   const { id, schedule, executor } = task;
   return [

@@ -3,6 +3,7 @@ import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import type { BreakerChanged } from '../../observations.js';
 import { findExecution, readingOf } from '../../store/finding.js';
 import { attemptsSpent } from '../../store/hand-over.js';
+import { mayHeedOutcomes } from '../../store/packed-execution.js';
 import { decodePlaced } from '../../store/places.js';
 import type { Execution } from '../../store/records.js';
 import { limitOf } from '../limits.js';
@@ -32,6 +33,8 @@ const TRIES = 5;
 export function readOutcomes(context: DispatcherContext, state: DispatcherState, changes: readonly Change[]): void {
   for (const { before, after } of changes) {
     const entry = before ?? after;
+    const isOfNoConcern = typeof entry?.value === 'string' && !mayHeedOutcomes(entry.value);
+    if (isOfNoConcern && state.breakers.circuits.size === 0) continue;
     const limit = entry && limitOf(entry);
     if (limit !== undefined) earnRetries(context, state, limit, { before, after });
     if (limit === undefined || (limit.breaker ?? state.breakers.circuits.get(limit.key)) === undefined) continue;
