@@ -39,6 +39,7 @@ it('writes the same bytes as msgpackr on both sides of each length that changes 
       if (near > 0x10001) continue;
       expectAsEver(writer, 'x'.repeat(near));
       expectAsEver(writer, 'é'.repeat(near));
+      for (const last of ['é', '😀']) expectAsEver(writer, `${'x'.repeat(near - 2)}${last}`);
       expectAsEver(writer, new Uint8Array(near).fill(7));
       expectAsEver(writer, new Array<null>(near).fill(null));
     }

@@ -77,21 +77,30 @@ export class MessagePackWriter extends ByteWriter {
   /** Nearly all text is short, and of characters that take a byte each. */
   #text(value: string): void {
     const { length } = value;
-    if (length > SHORT_TEXT) return this.#encoded(value);
     const startAt = this.at;
     this.#head(length, 0xa0, 0x20, 0xd9, 0xda);
     this.reserve(length);
-    const { bytes } = this;
-    let { at } = this;
-    for (let i = 0; i < length; i++) {
-      const unit = value.charCodeAt(i);
-      if (unit >= 0x80) {
-        this.at = startAt;
-        return this.#encoded(value);
-      }
-      bytes[at++] = unit;
+    if (length > SHORT_TEXT ? this.#longAscii(value) : this.#shortAscii(value)) {
+      this.at += length;
+      return;
     }
-    this.at = at;
+    this.at = startAt;
+    this.#encoded(value);
+  }
+
+  /** These two answer false where a character takes more than a byte. */
+  #shortAscii(value: string): boolean {
+    const { bytes, at } = this;
+    for (let i = 0; i < value.length; i++) {
+      const unit = value.charCodeAt(i);
+      if (unit >= 0x80) return false;
+      bytes[at + i] = unit;
+    }
+    return true;
+  }
+
+  #longAscii(value: string): boolean {
+    return this.#encoder.encodeInto(value, this.bytes.subarray(this.at, this.at + value.length)).read === value.length;
   }
 
   #encoded(value: string): void {

@@ -2,32 +2,31 @@ import type { Plain } from '../../runtime/data.js';
 
 type Fields = { readonly [key: string]: Plain };
 
-function fieldsOf(value: Plain): Fields | undefined {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array || Array.isArray(value))
-    return undefined;
-  return value as Fields;
-}
-
 /** Whether two pieces of plain data are the same; the order of an object's fields does not count. */
 export function plainEqual(left: Plain, right: Plain): boolean {
   if (left === right) return true;
+  if (typeof left !== 'object' || typeof right !== 'object' || left === null || right === null) return false;
   if (left instanceof Uint8Array || right instanceof Uint8Array) {
-    if (!(left instanceof Uint8Array) || !(right instanceof Uint8Array) || left.length !== right.length) return false;
-    return left.every((byte, index) => byte === right[index]);
+    return left instanceof Uint8Array && right instanceof Uint8Array && compareBytes(left, right) === 0;
   }
   if (Array.isArray(left) || Array.isArray(right)) {
-    if (!Array.isArray(left) || !Array.isArray(right) || left.length !== right.length) return false;
-    return left.every((item: Plain, index) => plainEqual(item, right[index] as Plain));
+    return Array.isArray(left) && Array.isArray(right) && haveEqualItems(left, right);
   }
-  const leftFields = fieldsOf(left);
-  const rightFields = fieldsOf(right);
-  if (leftFields === undefined || rightFields === undefined) return false;
-  const names = Object.keys(leftFields);
-  if (names.length !== Object.keys(rightFields).length) return false;
-  return names.every((name) => {
-    const other = rightFields[name];
-    return Object.hasOwn(rightFields, name) && other !== undefined && plainEqual(leftFields[name] as Plain, other);
-  });
+  return haveEqualFields(left as Fields, right as Fields);
+}
+
+function haveEqualItems(left: readonly Plain[], right: readonly Plain[]): boolean {
+  return left.length === right.length && left.every((item, index) => plainEqual(item, right[index] as Plain));
+}
+
+function haveEqualFields(left: Fields, right: Fields): boolean {
+  let count = 0;
+  for (const name in left) {
+    const other = right[name];
+    if (other === undefined || !Object.hasOwn(right, name) || !plainEqual(left[name] as Plain, other)) return false;
+    count++;
+  }
+  return count === Object.keys(right).length;
 }
 
 /** Sorts values: by their kinds, then numbers, strings (by UTF-16 code units) and bytes among themselves. 0 where neither comes first. */

@@ -131,6 +131,9 @@ function putKey(store: Store, put: Put, revision: number, events: WatchEvent[]):
 }
 
 function deleteKeys(store: Store, operation: Delete, revision: number, events: WatchEvent[]): OperationResult {
+  if (operation.kind === 'delete' && operation.previous !== true) {
+    return { kind: 'delete', deleted: deleteKey(store, operation.key, revision, events) === undefined ? 0 : 1 };
+  }
   const named = operation.kind === 'delete' ? [operation] : entriesWithin(store, spanOf(operation));
   const previous: KeyValue[] = [];
   for (const { key } of named) {

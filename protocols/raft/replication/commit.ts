@@ -26,6 +26,9 @@ import type { RaftState, RaftTurn } from '../state.js';
  */
 export const REQUEST_WINDOW = 10_000;
 
+/** The way to the oldest entry of a Map leads over the places of those deleted before. A copy has none, and is made so often. */
+const REQUESTS_COPIED_EVERY = 1_024;
+
 /**
  * Leader: commits what a majority holds durably. Only entries of the leader's own term are committed by counting; earlier ones are
  * committed with them (§5.4.2, Figure 8). The leader is one voter among others and counts up to its own durable index.
@@ -122,6 +125,7 @@ function applyEntry(turn: RaftTurn, entry: LogEntry, index: number, notices: Pla
   const outcome = { index, result: effectOf(turn, entry, index, notices) };
   replica.requests.set(requestId, outcome);
   if (replica.requests.size > REQUEST_WINDOW) forgetOldest(replica.requests);
+  if (index % REQUESTS_COPIED_EVERY === 0) replica.requests = new Map(replica.requests);
   const digest = new Digest(replica.stateHash);
   digest.text(requestId);
   digest.plain(outcome.result);

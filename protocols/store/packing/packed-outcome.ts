@@ -49,7 +49,7 @@ function takeResult(left: Item[]): OperationResult {
   if (typeof item !== 'number') return item;
   if (item >= 0) return { kind: 'delete', deleted: item };
   if (item === PUT) return { kind: 'put' };
-  const results: OperationResult[] = [];
-  for (let count = left.pop() as number; count > 0; count--) results.push(takeResult(left));
+  const results = new Array<OperationResult>(left.pop() as number);
+  for (let at = 0; at < results.length; at++) results[at] = takeResult(left);
   return { kind: 'txn', succeeded: item === SUCCEEDED, results };
 }

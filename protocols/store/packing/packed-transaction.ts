@@ -95,8 +95,9 @@ class Unpacker {
   constructor(private readonly items: readonly Plain[]) {}
 
   branches(): NestedTransaction {
-    const compare: Compare[] = [];
-    for (let left = this.#next() as number; left > 0; left--) compare.push(this.#compare());
+    // A list that is pushed to begins with room for 17, and most of these have two or three.
+    const compare = new Array<Compare>(this.#next() as number);
+    for (let at = 0; at < compare.length; at++) compare[at] = this.#compare();
     return { kind: 'txn', compare, then: this.#operations(), else: this.#operations() };
   }
 
@@ -112,8 +113,8 @@ class Unpacker {
   }
 
   #operations(): Operation[] {
-    const operations: Operation[] = [];
-    for (let left = this.#next() as number; left > 0; left--) operations.push(this.#operation());
+    const operations = new Array<Operation>(this.#next() as number);
+    for (let at = 0; at < operations.length; at++) operations[at] = this.#operation();
     return operations;
   }
 
