@@ -4,6 +4,7 @@ import type { Plain } from './data.js';
 import type { Lsn } from './envelope.js';
 import { Mailbox, type Delivery } from './mailbox.js';
 import type { Random } from './ports.js';
+import { ShortLivedMap } from './short-lived-map.js';
 
 export const DEFAULT_MAILBOX: MailboxOptions = Object.freeze({ capacity: 10_000, overflow: 'drop-newest' });
 export const DEFAULT_SUPERVISION: Supervision = Object.freeze({
@@ -20,7 +21,7 @@ export class ActorCell {
   readonly watchers = new Set<ActorCell>();
   readonly watching = new Set<ActorCell>();
   /** Tokens of the named timers that are set. */
-  readonly timers = new Map<string, number>();
+  readonly timers = new ShortLivedMap<string, number>();
   readonly questions = new Set<number>();
   readonly works = new Set<number>();
   readonly randoms = new Map<string, Random>();

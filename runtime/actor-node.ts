@@ -164,7 +164,7 @@ export class ActorNode implements TurnHost {
 
   /** By the address of each living actor: the names of its timers that are set. */
   timersByActor(): ReadonlyMap<AnyAddress, readonly string[]> {
-    return new Map([...this.cells].map(([address, cell]) => [address, [...cell.timers.keys()]]));
+    return new Map([...this.cells].map(([address, cell]) => [address, cell.timers.keys()]));
   }
 
   get deadLetters(): number {

@@ -3,6 +3,7 @@ import type { AnyAddress } from './address.js';
 import type { Message, Plain } from './data.js';
 import type { Delivery, Letter } from './mailbox.js';
 import type { NodePorts, WorkResult } from './ports.js';
+import { ShortLivedMap } from './short-lived-map.js';
 
 interface PendingTimer {
   /** Of a question whose answer it waits for, 0 where it is an actor's own. */
@@ -30,9 +31,9 @@ function isQuestion(pending: PendingTimer | PendingQuestion): pending is Pending
 /** What the actors of a node wait for: named timers, answers to questions, ends of work. */
 export class PendingTable {
   /** By token: what the actors set, and how long they wait for answers. */
-  private readonly timers = new Map<number, PendingTimer | PendingQuestion>();
-  private readonly questions = new Map<number, PendingQuestion>();
-  private readonly works = new Map<number, { readonly cell: ActorCell; readonly tag: Plain }>();
+  private readonly timers = new ShortLivedMap<number, PendingTimer | PendingQuestion>();
+  private readonly questions = new ShortLivedMap<number, PendingQuestion>();
+  private readonly works = new ShortLivedMap<number, { readonly cell: ActorCell; readonly tag: Plain }>();
   private lastToken = 0;
   private lastQuestionId = 0;
   private lastWorkId = 0;
@@ -128,7 +129,7 @@ export class PendingTable {
 
   /** Everything that an actor waits for is given up; returns the ids of its work. */
   forgetAll(cell: ActorCell): readonly number[] {
-    for (const name of [...cell.timers.keys()]) this.cancelTimer(cell, name);
+    for (const name of cell.timers.keys()) this.cancelTimer(cell, name);
     for (const questionId of [...cell.questions]) this.closeQuestion(cell, questionId);
     const works = [...cell.works];
     for (const workId of works) this.forgetWork(workId);
@@ -138,11 +139,11 @@ export class PendingTable {
   /** For people: each open question, each work and each timer of an actor, a sentence each. */
   describe(): readonly string[] {
     return [
-      ...[...this.questions.values()].map(({ cell, to }) => `${cell.path} waits for an answer of ${to}`),
-      ...[...this.works.values()].map(({ cell }) => `${cell.path} waits for work to end`),
-      ...[...this.timers.values()].flatMap((timer) =>
-        isQuestion(timer) ? [] : [`${timer.cell.path} waits for its timer ${timer.name}`],
-      ),
+      ...this.questions.values().map(({ cell, to }) => `${cell.path} waits for an answer of ${to}`),
+      ...this.works.values().map(({ cell }) => `${cell.path} waits for work to end`),
+      ...this.timers
+        .values()
+        .flatMap((timer) => (isQuestion(timer) ? [] : [`${timer.cell.path} waits for its timer ${timer.name}`])),
     ];
   }
 

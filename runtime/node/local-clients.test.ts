@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Envelope } from '../envelope.js';
 import { isHostableNodeId, LocalClients } from './local-clients.js';
 
@@ -136,6 +136,19 @@ describe('the clients of a node', () => {
     expect(answer(asked[0]!, 'late')).toBe(true);
     await handedOver();
     expect(heard).toEqual(['stays', 'stays']);
+  });
+
+  it('all get their answers where one of them throws', async () => {
+    vi.useFakeTimers({ toFake: ['setImmediate'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { clients, asked, answer } = clientsOfN1();
+    const heard: string[] = [];
+    clients.connect(() => expect.unreachable('it is broken')).ask('a', { type: 'q' });
+    clients.connect((_, { type }) => void heard.push(type)).ask('a', { type: 'q' });
+    for (const question of asked) answer(question, 'answer');
+    expect(() => vi.runAllTimers()).toThrow('it is broken');
+    await new Promise((resolve) => process.nextTick(resolve));
+    expect(heard).toEqual(['answer']);
   });
 
   it('need a name that the id of their node leaves room for', () => {

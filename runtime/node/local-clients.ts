@@ -41,6 +41,7 @@ export type Answered = (questionId: number, message: Message) => void;
 export class LocalClients {
   readonly #node: NodeId;
   readonly #clients = new Map<AnyAddress, Answered>();
+  readonly #arrived: Envelope[] = [];
   #sequence = 0;
   #clientsMade = 0;
   #questions = 0;
@@ -78,12 +79,20 @@ export class LocalClients {
   take(envelope: Envelope): boolean {
     if (nodeOf(envelope.to) !== this.#node) return false;
     // Never inside the call that asked, which has not yet told its caller the number of the question.
-    setImmediate(() => {
-      const answered = this.#clients.get(envelope.to);
-      // Actors may share what they say with each other. A client is none of them, and may change it.
-      answered?.(Math.max(0, -envelope.correlation), copyPlain(envelope.message));
-    });
+    if (this.#arrived.push(envelope) === 1) setImmediate(() => this.#handOver(this.#arrived.splice(0).reverse()));
     return true;
+  }
+
+  /** `left` has the next one last. What a client throws is an uncaught error, which keeps nobody else from an answer. */
+  #handOver(left: Envelope[]): void {
+    try {
+      for (let envelope = left.pop(); envelope !== undefined; envelope = left.pop()) {
+        // Actors may share what they say with each other. A client is none of them, and may change it.
+        this.#clients.get(envelope.to)?.(Math.max(0, -envelope.correlation), copyPlain(envelope.message));
+      }
+    } finally {
+      if (left.length > 0) process.nextTick(() => this.#handOver(left));
+    }
   }
 
   #envelope(from: AnyAddress, to: AnyAddress, message: Message, correlation: number, lamport: number): Envelope {

@@ -1,4 +1,5 @@
 import type { Clock, Timers } from '../ports.js';
+import { ShortLivedMap } from '../short-lived-map.js';
 
 /** A longer delay overflows setTimeout, which then fires at once; it is waited for in pieces. */
 const LONGEST_PIECE_MS = 2 ** 31 - 1;
@@ -17,7 +18,7 @@ interface Armed {
  * order of (deadline, setting), as in simulation; timers of their own in the event loop promise neither.
  */
 export class SystemTimers implements Timers {
-  readonly #armed = new Map<number, Armed>();
+  #armed = new ShortLivedMap<number, Armed>();
   /** A binary heap. Cancelled timers stay until they are due, or too many. */
   #heap: Armed[] = [];
   #order = 0;
@@ -55,7 +56,7 @@ export class SystemTimers implements Timers {
     clearImmediate(this.#immediate);
     this.#immediate = undefined;
     this.#wakesUs = Infinity;
-    this.#armed.clear();
+    this.#armed = new ShortLivedMap();
     this.#heap = [];
   }
 
@@ -109,7 +110,7 @@ export class SystemTimers implements Timers {
   /** Each is set anew again and again, as election time-outs are; what was cancelled must not gather. */
   #dropIdle(): void {
     if (this.#heap.length < 2 * this.#armed.size + MOST_IDLE) return;
-    const armed = [...this.#armed.values()].filter(({ order }) => order !== this.#order - 1);
+    const armed = this.#armed.values().filter(({ order }) => order !== this.#order - 1);
     // Sorted, which a heap may be.
     this.#heap = armed.sort((a, b) => (isBefore(a, b) ? -1 : 1));
   }

@@ -4,6 +4,7 @@ import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js';
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
+import { renewed } from '../../runtime/short-lived-map.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { observed, type SchedulerObservation } from '../observations.js';
 import { beginVersion, tellJudge } from '../rollouts/attempts.js';
@@ -30,6 +31,7 @@ export type CheckpointPurpose = Omit<ReportPurpose, 'kind'> & { readonly kind: '
 
 /** Begins what is new among this worker's work, and gives up what is no longer there. */
 export function takeChanges(context: RunnerContext, state: RunnerState, changes: readonly Change[]): void {
+  state.attempts = renewed(state.attempts, changes.length);
   for (const { key, after } of changes) {
     const executionId = lastPartOf(key);
     const known = state.attempts.get(executionId);

@@ -115,7 +115,7 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   announcedUnder: string;
   /** The revision at which it was announced without slots as it drains; 0 until then. */
   closedRevision: number;
-  readonly attempts: Map<string, AssignedAttempt>;
+  attempts: Map<string, AssignedAttempt>;
 }
 
 export function newRunnerState(options: SchedulerOptions): RunnerState {

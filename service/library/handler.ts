@@ -1,5 +1,6 @@
 import type { Shard } from '../../scheduler/workflows/steps.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
+import { withSignal } from '../scheduler/executors/lazy-signal.js';
 import type { ProgressContext } from '../scheduler/executors/progress.js';
 
 /** What a handler is told besides its input. */
@@ -39,11 +40,7 @@ export function taskFunctionOf<Input, Result>(handler: Handler<Input, Result>): 
 /** What the node's executor tells, as handlers know it. */
 export function taskContextOf(context: FunctionContext): TaskContext {
   const { idempotencyKey, fencingToken, attempt, nominalMs } = context;
-  return {
-    // It is made for those that ask for it.
-    get signal() {
-      return context.signal;
-    },
+  const fields = {
     idempotencyKey,
     fencingToken,
     attempt,
@@ -53,4 +50,5 @@ export function taskContextOf(context: FunctionContext): TaskContext {
     dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
     shard: context.shard,
   };
+  return withSignal(fields, context);
 }

@@ -1,3 +1,4 @@
+import { ShortLivedMap } from '../../runtime/short-lived-map.js';
 import { isTerminal, schedulerObservation, type Execution } from '../../scheduler/index.js';
 import type { Plain } from '../../runtime/data.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
@@ -48,7 +49,7 @@ const LOOK_AT_MOST_MS = 2_000;
 /** Knows of runs that somebody waits for, and looks after them. */
 export class Runs {
   /** What ends the pause of each who waits, by run. */
-  readonly #waiting = new Map<string, Set<() => void>>();
+  readonly #waiting = new ShortLivedMap<string, Set<() => void>>();
   /** Runs that were accepted in this turn of the event loop, and have not been seen to end. */
   readonly #new = new Set<string>();
   #isClosed = false;

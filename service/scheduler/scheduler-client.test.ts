@@ -73,3 +73,17 @@ it('passes on why the scheduler did not take it', async () => {
   answer(1, { type: 'dead-letter', reason: 'no-such-actor', to: 'n1/scheduler', detail: '' });
   expect(await reply).toMatchObject({ ok: false, error: expect.stringContaining('no-such-actor') });
 });
+
+it('gives each of several requests its own time, and leaves no timer behind', async () => {
+  const endedMs: number[] = [];
+  const startMs = performance.now();
+  for (const pauseMs of [0, 130, 7_000]) {
+    await vi.advanceTimersByTimeAsync(pauseMs);
+    void client.ask(CANCEL).then(() => endedMs.push(performance.now() - startMs - REQUEST_TIMEOUT_MS));
+  }
+  await vi.advanceTimersByTimeAsync(REQUEST_TIMEOUT_MS);
+  expect(endedMs).toEqual([0, 130, 7_130]);
+  void client.ask(CANCEL);
+  answer(asked.length, cancelled);
+  expect(vi.getTimerCount()).toBe(0);
+});

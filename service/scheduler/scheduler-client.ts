@@ -1,5 +1,6 @@
 import type { Message } from '../../runtime/data.js';
 import type { DeadLetterAnswer, LocalClient, RunningNode } from '../../runtime/node/index.js';
+import { ShortLivedMap } from '../../runtime/short-lived-map.js';
 import {
   SCHEDULER_ACTOR,
   schedulerAnswers,
@@ -26,14 +27,17 @@ export type SchedulerReply = { readonly ok: true; readonly result: SchedulerAnsw
 interface Waiting {
   readonly request: SchedulerRequest;
   readonly sinceMs: number;
-  readonly timeout: NodeJS.Timeout;
+  /** Set during the pause before it is asked again. */
+  pause: NodeJS.Timeout | undefined;
   reply(reply: SchedulerReply): void;
 }
 
 /** Asks the scheduler of a node in this process, on behalf of whoever is outside: a socket, a file of definitions. */
 export class SchedulerClient {
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new ShortLivedMap<number, Waiting>();
   readonly #client: LocalClient;
+  /** One for all that wait. */
+  #nextLook: NodeJS.Timeout | undefined;
   #isClosed = false;
 
   /** `findOutage`: what keeps the node from serving. Whoever asks is told that at once instead of waiting. */
@@ -64,7 +68,7 @@ export class SchedulerClient {
   close(): void {
     this.#isClosed = true;
     this.#client.close();
-    for (const questionId of [...this.#waiting.keys()]) this.#giveUp(questionId, 'the connection was closed');
+    for (const questionId of this.#waiting.keys()) this.#giveUp(questionId, 'the connection was closed');
   }
 
   async #submitTraced(request: Extract<SchedulerRequest, { type: 'submit' }>): Promise<SchedulerReply> {
@@ -77,32 +81,30 @@ export class SchedulerClient {
   }
 
   #replyTo(request: SchedulerRequest): Promise<SchedulerReply> {
-    return new Promise((reply) => this.#ask({ request, sinceMs: performance.now(), reply }));
+    return new Promise((reply) => this.#ask({ request, sinceMs: performance.now(), pause: undefined, reply }));
   }
 
-  #ask(asked: Omit<Waiting, 'timeout'>): void {
+  #ask(asked: Waiting): void {
     if (this.#isClosed) return asked.reply(failure('the connection is closed', false));
     const outage = this.findOutage();
     if (outage !== undefined) return asked.reply(failure(outage, false));
-    const questionId = this.#client.ask(SCHEDULER_ACTOR, asked.request);
-    const { request, sinceMs, reply } = asked;
-    this.#waiting.set(questionId, { request, sinceMs, reply, timeout: this.#nextLook(questionId, sinceMs) });
+    this.#waiting.set(this.#client.ask(SCHEDULER_ACTOR, asked.request), asked);
+    this.#nextLook ??= setTimeout(() => this.#look(), OUTAGE_LOOK_MS);
   }
 
-  /** Waits on for an answer, and looks now and then whether one can still come. */
-  #nextLook(questionId: number, sinceMs: number): NodeJS.Timeout {
-    const leftMs = REQUEST_TIMEOUT_MS - (performance.now() - sinceMs);
-    return setTimeout(
-      () => {
-        const waiting = this.#waiting.get(questionId);
-        if (waiting === undefined) return;
-        const outage = this.findOutage();
-        if (outage !== undefined) this.#giveUp(questionId, outage);
-        else if (leftMs <= OUTAGE_LOOK_MS) this.#giveUp(questionId, `no answer within ${REQUEST_TIMEOUT_MS} ms`);
-        else this.#waiting.set(questionId, { ...waiting, timeout: this.#nextLook(questionId, sinceMs) });
-      },
-      Math.min(leftMs, OUTAGE_LOOK_MS),
-    );
+  /** Gives up what no answer can come to any more, and looks again when the next of the others is over, at the latest. */
+  #look(): void {
+    const outage = this.findOutage();
+    const nowMs = performance.now();
+    let pauseMs = OUTAGE_LOOK_MS;
+    for (const questionId of this.#waiting.keys()) {
+      const { sinceMs, pause } = this.#waiting.get(questionId)!;
+      const leftMs = REQUEST_TIMEOUT_MS - (nowMs - sinceMs);
+      if (pause === undefined && (outage !== undefined || leftMs <= 0)) {
+        this.#giveUp(questionId, outage ?? `no answer within ${REQUEST_TIMEOUT_MS} ms`);
+      } else pauseMs = Math.min(pauseMs, Math.max(1, leftMs));
+    }
+    this.#nextLook = this.#waiting.size === 0 ? undefined : setTimeout(() => this.#look(), pauseMs);
   }
 
   #answered(questionId: number, message: Message): void {
@@ -126,10 +128,10 @@ export class SchedulerClient {
    * wait.
    */
   #askAgain(questionId: number, waiting: Waiting): void {
-    const timeout = setTimeout(() => {
-      if (this.#take(questionId) !== undefined) this.#ask(waiting);
+    this.#waiting.set(questionId, waiting);
+    waiting.pause = setTimeout(() => {
+      if (this.#take(questionId) !== undefined) this.#ask({ ...waiting, pause: undefined });
     }, RETRY_MS);
-    this.#waiting.set(questionId, { ...waiting, timeout });
   }
 
   #giveUp(questionId: number, reason: string): void {
@@ -151,7 +153,11 @@ export class SchedulerClient {
   #take(questionId: number): Waiting | undefined {
     const waiting = this.#waiting.get(questionId);
     this.#waiting.delete(questionId);
-    clearTimeout(waiting?.timeout);
+    clearTimeout(waiting?.pause);
+    if (this.#waiting.size === 0) {
+      clearTimeout(this.#nextLook);
+      this.#nextLook = undefined;
+    }
     return waiting;
   }
 }

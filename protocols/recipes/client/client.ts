@@ -106,7 +106,7 @@ export interface StoreClient {
 export interface Mirror {
   readonly name: string;
   readonly prefix: string;
-  readonly entries: Map<string, KeyValue>;
+  entries: Map<string, KeyValue>;
   /** The copy shows all that the store did up to this revision. */
   revision: number;
   /** Pages of the last reading that have seen more than that of their keys; none where there are no such. */

@@ -1,3 +1,4 @@
+import { renewed } from '../../../runtime/short-lived-map.js';
 import { addKey, removeKey } from '../../store/index.js';
 import type { CoordinatorError, KeyValue, WatchEvent } from '../../coordinator/index.js';
 import {
@@ -182,6 +183,7 @@ export function mirrorEvents(mirror: Mirror, revision: number, events: readonly 
     apply(mirror, change);
     changes.push(change);
   }
+  mirror.entries = renewed(mirror.entries, changes.length);
   if (revision > mirror.revision) mirror.revision = revision;
   if (newestOf(mirror.pages) <= mirror.revision) mirror.pages = [];
   if (mirror.first !== undefined) dropLast(mirror, mirror.first);

@@ -22,20 +22,20 @@ export class ControlVerbs {
   }
 
   /** Always resolves. */
-  async ask(question: ControlQuestion): Promise<ControlReply> {
+  ask(question: ControlQuestion): Promise<ControlReply> {
     const { verb: type, ...fields } = question;
-    if (type === 'status') return { ok: true, result: { type: 'status', ...this.status() } };
-    if (type === 'diagnose')
-      return {
-        ok: true,
-        result: { type: 'diagnosis', ...(await diagnose(this.node, this.findOutage() === undefined)) },
-      };
+    if (type === 'status' || type === 'diagnose') return this.#describe(type);
     if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(question);
     return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
   }
 
   close(): void {
     this.scheduler.close();
+  }
+
+  async #describe(verb: 'status' | 'diagnose'): Promise<ControlReply> {
+    if (verb === 'status') return { ok: true, result: { type: 'status', ...this.status() } };
+    return { ok: true, result: { type: 'diagnosis', ...(await diagnose(this.node, this.findOutage() === undefined)) } };
   }
 
   /** What concerns the cluster as a whole, and takes its time. */

@@ -1,5 +1,6 @@
 import type { WorkPort, WorkResult } from '../../../runtime/ports.js';
 import type { Plain } from '../../../runtime/data.js';
+import { ShortLivedMap } from '../../../runtime/short-lived-map.js';
 import { workInputType, type WorkInput } from '../../../scheduler/worker/work-input.js';
 import { thrownText } from '../../node/user-code.js';
 import type { Executor, RunningWork } from './running-work.js';
@@ -18,7 +19,7 @@ const NO_CLUSTER: ClusterLink = Object.freeze({ isUpgraded: () => false, tellPro
 /** Hands work to the executor of its kind. Executors may be registered while the node runs. */
 export class WorkRouter implements WorkPort {
   readonly #executors = new Map<string, Executor>();
-  readonly #running = new Map<number, WatchedAttempt>();
+  readonly #running = new ShortLivedMap<number, WatchedAttempt>();
   #isLeaving = false;
   #hasStopped = false;
 
@@ -73,7 +74,7 @@ export class WorkRouter implements WorkPort {
   /** Ends all work within its grace, and reports it as handed over; so also whatever is still started. */
   async handOver(): Promise<void> {
     this.#isLeaving = true;
-    await Promise.all([...this.#running.values()].map((attempt) => attempt.handOver()));
+    await Promise.all(this.#running.values().map((attempt) => attempt.handOver()));
   }
 
   cancel(workId: number): void {
@@ -83,7 +84,7 @@ export class WorkRouter implements WorkPort {
   /** Ends all work, and takes up no more; none of it is reported. */
   stop(): void {
     this.#hasStopped = true;
-    for (const workId of [...this.#running.keys()]) this.#take(workId)?.kill();
+    for (const workId of this.#running.keys()) this.#take(workId)?.kill();
   }
 
   #take(workId: number): RunningWork | undefined {

@@ -5,6 +5,7 @@ import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-in
 import type { Shard, StepEnd } from '../../../scheduler/workflows/steps.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../node/user-code.js';
 import { failure, resultOfAnswer, resultOfError } from './function-result.js';
+import { withSignal } from './lazy-signal.js';
 import { checkedProgress, type Beat, type ProgressContext } from './progress.js';
 import { refusedWork, type Executor, type RunningWork } from './running-work.js';
 
@@ -87,22 +88,6 @@ export class FunctionExecutor implements Executor {
       ...(input.shard !== undefined && { shard: { ...input.shard } }),
     };
   }
-}
-
-const ATTEMPT = Symbol('attempt');
-
-/** All contexts share one getter: V8 keeps that of a literal, and all that it refers to, until its next full collection. */
-const SIGNAL: PropertyDescriptor = {
-  enumerable: true,
-  configurable: true,
-  get(this: { readonly [ATTEMPT]: FunctionAttempt }) {
-    return this[ATTEMPT].signal;
-  },
-};
-
-function withSignal(context: Omit<FunctionContext, 'signal'>, attempt: FunctionAttempt): FunctionContext {
-  Object.defineProperty(context, ATTEMPT, { value: attempt });
-  return Object.defineProperty(context, 'signal', SIGNAL) as FunctionContext;
 }
 
 /**
