@@ -96,6 +96,15 @@ it('large cells that are written over leave the disk without any compaction', ()
   expect(mebibytesOnDisk(bench)).toBeLessThan(10);
 });
 
+it('large cells that are written over leave the disk also where each turn adds an entry to a log', () => {
+  const bench = new LogBench({ log: { checkpointBytes: 5 * MEBIBYTE, segmentBytes: MEBIBYTE } });
+  const value = 'x'.repeat(MEBIBYTE);
+  for (let index = 1; index <= 40; index++) {
+    bench.write({ kind: 'append', actor: 'a', index, entry: index }, { kind: 'put', actor: 'a', cell: 'c', value });
+  }
+  expect(mebibytesOnDisk(bench)).toBeLessThan(10);
+});
+
 it('entries that are taken back again and again leave the disk without any compaction', () => {
   const bench = new LogBench({ log: { checkpointBytes: 5 * MEBIBYTE, segmentBytes: MEBIBYTE } });
   const entry = 'x'.repeat(MEBIBYTE);

@@ -33,7 +33,7 @@ export class Checkpointer {
   private state: 'idle' | 'preparing' | 'replacing' = 'idle';
   private prepared: Prepared | undefined;
   private lastCheckpointBytes = 0;
-  /** Of the records that have appended to logs of actors since one was last cut. */
+  /** Of the records that have done nothing but append to logs of actors, since one was last cut. */
   private uncutBytes = 0;
   private appendedBytesAtLast: number;
 
@@ -53,7 +53,7 @@ export class Checkpointer {
 
   noteRecord(writes: readonly LogWrite[], bytes: number): void {
     if (writes.some(({ kind }) => kind === 'compact' || kind === 'truncate')) this.uncutBytes = 0;
-    else if (writes.some(({ kind }) => kind === 'append')) this.uncutBytes += bytes;
+    else if (writes.every(({ kind }) => kind === 'append')) this.uncutBytes += bytes;
   }
 
   /** To be called whenever more is durable. `image` is the state as of `imageLsn`, which may be ahead of that. */
