@@ -87,3 +87,13 @@ it('gives each of several requests its own time, and leaves no timer behind', as
   answer(asked.length, cancelled);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+it('keeps to its time where the last of its questions gets no answer', async () => {
+  const ended = vi.fn();
+  void client.ask(CANCEL).then(ended);
+  await vi.advanceTimersByTimeAsync(REQUEST_TIMEOUT_MS - 410);
+  answer(1, unavailable);
+  await vi.advanceTimersByTimeAsync(410);
+  expect(asked).toHaveLength(2);
+  expect(ended).toHaveBeenCalledOnce();
+});

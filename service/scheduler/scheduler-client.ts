@@ -88,19 +88,22 @@ export class SchedulerClient {
     if (this.#isClosed) return asked.reply(failure('the connection is closed', false));
     const outage = this.findOutage();
     if (outage !== undefined) return asked.reply(failure(outage, false));
-    this.#waiting.set(this.#client.ask(SCHEDULER_ACTOR, asked.request), asked);
-    this.#nextLook ??= setTimeout(() => this.#look(), OUTAGE_LOOK_MS);
+    this.#keep(this.#client.ask(SCHEDULER_ACTOR, asked.request), asked);
+  }
+
+  #keep(questionId: number, waiting: Waiting): void {
+    this.#waiting.set(questionId, waiting);
+    this.#nextLook ??= setTimeout(() => this.#look(), Math.min(OUTAGE_LOOK_MS, leftMsOf(waiting)));
   }
 
   /** Gives up what no answer can come to any more, and looks again when the next of the others is over, at the latest. */
   #look(): void {
     const outage = this.findOutage();
-    const nowMs = performance.now();
     let pauseMs = OUTAGE_LOOK_MS;
     for (const questionId of this.#waiting.keys()) {
-      const { sinceMs, pause } = this.#waiting.get(questionId)!;
-      const leftMs = REQUEST_TIMEOUT_MS - (nowMs - sinceMs);
-      if (pause === undefined && (outage !== undefined || leftMs <= 0)) {
+      const waiting = this.#waiting.get(questionId)!;
+      const leftMs = leftMsOf(waiting);
+      if (waiting.pause === undefined && (outage !== undefined || leftMs <= 0)) {
         this.#giveUp(questionId, outage ?? `no answer within ${REQUEST_TIMEOUT_MS} ms`);
       } else pauseMs = Math.min(pauseMs, Math.max(1, leftMs));
     }
@@ -118,7 +121,7 @@ export class SchedulerClient {
     const result = message as SchedulerAnswer;
     if (result.type !== 'scheduler-failed') return waiting.reply({ ok: true, result });
     const { error, mayHaveHappened } = result;
-    const isOver = performance.now() - waiting.sinceMs > REQUEST_TIMEOUT_MS - 2 * RETRY_MS;
+    const isOver = leftMsOf(waiting) < 2 * RETRY_MS;
     if (error === 'unavailable' && !mayHaveHappened && !isOver) return this.#askAgain(questionId, waiting);
     waiting.reply(failure(`the cluster did not serve in time (${error})`, mayHaveHappened));
   }
@@ -128,7 +131,7 @@ export class SchedulerClient {
    * wait.
    */
   #askAgain(questionId: number, waiting: Waiting): void {
-    this.#waiting.set(questionId, waiting);
+    this.#keep(questionId, waiting);
     waiting.pause = setTimeout(() => {
       if (this.#take(questionId) !== undefined) this.#ask({ ...waiting, pause: undefined });
     }, RETRY_MS);
@@ -160,6 +163,10 @@ export class SchedulerClient {
     }
     return waiting;
   }
+}
+
+function leftMsOf({ sinceMs }: Waiting): number {
+  return Math.max(0, REQUEST_TIMEOUT_MS - (performance.now() - sinceMs));
 }
 
 function failure(error: string, mayHaveHappened: boolean): RequestFailure {
