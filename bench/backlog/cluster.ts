@@ -8,7 +8,7 @@ import { readJournal } from '../../runtime/node/index.js';
 import type { Observation } from '../../runtime/observation.js';
 import { Member } from './member.js';
 
-export const COORDINATORS = ['raft', 'lease', 'etcd'] as const;
+export const COORDINATORS = ['raft', 'lease', 'etcd', 'gossip'] as const;
 export type CoordinatorName = (typeof COORDINATORS)[number];
 
 const STORE = 'store';

@@ -26,7 +26,9 @@ export function reapAll(context: PlannerContext, state: PlannerState): void {
   }
   for (const entry of open.values()) {
     const executionId = lastPartOf(entry.key);
-    const execution = decodeExecution(entry);
+    // Most of them wait, which is known without checking all of their records.
+    const mayRun = (entry.value as Partial<Execution> | null)?.state !== 'PENDING';
+    const execution = mayRun ? decodeExecution(entry) : undefined;
     if (execution?.value.state !== 'RUNNING' || isClaimed(state, execution.value)) {
       state.orphans.delete(executionId);
       continue;

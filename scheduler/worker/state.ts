@@ -4,6 +4,7 @@ import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import type { Execution } from '../store/records.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
+import { noCandidates, type Candidates } from './candidates.js';
 import { leaseTimers, type HoldsLeases } from './leases.js';
 import type { SchedulerOptions } from '../options.js';
 
@@ -56,6 +57,7 @@ export interface WorkerState extends KnowsTime, HoldsLeases {
   session: string;
   isDraining: boolean;
   readonly attempts: Map<string, RunningAttempt>;
+  candidates: Candidates;
   /** When (monotonic) this worker will try to claim what it has seen to be due. */
   readonly offers: Map<string, number>;
 }
@@ -69,6 +71,7 @@ export function newWorkerState(options: SchedulerOptions): WorkerState {
     epochMs: null,
     leases: new Map(),
     attempts: new Map(),
+    candidates: noCandidates(),
     offers: new Map(),
   };
 }

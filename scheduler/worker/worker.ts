@@ -5,7 +5,6 @@ import { closeMirror, entriesOf, isFilled, openMirror } from '../../protocols/re
 import type { Execution, Stored } from '../store/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { withoutTexts } from '../store/execution.js';
-import { decodeExecution } from '../store/stored-execution.js';
 import { spread } from './claim-order.js';
 import { askForTime, clusterMs } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
@@ -25,6 +24,7 @@ import {
   workEnded,
   type AttemptPurpose,
 } from './attempts.js';
+import { candidatesUntil, noCandidates, noteChanges } from './candidates.js';
 import {
   dropLease,
   leaseDue,
@@ -115,6 +115,7 @@ function onStore(context: WorkerContext, state: WorkerState, event: StoreEvent):
     return seek(context, state);
   }
   if (event.kind === 'changed') {
+    noteChanges(state.candidates, event.changes);
     compareWithMirror(context, state);
     return seek(context, state);
   }
@@ -167,9 +168,8 @@ function seek(context: WorkerContext, state: WorkerState): void {
   const isOver = isAssigning(state.store);
   let wakeInMs = SEEK_AT_LEAST_MS;
   const due: Stored<Execution>[] = [];
-  for (const entry of entriesOf(state.store, OPEN_MIRROR).values()) {
-    const found = decodeExecution(entry);
-    if (found === undefined || state.attempts.has(found.value.executionId)) continue;
+  for (const found of candidatesUntil(state.candidates, timeMs + SEEK_AT_LEAST_MS)) {
+    if (state.attempts.has(found.value.executionId)) continue;
     if (found.value.state === 'RUNNING') adoptOwn(context, state, found);
     if (found.value.state !== 'PENDING' || isOver) continue;
     const untilDueMs = found.value.notBeforeMs - timeMs;
@@ -195,6 +195,7 @@ function endClaiming(context: WorkerContext, state: WorkerState): void {
   revokeAll(context, state);
   state.leases.clear();
   state.offers.clear();
+  state.candidates = noCandidates();
 }
 
 function slotsTaken({ attempts }: WorkerState): number {
