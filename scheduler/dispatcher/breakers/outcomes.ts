@@ -65,26 +65,31 @@ export function outcomeRead(
   if (movedTo !== undefined && triesLeft > 0) {
     return readStore(context, state.store, readingOf(executionId, movedTo), { ...purpose, triesLeft: triesLeft - 1 });
   }
-  const changes = execution === undefined ? [] : count(state.breakers.circuits, execution, purpose, context.nowMs());
+  const changes =
+    execution === undefined ? [] : countOutcome(state.breakers.circuits, execution, purpose, context.nowMs());
   breakersChanged(context, state, changes);
   countUnread(state, limitKey, -1);
   releaseQueues(state.queues, [limitKey]);
 }
 
-/** A lost worker, a cancellation and a failure that is never retried say nothing of what the work reaches out to. */
-function count(
+/**
+ * A lost worker, a cancellation, the deadline of a workflow and a failure that is never retried say nothing of what the
+ * work reaches out to.
+ */
+export function countOutcome(
   circuits: Circuits,
   execution: Execution,
-  { attempt, limitKey }: OutcomePurpose,
+  { attempt, limitKey }: Pick<OutcomePurpose, 'attempt' | 'limitKey'>,
   nowMs: number,
 ): readonly BreakerChanged[] {
-  const { task, history, state } = execution;
-  const outcome = history[attempt - 1]?.outcome;
+  const { task, history, state, deadlineMs = Infinity } = execution;
+  const { outcome, startedMs = 0 } = history[attempt - 1] ?? {};
   if (outcome === 'succeeded') return countSuccess(circuits, limitKey);
   const rule = task.limit?.breaker;
   const isPermanent =
     state === 'FAILED' && attempt === history.length && attemptsSpent(execution) < task.retry.maxAttempts;
-  const counts = outcome === 'timed-out' || (outcome === 'failed' && !isPermanent);
+  const hadItsTime = startedMs + task.timeoutMs < deadlineMs;
+  const counts = (outcome === 'timed-out' && hadItsTime) || (outcome === 'failed' && !isPermanent);
   return counts && rule !== undefined ? countFailure(circuits, limitKey, rule, nowMs) : [];
 }
 
