@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { editsOf, plant, readSimulatorCorpus, simulatorCorpusUnder, type Edit, type SimulatorBug } from './corpus.js';
 import { ScratchSources } from './scratch-sources.js';
 import { SimulatorTrials, type SimulatorReport } from './simulator-trial.js';
@@ -29,6 +29,12 @@ describe('the broken simulators', () => {
       expect(read(bug.test)).toContain('describe(');
     },
   );
+});
+
+it('a scratch copy of the sources has all that the configuration of the tests reads', async () => {
+  const scratch = new ScratchSources(root);
+  onTestFinished(() => scratch.remove());
+  expect(await new SimulatorTrials(scratch).try(named('work-results-are-shared'))).toMatchObject({ verdict: 'caught' });
 });
 
 describe('the trial of a broken simulator', { tags: 'long' }, () => {

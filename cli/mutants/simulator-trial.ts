@@ -74,7 +74,8 @@ export class SimulatorTrials {
 /** Answers whether it ended in time. */
 function runVitest(args: readonly string[]): Promise<boolean> {
   const entry = join(dirname(createRequire(import.meta.url).resolve('vitest/package.json')), 'vitest.mjs');
-  const options = { timeout: LIMIT_MS, maxBuffer: 1 << 28, env: ownEnvironment() };
+  // The test that must notice a mutation may be one of the long run.
+  const options = { timeout: LIMIT_MS, maxBuffer: 1 << 28, env: { ...ownEnvironment(), ORRERY_LONG_RUN: 'true' } };
   return new Promise((resolve) => {
     execFile(process.execPath, [entry, ...args], options, (error) => resolve(error?.killed !== true));
   });
