@@ -1,7 +1,9 @@
+import { beaconOf } from '../../props/upgrade/beacon.js';
 import { watching } from '../../props/watching.js';
 import type { Random } from '../../runtime/ports.js';
 import { NEWEST_VERSION } from '../../scheduler/upgrade/versions.js';
 import type { Lookout, Monitor, PlannedFault, Scenario, Setup } from '../../sim/index.js';
+import { exceptFaultsOfRelease } from './faults-of-release.js';
 import { CHANGED_PROGRAMS, ofThisBuild, OTHER_FAULTS } from './mixing.js';
 
 /**
@@ -10,12 +12,14 @@ import { CHANGED_PROGRAMS, ofThisBuild, OTHER_FAULTS } from './mixing.js';
  */
 export function upgrading(mixed: Scenario): Scenario {
   const swarm = mixed.faults === 'none' ? {} : mixed.faults;
-  const { always, eventually = {} } = mixed.properties;
+  const { always = {}, eventually = {} } = mixed.properties;
+  const [member, beacon] = [mixed.programs[ofThisBuild('member')]!, beaconOf(NEWEST_VERSION)];
   return {
     ...mixed,
+    programs: { ...mixed.programs, [ofThisBuild('member')]: (node, params) => [...member(node, params), beacon] },
     faults: { ...swarm, faults: OTHER_FAULTS, scripted: drawUpgrade },
     properties: {
-      always,
+      always: exceptFaultsOfRelease(always),
       eventually: {
         ...eventually,
         // An old member leaves a definition that it cannot read without an answer.

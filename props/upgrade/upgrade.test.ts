@@ -1,6 +1,5 @@
-import { actor, type ActorSpec, type Program } from '../../runtime/actor.js';
+import type { Program } from '../../runtime/actor.js';
 import type { NodeId } from '../../runtime/address.js';
-import { messages } from '../../runtime/schema.js';
 import type { Coordinator } from '../../protocols/coordinator/index.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { leaseCoordinator } from '../../protocols/lease/index.js';
@@ -8,6 +7,7 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/upgrader.js';
 import { scenario, type Scenario } from '../../sim/index.js';
 import { simulate } from '../vitest.js';
+import { beaconOf } from './beacon.js';
 import { goesBack, goesUp, reaches, stepsTogether, waits } from './versions.fixture.js';
 
 // A cluster whose nodes know of no versions is given a build that does, node by node and sometimes back again, while faults strike.
@@ -25,15 +25,6 @@ const FAULTS = Object.freeze([
   'clock-skew',
   'slow-link',
 ]);
-
-/** Tells which build a node runs. */
-const beacon = actor(messages('beacon', {}), {
-  init: ({ newest }: { readonly newest: number }) => ({ newest }),
-  start: (context, { newest }) => context.observe({ type: 'build-started', newest }),
-  on: {},
-});
-
-const beaconOf = (newest: number): ActorSpec => ({ name: 'beacon', definition: beacon, params: { newest } });
 
 function upgradeScenario(coordinator: Coordinator, stores: readonly NodeId[]): Scenario {
   const cluster = { members: MEMBERS, stores };

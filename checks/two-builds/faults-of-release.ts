@@ -1,0 +1,58 @@
+import type { ObservedRecord } from '../../runtime/observation.js';
+import type { Monitor, Observer, Properties, Setup, Shared } from '../../sim/index.js';
+
+type Always = NonNullable<Properties['always']>;
+type Property = Always[string];
+
+/**
+ * Two properties were made for faults of 0.1.0, which a node still has until it is upgraded. Here they judge what nodes
+ * of this build do, also beside old ones; all other properties judge every node.
+ */
+export function exceptFaultsOfRelease(always: Always): Always {
+  const { 'missed-ticks-run': missedTicksRun, 'ended-schedules-rest': endedSchedulesRest } = always;
+  return {
+    ...always,
+    ...(missedTicksRun && { 'missed-ticks-run': ofNewPlanners(missedTicksRun) }),
+    ...(endedSchedulesRest && { 'ended-schedules-rest': ofNewDoors(endedSchedulesRest) }),
+  };
+}
+
+/** Which nodes run this build now, and which submissions were first taken by such a one. */
+class NewNodes implements Observer {
+  readonly watches = ['node-started', 'build-started', 'task-accepted'];
+  readonly nodes = new Set<string>();
+  readonly submissionIds = new Set<unknown>();
+
+  observe({ node, observation }: ObservedRecord): void {
+    if (observation.type === 'node-started') this.nodes.delete(node);
+    else if (observation.type === 'build-started') this.nodes.add(node);
+    else if (this.nodes.has(node) && !observation['isDuplicate']) this.submissionIds.add(observation['submissionId']);
+  }
+}
+
+function ofNewPlanners(property: Property): Property {
+  return (setup, shared) => {
+    const { nodes } = shared.the(NewNodes);
+    const monitor = property(setup, shared);
+    const isOldPlanner = ({ node, observation }: ObservedRecord): boolean =>
+      observation.type === 'planner-active' && !nodes.has(node);
+    return { ...monitor, observe: (record) => (isOldPlanner(record) ? undefined : monitor.observe?.(record)) };
+  };
+}
+
+/** Who took a submission is known only afterwards, so the property is told of the run at its end. */
+function ofNewDoors(property: Property): Property {
+  return (setup: Setup, shared: Shared): Monitor => {
+    const { submissionIds } = shared.the(NewNodes);
+    const records: ObservedRecord[] = [];
+    return {
+      ...property(setup, shared),
+      observe: (record) => void records.push(record),
+      end(end) {
+        const workload = setup.workload.filter(({ message }) => submissionIds.has(message['submissionId']));
+        const monitor = property({ ...setup, workload }, shared);
+        return records.map((record) => monitor.observe?.(record)).find(Boolean) ?? monitor.end?.(end);
+      },
+    };
+  };
+}

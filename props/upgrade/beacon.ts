@@ -1,0 +1,13 @@
+import { actor, type ActorSpec } from '../../runtime/actor.js';
+import { messages } from '../../runtime/schema.js';
+
+const beacon = actor(messages('beacon', {}), {
+  init: ({ newest }: { readonly newest: number }) => ({ newest }),
+  start: (context, { newest }) => context.observe({ type: 'build-started', newest }),
+  on: {},
+});
+
+/** An actor that tells which build a node runs, by the newest version that it understands. */
+export function beaconOf(newest: number): ActorSpec {
+  return { name: 'beacon', definition: beacon, params: { newest } };
+}
