@@ -82,6 +82,12 @@ const cases: readonly PropertyCase[] = [
   ['ticks-accounted-at-last', ticksAccountedAtLast, [RECORDED, ...missedBy('cut-off')], missedBy('cut-off')],
   ['ticks-accounted-at-last', ticksAccountedAtLast, [RECORDED], [RECORDED, ...missedBy('n2')]],
   [
+    'ticks-accounted-at-last',
+    ticksAccountedAtLast,
+    [['cut-off', 0, 'tick-recorded', tick], ...missedBy('n2')],
+    [['cut-off', 0, 'tick-recorded', tick], RECORDED, ...missedBy('n2')],
+  ],
+  [
     'ticks-make-executions',
     ticksMakeExecutions,
     [['n1', 0, 'tick-recorded', tick], changed(PENDING)],

@@ -131,27 +131,34 @@ export function ticksAccounted(): Monitor {
 
 /**
  * As `ticksAccounted`, where replicas need time to agree: nothing is missing in the last audit of any node. Nobody can
- * bring a tick to a node that stays down or cut off, so what such a one misses must be in the ledger of another.
+ * bring a tick to a node that stays down or cut off, or fetch one from it, so it is enough that such a tick is in some ledger.
  */
 export function ticksAccountedAtLast(): Monitor {
   const lastAudits = new Map<
     string,
     { readonly node: string; readonly taskId: string; readonly unaccounted: number }
   >();
-  const missed = new Map<string, readonly string[]>();
-  const recorded = new Set<string>();
+  const missed = new Map<string, Set<string>>();
+  const holders = new Map<string, Set<string>>();
+  const add = (sets: Map<string, Set<string>>, key: string, item: string): void =>
+    void sets.set(key, (sets.get(key) ?? new Set<string>()).add(item));
   return {
     ...watching(['ticks-audited', 'tick-unaccounted', 'tick-recorded'], (fact, { node }) => {
       const place = `${node} ${fact.taskId}`;
-      if (fact.type === 'tick-recorded') recorded.add(keyOf(fact));
-      else if (fact.type === 'tick-unaccounted') missed.set(place, [...(missed.get(place) ?? []), keyOf(fact)]);
+      if (fact.type === 'tick-recorded') add(holders, keyOf(fact), node);
+      else if (fact.type === 'tick-unaccounted') add(missed, place, keyOf(fact));
       else lastAudits.set(place, { ...fact, node });
       return undefined;
     }),
     end({ core }) {
       for (const [place, { node, taskId, unaccounted }] of lastAudits) {
-        const isOutOfReach = !core.includes(node) && missed.get(place)?.every((tick) => recorded.has(tick)) === true;
-        if (unaccounted > 0 && !isOutOfReach) return `${node} misses ${unaccounted} ticks of ${taskId} in the ledger`;
+        const isOutOfReach = (tick: string): boolean =>
+          holders.has(tick) && !(core.includes(node) && core.some((other) => holders.get(tick)?.has(other)));
+        const missedTicks = [...(missed.get(place) ?? [])];
+        const isLost = missedTicks.some((tick) => !holders.has(tick));
+        if (unaccounted > (isLost ? 0 : missedTicks.filter(isOutOfReach).length)) {
+          return `${node} misses ${unaccounted} ticks of ${taskId} in the ledger`;
+        }
       }
       return undefined;
     },
