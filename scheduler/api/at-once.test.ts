@@ -88,6 +88,16 @@ describe('where all slots are taken, and one has just changed hands', () => {
     expect(member.firstStates.slice(2)).toEqual(['PENDING', 'PENDING']);
   });
 
+  it('they stay in line while slots keep coming, for three tenths of a second in all', () => {
+    const member = busyMember();
+    for (const id of 'abcdef') member.send(id);
+    for (let slots = 0; slots < 4; slots++) {
+      member.endOldestWork();
+      member.passMs(70);
+    }
+    expect(member.firstStates.slice(2)).toEqual([...Array(4).fill('RUNNING'), 'PENDING', 'PENDING']);
+  });
+
   it('what is urgent does not wait, and has the next slot', () => {
     const member = busyMember();
     member.send('usual');

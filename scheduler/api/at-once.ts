@@ -27,6 +27,11 @@ import { create, readingsFor } from './creating.js';
 const ANSWER_MS = 100;
 /** So long it is not asked again then. */
 const SILENCE_MS = 1_000;
+/**
+ * So long a submission waits in line while slots keep coming. To give up makes the line slower: each task that waits
+ * in the store costs a third transaction.
+ */
+const IN_LINE_MS = 300;
 /** Slots that one question asks for. */
 const ASKED_MAX = 256;
 const SLOTS_TAG = 'slots';
@@ -44,7 +49,7 @@ export function createNow(context: ApiContext, state: ApiState, purpose: Submiss
   const { slots } = state;
   // The question under way may wait, and what is urgent does not queue behind it.
   if (slots.askedNode !== null && isUrgent(purpose)) return create(context, state, purpose);
-  const count = slots.wanted.push({ purpose, untilMs: context.nowMs() + (isUrgent(purpose) ? 0 : SLOT_WAIT_MS) });
+  const count = slots.wanted.push({ purpose, untilMs: context.nowMs() + (isUrgent(purpose) ? 0 : IN_LINE_MS) });
   if (count === 1) context.setTimer('slots', 0, { type: 'ask-for-slots' });
 }
 
@@ -57,7 +62,8 @@ export function askForSlots(context: ApiContext, { slots, store }: ApiState): vo
   if (slots.wanted.length === 0 || slots.askedNode !== null) return;
   const first = slots.wanted.slice(0, ASKED_MAX);
   const executionIds = first.map(({ purpose }) => purpose.execution.executionId);
-  const waitMs = Math.max(0, Math.min(...first.map(({ untilMs }) => untilMs)) - context.nowMs());
+  const nowMs = context.nowMs();
+  const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, ...first.map(({ untilMs }) => untilMs - nowMs)));
   slots.askedNode = dispatcherNode(store) ?? context.node;
   const options = { timeoutMs: waitMs + ANSWER_MS, tag: SLOTS_TAG };
   const request = { type: 'reserve-slots', executionIds, waitMs } as const;

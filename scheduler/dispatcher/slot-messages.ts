@@ -4,7 +4,7 @@ import { messages, t, type Infer, type MessageOf } from '../../runtime/schema.js
 /** The actor path of a node's dispatcher. */
 export const DISPATCHER_ACTOR = 'dispatcher';
 
-/** So long a submission waits for a slot at most, before it is made without one. */
+/** So long a door waits for the next slot at most, before it makes its submissions without. */
 export const SLOT_WAIT_MS = 100;
 
 /** Slots of one worker, each for an execution that is about to be made. */
