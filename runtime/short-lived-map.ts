@@ -7,6 +7,8 @@
 
 /** A copy costs no more than so many entries for each that has changed. */
 const COPIED_PER_CHANGE = 8;
+/** A map is copied after so many deletions for each entry that it has, and some more. */
+const DELETIONS_PER_ENTRY = 8;
 const DELETIONS_LEAST = 64;
 
 /** For a Map in the state of an actor: the one to go on with after so many changes. It has the same entries, in their order. */
@@ -37,7 +39,7 @@ export class ShortLivedMap<Key, Value> {
 
   delete(key: Key): boolean {
     if (!this.#map.delete(key)) return false;
-    if (++this.#deletions >= DELETIONS_LEAST + COPIED_PER_CHANGE * this.#map.size) {
+    if (++this.#deletions >= DELETIONS_LEAST + DELETIONS_PER_ENTRY * this.#map.size) {
       this.#map = new Map(this.#map);
       this.#deletions = 0;
     }

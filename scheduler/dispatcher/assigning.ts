@@ -15,7 +15,7 @@ import { claimOf, decodePlaced, moveOn, POSITIONS, setAside, type StoredPlaced }
 import { assignmentOf, forgetAssignments, noteAssignment } from './assignments.js';
 import { releaseQueues } from './heads.js';
 import { countStart, startSettled, unsettledStart } from './limits.js';
-import { readQueue } from './queues.js';
+import { placedAt, readQueue } from './queues.js';
 import { candidatesFor, fittingWorkers, releaseAwaiting, takesPlain } from './roster.js';
 import { isReady, MIRRORS, type DispatcherContext, type DispatcherState, type FreeWorker } from './state.js';
 import { beginTurns, extendTurns, nextTurn, takeTurn, untilNextMs } from './turns.js';
@@ -122,7 +122,8 @@ function giveOut(
     queue,
   }: { readonly entry: KeyValue; readonly workers: readonly FreeWorker[]; readonly queue: string },
 ): Part | undefined {
-  const before = decodePlaced(entry);
+  const waitedIn = state.queues.byPrefix.get(queue);
+  const before = waitedIn === undefined ? decodePlaced(entry) : placedAt(waitedIn, entry);
   // What this build cannot carry on is left to another dispatcher.
   if (before === undefined) return undefined;
   const { executionId, task } = before.value.execution;

@@ -3,9 +3,9 @@ import type { StartLimit } from '../definitions/start-limit.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { namespaceOf } from '../namespaces/names.js';
 import { isQueueOfClass } from '../store/keys.js';
-import { decodePlaced } from '../store/places.js';
 import { findBudgetGate } from './breakers/retries.js';
-import { limitOf, untilBreakerLetsMs, untilMayStartMs } from './limits.js';
+import { untilBreakerLetsMs, untilMayStartMs } from './limits.js';
+import { placedAt } from './queues.js';
 import { knowsQuotas, quotaAsLimit, QUOTAS_UNREAD } from './quotas.js';
 import { awaitWorkers, candidatesFor } from './roster.js';
 import { findHandOver } from './shards.js';
@@ -18,14 +18,11 @@ export function findGate(
   { prefix, queue, entry }: { readonly prefix: string; readonly queue: Queue; readonly entry: KeyValue },
   workers: readonly FreeWorker[],
 ): string | undefined {
-  const budgetGate = findBudgetGate(context, state, prefix, entry);
-  if (budgetGate !== undefined) return budgetGate;
-  if (!isQueueOfClass(prefix)) {
-    if (queue.known?.entry !== entry) queue.known = { entry, limit: limitOf(entry) };
-    return findLimitGate(context, state, queue.known.limit);
-  }
-  const task = decodePlaced(entry)?.value.execution.task;
+  const task = placedAt(queue, entry)?.value.execution.task;
   if (task === undefined) return undefined;
+  const budgetGate = findBudgetGate(context, state, prefix, task.limit);
+  if (budgetGate !== undefined) return budgetGate;
+  if (!isQueueOfClass(prefix)) return findLimitGate(context, state, task.limit);
   return (
     findLimitGate(context, state, task.limit) ??
     findQuotaGate(context, state, namespaceOf(task.id)) ??

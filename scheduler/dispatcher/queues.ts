@@ -2,6 +2,7 @@ import type { KeyValue, OperationResult, WatchEvent } from '../../protocols/coor
 import { askCoordinator, readStore, tellCoordinator, type Settled } from '../../protocols/recipes/client/client.js';
 import { FIRST_PAGE, nextPageSize, weighBytes } from '../../protocols/recipes/client/page-size.js';
 import { endOfQueue, KEYS, lastPartOf, queueOf } from '../store/keys.js';
+import { decodePlaced, type StoredPlaced } from '../store/places.js';
 import { assignmentOf } from './assignments.js';
 import { moveHead } from './heads.js';
 import { noQueues, type DispatcherContext, type DispatcherState, type Queue, type Queues } from './state.js';
@@ -199,6 +200,12 @@ function removeEntry(queues: Queues, prefix: string, { key, modRevision }: KeyVa
   if (queue === undefined || place < 0) return;
   queue.entries.splice(place, 1);
   moveHead(queues, prefix, queue);
+}
+
+/** The execution in an entry of a queue; the first is decoded once, however often it is asked for. */
+export function placedAt(queue: Queue, entry: KeyValue): StoredPlaced | undefined {
+  if (queue.known?.entry !== entry) queue.known = { entry, placed: decodePlaced(entry) };
+  return queue.known.placed;
 }
 
 /** Takes the first entry of a queue, which is read on where few are left. */

@@ -5,13 +5,13 @@ import { emptyKeys, type SortedKeys } from '../../protocols/store/index.js';
 import type { Context, ReplyTo } from '../../runtime/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
-import type { StartLimit } from '../definitions/start-limit.js';
 import type { SchedulerOptions } from '../options.js';
 import type { KnownRollbacks } from '../rollouts/admission.js';
 import type { Ring } from '../routing/ring.js';
 import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { beginReading, type Reading } from '../store/pages.js';
+import type { StoredPlaced } from '../store/places.js';
 import type { Announcement } from '../store/records.js';
 import { noAssignments, type Assignments } from './assignments.js';
 import { noBudgets, type Budgets } from './breakers/budgets.js';
@@ -54,8 +54,8 @@ export interface Queue {
   pageSize: number;
   /** The key of the entry by which it stands where it does. */
   firstKey: string;
-  /** The limit of an entry that has been first: a gate asks for it at every turn. */
-  known: { readonly entry: KeyValue; readonly limit: StartLimit | undefined } | null;
+  /** An entry that has been first, decoded: gates look at it at every turn. */
+  known: { readonly entry: KeyValue; readonly placed: StoredPlaced | undefined } | null;
   /** Where it stands in `heads` or at its gate, '' for nowhere. */
   head: string;
   /** The gate at which it waits, '' for none. */

@@ -1,10 +1,8 @@
-import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import type { StartLimit } from '../../definitions/start-limit.js';
 import { isQueueOfRetries, retriesOfLimit } from '../../store/keys.js';
 import { decodePlaced } from '../../store/places.js';
 import { releaseQueues } from '../heads.js';
-import { limitOf } from '../limits.js';
 import type { DispatcherContext, DispatcherState } from '../state.js';
 import { countFirstAttempt, untilBudgetLetsMs } from './budgets.js';
 
@@ -15,10 +13,9 @@ export function findBudgetGate(
   context: DispatcherContext,
   { starts }: DispatcherState,
   queue: string,
-  entry: KeyValue,
+  limit: StartLimit | undefined,
 ): string | undefined {
-  const limit = isQueueOfRetries(queue) ? limitOf(entry) : undefined;
-  if (limit?.retryBudget === undefined) return undefined;
+  if (limit?.retryBudget === undefined || !isQueueOfRetries(queue)) return undefined;
   const waitMs = untilBudgetLetsMs(starts.budgets, limit.key, limit.retryBudget, context.nowMs());
   if (waitMs === 0) return undefined;
   const gate = retriesOfLimit(limit.key);
