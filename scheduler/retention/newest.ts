@@ -47,6 +47,11 @@ export function startWithin({ held }: Times, mostBytes: number): number {
   return 0;
 }
 
+/** The share of the records that ended before a time. */
+export function shareBefore({ held }: Times, beforeMs: number): number {
+  return held.filter(({ atMs }) => atMs < beforeMs).length / Math.max(1, held.length);
+}
+
 function newestFirst(held: Times['held']): Times['held'] {
   return [...held].sort((left, right) => right.atMs - left.atMs);
 }

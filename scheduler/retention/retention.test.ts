@@ -85,6 +85,15 @@ describe.each([
     expect(archive.left).toEqual([...justNow, 1]);
   });
 
+  it('under load the few that have just become too old go with the next round, also where no more have come', () => {
+    const archive = new Archive(coordinator, 1000 * MINUTE_MS, 50);
+    archive.end([...Array<number>(200).fill(0), 2, 3]);
+    archive.removeOld();
+    expect(archive.left).toHaveLength(202);
+    archive.removeOld();
+    expect(archive.left).toHaveLength(200);
+  });
+
   it('of heavy ones those stay that weigh no more together than is allowed, the newest', () => {
     const archive = new Archive(coordinator, 1000 * MINUTE_MS, 10_000, 1000, 200_000);
     const heavy = upTo(40).map((ago) => ({

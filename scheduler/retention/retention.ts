@@ -27,7 +27,7 @@ import { packExecution } from '../store/packed-execution.js';
 import { beginReading, nextPage, turnPage, withoutPages, type Reading } from '../store/pages.js';
 import { decode, tickType, type Execution } from '../store/records.js';
 import { executionIn } from '../store/stored-execution.js';
-import { newTimes, noteTime, startOfNewest, startWithin, type Times } from './newest.js';
+import { newTimes, noteTime, shareBefore, startOfNewest, startWithin, type Times } from './newest.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 
 /** The actor that removes old records on behalf of the elected planner of its node. */
@@ -67,14 +67,20 @@ interface RetentionState {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
   round: Round | null;
+  /** When the oldest execution had ended that the last round had room for. Later rounds have no more room. */
+  roomFromMs: number;
 }
 
 /** Most records that one transaction changes. */
 const CHANGED_AT_ONCE = 100;
 /** Between two pages of which all stays, so that looking takes little from those who work. */
 const PAUSE_MS = 5;
+/** After a long page the pause is longer, so that no more records than these are looked at in a millisecond. */
+const READ_PER_MS = 32;
 /** However many there are, so long an execution stays: whoever had no answer to a submission sends it again. */
 const LEAST_AGE_MS = 60_000;
+/** The share of a history that may wait for the next round, where the last minute alone has more than is kept. */
+const SURPLUS_UNDER_LOAD = 1 / 4;
 
 /**
  * Keeps the history of executions and ticks within bounds, beside the work: a page or a transaction at a time, and as
@@ -85,12 +91,13 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     options,
     store: newStoreClient(options.store),
     round: null,
+    roomFromMs: 0,
   }),
   on: {
     ...storeHandlers<RetentionState, RetentionContext>(onStore),
     'remove-old'(context, state, { guard, nowMs }) {
       if (state.round !== null) state.round.guard = guard;
-      else beginRound(context, state, guard, nowMs, { executionsMs: 0, keysMs: 0 });
+      else beginRound(context, state, guard, nowMs, 0);
     },
     'read-on': goOn,
   },
@@ -104,12 +111,12 @@ function beginRound(
   state: RetentionState,
   guard: Compare,
   nowMs: number,
-  newestFrom: Bounds,
+  keysMs: number,
 ): void {
   const reading = beginReading([KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys]);
-  const executionsMs = Math.max(nowMs - state.options.retentionMs, newestFrom.executionsMs);
+  const executionsMs = Math.max(nowMs - state.options.retentionMs, Math.min(state.roomFromMs, nowMs - LEAST_AGE_MS));
   const kept = { executionsMs: newTimes(), keysMs: newTimes() };
-  state.round = { guard, nowMs, from: { ...newestFrom, executionsMs }, reading, changes: [], kept };
+  state.round = { guard, nowMs, from: { executionsMs, keysMs }, reading, changes: [], kept };
   goOn(context, state);
 }
 
@@ -126,20 +133,20 @@ function goOn(context: RetentionContext, state: RetentionState): void {
   transact(context, state.store, { compare: [guard], then, else: [] }, { kind: 'change' });
 }
 
-/** What grew beyond the numbers that are kept goes at once. */
+/**
+ * What grew beyond the numbers that are kept goes at once. But where the last minute alone has more, all of that would be
+ * read again for the sake of a few: they go with the next round.
+ */
 function endRound(context: RetentionContext, state: RetentionState, { guard, nowMs, kept }: Round): void {
   const { retentionCount, retentionBytes, dedupeKeyCount } = state.options;
-  const keptMs = Math.max(
-    startOfNewest(kept.executionsMs, retentionCount),
-    startWithin(kept.executionsMs, retentionBytes),
-  );
-  const newestFrom: Bounds = {
-    executionsMs: Math.min(keptMs, nowMs - LEAST_AGE_MS),
-    keysMs: startOfNewest(kept.keysMs, dedupeKeyCount),
-  };
+  const { executionsMs: executions, keysMs: keys } = kept;
   state.round = null;
-  const isTooMuch = (kind: keyof Bounds): boolean => kept[kind].held.some(({ atMs }) => atMs < newestFrom[kind]);
-  if (isTooMuch('executionsMs') || isTooMuch('keysMs')) beginRound(context, state, guard, nowMs, newestFrom);
+  state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
+  const keysFromMs = startOfNewest(keys, dedupeKeyCount);
+  const oldFromMs = nowMs - LEAST_AGE_MS;
+  const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
+  const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
+  if (isTooMuch || shareBefore(keys, keysFromMs) > 0) beginRound(context, state, guard, nowMs, keysFromMs);
 }
 
 function onStore(context: RetentionContext, state: RetentionState, event: StoreEvent): void {
@@ -166,7 +173,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   round.changes.push(...changes);
   round.reading = rest;
   if (changes.length > 0 || rest === undefined) goOn(context, state);
-  else context.setTimer('read-on', PAUSE_MS, { type: 'read-on' });
+  else context.setTimer('read-on', Math.max(PAUSE_MS, entries.length / READ_PER_MS), { type: 'read-on' });
 }
 
 /** What is to be done about a record; one that cannot be read stays. */
