@@ -4,6 +4,7 @@ import type { Plain } from '../../runtime/data.js';
 import { DurableImage } from '../../runtime/storage/durable-image.js';
 import type { StorageWrite } from '../../runtime/storage/storage.js';
 import type { Configuration } from './configuration/configuration.js';
+import type { AnyStateMachine } from './machine.js';
 import type { RaftAnswer, RaftMessage, RaftMessageOf } from './messages.js';
 import type { LogEntry } from './log/log.js';
 import type { RaftStep } from './narration/steps.js';
@@ -56,8 +57,9 @@ export class MemberUnderTest {
     private readonly found?: Found | Written,
     private readonly options: Partial<RaftParameters> = {},
     isFollowed = false,
+    private readonly machine: AnyStateMachine = tally,
   ) {
-    const spec = raftMember(tally, {
+    const spec = raftMember(machine, {
       members,
       electionTimeoutMs: { min: 100, max: 200 },
       heartbeatMs: 20,
@@ -83,7 +85,8 @@ export class MemberUnderTest {
   /** The same member after a crash now. It must have begun with an empty disk. */
   crashed(): MemberUnderTest {
     const before = isWritten(this.found) ? this.found : [];
-    return new MemberUnderTest(this.members, [...before, ...this.driven.storage.durableWrites()], this.options);
+    const written = [...before, ...this.driven.storage.durableWrites()];
+    return new MemberUnderTest(this.members, written, this.options, false, this.machine);
   }
 
   get state(): RaftState {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { crc32c } from './crc32c.js';
+import { crc32c, joinedCrc32c } from './crc32c.js';
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -20,6 +20,16 @@ describe('CRC-32C', () => {
         const bytes = buffer.subarray(offset);
         const oneByOne = bytes.subarray(start).reduce((crc, byte) => crc32c(Uint8Array.of(byte), 0, 1, crc), 0);
         expect(crc32c(bytes, start)).toBe(oneByOne);
+      }),
+    );
+  });
+
+  test('of two stretches follows from that of each', () => {
+    const stretch = fc.uint8Array({ maxLength: 70_000, size: 'large' });
+    fc.assert(
+      fc.property(stretch, stretch, (first, second) => {
+        const whole = Buffer.concat([first, second]);
+        expect(joinedCrc32c(crc32c(first), crc32c(second), second.length)).toBe(crc32c(whole));
       }),
     );
   });

@@ -49,3 +49,25 @@ function addEights(before: number, view: DataView): number {
   }
   return crc;
 }
+
+/** The CRC of two stretches of bytes, one after the other, from the CRC of each: the first is shifted past the second. */
+export function joinedCrc32c(first: number, second: number, secondLength: number): number {
+  let shifted = first;
+  // In reflected form the highest bit stands for 1, so this is x to the eighth: a shift by one byte.
+  let shift = 0x0080_0000;
+  for (let bytes = secondLength; bytes > 0; bytes >>>= 1) {
+    if (bytes & 1) shifted = product(shifted, shift);
+    shift = product(shift, shift);
+  }
+  return (shifted ^ second) >>> 0;
+}
+
+/** Of two polynomials over GF(2) in reflected form, modulo that of the CRC. */
+function product(left: number, right: number): number {
+  let sum = 0;
+  for (let bits = left | 0, term = right | 0; bits !== 0; bits <<= 1) {
+    sum ^= term & (bits >> 31);
+    term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
+  }
+  return sum;
+}

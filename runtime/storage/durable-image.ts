@@ -120,17 +120,21 @@ function* writesOf(incarnation: number, actors: readonly (readonly [string, Acto
   }
 }
 
-/** From here on bytes among the fields of a snapshot are not copied: a node would hold hundreds of megabytes twice. */
+/** From here on bytes among the fields of a snapshot, or in a list that is one, are not copied: a node would hold hundreds of megabytes twice. */
 const SHARED_BYTES_MIN = 1_048_576;
 
 function copySnapshot(value: Plain): Plain {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof Uint8Array) {
     return copyPlain(value);
   }
-  const isShared = (field: Plain): boolean => field instanceof Uint8Array && field.length >= SHARED_BYTES_MIN;
-  return Object.fromEntries(
-    Object.entries(value as PlainObject).map(([name, field]) => [name, isShared(field) ? field : copyPlain(field)]),
-  );
+  return Object.fromEntries(Object.entries(value as PlainObject).map(([name, field]) => [name, copyField(field)]));
+}
+
+function copyField(field: Plain): Plain {
+  const items: readonly Plain[] = Array.isArray(field) ? field : [field];
+  const bytes = items.reduce<number>((sum, item) => sum + (item instanceof Uint8Array ? item.length : -Infinity), 0);
+  if (bytes < SHARED_BYTES_MIN) return copyPlain(field);
+  return Array.isArray(field) ? [...items] : field;
 }
 
 /** Removes the entries from `fromIndex` on. Before the first: the log is empty and goes on at `fromIndex`. */

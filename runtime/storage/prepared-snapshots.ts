@@ -1,14 +1,14 @@
 import type { Plain } from '../data.js';
 import type { Lsn } from '../envelope.js';
 import type { Disk } from '../ports.js';
-import { crc32c } from './crc32c.js';
+import { crc32c, joinedCrc32c } from './crc32c.js';
 import { append, remove, runDiskScript, sync, syncDirectory, type DiskScript } from './disk-script.js';
 import { FILE_HEADER_BYTES, putFileHeader } from './file-format.js';
 import { snapshotName } from './file-names.js';
 import type { PreparedState } from './prepared-state.js';
 import type { RecordCodec } from './record-codec.js';
 import { putRecordHeader, putUint32, RECORD_HEADER_BYTES, ZERO_SECTORS_UNKNOWN } from './record-header.js';
-import { inPartsOf, payloadInPieces } from './snapshot-payload.js';
+import { concatenated, inPartsOf, LARGE_BYTES, payloadInPieces } from './snapshot-payload.js';
 
 /** What is handed to the disk at once: the node does other things between two of them. */
 const PART_BYTES = 262_144;
@@ -31,6 +31,7 @@ interface Prepared {
  */
 export class PreparedSnapshots {
   private readonly byActor = new Map<string, Prepared>();
+  private readonly checksums = new KeptChecksums();
   private nextOrdinal = FIRST_ORDINAL;
 
   constructor(
@@ -49,7 +50,8 @@ export class PreparedSnapshots {
     const prepared: Prepared = { value, file: snapshotName(lsn, ordinal), state: 'under-way' };
     this.byActor.set(actor, prepared);
     const isWanted = (): boolean => prepared.state !== 'unwanted';
-    runDiskScript(this.disk, writeInParts(prepared.file, { lsn, ordinal, length }, pieces, isWanted), (outcome) => {
+    const script = writeInParts(prepared.file, { lsn, ordinal, length }, pieces, this.checksums, isWanted);
+    runDiskScript(this.disk, script, (outcome) => {
       if (outcome.ok && isWanted()) {
         prepared.state = 'ready';
         return;
@@ -88,11 +90,25 @@ export class PreparedSnapshots {
   }
 }
 
+/** Most of a large snapshot are the very pieces that the last one had, so their checksums are kept as long as they are. */
+class KeptChecksums {
+  private readonly ofPieces = new WeakMap<Uint8Array, number>();
+
+  /** The checksum of the bytes that have `crc`, and this piece behind them. */
+  after(crc: number, piece: Uint8Array): number {
+    if (piece.length < LARGE_BYTES) return crc32c(piece, 0, piece.length, crc);
+    const own = this.ofPieces.get(piece) ?? crc32c(piece);
+    this.ofPieces.set(piece, own);
+    return joinedCrc32c(crc, own, piece.length);
+  }
+}
+
 /** The file of `encodeSnapshotFile`, for a payload in pieces. */
 function* writeInParts(
   file: string,
   { lsn, ordinal, length }: { readonly lsn: Lsn; readonly ordinal: number; readonly length: number },
   pieces: readonly Uint8Array[],
+  checksums: KeptChecksums,
   isWanted: () => boolean,
 ): DiskScript<void> {
   const head = new Uint8Array(FILE_HEADER_BYTES + RECORD_HEADER_BYTES);
@@ -100,9 +116,10 @@ function* writeInParts(
   let crc = putRecordHeader(head, at, { lsn, durableLsn: lsn - 1, zeroSectors: ZERO_SECTORS_UNKNOWN, length });
   yield* append(file, head);
   let unsyncedBytes = 0;
-  for (const part of inPartsOf(PART_BYTES, pieces)) {
+  for (const ofPart of inPartsOf(PART_BYTES, pieces)) {
     if (!isWanted()) return;
-    crc = crc32c(part, 0, part.length, crc);
+    for (const piece of ofPart) crc = checksums.after(crc, piece);
+    const part = ofPart.length === 1 ? ofPart[0]! : concatenated(ofPart);
     yield* append(file, part);
     unsyncedBytes += part.length;
     if (unsyncedBytes < SYNC_EVERY_BYTES) continue;

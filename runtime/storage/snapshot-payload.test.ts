@@ -15,7 +15,7 @@ it('is what the codec makes of the whole, and copies no large bytes, whether fie
 it('deals pieces of any lengths into parts of one', () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array()), fc.integer({ min: 1, max: 12 }), (pieces, partBytes) => {
-      const parts = [...inPartsOf(partBytes, pieces)];
+      const parts = [...inPartsOf(partBytes, pieces)].map((part) => Buffer.concat(part));
       expect(Buffer.concat(parts)).toEqual(Buffer.concat(pieces));
       expect(parts.slice(0, -1).filter(({ length }) => length !== partBytes)).toEqual([]);
     }),

@@ -3,7 +3,7 @@ import { largeBytesHead, listHead, objectHead } from '../message-pack-heads.js';
 import type { RecordCodec } from './record-codec.js';
 
 /** Bytes of fewer are copied with the rest. */
-const LARGE_BYTES = 4_096;
+export const LARGE_BYTES = 4_096;
 
 /**
  * The payload of a snapshot's file, byte for byte as `codec.encodePlain([actor, value])` gives it, but that large bytes among the value's own
@@ -39,25 +39,28 @@ function isLarge(value: Plain): value is Uint8Array {
   return isBytes(value) && value.length >= LARGE_BYTES;
 }
 
-/** The same bytes in parts of one length, but for the last. Each is made when it is asked for. */
-export function* inPartsOf(partBytes: number, pieces: readonly Uint8Array[]): Generator<Uint8Array> {
+/** The same bytes in parts of one length, but for the last: of each part its pieces, those that fit as they are. */
+export function* inPartsOf(partBytes: number, pieces: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
   let gathered: Uint8Array[] = [];
-  let length = 0;
+  let room = partBytes;
   for (const piece of pieces) {
     for (let from = 0; from < piece.length;) {
-      const taken = piece.subarray(from, from + partBytes - length);
+      const taken = from === 0 && piece.length <= room ? piece : piece.subarray(from, from + room);
       gathered.push(taken);
       from += taken.length;
-      length += taken.length;
-      if (length < partBytes) continue;
-      yield gathered.length === 1 ? taken : concatenated(gathered, length);
-      [gathered, length] = [[], 0];
+      room -= taken.length;
+      if (room > 0) continue;
+      yield gathered;
+      [gathered, room] = [[], partBytes];
     }
   }
-  if (length > 0) yield concatenated(gathered, length);
+  if (gathered.length > 0) yield gathered;
 }
 
-export function concatenated(parts: readonly Uint8Array[], length: number): Uint8Array {
+export function concatenated(
+  parts: readonly Uint8Array[],
+  length = parts.reduce((sum, part) => sum + part.length, 0),
+): Uint8Array {
   const whole = new Uint8Array(length);
   let at = 0;
   for (const part of parts) {

@@ -1,6 +1,8 @@
 import type { Durable } from '../../../runtime/actor.js';
 import { assert } from '../../../runtime/assert.js';
 import { noteConfigurations, replaceConfigurations } from '../configuration/active.js';
+import { wholeOf } from '../snapshots/image-in-parts.js';
+import { withoutBase } from '../snapshots/log-replacement.js';
 import { HARD_STATE_CELL } from './durability.js';
 import { recoverIdentity } from '../identity/identity.js';
 import { isIntact, replicaOf } from '../snapshots/snapshot.js';
@@ -43,15 +45,17 @@ export function recoverState(durable: Durable, parameters: RaftParameters, machi
 
 /** The machine as of the snapshot, and a log that goes on after it or a little before (§7). */
 function recoverSnapshot(state: RaftState, machine: AnyStateMachine, stored: StoredSnapshot, firstIndex: number): void {
-  const { head, image, baseIndex, baseTerm, baseHash } = stored;
+  const { head, baseIndex, baseTerm, baseHash } = stored;
   assert(
     firstIndex === baseIndex + 1,
     `the log begins at ${firstIndex}, but the snapshot was made for one from ${baseIndex + 1} on`,
   );
   resetLog(state.log, baseIndex, baseTerm, baseHash);
-  const snapshot = { head, image };
+  const snapshot = withoutBase(stored);
   const replica = replicaOf(machine, snapshot);
-  assert(replica !== undefined && isIntact(snapshot), 'the snapshot on disk is as it was written');
+  // A snapshot in parts has no digest; its file has a checksum.
+  const isWhole = snapshot.parts === undefined ? isIntact(snapshot) : wholeOf(snapshot).size === head.size;
+  assert(replica !== undefined && isWhole, 'the snapshot on disk is as it was written');
   Object.assign(state.replica, replica);
   state.snapshot = snapshot;
   state.commit = head.index;

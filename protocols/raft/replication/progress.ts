@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../runtime/address.js';
 import type { RaftParameters } from '../parameters.js';
-import type { Snapshot } from '../snapshots/types.js';
+import type { OutgoingSnapshot } from '../snapshots/types.js';
 
 /** What the leader knows of one follower (Figure 2, "volatile state on leaders", and the flow control of the thesis, §10.2). */
 export interface Progress {
@@ -17,8 +17,8 @@ export interface Progress {
    * log no longer has.
    */
   mode: 'probe' | 'replicate' | 'snapshot';
-  /** In mode `snapshot`: what is being sent, and up to where the follower has it. */
-  sending: { readonly snapshot: Snapshot; readonly offset: number } | undefined;
+  /** In mode `snapshot`. */
+  sending: OutgoingSnapshot | undefined;
   /** A probe is on its way; the next one waits for an answer or for the next heartbeat. */
   probeSent: boolean;
   /** The appends on their way, by rising last index. */

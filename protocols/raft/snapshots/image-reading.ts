@@ -24,10 +24,10 @@ export function splitImage(
       const from = reader.at;
       let count = 0;
       for (; count < Math.min(left, PART_ITEMS) && reader.at - from < PART_BYTES; count++) reader.skip();
-      parts.push(joined(listHead(count), image.subarray(from, reader.at)));
+      parts.push(concatenated([listHead(count), image.subarray(from, reader.at)]));
       left -= count;
     }
-    return { rest: joined(before, listHead(0), image.subarray(reader.at)), parts };
+    return { rest: concatenated([before, listHead(0), image.subarray(reader.at)]), parts };
   } catch (error) {
     if (error instanceof RangeError) return undefined;
     throw error;
@@ -42,9 +42,4 @@ function seekField(reader: MessagePackReader, name: string): boolean {
     reader.skip();
   }
   return false;
-}
-
-function joined(...pieces: readonly Uint8Array[]): Uint8Array {
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  return concatenated(pieces, length);
 }

@@ -6,6 +6,7 @@ import { replicatedStore } from '../../replicated-store/index.js';
 import { emptyStore, type Store } from '../../store/index.js';
 import { noSessions } from '../sessions/sessions.js';
 import type { Replica } from '../state.js';
+import { wholeOf } from './image-in-parts.js';
 import { beginImage, continueImage } from './image-writing.js';
 import { imageBesideMachine, makeSnapshot, replicaOf } from './snapshot.js';
 
@@ -90,7 +91,9 @@ it.each([
     const begun = machine.inParts!.begin(replica.machine as Store);
     const writing = beginImage(begun.image, { name: begun.list, length: begun.length }, imageBesideMachine(replica));
     while (!continueImage(writing, machine, replica.machine, 1_000));
-    expect(Buffer.concat(writing.pieces.flat()).equals(snapshot.image)).toBe(true);
+    const image = { image: Buffer.concat(writing.pieces.flat()), ...writing.shared };
+    expect(Buffer.concat(wholeOf(image).pieces).equals(snapshot.image)).toBe(true);
+    expect(writing.shared === undefined).toBe(pages === 0);
     expect(replicaOf(machine, { ...snapshot, image: snapshot.image.subarray(0, 2_000) })).toBeUndefined();
   },
 );

@@ -2,26 +2,28 @@ import { assert } from '../../../runtime/assert.js';
 import type { Plain, PlainObject } from '../../../runtime/data.js';
 import { listHead, objectHead } from '../../../runtime/message-pack-heads.js';
 import { RecordCodec } from '../../../runtime/storage/record-codec.js';
-import type { AnyStateMachine, ImageInParts } from '../machine.js';
+import type { AnyStateMachine } from '../machine.js';
 
 /** What is still to be encoded, in order. `read`: items that the machine gives when they are due. */
-type ImagePart =
+type ImageSection =
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
   | { readonly kind: 'value'; readonly value: Plain }
   | { readonly kind: 'items'; readonly items: readonly Plain[]; next: number }
   | { readonly kind: 'read'; left: number };
 
 /**
- * An image on its way to bytes, as plain data: part by part, with other turns in between. What comes out is byte for byte what `RecordCodec`
+ * An image on its way to bytes, as plain data: section by section, with other turns in between. What comes out is byte for byte what `RecordCodec`
  * makes of the whole.
  */
 export interface ImageWriting {
   /** The next one last. */
-  readonly parts: ImagePart[];
-  /** Those of each step. They may be bytes that the machine holds anyway, so they are not copied yet. */
+  readonly sections: ImageSection[];
+  /** Those of each step. */
   readonly pieces: (readonly Uint8Array[])[];
   /** Bytes of all pieces. */
   size: number;
+  /** What the machine gave as bytes of its own, where among the pieces that belongs, and how many bytes it adds. */
+  shared: { readonly parts: Uint8Array[]; readonly partsAt: number; size: number } | undefined;
 }
 
 /** Fields of the image, and of its fields, whose values are taken apart: deeper down all is small, or in a long list. */
@@ -36,49 +38,49 @@ export function beginImage(
   list: { readonly name: string; readonly length: number },
   others: PlainObject,
 ): ImageWriting {
-  const parts: ImagePart[] = [];
-  addObjectHead(parts, { machine, ...others });
-  parts.push({ kind: 'value', value: 'machine' });
-  addMachine(parts, machine, list);
+  const sections: ImageSection[] = [];
+  addObjectHead(sections, { machine, ...others });
+  sections.push({ kind: 'value', value: 'machine' });
+  addMachine(sections, machine, list);
   for (const [name, value] of Object.entries(others)) {
-    parts.push({ kind: 'value', value: name });
-    addParts(parts, value, DEPTH_MAX);
+    sections.push({ kind: 'value', value: name });
+    addSections(sections, value, DEPTH_MAX);
   }
-  return { parts: parts.reverse(), pieces: [], size: 0 };
+  return { sections: sections.reverse(), pieces: [], size: 0, shared: undefined };
 }
 
 function addMachine(
-  parts: ImagePart[],
+  sections: ImageSection[],
   machine: PlainObject,
   list: { readonly name: string; readonly length: number },
 ): void {
-  addObjectHead(parts, machine);
+  addObjectHead(sections, machine);
   for (const [name, value] of Object.entries(machine)) {
-    parts.push({ kind: 'value', value: name });
-    if (name !== list.name) addParts(parts, value, DEPTH_MAX - 1);
-    else parts.push({ kind: 'bytes', bytes: listHead(list.length) }, { kind: 'read', left: list.length });
+    sections.push({ kind: 'value', value: name });
+    if (name !== list.name) addSections(sections, value, DEPTH_MAX - 1);
+    else sections.push({ kind: 'bytes', bytes: listHead(list.length) }, { kind: 'read', left: list.length });
   }
 }
 
-function addParts(parts: ImagePart[], value: Plain, depthLeft: number): void {
+function addSections(sections: ImageSection[], value: Plain, depthLeft: number): void {
   const isComposite = typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
   if (!isComposite || depthLeft === 0) {
-    parts.push({ kind: 'value', value });
+    sections.push({ kind: 'value', value });
   } else if (Array.isArray(value)) {
     const items = value as readonly Plain[];
-    if (items.length < LONG_LIST_MIN) parts.push({ kind: 'value', value });
-    else parts.push({ kind: 'bytes', bytes: listHead(items.length) }, { kind: 'items', items, next: 0 });
+    if (items.length < LONG_LIST_MIN) sections.push({ kind: 'value', value });
+    else sections.push({ kind: 'bytes', bytes: listHead(items.length) }, { kind: 'items', items, next: 0 });
   } else {
-    addObjectHead(parts, value as PlainObject);
+    addObjectHead(sections, value as PlainObject);
     for (const [name, field] of Object.entries(value)) {
-      parts.push({ kind: 'value', value: name });
-      addParts(parts, field as Plain, depthLeft - 1);
+      sections.push({ kind: 'value', value: name });
+      addSections(sections, field as Plain, depthLeft - 1);
     }
   }
 }
 
-function addObjectHead(parts: ImagePart[], object: PlainObject): void {
-  parts.push({ kind: 'bytes', bytes: objectHead(Object.keys(object).length) });
+function addObjectHead(sections: ImageSection[], object: PlainObject): void {
+  sections.push({ kind: 'bytes', bytes: objectHead(Object.keys(object).length) });
 }
 
 /** Items that are encoded together at most; more where they are small, so that a step does not go far beyond its bytes. */
@@ -97,49 +99,67 @@ export function continueImage(
   let bytes = 0;
   let most = 1;
   while (bytes === 0 || (bytes < stepBytes && !isTimeOver())) {
-    const part = writing.parts.at(-1);
-    if (part === undefined) break;
-    const next = encodeNext(codec, part, machine, state, most);
-    if (next.isWhole) writing.parts.pop();
-    encoded.push(next.bytes);
+    const section = writing.sections.at(-1);
+    if (section === undefined) break;
+    const next = encodeNext(codec, section, machine, state, most);
+    if (next.isWhole) writing.sections.pop();
+    if (next.list !== undefined && (writing.shared !== undefined || next.list.isShared)) {
+      writing.shared ??= { parts: [], partsAt: writing.size, size: 0 };
+      writing.shared.parts.push(next.list.bytes);
+      writing.shared.size += next.bytes.length;
+    } else {
+      encoded.push(next.bytes);
+      writing.size += next.bytes.length;
+    }
     bytes += next.bytes.length;
     // The items of one list say nothing of those of the next.
     const fitting = next.isWhole ? 1 : Math.floor(((stepBytes - bytes) * next.items) / next.bytes.length);
     most = Math.max(1, Math.min(fitting, 2 * most, ITEMS_MAX));
   }
   writing.pieces.push(encoded);
-  writing.size += bytes;
-  return writing.parts.length === 0;
+  return writing.sections.length === 0;
+}
+
+interface Encoded {
+  readonly bytes: Uint8Array;
+  readonly items: number;
+  /** Whether the section is at its end. */
+  readonly isWhole: boolean;
+  /** Items of the machine, as a list by themselves; `isShared`: the machine holds these bytes, and can be restored from them. */
+  readonly list?: { readonly bytes: Uint8Array; readonly isShared: boolean };
 }
 
 function encodeNext(
   codec: RecordCodec,
-  part: ImagePart,
+  section: ImageSection,
   machine: AnyStateMachine,
   state: unknown,
   most: number,
-): { readonly bytes: Uint8Array; readonly items: number; readonly isWhole: boolean } {
-  switch (part.kind) {
+): Encoded {
+  switch (section.kind) {
     case 'bytes':
-      return { bytes: part.bytes, items: 0, isWhole: true };
+      return { bytes: section.bytes, items: 0, isWhole: true };
     case 'value':
-      return { bytes: codec.encodePlain(part.value), items: 1, isWhole: true };
+      return { bytes: codec.encodePlain(section.value), items: 1, isWhole: true };
     case 'items': {
-      const items = part.items.slice(part.next, part.next + most);
-      part.next += items.length;
-      return { bytes: encodeItems(codec, items), items: items.length, isWhole: part.next === part.items.length };
+      const items = section.items.slice(section.next, section.next + most);
+      section.next += items.length;
+      const bytes = withoutHead(codec.encodePlain(items), items.length);
+      return { bytes, items: items.length, isWhole: section.next === section.items.length };
     }
     case 'read': {
-      const items = part.left === 0 ? [] : (machine.inParts?.next(state, most) ?? []);
-      part.left -= items.length;
-      assert(part.left >= 0 && (part.left === 0 || items.length > 0), 'a machine gives as many items as it said');
-      return { bytes: encodeItems(codec, items), items: items.length, isWhole: part.left === 0 };
+      const items = section.left === 0 ? [] : (machine.inParts?.next(state, most) ?? []);
+      section.left -= items.length;
+      assert(section.left >= 0 && (section.left === 0 || items.length > 0), 'a machine gives as many items as it said');
+      const list =
+        'encoded' in items
+          ? { bytes: items.encoded, isShared: machine.inParts?.restoring !== undefined }
+          : { bytes: codec.encodePlain(items), isShared: false };
+      return { bytes: withoutHead(list.bytes, items.length), items: items.length, isWhole: section.left === 0, list };
     }
   }
 }
 
-/** Items as they stand in a list, without its head. */
-function encodeItems(codec: RecordCodec, items: ReturnType<ImageInParts<unknown>['next']>): Uint8Array {
-  const list = 'encoded' in items ? items.encoded : codec.encodePlain(items);
-  return list.subarray(listHead(items.length).length);
+function withoutHead(list: Uint8Array, length: number): Uint8Array {
+  return list.subarray(listHead(length).length);
 }

@@ -21,8 +21,12 @@ export function replaceLog(turn: RaftTurn, snapshot: Snapshot, stored: StoredSna
 }
 
 /** A snapshot as it is on disk, where the log goes on after the entry `baseIndex`. */
-export function storedAt(log: RaftLog, { head, image }: Snapshot, baseIndex: number): StoredSnapshot {
-  return { head, image, baseIndex, baseTerm: termAt(log, baseIndex) ?? 0, baseHash: prefixHashAt(log, baseIndex) };
+export function storedAt(log: RaftLog, snapshot: Snapshot, baseIndex: number): StoredSnapshot {
+  return { ...snapshot, baseIndex, baseTerm: termAt(log, baseIndex) ?? 0, baseHash: prefixHashAt(log, baseIndex) };
+}
+
+export function withoutBase({ head, image, parts, partsAt = 0 }: StoredSnapshot): Snapshot {
+  return parts === undefined ? { head, image } : { head, image, parts, partsAt };
 }
 
 /** The first entry of the log that stays beside a snapshot up to `index`. */

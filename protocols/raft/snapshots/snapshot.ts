@@ -5,6 +5,7 @@ import type { AnyStateMachine } from '../machine.js';
 import { Digest } from '../log/digest.js';
 import { imageOfSessions, sessionsOfImage, type SessionsImage } from '../sessions/session-image.js';
 import type { Replica } from '../state.js';
+import { withoutParts } from './image-in-parts.js';
 import { splitImage } from './image-reading.js';
 import type { Snapshot, SnapshotHead } from './types.js';
 
@@ -26,15 +27,21 @@ export function imageBesideMachine(replica: Replica): PlainObject {
   return { requests, sessions: imageOfSessions(replica.sessions), stateHash: replica.stateHash };
 }
 
+/** In place of the session of a snapshot that has not been digested. */
+export const UNNAMED = '';
+
 /** `digest` is of the image. */
 export function sessionOf({ index, term }: Pick<SnapshotHead, 'index' | 'term'>, digest: number): string {
   return `${index}-${term}-${digest}`;
 }
 
 /** The replica in a snapshot, or undefined where the bytes are none. */
-export function replicaOf(machine: AnyStateMachine, { image }: Snapshot): Replica | undefined {
+export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 }: Snapshot): Replica | undefined {
   const restoring = machine.inParts?.restoring;
-  const split = restoring && splitImage(image, restoring.list);
+  const split =
+    parts === undefined
+      ? restoring && splitImage(image, restoring.list)
+      : { rest: withoutParts({ image, parts, partsAt }), parts };
   const decoded = new RecordCodec().decodePlain(split?.rest ?? image) as unknown as
     | {
         readonly machine: Plain;

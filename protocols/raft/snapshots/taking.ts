@@ -3,9 +3,11 @@ import { Digest } from '../log/digest.js';
 import { observeRaft } from '../observations.js';
 import type { RaftTurn } from '../state.js';
 import { beginImage, continueImage, type ImageWriting } from './image-writing.js';
-import { firstToKeep, replaceLog, storedAt } from './log-replacement.js';
-import { imageBesideMachine, makeSnapshot, sessionOf } from './snapshot.js';
+import { firstToKeep, replaceLog, storedAt, withoutBase } from './log-replacement.js';
+import { imageBesideMachine, makeSnapshot, sessionOf, UNNAMED } from './snapshot.js';
 import type { Snapshot, SnapshotTaking, StoredSnapshot } from './types.js';
+
+type Joining = NonNullable<SnapshotTaking['joining']>;
 
 const TIMER = 'snapshot';
 
@@ -27,7 +29,7 @@ export function beginTaking(turn: RaftTurn, head: SnapshotTaking['head']): void 
   if (machine.inParts === undefined) {
     const taking: SnapshotTaking = {
       head,
-      writing: { parts: [], pieces: [], size: 0 },
+      writing: { sections: [], pieces: [], size: 0, shared: undefined },
       joining: undefined,
       stored: undefined,
       dueMs: 0,
@@ -65,35 +67,40 @@ export function onSnapshotDue(turn: RaftTurn): void {
       taking.joining = beginJoining(writing.size);
     }
   } else if (joinPieces(writing, joining)) {
-    const { image, lanes } = joining;
-    const { head } = taking;
-    const session = sessionOf(head, Digest.resumed(lanes).value());
-    return prepare(turn, taking, { head: { ...head, size: image.length, session }, image });
+    return prepare(turn, taking, snapshotOf(taking, joining));
   }
   const pauseMs = Math.max(PAUSE_MS, PAUSE_PER_STEP * (context.nowMs() - sinceMs));
   taking.dueMs = context.nowMs() + pauseMs;
   context.setTimer(TIMER, pauseMs, { type: 'snapshot-due' });
 }
 
-function beginJoining(size: number): NonNullable<SnapshotTaking['joining']> {
+function beginJoining(size: number): Joining {
   const digest = new Digest();
   digest.beginBytes(size);
   return { image: new Uint8Array(size), at: 0, lanes: digest.lanes };
 }
 
 /** Answers whether that was all. */
-function joinPieces({ pieces }: ImageWriting, joining: NonNullable<SnapshotTaking['joining']>): boolean {
+function joinPieces({ pieces, shared }: ImageWriting, joining: Joining): boolean {
   const digest = Digest.resumed(joining.lanes);
   const endAt = joining.at + JOINED_BYTES;
   for (let steps = 0; steps < JOINED_STEPS && joining.at < endAt; steps++) {
     for (const piece of pieces.shift() ?? []) {
       joining.image.set(piece, joining.at);
       joining.at += piece.length;
-      digest.octets(piece);
+      if (shared === undefined) digest.octets(piece);
     }
   }
   joining.lanes = digest.lanes;
   return pieces.length === 0;
+}
+
+function snapshotOf({ head, writing: { shared } }: SnapshotTaking, { image, lanes }: Joining): Snapshot {
+  if (shared === undefined) {
+    return { head: { ...head, size: image.length, session: sessionOf(head, Digest.resumed(lanes).value()) }, image };
+  }
+  const { parts, partsAt, size } = shared;
+  return { head: { ...head, size: image.length + size, session: UNNAMED }, image, parts, partsAt };
 }
 
 /** Hands the whole of it to the disk, together with where the log will begin. */
@@ -106,7 +113,7 @@ function prepare(turn: RaftTurn, taking: SnapshotTaking, snapshot: Snapshot): vo
 
 function awaitDisk(turn: RaftTurn, stored: StoredSnapshot): void {
   const { context, state } = turn;
-  const { head, image, baseIndex } = stored;
+  const { head, baseIndex } = stored;
   const progress = context.storage.preparedSnapshot(stored);
   if (progress === 'absent') {
     // The disk did not take it, or it is larger than what may be stored: the log stays as it is, and grows until the next.
@@ -121,5 +128,5 @@ function awaitDisk(turn: RaftTurn, stored: StoredSnapshot): void {
   }
   assert(state.applied >= head.index, 'what was applied stays so');
   state.taking = undefined;
-  replaceLog(turn, { head, image }, stored);
+  replaceLog(turn, withoutBase(stored), stored);
 }

@@ -1,0 +1,45 @@
+import { listHead } from '../../../runtime/message-pack-heads.js';
+import { MessagePackReader } from '../../../runtime/message-pack-reader.js';
+import { concatenated } from '../../../runtime/storage/snapshot-payload.js';
+import type { Image, WholeImage } from './types.js';
+
+/** The bytes that the image would have if it were made at once; none of them is copied. */
+export function wholeOf({ image, parts = [], partsAt = 0 }: Image): WholeImage {
+  const items = parts.map((part) => part.subarray(listHead(lengthOf(part)).length));
+  const pieces = [image.subarray(0, partsAt), ...items, image.subarray(partsAt)];
+  let size = 0;
+  return { pieces, ends: pieces.map(({ length }) => (size += length)), size };
+}
+
+/** A copy of so many bytes from `offset` on, fewer at the end. */
+export function sliceOf({ pieces, ends, size }: WholeImage, offset: number, length: number): Uint8Array {
+  const slice = new Uint8Array(Math.min(length, size - offset));
+  for (let at = 0, index = firstEndingAfter(ends, offset); at < slice.length; index++) {
+    const piece = pieces[index]!;
+    const from = piece.length - (ends[index]! - offset - at);
+    const taken = piece.subarray(from, from + slice.length - at);
+    slice.set(taken, at);
+    at += taken.length;
+  }
+  return slice;
+}
+
+/** The image with an empty list in place of the one that is in parts. */
+export function withoutParts({ image, parts, partsAt }: Required<Image>): Uint8Array {
+  const head = listHead(parts.reduce((sum, part) => sum + lengthOf(part), 0));
+  return concatenated([image.subarray(0, partsAt - head.length), listHead(0), image.subarray(partsAt)]);
+}
+
+function lengthOf(list: Uint8Array): number {
+  return new MessagePackReader(list).enter();
+}
+
+function firstEndingAfter(ends: readonly number[], offset: number): number {
+  let [low, high] = [0, ends.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ends[middle]! <= offset) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
