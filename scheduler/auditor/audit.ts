@@ -14,8 +14,7 @@ export interface SettledRange extends Timetable {
  * back as `oldestMs`, since older ticks are no longer kept.
  */
 export function settledRanges(before: Cursor | undefined, after: Cursor, oldestMs: number): readonly SettledRange[] {
-  // Replicas that each registered the schedule keep one registration when they meet; it has a start of its own.
-  const isSame = before?.generation === after.generation && before.startMs === after.startMs;
+  const isSame = before !== undefined && isSameEdition(before, after);
   const fromMs = isSame ? before.throughMs : Math.max(after.startMs, oldestMs);
   const ranges: SettledRange[] = [
     { ...timetableOf(cronOf(after)), generation: after.generation, afterMs: fromMs, throughMs: after.throughMs },
@@ -35,6 +34,16 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     ranges.push({ ...timetableOf(cronOf(before)), generation, afterMs, throughMs: after.startMs });
   }
   return nonEmpty(ranges);
+}
+
+/**
+ * Replicas that each registered or changed the schedule keep one edition when they meet. It has a start of its own or, where
+ * both began in the same millisecond, comes from another submission.
+ */
+function isSameEdition(before: Cursor, after: Cursor): boolean {
+  const last = before.submissions.at(-1);
+  const isOfSameLine = last === undefined || after.submissions.includes(last);
+  return before.generation === after.generation && before.startMs === after.startMs && isOfSameLine;
 }
 
 /** Replicas that each changed the schedule keep one line of changes when they meet, which owes nothing of the other. */

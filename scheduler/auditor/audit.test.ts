@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import type { TaskDefinition } from '../definitions/task.js';
+import { taskOf } from '../lonely-node.fixture.js';
+import type { Cursor } from '../store/records.js';
+import { newSchedule, nextGeneration } from '../store/schedule.js';
+import { settledRanges } from './audit.js';
+
+const TASK: TaskDefinition = {
+  ...taskOf('report'),
+  schedule: {
+    kind: 'cron',
+    expression: '* * * * * *',
+    timeZone: 'UTC',
+    misfire: 'skip',
+    misfireGraceMs: 2_000,
+    overlap: 'allow',
+  },
+};
+
+/** Registered at one time, and changed at 9,000 ms. */
+function changed(registeredMs: number, submissionId: string): Cursor {
+  return nextGeneration(newSchedule(TASK, registeredMs, 'first'), TASK, 9_000, submissionId)!;
+}
+
+it('the ticks of a replaced edition are owed once the cursor has let go of it', () => {
+  const cursor = changed(1_000, 'a');
+  const settled = settledRanges(cursor, { ...cursor, replaced: null }, 0);
+  expect(settled).toMatchObject([{ generation: 1, afterMs: 1_000, throughMs: 9_000 }]);
+});
+
+it('a change of the same millisecond that another replica made owes nothing of the one that it displaces', () => {
+  expect(settledRanges(changed(1_000, 'a'), changed(8_000, 'b'), 0)).toEqual([]);
+});
