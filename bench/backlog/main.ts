@@ -47,6 +47,7 @@ function print(all: readonly Figures[]): void {
     'restart s': ({ restartMs }) => written(restartMs / 1000, 1),
     'take-over s': ({ takeOverMs }) => written(takeOverMs / 1000, 1),
     'loop delay ms': ({ loopDelayMs }) => loopDelayMs.map((ms) => ms.toFixed(0)).join(' / '),
+    'while filled': ({ fillingDelayMs }) => fillingDelayMs.map((ms) => ms.toFixed(0)).join(' / '),
     snapshots: ({ snapshots }) => String(snapshots),
     losses: ({ losses }) => String(losses),
   };

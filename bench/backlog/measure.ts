@@ -24,11 +24,13 @@ export interface Figures {
   readonly tasksPerSecond: number;
   /** The same of the control, where there is one. */
   readonly controlTasksPerSecond: number | undefined;
-  /** 99.9 of a hundred moments, and the longest, of the worst node, while tasks were submitted and run. */
+  /** 99.9 of a hundred moments, and the longest, of the worst node, while tasks were run. */
   readonly loopDelayMs: readonly [number, number];
-  /** Snapshots that were taken meanwhile, by all nodes together. */
+  /** The same before, while the backlog was submitted as fast as it was taken. */
+  readonly fillingDelayMs: readonly [number, number];
+  /** Snapshots that were taken while tasks were run, by all nodes together. */
   readonly snapshots: number;
-  /** Offices that changed hands and leases that ended meanwhile. */
+  /** Offices that changed hands and leases that ended during either. */
   readonly losses: number;
   readonly memoryBytes: number;
   readonly restartMs: number;
@@ -67,26 +69,35 @@ async function measureWork(
   control: Cluster | undefined,
   { waiting, inputBytes, inFlight, isQueued }: Plan,
   { from, pending, seconds }: { readonly from: number; readonly pending: number; readonly seconds: number },
-): Promise<Pick<Figures, 'tasksPerSecond' | 'controlTasksPerSecond' | 'loopDelayMs' | 'snapshots' | 'losses'>> {
+): Promise<Omit<Figures, 'pending' | 'memoryBytes' | 'restartMs' | 'takeOverMs'>> {
   const first = cluster.members[0]!;
   const runFor = (lengthSeconds: number): Promise<[number, number | undefined]> => {
     const order = { kind: 'run', inFlight, isQueued, seconds: lengthSeconds } as const;
     return Promise.all([first.order(order), control?.members[0]?.order(order)]);
   };
   await runFor(WARM_UP_SECONDS);
-  const [snapshotsBefore, lossesBefore] = [cluster.count(isSnapshot), cluster.count(isLoss)];
-  await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'watch-loop' })));
-  await first.order({ kind: 'fill', from, count: pending - from, waiting, inputBytes });
-  const [tasksPerSecond, controlTasksPerSecond] = await runFor(seconds);
-  const delayMs = async (percentile: number): Promise<number> =>
-    Math.max(...(await Promise.all(cluster.nodes.map((node) => node.order({ kind: 'loop-delay', percentile })))));
+  const lossesBefore = cluster.count(isLoss);
+  const [, fillingDelayMs] = await watchingLoops(cluster, () =>
+    first.order({ kind: 'fill', from, count: pending - from, waiting, inputBytes }),
+  );
+  const snapshotsBefore = cluster.count(isSnapshot);
+  const [[tasksPerSecond, controlTasksPerSecond], loopDelayMs] = await watchingLoops(cluster, () => runFor(seconds));
   return {
     tasksPerSecond,
     controlTasksPerSecond,
-    loopDelayMs: [await delayMs(99.9), await delayMs(100)],
+    loopDelayMs,
+    fillingDelayMs,
     snapshots: cluster.count(isSnapshot) - snapshotsBefore,
     losses: cluster.count(isLoss) - lossesBefore,
   };
+}
+
+/** What `work` comes to, and how late the event loops were meanwhile. */
+async function watchingLoops<T>({ nodes }: Cluster, work: () => Promise<T>): Promise<[T, Figures['loopDelayMs']]> {
+  const delayMs = async (percentile: number): Promise<number> =>
+    Math.max(...(await Promise.all(nodes.map((node) => node.order({ kind: 'loop-delay', percentile })))));
+  await Promise.all(nodes.map((node) => node.order({ kind: 'watch-loop' })));
+  return [await work(), [await delayMs(99.9), await delayMs(100)]];
 }
 
 function isSnapshot({ type }: Observation): boolean {
