@@ -11,8 +11,33 @@ export class MessagePackReader {
   /** Passes the next value, and answers its bytes. */
   skip(): Uint8Array {
     const from = this.at;
-    for (let left = 1; left > 0; left--) left += this.enter();
+    this.pass(1);
     return this.bytes.subarray(from, this.at);
+  }
+
+  /** Passes so many values. */
+  pass(count: number): void {
+    for (let left = count; left > 0; left--) left += this.enter();
+  }
+
+  /** Passes a text, and answers it in UTF-8. */
+  text(): Uint8Array {
+    const code = this.#unsigned(1);
+    if ((code & 0xe0) !== 0xa0 && (code < 0xd9 || code > 0xdb))
+      throw new RangeError(`byte ${this.at - 1} begins no text`);
+    const length = this.#lengthOfScalar(code);
+    this.#advance(length);
+    return this.bytes.subarray(this.at - length, this.at);
+  }
+
+  /** Passes a whole number that is not negative, and answers it. Beyond 32 bits those are encoded as floats. */
+  natural(): number {
+    const code = this.#unsigned(1);
+    if (code < 0x80) return code;
+    if (code >= 0xcc && code <= 0xcf) return this.#unsigned(1 << (code - 0xcc));
+    if (code !== 0xcb) throw new RangeError(`byte ${this.at - 1} begins no whole number`);
+    this.#advance(8);
+    return new DataView(this.bytes.buffer, this.bytes.byteOffset).getFloat64(this.at - 8);
   }
 
   /** Passes the head of a list or an object, and answers how many values follow, names included. Passes all else whole. */
@@ -22,7 +47,7 @@ export class MessagePackReader {
     if (code >= 0x90 && code <= 0x9f) return code - 0x90;
     if (code === 0xdc || code === 0xdd) return this.#unsigned(2 << (code - 0xdc));
     if (code === 0xde || code === 0xdf) return 2 * this.#unsigned(2 << (code - 0xde));
-    this.#pass(this.#lengthOfScalar(code));
+    this.#advance(this.#lengthOfScalar(code));
     return 0;
   }
 
@@ -37,13 +62,13 @@ export class MessagePackReader {
   }
 
   #unsigned(length: number): number {
-    this.#pass(length);
+    this.#advance(length);
     let value = 0;
     for (let at = this.at - length; at < this.at; at++) value = value * 256 + this.bytes[at]!;
     return value;
   }
 
-  #pass(length: number): void {
+  #advance(length: number): void {
     this.at += length;
     if (this.at > this.bytes.length) throw new RangeError('the bytes end within a value');
   }

@@ -5,7 +5,7 @@ import { entriesWithin } from './entries.js';
 import { firstKeptRevision } from './history.js';
 import type { StoreLimits } from './limits.js';
 import { unpackEntry, type PackedEntry } from './packing/packed-entry.js';
-import { addPage, isWorthAPage, pageOf } from './pages.js';
+import { addPage, isWorthAPage, pageOf, pageOfList } from './pages.js';
 import { digestHex, digestPlain, newDigest } from './plain-value.js';
 import { appendKey } from './sorted-keys.js';
 import { emptyStore, type Change, type PastVersion, type Store } from './store.js';
@@ -70,7 +70,11 @@ export function storeOfImage(image: StoreImage, lists: readonly Uint8Array[] = [
   }
   restoreEntries(store, image.entries);
   const codec = new RecordCodec();
-  for (const list of lists) restoreEntries(store, codec.decodePlain(list) as (KeyValue | PackedEntry)[], list);
+  for (const list of lists) {
+    const page = pageOfList(list);
+    if (page !== undefined) addPage(store, page);
+    else restoreEntries(store, codec.decodePlain(list) as (KeyValue | PackedEntry)[], list);
+  }
   store.history = [...image.history];
   store.historyEvents = image.history.reduce((sum, change) => sum + change.events.length, 0);
   restorePast(store, image.past);

@@ -2,6 +2,7 @@ import { RecordCodec } from '../../runtime/storage/record-codec.js';
 import { fnv1a } from '../../runtime/text-hash.js';
 import type { KeyValue } from '../coordinator/index.js';
 import { packEntry, unpackEntry, type PackedEntry } from './packing/packed-entry.js';
+import { skimPage } from './packing/skimmed-page.js';
 import { plainSizeBytes } from './plain-value.js';
 import { addKey, isWithin, leastOf, removeKey, type Span } from './sorted-keys.js';
 import type { Page, Store } from './store.js';
@@ -22,6 +23,15 @@ const LEAST_FILL = 1 / 8;
 export function isWorthAPage(entries: readonly KeyValue[]): boolean {
   if (entries.length >= LEAST_FILL * PAGE_ENTRIES) return true;
   return plainSizeBytes(entries) >= LEAST_FILL * PAGE_BYTES;
+}
+
+/** The page of an encoded list, where it is one for certain and need not be decoded. */
+export function pageOfList(list: Uint8Array): Page | undefined {
+  const page = skimPage(list);
+  if (page === undefined) return undefined;
+  return page.keyHashes.length >= LEAST_FILL * PAGE_ENTRIES || list.length >= LEAST_FILL * PAGE_BYTES
+    ? page
+    : undefined;
 }
 
 /** Of at least one entry, in key order. */

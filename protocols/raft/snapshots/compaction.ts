@@ -27,9 +27,9 @@ export function compactWhenDue(turn: RaftTurn): void {
   replaceLog(turn, snapshot, storedAt(state.log, snapshot, firstToKeep(turn, applied) - 1));
 }
 
-/** Where a snapshot is larger, the next is taken when the log has grown by a good part of it: otherwise most of the work would be snapshots. */
+/** Where a snapshot is larger, the next is taken when the log has grown by a good part of it: otherwise most of the work would be snapshots. A start replays that log. */
 const LARGE_BYTES = 4 * 1024 * 1024;
-const GROWTH_PER_SIZE = 1 / 3;
+const GROWTH_PER_SIZE = 1 / 4;
 /** Only the next one shows whether a state that seems nearly full has room. */
 const NEARLY_FULL = 0.9;
 const GROWTH_PER_SIZE_WHEN_FULL = 1 / 32;
