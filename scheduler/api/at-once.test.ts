@@ -98,6 +98,20 @@ describe('where all slots are taken, and one has just changed hands', () => {
     expect(member.firstStates.slice(2)).toEqual([...Array(4).fill('RUNNING'), 'PENDING', 'PENDING']);
   });
 
+  it('they stay in line behind a few that are due, so that those drain', () => {
+    const member = new Member(1);
+    for (const id of ['running', 'due-1', 'due-2', 'due-3']) member.send(id);
+    member.passMs(100);
+    member.endOldestWork();
+    member.endOldestWork();
+    member.send('in-line');
+    for (let slots = 0; slots < 2; slots++) {
+      member.passMs(60);
+      member.endOldestWork();
+    }
+    expect(member.firstStates).toEqual(['RUNNING', 'PENDING', 'PENDING', 'PENDING', 'RUNNING']);
+  });
+
   it('what is urgent does not wait, and has the next slot', () => {
     const member = busyMember();
     member.send('usual');

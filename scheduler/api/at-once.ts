@@ -5,7 +5,13 @@ import type { Settled } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
-import { DISPATCHER_ACTOR, SLOT_WAIT_MS, type SlotRequest, type Slots } from '../dispatcher/slot-messages.js';
+import {
+  ASK_AGAIN,
+  DISPATCHER_ACTOR,
+  SLOT_WAIT_MS,
+  type SlotRequest,
+  type Slots,
+} from '../dispatcher/slot-messages.js';
 import { dispatcherNode } from '../dispatcher/whereabouts.js';
 import { observed } from '../observations.js';
 import { workTypeOf } from '../routing/offer.js';
@@ -79,7 +85,7 @@ function dispatcherOf(node: NodeId): Address<SlotRequest> {
   return addressOf<SlotRequest>(node, DISPATCHER_ACTOR);
 }
 
-/** The dispatcher has answered. Where it had some slots, it is asked for more; where none, all wait in the store. */
+/** The dispatcher has answered. Where it had some slots or expects some, it is asked for more; else all wait in the store. */
 export function slotsAnswered(
   context: ApiContext,
   state: ApiState,
@@ -87,7 +93,7 @@ export function slotsAnswered(
 ): void {
   const { wanted, askedNode } = state.slots;
   if (context.answerTag !== SLOTS_TAG || askedNode === null) return;
-  if (reserved.length === 0) return doWithoutSlots(context, state, pauseMs);
+  if (reserved.length === 0 && pauseMs !== ASK_AGAIN) return doWithoutSlots(context, state, pauseMs);
   for (const slots of reserved) {
     for (const { purpose } of wanted.splice(0, slots.count)) createWith(context, state, purpose, slots, askedNode);
   }

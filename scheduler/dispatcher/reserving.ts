@@ -7,7 +7,7 @@ import { dueMsOf } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import { findFreeWorkers, takeSlot } from './assigning.js';
 import { takesPlain } from './roster.js';
-import { SLOT_WAIT_MS, type SlotRequest, type Slots } from './slot-messages.js';
+import { ASK_AGAIN, SLOT_WAIT_MS, type SlotRequest, type Slots } from './slot-messages.js';
 import {
   DUE_IN_MEMORY,
   isReady,
@@ -29,6 +29,11 @@ import {
 const ELSEWHERE_MS = 1_000;
 const BUSY_MS = 20;
 const IN_VAIN_MS = 500;
+/**
+ * A door waits behind what is due where that takes no more than so many of its waits. Meanwhile nothing is added to it, so
+ * it drains; otherwise one stall would leave a busy cluster with three transactions a task for good.
+ */
+const WAITS_BEHIND = 2;
 
 export function askedForSlots(
   context: DispatcherContext,
@@ -71,7 +76,7 @@ export function answerSlotQuestions(context: DispatcherContext, state: Dispatche
   for (const question of slotQuestions.splice(0)) {
     if (slotQuestions.length === 0 && reserve(context, state, question)) continue;
     if (question.untilMs > nowMs && isReady(state)) slotQuestions.push(question);
-    else refuse(context, question, IN_VAIN_MS);
+    else refuse(context, question, isReady(state) && isSlotNear(context, state) ? ASK_AGAIN : IN_VAIN_MS);
   }
   if (slotQuestions.length === 0) return context.cancelTimer('slot-questions');
   const untilMs = Math.min(...slotQuestions.map((question) => question.untilMs));
@@ -116,7 +121,7 @@ function isSlotNear(context: DispatcherContext, state: DispatcherState): boolean
   const sinceMs = context.nowMs() - SLOT_WAIT_MS;
   const expected = state.freed.reduce((sum, { atMs, count }) => (atMs < sinceMs ? sum : sum + count), 0);
   if (expected === 0 || !state.isBehind) return expected > 0;
-  const looked = Math.min(expected, DUE_IN_MEMORY / 2);
+  const looked = Math.min(WAITS_BEHIND * expected, DUE_IN_MEMORY / 2);
   const beyond = firstEntries(state.store, MIRRORS.due, looked)[looked - 1];
   const timeMs = clusterMs(context, state);
   return state.queues.heads.blocks.length === 0 && (beyond === undefined || dueMsOf(beyond.key) > timeMs);

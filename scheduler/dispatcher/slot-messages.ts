@@ -7,6 +7,9 @@ export const DISPATCHER_ACTOR = 'dispatcher';
 /** So long a door waits for the next slot at most, before it makes its submissions without. */
 export const SLOT_WAIT_MS = 100;
 
+/** In place of a pause, in an answer without slots: they are near, and the door may stay in line. */
+export const ASK_AGAIN = 0;
+
 /** Slots of one worker, each for an execution that is about to be made. */
 const slotsType = t.object({
   count: t.int,
