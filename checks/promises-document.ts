@@ -40,7 +40,8 @@ The coordinators state their guarantees as data, from which the scheduler derive
 ${schedulerTable()}
 
 An accepted task ends once a quorum, or the one store, works again; over gossip, once the member that accepted it meets
-another or works again itself. A guard that checks execution ids, such as \`FencedSink\`, makes an effect happen once also
+another or works again itself. The same holds for the ticks that a member has planned: if it never comes back, those that had not spread
+are missing from the ledger, and are not planned again. A guard that checks execution ids, such as \`FencedSink\`, makes an effect happen once also
 where the coordinator alone cannot promise it.
 
 ## How each promise is judged
