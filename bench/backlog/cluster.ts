@@ -16,9 +16,6 @@ const SLOTS = 48;
 /** Long texts take hardly more of a heap than of a snapshot, so a member holds more of them than by default. */
 const STATE_BYTES = 1_500_000_000;
 
-/** As docs/operating/cluster.md advises. */
-const ETCD_FLAGS = ['--auto-compaction-retention', '5m', '--snapshot-count', '1000'];
-
 /** Members and whatever coordinates them, as processes on this machine. */
 export class Cluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'orrery-backlog-'));
@@ -41,8 +38,7 @@ export class Cluster {
   }
 
   async start(coordinator: CoordinatorName, memberCount: number, hasLargeInputs: boolean): Promise<void> {
-    if (coordinator === 'etcd')
-      this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd'), flags: ETCD_FLAGS });
+    if (coordinator === 'etcd') this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd') });
     const stores = coordinator === 'lease' ? [STORE] : [];
     const etcd = this.#etcd && { endpoints: this.#etcd.endpoints };
     const coordinatorOptions = coordinator === 'raft' && hasLargeInputs ? { maxStateBytes: STATE_BYTES } : undefined;
