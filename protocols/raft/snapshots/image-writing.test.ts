@@ -1,9 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/data.js';
+import { RecordCodec } from '../../../runtime/storage/record-codec.js';
 import { CLUSTER_VERSION_KEY, PACKING_VERSION } from '../../coordinator/index.js';
 import { replicatedStore } from '../../replicated-store/index.js';
 import { emptyStore, type Store } from '../../store/index.js';
+import type { AnyStateMachine } from '../machine.js';
 import { noSessions } from '../sessions/sessions.js';
 import type { Replica } from '../state.js';
 import { wholeOf } from './image-in-parts.js';
@@ -104,4 +106,27 @@ it('ends a step when its time is over, but not before it has got on', () => {
   while (!continueImage(writing, machine, emptyStore(), 100_000, () => true));
   expect(writing.pieces.length).toBeGreaterThan(items.length);
   expect(writing.pieces.filter((step) => Buffer.concat(step).length === 0)).toEqual([]);
+});
+
+it('comes back from its image in whatever order the machine gives plain and encoded items', () => {
+  const codec = new RecordCodec();
+  fc.assert(
+    fc.property(fc.array(fc.boolean(), { minLength: 1, maxLength: 20 }), (areEncoded) => {
+      const items = [...areEncoded.keys()];
+      let given = 0;
+      const mixed: AnyStateMachine = {
+        ...machine,
+        inParts: {
+          ...machine.inParts!,
+          next: () => (areEncoded[given] ? { encoded: codec.encodePlain([given++]), length: 1 } : [given++]),
+          restoring: { list: 'items', restore: (_image, parts) => parts.flatMap((part) => codec.decodePlain(part)) },
+        },
+      };
+      const beside = imageBesideMachine({ machine: null, requests: new Map(), sessions: noSessions(), stateHash: 7 });
+      const writing = beginImage({ items: [] }, { name: 'items', length: items.length }, beside);
+      while (!continueImage(writing, mixed, null, 1_000));
+      const image = { image: Buffer.concat(writing.pieces.flat()), ...writing.shared };
+      expect(replicaOf(mixed, { head: { ...head, size: 0, session: '' }, ...image })?.machine).toEqual(items);
+    }),
+  );
 });

@@ -9,7 +9,7 @@ type ImageSection =
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
   | { readonly kind: 'value'; readonly value: Plain }
   | { readonly kind: 'items'; readonly items: readonly Plain[]; next: number }
-  | { readonly kind: 'read'; left: number };
+  | { readonly kind: 'read'; readonly length: number; left: number };
 
 /**
  * An image on its way to bytes, as plain data: section by section, with other turns in between. What comes out is byte for byte what `RecordCodec`
@@ -58,7 +58,11 @@ function addMachine(
   for (const [name, value] of Object.entries(machine)) {
     sections.push({ kind: 'value', value: name });
     if (name !== list.name) addSections(sections, value, DEPTH_MAX - 1);
-    else sections.push({ kind: 'bytes', bytes: listHead(list.length) }, { kind: 'read', left: list.length });
+    else
+      sections.push(
+        { kind: 'bytes', bytes: listHead(list.length) },
+        { kind: 'read', length: list.length, left: list.length },
+      );
   }
 }
 
@@ -125,7 +129,7 @@ interface Encoded {
   readonly items: number;
   /** Whether the section is at its end. */
   readonly isWhole: boolean;
-  /** Items of the machine, as a list by themselves; `isShared`: the machine holds these bytes, and can be restored from them. */
+  /** Items of the machine, as a list by themselves; `isShared`: they are the first, and the machine holds these bytes and can be restored from them. */
   readonly list?: { readonly bytes: Uint8Array; readonly isShared: boolean };
 }
 
@@ -148,12 +152,14 @@ function encodeNext(
       return { bytes, items: items.length, isWhole: section.next === section.items.length };
     }
     case 'read': {
+      // Parts stand right behind the head of their list, so its first items decide for all.
+      const mayShare = section.left === section.length && machine.inParts?.restoring !== undefined;
       const items = section.left === 0 ? [] : (machine.inParts?.next(state, most) ?? []);
       section.left -= items.length;
       assert(section.left >= 0 && (section.left === 0 || items.length > 0), 'a machine gives as many items as it said');
       const list =
         'encoded' in items
-          ? { bytes: items.encoded, isShared: machine.inParts?.restoring !== undefined }
+          ? { bytes: items.encoded, isShared: mayShare }
           : { bytes: codec.encodePlain(items), isShared: false };
       return { bytes: withoutHead(list.bytes, items.length), items: items.length, isWhole: section.left === 0, list };
     }
