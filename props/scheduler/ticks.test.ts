@@ -88,6 +88,19 @@ const cases: readonly PropertyCase[] = [
     [['cut-off', 0, 'tick-recorded', tick], RECORDED, ...missedBy('n2')],
   ],
   [
+    'ticks-accounted-at-last',
+    ticksAccountedAtLast,
+    [['cut-off', 0, 'tick-recorded', tick], ...missedBy('n2'), ['n2', 1, 'node-started', {}]],
+    [
+      ['cut-off', 0, 'tick-recorded', tick],
+      ...missedBy('n2'),
+      ['n2', 1, 'node-started', {}],
+      ['n1', 2, 'tick-recorded', { ...tick, generation: 9 }],
+      ['n2', 2, 'tick-unaccounted', { ...tick, generation: 9 }],
+      ['n2', 2, 'ticks-audited', { taskId: 't', unaccounted: 1 }],
+    ],
+  ],
+  [
     'ticks-make-executions',
     ticksMakeExecutions,
     [['n1', 0, 'tick-recorded', tick], changed(PENDING)],

@@ -136,26 +136,31 @@ export function ticksAccounted(): Monitor {
 export function ticksAccountedAtLast(): Monitor {
   const lastAudits = new Map<
     string,
-    { readonly node: string; readonly taskId: string; readonly unaccounted: number }
+    { readonly node: string; readonly taskId: string; readonly unaccounted: number; readonly life: number }
   >();
+  const lives = new Map<string, number>();
   const missed = new Map<string, Set<string>>();
   const holders = new Map<string, Set<string>>();
   const add = (sets: Map<string, Set<string>>, key: string, item: string): void =>
     void sets.set(key, (sets.get(key) ?? new Set<string>()).add(item));
   return {
-    ...watching(['ticks-audited', 'tick-unaccounted', 'tick-recorded'], (fact, { node }) => {
+    ...watching(['node-started', 'ticks-audited', 'tick-unaccounted', 'tick-recorded'], (fact, { node }) => {
+      const life = lives.get(node) ?? 0;
+      if (fact.type === 'node-started') return void lives.set(node, life + 1);
       const place = `${node} ${fact.taskId}`;
       if (fact.type === 'tick-recorded') add(holders, keyOf(fact), node);
-      else if (fact.type === 'tick-unaccounted') add(missed, place, keyOf(fact));
-      else lastAudits.set(place, { ...fact, node });
+      else if (fact.type === 'tick-unaccounted') {
+        for (const key of [place, `${place} ${life}`]) add(missed, key, keyOf(fact));
+      } else lastAudits.set(place, { ...fact, node, life });
       return undefined;
     }),
     end({ core }) {
-      for (const [place, { node, taskId, unaccounted }] of lastAudits) {
+      for (const [place, { node, taskId, unaccounted, life }] of lastAudits) {
         const isOutOfReach = (tick: string): boolean =>
           holders.has(tick) && !(core.includes(node) && core.some((other) => holders.get(tick)?.has(other)));
-        const missedTicks = [...(missed.get(place) ?? [])];
-        const isLost = missedTicks.some((tick) => !holders.has(tick));
+        // An audit counts what its own life has missed, so a tick of an earlier one excuses nothing.
+        const missedTicks = [...(missed.get(`${place} ${life}`) ?? [])];
+        const isLost = [...(missed.get(place) ?? [])].some((tick) => !holders.has(tick));
         if (unaccounted > (isLost ? 0 : missedTicks.filter(isOutOfReach).length)) {
           return `${node} misses ${unaccounted} ticks of ${taskId} in the ledger`;
         }
