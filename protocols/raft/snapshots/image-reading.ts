@@ -23,7 +23,7 @@ export function splitImage(
     for (let left = reader.enter(); left > 0;) {
       const from = reader.at;
       let count = 0;
-      for (; count < Math.min(left, PART_ITEMS) && reader.at - from < PART_BYTES; count++) reader.skip();
+      for (; count < Math.min(left, PART_ITEMS) && reader.at - from < PART_BYTES; count++) reader.pass(1);
       parts.push(concatenated([listHead(count), image.subarray(from, reader.at)]));
       left -= count;
     }
@@ -39,7 +39,7 @@ function seekField(reader: MessagePackReader, name: string): boolean {
   const codec = new RecordCodec();
   for (let left = reader.enter(); left > 0; left -= 2) {
     if (codec.decodePlain(reader.skip()) === name) return true;
-    reader.skip();
+    reader.pass(1);
   }
   return false;
 }

@@ -53,7 +53,7 @@ export function onInstallSnapshot(turn: RaftTurn, message: RaftMessageOf<'instal
     } as RaftMessageOf<'snapshot-received'>);
   }
   state.incoming = undefined;
-  if (install(turn, { head, image: concatenated(incoming.pieces, head.size) })) accept(turn, leader, round);
+  if (install(turn, { head, image: concatenated(incoming.pieces) })) accept(turn, leader, round);
 }
 
 /** Our log goes as far: what it holds beyond the snapshot stays (Figure 13, rule 6). */
