@@ -12,12 +12,12 @@ afterEach(() => {
   lines.length = 0;
 });
 
-it('tells of each failure with the first line and the end of its reason, and counts those of a flood', () => {
+it('tells of each failure with the beginning and the end of its reason, and counts those of a flood', () => {
   const failures = new FailureLog((_level, message, fields) => void lines.push([message, fields]));
-  failures.attemptFailed(work(1), `Error: no such host\n${'    at step\n'.repeat(500)}exit code 3`);
+  failures.attemptFailed(work(1), `Error: no such host\n    at sendMail\n${'    at step\n'.repeat(500)}exit code 3`);
   expect(lines).toEqual([['attempt-failed', expect.objectContaining({ execution: 'mail=1', attempt: 1 })]]);
   expect(lines[0]?.[1]).toMatchObject({
-    reason: expect.stringMatching(/^Error: no such host\n…\n[^]{900,1000}exit code 3$/),
+    reason: expect.stringMatching(/^Error: no such host\n {4}at sendMail\n[^]{400,500}\n…\n[^]{400,500}exit code 3$/),
   });
   for (let attempt = 2; attempt <= 1_000; attempt++) failures.attemptFailed(work(attempt), 'again');
   expect(lines).toHaveLength(10);

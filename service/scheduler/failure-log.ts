@@ -2,8 +2,6 @@ import type { WorkInput } from '../../scheduler/worker/work-input.js';
 import { LogSampler } from '../node/log-sampler.js';
 import type { Log } from '../node/log.js';
 
-/** The first line names the error, and the end has what was written last: `orrery task show` has more of it. */
-const FIRST_LINE_LENGTH = 300;
 const REASON_LENGTH = 1_000;
 const TOLD_IN_10_S = 10;
 
@@ -31,9 +29,8 @@ export class FailureLog {
   }
 }
 
+/** A stack begins with the error and its place, and output ends with what went wrong. `orrery task show` has the middle. */
 function withinLength(reason: string): string {
   if (reason.length <= REASON_LENGTH) return reason;
-  const [firstLine = ''] = reason.split('\n', 1);
-  const first = firstLine.slice(0, FIRST_LINE_LENGTH);
-  return `${first}\n…\n${reason.slice(first.length).slice(first.length - REASON_LENGTH)}`;
+  return `${reason.slice(0, REASON_LENGTH / 2)}\n…\n${reason.slice(-REASON_LENGTH / 2)}`.toWellFormed();
 }
