@@ -4,7 +4,7 @@ import { clusterMs } from '../clock/cluster-time-user.js';
 import { scheduleKey } from '../store/keys.js';
 import { foundIn, isUnchanged, put } from '../store/operations.js';
 import { decodeCursor, type Cursor } from '../store/records.js';
-import { backfilledSchedule, cronOf, findForeign, isEnded, nextTickOf } from '../store/schedule.js';
+import { backfilledSchedule, cronOf, findForeign, isEnded, isPaused, nextTickOf } from '../store/schedule.js';
 import { answer, answerFailure, type Asked } from './answers.js';
 import { reachedVersion } from './awaited-version.js';
 import { DEFINITIONS_VERSION } from '../upgrade/versions.js';
@@ -51,6 +51,10 @@ export function backfillSettled(
   if (found === undefined || isEnded(found.value)) return answer(context, purpose, { type: 'no-schedule', taskId });
   const counted = countTicks(context, found.value, purpose, clusterMs(context, state));
   if (typeof counted === 'string') return refuse(context, purpose, counted);
+  if (found.value.backfill !== undefined) {
+    return refuse(context, purpose, 'another backfill of it has not ended; wait for that one');
+  }
+  if (isPaused(found.value)) return refuse(context, purpose, 'it is paused, so nothing would run; resume it first');
   const after = backfilledSchedule(found.value, afterMs, endMs);
   if (after === undefined)
     return refuse(context, purpose, 'its last change is still being worked off; try again later');

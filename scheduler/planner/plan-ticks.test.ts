@@ -162,6 +162,29 @@ test('the ticks of a past span take place again, one after the other, and each i
   expect(outcomesOf(plan({ ...removed, replaced: null }, nowMs))).toEqual(Array(4).fill('superseded'));
 });
 
+test.each(['skip', 'queue-one', 'replace', 'cancel-running'] as const)(
+  'a backfill and the ticks to come take turns, and neither costs the other a run: overlap %s',
+  (overlap) => {
+    const task = taskOf({ expression: '*/5 * * * * *', overlap, misfire: 'skip', misfireGraceMs: 500 });
+    let cursor = backfilledSchedule(newSchedule(task, START_MS, 's'), START_MS - 40_000, START_MS)!;
+    const ledger: Tick[] = [];
+    let endsMs = 0;
+    for (let nowMs = START_MS; nowMs < START_MS + 42_000; nowMs += 100) {
+      const planned = plan(cursor, nowMs, { isLastOpen: nowMs < endsMs, missedMs: 0 });
+      if (planned === undefined) continue;
+      expect(planned.replacesLast).toBeUndefined();
+      if (planned.executions.length > 0) {
+        expect(nowMs).toBeGreaterThanOrEqual(endsMs);
+        endsMs = nowMs + 1_900;
+      }
+      ledger.push(...planned.ticks);
+      cursor = planned.cursor;
+    }
+    expect(ledger.map(({ outcome }) => outcome)).toEqual(Array(16).fill('ran'));
+    expect(cursor.backfill).toBeUndefined();
+  },
+);
+
 test('the work of a tick begins within its jitter, each time differently, whoever plans it', () => {
   const cursor = newSchedule(taskOf({ jitterMs: 500 }), START_MS, 's');
   const begins = (): number[] =>

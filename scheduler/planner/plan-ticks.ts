@@ -62,7 +62,7 @@ export function nextDueMs(cursor: Cursor, calendar: Calendar): number | undefine
 function planDue(input: PlanInput): Plan | undefined {
   const { nowMs, calendar, maxTicks, maxExecutions } = input;
   const cursor = withoutForgotten(input);
-  const schedule = cronOf(cursor);
+  const schedule = policiesOf(cursor);
   const ticks: Tick[] = [];
   const executions: Execution[] = [];
   let { throughMs, lastExecutionId } = cursor;
@@ -91,6 +91,18 @@ function planDue(input: PlanInput): Plan | undefined {
   if (ticks.length === 0 && cursor === input.cursor) return undefined;
   const plan = { ticks, executions, cursor: { ...cursor, throughMs, lastExecutionId } };
   return replacesLast ? { ...plan, replacesLast } : plan;
+}
+
+/** A tick that meets the work of a backfill waits for it: it is not skipped for the sake of the past, and cancels none of it. */
+function policiesOf(cursor: Cursor): CronSchedule {
+  const schedule = cronOf(cursor);
+  return isLastOfBackfill(cursor) && schedule.overlap !== 'allow' ? { ...schedule, overlap: 'queue-one' } : schedule;
+}
+
+function isLastOfBackfill({ task, lastExecutionId, backfill }: Cursor): boolean {
+  return (
+    backfill !== undefined && lastExecutionId === tickExecutionId(task.id, backfill.throughMs, backfill.generation)
+  );
 }
 
 /**
@@ -127,7 +139,7 @@ function lastTick(calendar: Calendar, cursor: Cursor, earlierMs: number, through
  * run, where it would be skipped otherwise.
  */
 function mustWait(input: PlanInput, nominalMs: number, isNextDue: boolean): boolean {
-  const { misfire, overlap } = cronOf(input.cursor);
+  const { misfire, overlap } = policiesOf(input.cursor);
   if (isDropped(input, nominalMs)) return false;
   if (overlap === 'queue-one') return !isNextDue;
   const isMissed = nominalMs <= input.missedMs && isLate(input, nominalMs);
@@ -137,7 +149,7 @@ function mustWait(input: PlanInput, nominalMs: number, isNextDue: boolean): bool
 
 /** Whether a tick is noticed too late. One that had to wait in the queue was not. */
 function isLate({ cursor, nowMs, missedMs }: PlanInput, nominalMs: number): boolean {
-  const { misfireGraceMs, overlap } = cronOf(cursor);
+  const { misfireGraceMs, overlap } = policiesOf(cursor);
   return nowMs - nominalMs > misfireGraceMs && (overlap !== 'queue-one' || nominalMs <= missedMs);
 }
 
@@ -154,7 +166,7 @@ export function isReplacing({ overlap }: CronSchedule): boolean {
 
 /** The misfire policy first: only a tick that is to run can overlap. */
 function outcomeOf(input: PlanInput, nominalMs: number, isNextDue: boolean, isLastOpen: boolean): TickOutcome {
-  const schedule = cronOf(input.cursor);
+  const schedule = policiesOf(input.cursor);
   const { misfire, overlap } = schedule;
   if (isDropped(input, nominalMs)) return 'skipped-misfire';
   // The last that is due stands for those before it: of late ones, of those in the queue, and where it would replace them.
@@ -230,10 +242,12 @@ function planBackfill(input: PlanInput): Plan | undefined {
     throughMs = nominalMs;
     nominalMs = nextTickOf(calendar, backfill, throughMs);
   }
-  const isDone = nominalMs === undefined || nominalMs > endMs;
+  const after = { ...cursor, lastExecutionId, backfill: { ...backfill, throughMs } };
+  const isWaitedFor = isLastOpen && !mayOverlap && outcome === 'ran' && isLastOfBackfill(after);
+  const isDone = (nominalMs === undefined || nominalMs > endMs) && !isWaitedFor;
   if (ticks.length === 0 && !isDone) return undefined;
-  const { backfill: _, ...rest } = { ...cursor, lastExecutionId };
-  return { ticks, executions, cursor: isDone ? rest : { ...rest, backfill: { ...backfill, throughMs } } };
+  const { backfill: _, ...rest } = after;
+  return { ticks, executions, cursor: isDone ? rest : after };
 }
 
 /** What an older generation still owed when it was replaced is superseded. */
