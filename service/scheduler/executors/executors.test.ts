@@ -67,6 +67,14 @@ function after(input: Plain, stepsBefore: Plain): Plain {
 describe('a step of a workflow', () => {
   const succeeded = (result: Plain): Plain => ({ state: 'SUCCEEDED', result, reason: '' });
 
+  it('answers what it wrote without its warnings, which are told where it fails', async () => {
+    useShell();
+    router.start(1, 'shell', after(shell('echo old >&2; echo 500'), {}));
+    router.start(2, 'shell', after(shell('echo broken >&2; exit 1'), {}));
+    expect(await resultOf(1)).toMatchObject({ ok: true, value: { output: '500\n' } });
+    expect(await resultOf(2)).toMatchObject({ ok: false, error: expect.stringContaining('broken') });
+  });
+
   it('has what a command before it wrote, as text, and what a function answered', async () => {
     useShell();
     const text = '$(exit 3) `x` "\n';

@@ -53,7 +53,7 @@ export class ShellExecutor implements Executor {
       { command, directory, environment: this.#environment(input), maxOutputBytes, killGraceMs, told },
       (outcome) => {
         markEnded();
-        done(refusal === undefined ? resultOf(outcome) : failure(refusal, outcome.output));
+        done(refusal === undefined ? resultOf(outcome, input) : failure(refusal, outcome.output));
       },
     );
     return {
@@ -118,9 +118,14 @@ function withoutNul(text: string): string {
   return text.replaceAll('\0', '');
 }
 
-function resultOf({ exitCode, signal, startError, output }: ShellOutcome): AttemptResult {
+function resultOf(
+  { exitCode, signal, startError, output, standardOutput }: ShellOutcome,
+  { stepsBefore }: WorkInput,
+): AttemptResult {
   if (startError !== undefined) return { ok: false, error: `cannot start: ${startError}`, mayHaveHappened: false };
-  if (exitCode === 0) return { ok: true, value: { exitCode, output } };
+  // Conditions, lists and later steps read what a step wrote, and a warning is no part of that.
+  if (exitCode === 0)
+    return { ok: true, value: { exitCode, output: stepsBefore === undefined ? output : standardOutput } };
   const how = exitCode === null ? `${DOUBT.endedBySignal}${signal ?? 'a signal'}` : `exit code ${exitCode}`;
   const last = output.trimEnd().split('\n').at(-1) ?? '';
   const reason = last === '' ? how : `${how}: ${last}`;

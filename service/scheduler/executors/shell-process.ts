@@ -22,7 +22,9 @@ export interface ShellOutcome {
   readonly signal: string | null;
   /** Set where it could not be started: it certainly did nothing. */
   readonly startError: string | undefined;
+  /** Standard output and standard error, as they came. */
   readonly output: string;
+  readonly standardOutput: string;
 }
 
 /** How long after the command's end the pipes may be held open by a process that left its group. */
@@ -46,6 +48,7 @@ export class ShellProcess {
   /** Missing where the system took no such command. */
   readonly #child: ChildProcess | undefined;
   readonly #output: OutputTail;
+  readonly #standardOutput: OutputTail;
   #isOver = false;
   #wasKilled = false;
   /** Set while the command has ended and its descendants use their grace. */
@@ -57,6 +60,7 @@ export class ShellProcess {
     private readonly ended: (outcome: ShellOutcome) => void,
   ) {
     this.#output = new OutputTail(command.maxOutputBytes);
+    this.#standardOutput = new OutputTail(command.maxOutputBytes);
     try {
       this.#child = this.#spawn();
     } catch (error) {
@@ -102,6 +106,7 @@ export class ShellProcess {
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => this.#output.push(chunk));
     }
+    child.stdout?.on('data', (chunk: Buffer) => this.#standardOutput.push(chunk));
     for (const stream of pipesOf(child)) stream.on('error', () => undefined);
     const telling = pipesOf(child)[2] as Duplex | undefined;
     if (telling !== undefined) this.#listen(telling);
@@ -151,7 +156,13 @@ export class ShellProcess {
     this.#isOver = true;
     clearTimeout(this.#killTimer);
     if (this.#child !== undefined) for (const stream of pipesOf(this.#child)) stream.destroy();
-    this.ended({ exitCode, signal, startError, output: this.#output.text() });
+    this.ended({
+      exitCode,
+      signal,
+      startError,
+      output: this.#output.text(),
+      standardOutput: this.#standardOutput.text(),
+    });
   }
 }
 
