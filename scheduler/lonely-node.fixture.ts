@@ -31,7 +31,7 @@ export class LonelyNode {
   ask(to: string, message: Message): Message | undefined {
     const correlation = ++this.questions;
     this.node.tell(to, message, { correlation, sequence: correlation });
-    for (let steps = 0; steps < 500; steps++) {
+    for (let steps = 0; steps < 10_000; steps++) {
       const answer = this.node.sent.find((sent) => Math.abs(sent.correlation) === correlation && sent.to === 'n2/peer');
       if (answer !== undefined) return answer.message;
       this.passMs(1);

@@ -5,7 +5,8 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { Message } from '../../runtime/data.js';
 import { execution, LonelyNode, taskOf } from '../lonely-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
-import { doneKey, KEYS, openKey, scheduleKey } from '../store/keys.js';
+import { SlowReadings } from '../slow-readings.fixture.js';
+import { doneKey, dueRunKey, KEYS, openKey, quotaKey, scheduleKey, workerKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { putInPlace } from '../store/places.js';
 import type { Execution } from '../store/records.js';
@@ -132,4 +133,46 @@ describe.each([
     const second = door.list({ limit: 2, state: 'PENDING', before: first.next as NonNullable<Listed['next']> });
     expect([idsOf(second.open), second.next]).toEqual([['a1~key'], undefined]);
   });
+});
+
+describe('where answers of the store are lost, and shorter pages are asked for', () => {
+  const numbers = (length: number): readonly number[] => Array.from({ length }, (_, n) => n);
+  const losing = (prefix: string, which: readonly number[]): Door => {
+    const readings = new SlowReadings();
+    readings.lose(prefix, which);
+    return new Door(readings.of(raftCoordinator));
+  };
+
+  it.each([[[2]], [[3]], [[2, 3, 4]]])('all that has ended is listed: answers %j', (which) => {
+    const door = losing(KEYS.doneExecutions, which);
+    for (const batch of numbers(5)) {
+      const ended = numbers(60).map((n) => execution(`a=${batch}-${n}`, 'SUCCEEDED', 1, 1000 + batch));
+      door.write(ended.map((one) => put(doneKey(one.executionId), { ...one, result: 'x'.repeat(3_000) })));
+    }
+    expect(door.list({ limit: 1_000 }).done).toHaveLength(300);
+  });
+
+  it('a list of quotas says that there are more', () => {
+    const door = losing(KEYS.quotas, [1]);
+    door.write(numbers(50).map((n) => put(quotaKey(`n${10 + n}`), { open: 5 })));
+    expect(door.ask('n1/scheduler', { type: 'quotas' })).toMatchObject({ quotas: { length: 12 }, next: 'n21' });
+  });
+
+  it('all workers are listed', () => {
+    const door = losing(KEYS.workers, [1, 2]);
+    door.write(numbers(20).map((n) => put(workerKey(`n${n}`), { session: 's', slots: 1 })));
+    expect(door.ask('n1/scheduler', { type: 'workers' })).toMatchObject({ workers: { length: 20 } });
+  });
+});
+
+it('runs of workflows and other executions that are due in one millisecond are all listed', () => {
+  const door = new Door(raftCoordinator);
+  const waiting = (task: string): readonly Execution[] =>
+    Array.from({ length: 150 }, (_, n) => execution(`${task}=${100 + n}`, 'PENDING', 5_000));
+  door.write(
+    waiting('a').map((run) => put(dueRunKey(5_000, run.executionId), { execution: run, writes: 1, position: 0 })),
+  );
+  door.write(waiting('z').flatMap((one) => putInPlace(one, 1, 0, 'packed')));
+  const { open } = door.list({ state: 'PENDING', limit: 50, before: { atMs: 5_000, executionId: 'a=199' } });
+  expect(idsOf(open)).toEqual(idsOf(waiting('a').slice(100)));
 });

@@ -1,5 +1,6 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { readStore, type Settled } from '../../protocols/recipes/client/client.js';
+import { shorterPage } from '../../protocols/recipes/client/page-size.js';
 import { isIn, qualified, withinNamespace } from '../namespaces/names.js';
 import { isRememberedKey } from '../retention/remembered-key.js';
 import { isTerminal } from '../store/execution.js';
@@ -19,7 +20,15 @@ import {
   waitsUntilMs,
 } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
-import { beginReading, nextPage, skipPrefix, turnPage, withoutPages, type Reading } from '../store/pages.js';
+import {
+  beginReading,
+  isTooShort,
+  nextPage,
+  skipPrefix,
+  turnPage,
+  withoutPages,
+  type Reading,
+} from '../store/pages.js';
 import { decodePlaced } from '../store/places.js';
 import { cursorType, decode, type Cursor, type Execution, type ExecutionState } from '../store/records.js';
 import { isEnded } from '../store/schedule.js';
@@ -74,6 +83,10 @@ export function listingSettled(context: ApiContext, state: ApiState, purpose: Li
     if (whole === undefined) return answerFailure(context, purpose, settled.error, settled.mayHaveHappened);
     return readOn(context, state, { ...purpose, reading: whole });
   }
+  if (isTooShort(reading, settled.results)) {
+    if (reading.size === 1) return answerFailure(context, purpose, 'unavailable', false);
+    return readOn(context, state, { ...purpose, reading: { ...reading, size: shorterPage(reading.size) } });
+  }
   const [, noted] = settled.results;
   const isOver = noted !== undefined && foundIn(noted) !== undefined;
   const { entries, rest: next } = turnPage(reading, settled.results);
@@ -123,13 +136,16 @@ function executionIdsBeginWith(taskId: string): readonly string[] {
 }
 
 /** Whether what is left of a prefix comes later in the list than all that is wanted. */
-function isEnough({ wishes, reading, open, done }: ListingPurpose, entries: readonly KeyValue[]): boolean {
+function isEnough({ wishes, reading, open, done, schedules }: ListingPurpose, entries: readonly KeyValue[]): boolean {
   const [prefix = ''] = reading.prefixes;
   const last = entries.at(-1);
   if (prefix === KEYS.due || prefix === KEYS.dueRuns) {
     const tooLate = open[wishes.limit];
-    return tooLate !== undefined && last !== undefined && waitsUntilMs(last.key) >= tooLate.notBeforeMs;
+    if (tooLate === undefined || last === undefined) return false;
+    const reached = { atMs: waitsUntilMs(last.key), executionId: lastPartOf(last.key) };
+    return comparePlaces('PENDING', reached, placeInList(tooLate)) >= 0;
   }
+  if (prefix.startsWith(KEYS.schedules)) return schedules.length === wishes.limit;
   if (!prefix.startsWith(KEYS.doneExecutions) || reading.isWhole || last === undefined) return false;
   const ended = entries.flatMap((entry) => executionIn(entry)?.value ?? []);
   // Only the history that is no longer kept lies behind.

@@ -15,7 +15,7 @@ type Named = { readonly namespace: string; readonly quota: Quota };
 export type QuotaPurpose = Asked & { readonly kind: 'quota' } & (
     | ({ readonly step: 'set' } & Named)
     | { readonly step: 'read' }
-    | { readonly step: 'count'; readonly page: readonly Named[] }
+    | { readonly step: 'count'; readonly page: readonly Named[]; readonly more: boolean }
   );
 
 /** Each is counted by an operation, of which a reading has up to 128. */
@@ -67,11 +67,12 @@ export function quotaSettled(
       .map((entry) => ({ namespace: lastPartOf(entry.key), quota: quotaIn(entry) }));
     if (page.length === 0) return answer(context, purpose, { type: 'quotas', quotas: [] });
     const counts = page.map(({ namespace }) => countOpen(namespace));
-    return readStore(context, store, counts, { ...purpose, step: 'count', page } satisfies QuotaPurpose);
+    const more = results.some((result) => result.kind === 'range' && result.more);
+    return readStore(context, store, counts, { ...purpose, step: 'count', page, more } satisfies QuotaPurpose);
   }
   const counts = results.map((result) => (result.kind === 'range' ? result.count : 0));
   const quotas = purpose.page.map((named, index) => ({ ...named, openNow: counts[index] ?? 0 }));
-  const last = quotas[PAGE - 1];
+  const last = purpose.more ? quotas.at(-1) : undefined;
   answer(context, purpose, { type: 'quotas', quotas, ...(last === undefined ? {} : { next: last.namespace }) });
 }
 

@@ -3,13 +3,13 @@ import { readStore } from '../../protocols/recipes/client/client.js';
 import { KEYS, lastPartOf } from '../store/keys.js';
 import { announcementType, decode } from '../store/records.js';
 import { answer, type Asked } from './answers.js';
-import { LIST_LIMIT, type ApiContext, type ApiState } from './messages.js';
+import type { ApiContext, ApiState } from './messages.js';
 
 export type WorkersPurpose = Asked & { readonly kind: 'workers' };
 
 export function listWorkers(context: ApiContext, { store }: ApiState): void {
   const purpose: WorkersPurpose = { kind: 'workers', replyTo: context.replyTo() };
-  readStore(context, store, [{ kind: 'range', prefix: KEYS.workers, limit: LIST_LIMIT }], purpose);
+  readStore(context, store, [{ kind: 'range', prefix: KEYS.workers, limit: 0 }], purpose);
 }
 
 export function workersRead(context: ApiContext, purpose: WorkersPurpose, [read]: readonly OperationResult[]): void {

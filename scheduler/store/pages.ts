@@ -48,6 +48,11 @@ export function nextPage(reading: Reading): readonly Operation[] {
   return [{ kind: 'range', prefix, limit: size, ...(after === '' ? {} : { from: `${after}\u0000` }) }];
 }
 
+/** Whether a page was asked for again as so short a one that it holds only what has been read before. */
+export function isTooShort(reading: Reading, [result]: readonly OperationResult[]): boolean {
+  return isNewestFirst(reading) && result?.kind === 'range' && result.more && result.found.length <= reading.made.count;
+}
+
 /** The records of a page, and the reading from there on; undefined where it has come to the end. */
 export function turnPage(
   reading: Reading,

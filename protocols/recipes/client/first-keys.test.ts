@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../coordinator/index.js';
-import { newStoreClient, type Mirror } from './client.js';
+import { newStoreClient, type Mirror, type StoreContext } from './client.js';
 import { firstEntries, isRunningLow } from './first-keys.js';
 import { contextOfTest, historyOf } from './history.fixture.js';
-import { mirrorEvents, mirrorRead, openMirror } from './mirror.js';
+import { mirrorEvents, mirrorRead, openMirror, readOn } from './mirror.js';
 
 const HELD = 4;
 const key = fc.integer({ min: 10, max: 49 }).map((number) => `k${number}`);
@@ -48,3 +48,30 @@ test('what is held of the first keys are the first of the store as it was, in or
 function inOrder(entries: ReadonlyMap<string, KeyValue>): readonly KeyValue[] {
   return [...entries.values()].sort((left, right) => (left.key < right.key ? -1 : 1));
 }
+
+test.each([36, 50])('a page that is asked for again has a limit, though %d keys have come meanwhile', (count) => {
+  const limits: number[] = [];
+  const ask = (_to: string, { operations = [] }: { readonly operations?: readonly { limit: number }[] }): number =>
+    limits.push(...operations.map(({ limit }) => limit));
+  const context = { ...contextOfTest().context, ask } as StoreContext;
+  const entries = (prefix: string, length: number, revision: number): readonly KeyValue[] =>
+    Array.from({ length }, (_, n) => ({
+      key: `${prefix}${100 + n}`,
+      value: n,
+      createRevision: revision,
+      modRevision: revision,
+      version: 1,
+      leaseId: '',
+    }));
+  const client = newStoreClient();
+  openMirror(context, client, 'm', '', { firstKeys: 100 });
+  const mirror = client.mirrors.get('m') as Mirror;
+  mirrorRead(context, client, mirror, 1, entries('z', 64, 1), true);
+  mirrorEvents(
+    mirror,
+    2,
+    entries('a', count, 2).map((entry) => ({ kind: 'put', entry })),
+  );
+  readOn(context, client, mirror);
+  expect(limits).toEqual([64, 36, 1]);
+});

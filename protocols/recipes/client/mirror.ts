@@ -89,7 +89,8 @@ export function readOn(context: StoreContext, client: StoreClient, mirror: Mirro
   mirror.reading = reading;
   mirror.epoch = ++client.epochs;
   const from = reading.pages.at(-1)?.endKey;
-  const left = limit === 0 ? Infinity : limit - reading.found.size;
+  // The watch may have filled what was left; a limit of 0 would ask for everything.
+  const left = limit === 0 ? Infinity : Math.max(1, limit - reading.found.size);
   const asked = pageSize === 0 ? limit : Math.min(pageSize, left);
   askCoordinator(
     context,

@@ -1,0 +1,59 @@
+import type { Coordinator, KeyValue, OperationResult } from '../protocols/coordinator/index.js';
+import type { AnyActorDefinition } from '../runtime/actor.js';
+import type { Context, ReplyTo } from '../runtime/context.js';
+import type { Message } from '../runtime/data.js';
+
+type Answer = readonly [ReplyTo, Message];
+
+/** Keeps back a coordinator's answers to the readings of the actors beside it: they come late, in any order, or never. */
+export class SlowReadings {
+  /** Asked of each answer, with the keys that it has found first. */
+  isKeptBack: (found: readonly KeyValue[]) => boolean = () => false;
+  readonly #keptBack: Answer[] = [];
+  readonly #released: Answer[] = [];
+
+  /** The same coordinator, with such answers. */
+  of(coordinator: Coordinator): Coordinator {
+    return {
+      ...coordinator,
+      memberActors: (...given) =>
+        coordinator
+          .memberActors(...given)
+          .map((spec) => (spec.name === 'coordinator' ? { ...spec, definition: this.#slow(spec.definition) } : spec)),
+    };
+  }
+
+  /** Loses those answers, counted from 1, that find keys under the prefix. */
+  lose(prefix: string, which: readonly number[]): void {
+    let count = 0;
+    this.isKeptBack = ([first]) => first?.key.startsWith(prefix) === true && which.includes(++count);
+  }
+
+  /** That one, or all, go with the coordinator's next turn. */
+  release(index?: number): void {
+    const kept = this.#keptBack;
+    this.#released.push(...(index === undefined ? kept.splice(0) : kept.splice(index % Math.max(1, kept.length), 1)));
+  }
+
+  #slow(definition: AnyActorDefinition): AnyActorDefinition {
+    const handlers = Object.entries(definition.on).map(([type, handler]) => [
+      type,
+      (context: Context<Message>, state: unknown, message: Message): void => {
+        for (const answer of this.#released.splice(0)) context.answer(...answer);
+        handler?.(this.#keepingBack(context), state, message);
+      },
+    ]);
+    return { ...definition, on: Object.fromEntries(handlers) as AnyActorDefinition['on'] };
+  }
+
+  #keepingBack(context: Context<Message>): Context<Message> {
+    const answer = (...[replyTo, message]: Answer): void => {
+      const [result] = (message as { readonly results?: readonly OperationResult[] }).results ?? [];
+      const isOfActor = message.type === 'read-done' && replyTo.to.startsWith(`${context.node}/`);
+      if (isOfActor && result?.kind === 'range' && this.isKeptBack(result.found))
+        this.#keptBack.push([replyTo, message]);
+      else context.answer(replyTo, message);
+    };
+    return Object.create(context, { answer: { value: answer } }) as Context<Message>;
+  }
+}
