@@ -23,11 +23,12 @@ export function accept(
 
 /** What ends the schedule of a task that is to run once; undefined while its last change is being worked off. */
 export function endingOfSchedule(
-  taskId: string,
+  { execution, keepsSchedule }: SubmissionPurpose,
   schedule: KeyValue | undefined,
   nowMs: number,
 ): Pick<Transaction, 'compare' | 'then'> | undefined {
-  const key = scheduleKey(taskId);
+  if (keepsSchedule === true) return { compare: [], then: [] };
+  const key = scheduleKey(execution.task.id);
   const compare = [schedule === undefined ? isAbsent(key) : isUnchanged(key, schedule.modRevision)];
   const cursor = schedule && decodeCursor(schedule)?.value;
   if (cursor === undefined || isEnded(cursor)) return { compare, then: [] };

@@ -69,7 +69,8 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
   },
   on: {
     ...storeHandlers<ApiState, ApiContext>(onStore),
-    submit(context, state, { submissionId, task, trace }) {
+    submit(context, state, submission) {
+      const { submissionId, task, trace } = submission;
       const reason = isSubmissionKey(submissionId)
         ? findDefinitionFault(task, context.calendar)
         : `submissionId: use ${KEY_FORM}`;
@@ -84,8 +85,8 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
       if (awaitsVersion(context, state, submissionId, task)) return;
       if (task.schedule.kind === 'cron') register(context, state, submissionId, task);
       else if (context.nowMs() < state.store.fullUntilMs) refuseMore(context, submissionId);
-      else if (trace !== undefined) createTraced(context, state, submissionId, task, trace);
-      else createOne(context, state, submissionId, task);
+      else if (trace !== undefined) createTraced(context, state, submission, trace);
+      else createOne(context, state, submission);
     },
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;

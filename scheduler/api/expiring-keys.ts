@@ -75,7 +75,7 @@ function takeOrJoin(
       duplicateOf: holder.executionId,
     });
   }
-  const ending = endingOfSchedule(task.id, schedule, clusterMs(context, state));
+  const ending = endingOfSchedule(submission, schedule, clusterMs(context, state));
   if (ending === undefined) return answerFailure(context, submission, 'unavailable', false);
   const taken: ExpiringKey = { executionId, untilMs: createdMs + (task.dedupeForMs ?? 0) };
   create(context, state, submission, {

@@ -45,10 +45,16 @@ export const schedulerRequests = messages('scheduler-request', {
   ...serviceRequests,
   /**
    * Runs a task, or registers its schedule. A repetition with the same `submissionId`, at whatever node, or of the same
-   * task with the same dedupe key, is one submission. The attempts of what runs once go on with `trace`.
+   * task with the same dedupe key, is one submission. The attempts of what runs once go on with `trace`. A schedule of the
+   * same id ends, unless `keepsSchedule`.
    * Answer: `accepted`, `rejected` or `scheduler-failed`.
    */
-  submit: { submissionId: t.string, task: taskDefinitionType, trace: t.optional(traceHeadersType) },
+  submit: {
+    submissionId: t.string,
+    task: taskDefinitionType,
+    trace: t.optional(traceHeadersType),
+    keepsSchedule: t.optional(t.bool),
+  },
   /** Answer: `cancelled`, `not-cancelled` or `scheduler-failed`. */
   cancel: { executionId: t.string },
   /** Answer: `shown` or `scheduler-failed`. */
@@ -170,6 +176,7 @@ export type SubmissionPurpose = {
   readonly submissionId: string;
   readonly execution: Execution;
   readonly triesLeft: number;
+  readonly keepsSchedule?: true;
   /** The dispatcher that has a worker for it, by its node and office; null for none. */
   readonly slotFrom: { readonly node: NodeId; readonly token: number } | null;
 };

@@ -1,4 +1,5 @@
 import { readStore, type Settled } from '../../protocols/recipes/client/client.js';
+import { randomStream } from '../../runtime/random.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../definitions/definition-fault.js';
 import type { TaskDefinition } from '../definitions/task.js';
@@ -46,7 +47,8 @@ export function retrySettled(
   const { nominalMs, generation } = run;
   const createdMs = clusterMs(context, state);
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
-  const next = newExecution({ executionId: submittedExecutionId(task.id, submissionId), task, generation, ...times });
+  const nextId = submittedExecutionId(task.id, run.undo?.state === 'UNDO_FAILED' ? undoingOf(run) : submissionId);
+  const next = newExecution({ executionId: nextId, task, generation, ...times });
   const execution = task.executor.kind === 'workflow' ? goingOn(next, run) : next;
   const purpose: SubmissionPurpose = {
     kind: 'create',
@@ -61,6 +63,12 @@ export function retrySettled(
 
 const UNKNOWN =
   'there is no such run that has ended, or its history is no longer kept; give the id of an execution, not of its task';
+
+/** A run has one successor that goes on undoing it: a second might undo what has been done anew since. */
+function undoingOf({ executionId, finishedMs }: Execution): string {
+  const random = randomStream(`undoing ${executionId}`);
+  return `undoing-${[finishedMs, random.between(0, 2 ** 31), random.between(0, 2 ** 31)].map((part) => part.toString(36)).join('')}`;
+}
 
 function mendedTask(run: Execution, { task: mended = run.task, input }: Wishes): TaskDefinition {
   const { executor } = mended;

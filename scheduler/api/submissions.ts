@@ -1,6 +1,5 @@
 import type { OperationResult } from '../../protocols/coordinator/index.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
 import { newExecution } from '../store/execution.js';
 import { dedupedExecutionId, submittedExecutionId } from '../store/keys.js';
@@ -13,7 +12,9 @@ import { createNow } from './at-once.js';
 import { reachedVersion } from './awaited-version.js';
 import { create } from './creating.js';
 import { createUnlessHeld } from './expiring-keys.js';
-import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
+import type { ApiContext, ApiState, SchedulerRequest, SubmissionPurpose } from './messages.js';
+
+type Submission = Extract<SchedulerRequest, { type: 'submit' }>;
 
 /**
  * A task that runs once. Its execution's id follows from a dedupe key without a time to live, or else from the submission. If it was a
@@ -22,8 +23,7 @@ import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
 export function createOne(
   context: ApiContext,
   state: ApiState,
-  submissionId: string,
-  task: TaskDefinition,
+  { submissionId, task, keepsSchedule }: Submission,
   trace?: TraceHeaders,
 ): void {
   const executionId =
@@ -35,7 +35,7 @@ export function createOne(
   const notBeforeMs = createdMs + delayMs;
   const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
   const execution = trace === undefined ? created : { ...created, trace };
-  const asked = { submissionId, replyTo: context.replyTo() };
+  const asked = { submissionId, replyTo: context.replyTo(), ...(keepsSchedule === true && { keepsSchedule }) };
   const purpose: SubmissionPurpose = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...asked };
   if (task.dedupeForMs !== undefined) createUnlessHeld(context, state, purpose);
   else if (delayMs === 0) createNow(context, state, purpose);
@@ -46,20 +46,14 @@ export function createOne(
 const TRACE_PATIENCE_MS = 5_000;
 
 /** The same with a trace. That is left out where older nodes could not read it. */
-export function createTraced(
-  context: ApiContext,
-  state: ApiState,
-  submissionId: string,
-  task: TaskDefinition,
-  trace: TraceHeaders,
-): void {
+export function createTraced(context: ApiContext, state: ApiState, submission: Submission, trace: TraceHeaders): void {
   const reached = reachedVersion(context, state);
   const isUnderstood = reached !== undefined && reached >= TRACING_VERSION;
   const isYoung = context.nowMs() - state.startedMs < TRACE_PATIENCE_MS;
   if (reached === undefined || (isYoung && !isUnderstood)) {
     return context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
   }
-  createOne(context, state, submissionId, task, isUnderstood ? traceIn(trace) : undefined);
+  createOne(context, state, submission, isUnderstood ? traceIn(trace) : undefined);
 }
 
 /** The cluster goes on with what it has: only what is new waits until something has ended. */
@@ -94,7 +88,7 @@ export function finishSubmission(
   const [open, done, schedule] = results.map(foundIn);
   if (isDone || (open ?? done) !== undefined) return accept(context, purpose, execution.executionId, !isDone);
   if (execution.task.dedupeForMs !== undefined) return createUnlessHeld(context, state, purpose);
-  const ending = endingOfSchedule(execution.task.id, schedule, clusterMs(context, state));
+  const ending = endingOfSchedule(purpose, schedule, clusterMs(context, state));
   // Its last change is being worked off, or others change it: whoever asked tries again in a moment.
   if (triesLeft === 0 || ending === undefined) return answerFailure(context, purpose, 'unavailable', false);
   create(context, state, { ...purpose, triesLeft: triesLeft - 1, slotFrom: null }, ending);

@@ -32,6 +32,11 @@ export interface TaskContext extends ProgressContext {
  */
 export type Handler<Input, Result> = (input: Input, context: TaskContext) => Result | Promise<Result>;
 
+/** What types say already, for programs without them. */
+export function requireHandler(name: string, handler: unknown): void {
+  if (typeof handler !== 'function') throw new TypeError(`"${name}" needs a function that does the work`);
+}
+
 /** The handler as a function that the node's executor calls. */
 export function taskFunctionOf<Input, Result>(handler: Handler<Input, Result>): TaskFunction {
   return (input, context) => handler(input as Input, taskContextOf(context));

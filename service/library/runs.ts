@@ -8,6 +8,7 @@ import { stepExecutionId } from '../../scheduler/store/keys.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskFailed } from './failures.js';
 import { retryRun, taken } from './submitting.js';
+import { requireKnown } from './task-options.js';
 
 /** What a handler has told of how far it is. */
 export interface RunProgress {
@@ -23,7 +24,8 @@ export interface Run<Result> {
   readonly id: string;
   /**
    * The result of the handler, once an attempt has succeeded. Rejects with `TaskFailed` where none did or it was
-   * cancelled, with `SchedulerUnavailable` where the scheduler was closed before.
+   * cancelled, with `SchedulerUnavailable` where the scheduler was closed before. In place of a result of more than
+   * 65,536 characters of JSON stands `{ notKept }`, with the reason.
    */
   result(): Promise<Result>;
   /**
@@ -62,7 +64,10 @@ export class Runs {
       result: async () => (await this.#ended(id)) as Result,
       progress: (step) => this.#progress(step === undefined ? id : stepExecutionId(id, step)),
       cancel: () => this.#cancel(id),
-      retry: async ({ input } = {}) => this.of(await retryRun(this.client, id, input)),
+      retry: async (changes = {}) => {
+        requireKnown(changes, { input: true });
+        return this.of(await retryRun(this.client, id, changes.input));
+      },
     };
   }
 

@@ -120,6 +120,57 @@ test('closing waits for what runs, and what waits is done after the next start',
   expect(await after.run(waiting.id).result()).toBe('done at last');
 });
 
+test('within its grace a handler can hand work on, and whoever waits for it has its result', async () => {
+  const before = scheduler();
+  const next = before.handle('next', () => 'too early');
+  let closing: Promise<void> | undefined;
+  const first = before.handle('first', async () => {
+    closing = before.close();
+    await wait(100);
+    return (await next.submit(null)).id;
+  });
+  await before.start();
+  const nextId = await (await first.submit(null)).result();
+  await closing;
+
+  const after = scheduler();
+  after.handle('next', () => 'in the next life');
+  await after.start();
+  expect(await after.run(nextId).result()).toBe('in the next life');
+});
+
+test('a start that was refused can be tried again, and one after the end is refused', async () => {
+  const [first, second, unused] = [scheduler(), scheduler(), scheduler()];
+  await first.start();
+  await expect(second.start()).rejects.toThrow();
+  await Promise.all([first.close(), unused.close()]);
+  await expect(first.start()).rejects.toThrow('is closed');
+  await expect(unused.start()).rejects.toThrow('is closed');
+  await expect(second.start()).resolves.toBeUndefined();
+});
+
+test('a submission by hand leaves the schedule that has the name of its task', async () => {
+  const tasks = scheduler();
+  const runs: string[] = [];
+  const report = tasks.handle('report', (why: string) => void runs.push(why), { dedupeForMs: 1_000 });
+  await tasks.start();
+  await report.schedule('report', { cron: '@every 1s' }, 'tick');
+  for (const options of [{}, { key: 'monday' }]) await (await report.submit('by hand', options)).result();
+  runs.length = 0;
+  await expect.poll(() => runs.slice(0, 2), { timeout: 20_000 }).toEqual(['tick', 'tick']);
+});
+
+test('fields of a result that are undefined are left out, and one that is part of itself is named', async () => {
+  const tasks = scheduler();
+  const partial = tasks.handle('partial', () => ({ rows: [{ id: 1, note: undefined }], next: undefined }));
+  const circle: Record<string, unknown> = { note: undefined };
+  Object.assign(circle, { left: circle, right: circle });
+  const endless = tasks.handle('endless', () => circle, { retry: { maxAttempts: 1 } });
+  await tasks.start();
+  expect(await (await partial.submit(null)).result()).toStrictEqual({ rows: [{ id: 1 }] });
+  await expect((await endless.submit(null)).result()).rejects.toThrow('its result cannot be kept');
+});
+
 test('what cannot be kept or taken is refused with its place and the remedy', async () => {
   const tasks = scheduler();
   const any = tasks.handle('any', (input: unknown) => input === null);
@@ -147,6 +198,22 @@ test('what a program without types gets wrong is not passed over', async () => {
   );
   expect(() => tasks.handle('other', null as never)).toThrow('needs a function');
   expect(() => tasks.handle('other', () => 1, { attempts: 3 } as object)).toThrow('attempts: there is no such option');
+  await expect(any.submit(null, { limit: { atOnce: 1 } } as never)).rejects.toStrictEqual(
+    new TaskRejected('any: limit.key: missing'),
+  );
+  await expect(any.submit(null, { at: new Date(Date.now() + 4e10) })).rejects.toThrow('at: is more than 366 days');
+  await expect(any.submitMany([1, 2], { key: 'k' } as never)).rejects.toThrow('key: would make all of them one');
+  await expect(any.schedule('x', '@daily' as never, null)).rejects.toThrow('@daily: give an object of options');
+  await expect(any.schedule('x', { cron: '@daily', start: '2030' } as never, null)).rejects.toThrow(
+    'start: 2030; give',
+  );
+  await expect(tasks.run('a=1').retry({ order: 18 } as never)).rejects.toThrow('order: there is no such option');
+  expect(() => tasks.run(undefined as never)).toThrow('undefined is no id');
+  expect(() => tasks.workflow('w', { timeout: 5 } as never)).toThrow('timeout: there is no such option');
+  expect(() => tasks.workflow('w').step('a', [], undefined as never)).toThrow('"a" needs a function');
+  expect(() => tasks.workflow('w').step('a', [], () => 1, { limit: { key: 'k', atOnce: 1 } } as never)).toThrow(
+    'limit: all steps have that of their run',
+  );
   expect(() => new Scheduler({} as never)).toThrow("give a folder, as in { folder: 'data' }");
   await expect(new Scheduler({ folder: fileURLToPath(import.meta.url) }).start()).rejects.toThrow('is a file');
 });

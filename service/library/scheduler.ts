@@ -13,11 +13,11 @@ import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
-import { taskFunctionOf, type Handler } from './handler.js';
+import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
 import { Runs, type Run } from './runs.js';
 import { Services } from './services.js';
 import { taken } from './submitting.js';
-import { requireTaskOptions, type TaskOptions } from './task-options.js';
+import { requireKnown, requireTaskOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
 import { Workflow } from './workflow.js';
 
@@ -46,14 +46,14 @@ export type SchedulerSettings = {
 
 /** An attempt that this process has made. */
 export interface AttemptEnd {
-  /** As `Run.id`. */
+  /** As `Run.id`; of a step of a workflow that of its run, `+` and that of the step. */
   readonly runId: string;
   readonly attempt: number;
   readonly outcome: AttemptOutcome;
 }
 
 export interface SchedulerEvents {
-  /** A run has its result. */
+  /** A task, or a step of a workflow, has its result. */
   completed: [end: AttemptEnd];
   /** An attempt did not succeed, and there will be another. */
   retrying: [end: AttemptEnd];
@@ -63,6 +63,9 @@ export interface SchedulerEvents {
 
 const DEFAULT_SLOTS = 32;
 const CLOSE_MS = 10_000;
+/** When the last attempt has ended, so long may the questions of those take who waited for it. */
+const LAST_ANSWERS_MS = 500;
+const CLOSED = 'the scheduler is closed';
 
 /**
  * A scheduler within a program: durable tasks and schedules, whose handlers are functions of this process. Say what it
@@ -70,13 +73,14 @@ const CLOSE_MS = 10_000;
  */
 export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** The registry of services of the cluster. */
-  readonly services = new Services(() => this.#connected());
+  readonly services = new Services(() => this.#connected(this.#closing !== undefined));
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs = new Runs(() => this.#connected());
   #node: ConfiguredNode | undefined;
   #client: SchedulerClient | undefined;
   #starting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
+  #isClosed = false;
 
   constructor(private readonly settings: SchedulerSettings) {
     super();
@@ -92,7 +96,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     handler: Handler<Input, Result>,
     options: TaskOptions = {},
   ): Task<Input, Awaited<Result>> {
-    if (typeof handler !== 'function') throw new TypeError(`"${name}" needs a function that does the work`);
+    requireHandler(name, handler);
     requireTaskOptions(options);
     this.#register(name, taskFunctionOf(handler));
     return new Task(name, options, () => this.#connected(), this.#runs);
@@ -122,18 +126,24 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    */
   workflow<Input = null>(
     name: string,
-    { timeoutMs }: { readonly timeoutMs?: number } = {},
+    options: { readonly timeoutMs?: number } = {},
   ): Workflow<Input, Record<never, never>> {
+    requireKnown(options, { timeoutMs: true });
     const register = (step: string, work: TaskFunction): void => this.#register(step, work);
-    return new Workflow(name, timeoutMs, register, () => this.#connected(), this.#runs);
+    return new Workflow(name, options.timeoutMs, register, () => this.#connected(), this.#runs);
   }
 
   /**
    * Resolves when tasks can be submitted. What was left of earlier lives goes on. Rejects where the folder or the
-   * configuration cannot be used.
+   * configuration cannot be used, and may then be called again; and with `SchedulerUnavailable` after `close`.
    */
   start(): Promise<void> {
-    return (this.#starting ??= this.#start());
+    if (this.#closing !== undefined)
+      return Promise.reject(new SchedulerUnavailable(`${CLOSED}; make a new one`, false));
+    return (this.#starting ??= this.#start().catch((error: unknown) => {
+      this.#starting = undefined;
+      throw error;
+    }));
   }
 
   /** @internal One that counts as started, and asks this client. */
@@ -146,12 +156,13 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   /** A run by its id, also of another process. */
   run<Result>(id: string): Run<Result> {
+    if (typeof id !== 'string') throw new TypeError(`run: ${String(id)} is no id; give what Run.id was`);
     return this.#runs.of(id);
   }
 
   /**
-   * Takes no more work, waits up to `graceMs` milliseconds for what runs, and lets go of the folder. What has not ended
-   * by then is told by its signal, and is tried again by another process or at the next start.
+   * Begins no more work, waits up to `graceMs` milliseconds for what runs, and lets go of the folder. Until then handlers
+   * can still submit, and results still come. What has not ended by then is told by its signal, and is tried again by another process or at the next start.
    */
   close({ graceMs = CLOSE_MS }: { readonly graceMs?: number } = {}): Promise<void> {
     return (this.#closing ??= this.#close(graceMs));
@@ -200,20 +211,30 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   async #close(graceMs: number): Promise<void> {
     await this.#starting?.catch(() => undefined);
-    this.#runs.close();
-    if (this.#node === undefined) return;
-    if (this.#client !== undefined) await this.services.close(this.#client);
-    await drainRunner(this.#node.node, graceMs);
-    this.#client?.close();
-    await this.#node.stop();
+    try {
+      if (this.#node !== undefined && this.#client !== undefined) await this.#stop(this.#node, this.#client, graceMs);
+    } finally {
+      this.#isClosed = true;
+      this.#runs.close();
+    }
     // The event loop may end now.
     await wait(0);
   }
 
-  #connected(): SchedulerClient {
-    if (this.#client !== undefined && this.#closing === undefined) return this.#client;
-    const state = this.#closing === undefined ? 'has not been started; call start() and wait for it' : 'is closed';
-    throw new SchedulerUnavailable(`the scheduler ${state}`, false);
+  async #stop(node: ConfiguredNode, client: SchedulerClient, graceMs: number): Promise<void> {
+    await this.services.close(client);
+    await drainRunner(node.node, graceMs);
+    const untilMs = performance.now() + Math.min(graceMs, LAST_ANSWERS_MS);
+    while (client.waitingCount > 0 && performance.now() < untilMs) await wait(5);
+    client.close();
+    await node.stop();
+  }
+
+  /** Services end before the grace begins, and all else after it. */
+  #connected(isClosed = this.#isClosed): SchedulerClient {
+    if (isClosed) throw new SchedulerUnavailable(CLOSED, false);
+    if (this.#client !== undefined) return this.#client;
+    throw new SchedulerUnavailable('the scheduler has not been started; call start() and wait for it', false);
   }
 
   #observed(record: ObservedRecord): void {

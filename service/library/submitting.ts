@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { copyIfPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../runtime/data.js';
-import type { SchedulerRequest } from '../../scheduler/api/messages.js';
+import { schedulerRequests, type SchedulerRequest } from '../../scheduler/api/messages.js';
 import { LIMITS, type TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerClient, SchedulerReply } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
@@ -19,7 +19,7 @@ function nextSubmissionId(): string {
 
 /** Hands a task in. Answers the id of the execution, '' for a schedule. */
 export function submitTask(client: () => SchedulerClient, task: TaskDefinition): Promise<string> {
-  return handIn(client, task.id, { type: 'submit', submissionId: nextSubmissionId(), task });
+  return handIn(client, task.id, { type: 'submit', submissionId: nextSubmissionId(), task, keepsSchedule: true });
 }
 
 /** Has an execution run again. Answers the id of the new one. */
@@ -31,7 +31,9 @@ export function retryRun(client: () => SchedulerClient, executionId: string, inp
 async function handIn(client: () => SchedulerClient, name: string, request: SchedulerRequest): Promise<string> {
   for (let triesLeft = TRIES; ; triesLeft--) {
     try {
-      const answer = taken(await client().ask(request));
+      const reply = await client().ask(request);
+      if (!reply.ok) requireWellFormed(name, request);
+      const answer = taken(reply);
       if (answer.type === 'accepted') return answer.executionId;
       const reason = 'reason' in answer ? answer.reason : `the scheduler answered ${answer.type}`;
       throw new TaskRejected(`${name}: ${reason}`);
@@ -39,6 +41,12 @@ async function handIn(client: () => SchedulerClient, name: string, request: Sche
       if (!(error instanceof SchedulerUnavailable) || !error.mayHaveHappened || triesLeft === 1) throw error;
     }
   }
+}
+
+/** The node has checked the request, so this is asked only where it has not taken it. */
+function requireWellFormed(name: string, request: SchedulerRequest): void {
+  const fault = schedulerRequests.check(request);
+  if (fault !== undefined) throw new TaskRejected(`${name}: ${fault.replace(/^[\w-]+\.submit\.task\./, '')}`);
 }
 
 /** What the scheduler answered. Throws SchedulerUnavailable where it did not. */

@@ -5,6 +5,7 @@ import {
   DEFAULT_RETRY,
   DEFAULT_SIMULATE,
   DEFAULT_TIMEOUT_MS,
+  LIMITS,
   type CronSchedule,
   type Retry,
   type Route,
@@ -140,6 +141,9 @@ const SCHEDULE_OPTIONS = {
 
 /** What nobody reads would be left out without a word, where a program is not checked by types. */
 export function requireKnown(options: object, known: object): void {
+  if (typeof options !== 'object' || (options as unknown) === null) {
+    throw new TaskRejected(`${String(options)}: give an object of options; there are ${Object.keys(known).join(', ')}`);
+  }
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(known, name));
   if (unknown === undefined) return;
   throw new TaskRejected(`${unknown}: there is no such option; there are ${Object.keys(known).join(', ')}`);
@@ -200,11 +204,11 @@ export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptio
 export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Schedule {
   requireKnown(options, SUBMIT_OPTIONS);
   const { delayMs, at } = options;
-  if (at !== undefined && !Number.isFinite(at instanceof Date ? at.getTime() : NaN)) {
-    throw new TaskRejected(`at: ${String(at)}; give a Date, or delayMs`);
-  }
-  const waitMs = Math.round(delayMs ?? (at === undefined ? 0 : at.getTime() - nowMs));
+  const waitMs = Math.round(delayMs ?? (at === undefined ? 0 : timeMsOf('at', at) - nowMs));
   if (!Number.isFinite(waitMs)) throw new TaskRejected(`delayMs: ${delayMs} is no number of milliseconds`);
+  if (delayMs === undefined && waitMs > LIMITS.delayMs) {
+    throw new TaskRejected('at: is more than 366 days ahead; use a schedule, such as @at 2030-01-01T08:00');
+  }
   return waitMs > 0 ? { kind: 'delay', delayMs: waitMs } : { kind: 'now' };
 }
 
@@ -230,11 +234,16 @@ export function cronOf(options: ScheduleOptions): CronSchedule {
 
 function rulesOf({ start, end, only, except, skippedTimes, repeatedTimes }: ScheduleOptions): TickRules {
   return {
-    ...(start === undefined ? {} : { startMs: start.getTime() }),
-    ...(end === undefined ? {} : { endMs: end.getTime() }),
-    ...(only === undefined ? {} : { onlyDays: [...only] }),
-    ...(except === undefined ? {} : { exceptDays: [...except] }),
+    ...(start === undefined ? {} : { startMs: timeMsOf('start', start) }),
+    ...(end === undefined ? {} : { endMs: timeMsOf('end', end) }),
+    ...(only === undefined ? {} : { onlyDays: [only].flat() }),
+    ...(except === undefined ? {} : { exceptDays: [except].flat() }),
     ...(skippedTimes === undefined ? {} : { skippedTimes }),
     ...(repeatedTimes === undefined ? {} : { repeatedTimes }),
   };
+}
+
+function timeMsOf(option: string, time: unknown): number {
+  if (time instanceof Date && Number.isFinite(time.getTime())) return time.getTime();
+  throw new TaskRejected(`${option}: ${String(time)}; give a Date`);
 }

@@ -2,6 +2,7 @@ import { fannedOut, type FanOut } from '../../scheduler/definitions/fan-out.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { inNamespace } from '../../scheduler/namespaces/names.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { TaskRejected } from './failures.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
 import type { Run, Runs } from './runs.js';
 import { submitAll } from './submit-all.js';
@@ -73,7 +74,9 @@ export class Task<Input, Result> {
   }
 
   /** The same for any number of inputs; the runs are in their order. Where it rejects, some may have been taken. */
-  submitMany(inputs: Iterable<Input>, options: Omit<SubmitOptions, 'key'> = {}): Promise<readonly Run<Result>[]> {
+  async submitMany(inputs: Iterable<Input>, options: Omit<SubmitOptions, 'key'> = {}): Promise<readonly Run<Result>[]> {
+    if ((options as SubmitOptions).key !== undefined)
+      throw new TaskRejected('key: would make all of them one; submit each with its own');
     return submitAll(inputs, (input) => this.submit(input, options));
   }
 

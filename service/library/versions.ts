@@ -30,11 +30,6 @@ export interface RolloutOptions {
   readonly rollBack?: Partial<RollBackRule> | 'never';
 }
 
-/** A step would leave the option out without a word. */
-export function requireNoRollout({ rollout }: { readonly rollout?: RolloutOptions }): void {
-  if (rollout !== undefined) throw new TaskRejected('rollout: a step has no versions; make it a task of its own');
-}
-
 /** Unknown options are handed on, so that the scheduler names them. */
 export function rolloutOf(name: string, { versions, rollBack = {}, ...rest }: RolloutOptions): Rollout {
   if (!Array.isArray(versions)) throw new TaskRejected('rollout.versions: give a list of versions');

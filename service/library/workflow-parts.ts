@@ -6,10 +6,10 @@ import type { Step } from '../../scheduler/definitions/task.js';
 import { undoId } from '../../scheduler/store/keys.js';
 import { whyNotKept } from '../../scheduler/workflows/answers.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
+import { TaskRejected } from './failures.js';
 import { taskContextOf } from './handler.js';
-import { definitionOf, requireTaskOptions } from './task-options.js';
-import { requireNoRollout } from './versions.js';
-import type { StepOptions } from './workflow-types.js';
+import { definitionOf, requireTaskOptions, type TaskOptions } from './task-options.js';
+import type { OfWholeRun, StepOptions } from './workflow-types.js';
 
 /** Where a step stands in its workflow, and how it fans out. */
 export type Position = Pick<Step, 'id' | 'after'> &
@@ -24,11 +24,27 @@ export interface Part {
   definition(owner: string, input: Plain): Step;
 }
 
+const OF_ALL_STEPS = 'all steps have that of their run; give it to submit';
+const NOT_OF_STEPS = {
+  priority: OF_ALL_STEPS,
+  limit: OF_ALL_STEPS,
+  dedupeForMs: 'a step has no key of its own',
+  attributes: 'they choose among versions, and a step has none',
+  rollout: 'a step has no versions; make it a task of its own',
+} satisfies Record<OfWholeRun, string>;
+
+/** A step would leave these out without a word. */
+function requireOfStep(options: TaskOptions): void {
+  for (const [name, reason] of Object.entries(NOT_OF_STEPS)) {
+    if (options[name as OfWholeRun] !== undefined) throw new TaskRejected(`${name}: ${reason}`);
+  }
+}
+
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
   const { undo, ...taskOptions } = options;
   requireTaskOptions(taskOptions);
-  requireNoRollout(taskOptions);
+  requireOfStep(taskOptions);
   const undoWork: TaskFunction = (input, context) => {
     const { [id]: own } = context.steps;
     const answer = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;

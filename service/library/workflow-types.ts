@@ -14,14 +14,17 @@ export type ListsIn<Answers> = {
 }[keyof Answers & string];
 export type ElementOf<List> = List extends readonly (infer Element)[] ? Element : never;
 
+/** Options of a task that no step has. */
+export type OfWholeRun = 'priority' | 'limit' | 'dedupeForMs' | 'attributes' | 'rollout';
+
 /** How a step runs for each element of a list. */
-export interface EachOptions extends Omit<TaskOptions, 'priority'> {
+export interface EachOptions extends Omit<TaskOptions, OfWholeRun> {
   /** So many elements at once, 1 to 100. Default 10. */
   readonly atOnce?: number;
 }
 
 /** How a step is done, and what undoes it. */
-export interface StepOptions<Input, Answer> extends Omit<TaskOptions, 'priority'> {
+export interface StepOptions<Input, Answer> extends Omit<TaskOptions, OfWholeRun> {
   /**
    * Undoes the step where its run does not succeed, after all that came after it was undone. `answer` is that of the
    * step, or undefined where nobody knows whether it had its effect, or that was too long to be kept. Tried again as the step is, it must bear being

@@ -85,3 +85,26 @@ test('a workflow that cannot be one is refused', async () => {
   await expect(empty.submit(null)).rejects.toThrow(TaskRejected);
   await expect(first.submit(null)).rejects.toThrow('there is no step "z"');
 });
+
+test('a run whose undoing has failed is undone by one successor, however often it is retried', async () => {
+  const journal: string[] = [];
+  let isBroken = true;
+  const unless = (entry: string) => (): void => {
+    if (isBroken) throw new Error('the bank is closed');
+    journal.push(entry);
+  };
+  const retry = { maxAttempts: 1 };
+  const trip = scheduler
+    .workflow('trip')
+    .step('book', [], () => void journal.push('book'), { retry, undo: unless('unbook') })
+    .step('pay', ['book'], unless('pay'), { retry });
+  await scheduler.start();
+  const first = await trip.submit(null);
+  await expect(first.result()).rejects.toThrow();
+  isBroken = false;
+  const undoing = await first.retry();
+  await expect(undoing.result()).rejects.toThrow();
+  await (await undoing.retry()).result();
+  expect((await first.retry()).id).toBe(undoing.id);
+  expect(journal).toEqual(['book', 'unbook', 'book', 'pay']);
+});

@@ -6,7 +6,7 @@ import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { TaskRejected } from './failures.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
-import { taskContextOf, type TaskContext } from './handler.js';
+import { requireHandler, taskContextOf, type TaskContext } from './handler.js';
 import type { Run, Runs } from './runs.js';
 import { conditionOf, type StepCondition } from './step-conditions.js';
 import { plainOf, submitTask } from './submitting.js';
@@ -25,6 +25,7 @@ import type {
   EachOptions,
   ElementOf,
   ListsIn,
+  OfWholeRun,
   PlannedStep,
   Results,
   StepHandler,
@@ -111,6 +112,7 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
     handler: (element: ElementOf<Answers[Over]>, input: Input, context: TaskContext) => Answer | Promise<Answer>,
     options: EachOptions = {},
   ): With<Input, Answers, Skippable, Id, Over, Awaited<Answer>[]> {
+    requireHandler(id, handler);
     const { atOnce = DEFAULT_ELEMENTS_AT_ONCE, ...taskOptions } = options;
     const work: TaskFunction = (input, context) =>
       handler(
@@ -131,7 +133,7 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
       before: Pick<Answers, Before>,
       context: TaskContext & { readonly shard: Shard },
     ) => Answer | Promise<Answer>,
-    options: Omit<TaskOptions, 'priority'> = {},
+    options: Omit<TaskOptions, OfWholeRun> = {},
   ): With<Input, Answers, Skippable, Id, Before, Awaited<Answer>[]> {
     return this.#addFunction({ id, after, ...shardsOf(shards) }, handler, options);
   }
@@ -141,7 +143,7 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
     id: Id,
     after: readonly Before[],
     handler: StepHandler<Input, Pick<Answers, Before>, Answer>,
-    options: BroadcastOptions & Omit<TaskOptions, 'priority'> = {},
+    options: BroadcastOptions & Omit<TaskOptions, OfWholeRun> = {},
   ): With<Input, Answers, Skippable, Id, Before, Readonly<Record<string, Awaited<Answer>>>> {
     const [fanOut, taskOptions] = broadcastOf(options);
     return this.#addFunction({ id, after, ...fanOut }, handler, taskOptions);
@@ -218,6 +220,7 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
   }
 
   #addFunction(position: Position, handler: (...told: never[]) => unknown, options: StepOptions<never, never>): never {
+    requireHandler(position.id, handler);
     const call = handler as StepHandler<unknown, unknown, unknown>;
     const work: TaskFunction = (input, context) =>
       call(input, answersOf(position.after, context), taskContextOf(context));
