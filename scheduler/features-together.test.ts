@@ -2,8 +2,11 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Plain } from '../runtime/data.js';
 import { flowOf } from '../service/scheduler/driven-run.fixture.js';
 import type { TaskDefinition } from './definitions/task.js';
+import { execution } from './lonely-node.fixture.js';
 import { inNamespace } from './namespaces/names.js';
+import { putInPlace } from './store/places.js';
 import type { Execution } from './store/records.js';
+import { NESTING_VERSION } from './upgrade/versions.js';
 import { WholeNode } from './whole-node.fixture.js';
 import type { AttemptResult, WorkInput } from './worker/work-input.js';
 
@@ -121,4 +124,21 @@ test('shards keep to their limit, and one that was handed over is undone though 
   expect(node.running()).toMatchObject([{ executionId: `${movedId}+undo` }]);
   node.end(DONE);
   expect(node.shown()?.undo?.state).toBe('UNDONE');
+});
+
+test('a step is given what is left of the time of its run, where all nodes know of deadlines', () => {
+  const flow = flowOf('timeout: 30s, steps: [{ id: a, timeout: 1h, RUN }]');
+  const older = new WorkingNode(NESTING_VERSION - 1);
+  for (const one of [node, older]) one.submit(flow);
+  expect(node.running()[0]?.timeoutMs).toBeLessThanOrEqual(30_000);
+  expect(older.running()[0]?.timeoutMs).toBe(3_600_000);
+});
+
+test('a step that is handed out after its deadline is not begun', () => {
+  node.write(putInPlace({ ...execution('late=1', 'PENDING', 1), deadlineMs: 2 }, 1, 0, 'packed'));
+  expect(node.running()).toEqual([]);
+  expect(node.shown('late=1')).toMatchObject({
+    state: 'FAILED',
+    history: [{ detail: expect.stringContaining('not begun') }],
+  });
 });

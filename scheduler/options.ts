@@ -13,6 +13,11 @@ export type SchedulerOptions = {
    * ever. Not on coordinators whose transactions are not linearizable. The same on all nodes.
    */
   readonly assigns: boolean;
+  /**
+   * So many of the executions that are due next are in the dispatcher's memory, or twice as many; the others wait in the
+   * store. Of a queue it is half of that, of runs of workflows a quarter. At least 8.
+   */
+  readonly dueInMemory: number;
   /** A worker waits up to so long before it claims, differently for each execution, so that not all claim the same. */
   readonly claimSpreadMs: number;
   /** The planner looks at the wall clock at least so often, since it may jump. */
@@ -35,10 +40,12 @@ export type SchedulerOptions = {
   readonly auditGraceMs: number;
   /** How long done executions and ticks are kept. */
   readonly retentionMs: number;
-  /** Most done executions that are kept, the newest; those of the last minute stay all the same. */
+  /** Most done executions that are kept, the newest. */
   readonly retentionCount: number;
-  /** What done executions may weigh together, a character of text counting two bytes. Those of the last minute stay. */
+  /** What done executions may weigh together, a character of text counting two bytes. */
   readonly retentionBytes: number;
+  /** However many there are, so long an execution stays: whoever had no answer to a submission sends it again. */
+  readonly retentionLeastMs: number;
   /**
    * Dedupe keys, and submissions of a definitions file, are known for so long after the execution has ended, also when
    * it is no longer kept; at least a day.
@@ -54,6 +61,7 @@ export const DEFAULT_SCHEDULER_OPTIONS: SchedulerOptions = Object.freeze({
   store: DEFAULT_STORE_OPTIONS,
   slots: 8,
   assigns: true,
+  dueInMemory: 512,
   claimSpreadMs: 40,
   planEveryMs: 1_000,
   reapEveryMs: 500,
@@ -68,6 +76,7 @@ export const DEFAULT_SCHEDULER_OPTIONS: SchedulerOptions = Object.freeze({
   retentionMs: 86_400_000,
   retentionCount: 10_000,
   retentionBytes: 128_000_000,
+  retentionLeastMs: 60_000,
   dedupeKeyMs: 30 * 86_400_000,
   dedupeKeyCount: 50_000,
   pruneEveryMs: 60_000,

@@ -1,3 +1,4 @@
+import { BACKLOG } from '../../props/scheduler/users/backlog.js';
 import { beaconOf } from '../../props/upgrade/beacon.js';
 import { watching } from '../../props/watching.js';
 import type { Random } from '../../runtime/ports.js';
@@ -5,6 +6,8 @@ import { NEWEST_VERSION } from '../../scheduler/upgrade/versions.js';
 import type { Lookout, Monitor, PlannedFault, Scenario, Setup } from '../../sim/index.js';
 import { exceptFaultsOfRelease } from './faults-of-release.js';
 import { CHANGED_PROGRAMS, ofThisBuild, OTHER_FAULTS } from './mixing.js';
+
+const BACKLOG_MAX = 200;
 
 /**
  * A scheduler of two builds as an operator upgrades it: a member tries this build and goes back, then all get it, one by
@@ -16,6 +19,7 @@ export function upgrading(mixed: Scenario): Scenario {
   const [member, beacon] = [mixed.programs[ofThisBuild('member')]!, beaconOf(NEWEST_VERSION)];
   return {
     ...mixed,
+    setup: (random, params) => withShortBacklog(mixed.setup(random, params)),
     programs: { ...mixed.programs, [ofThisBuild('member')]: (node, params) => [...member(node, params), beacon] },
     faults: { ...swarm, faults: OTHER_FAULTS, scripted: drawUpgrade },
     properties: {
@@ -28,6 +32,13 @@ export function upgrading(mixed: Scenario): Scenario {
       sometimes: { 'goes-up': goesUp, 'waits-for-old-node': () => watching(['version-waits'], () => true) },
     },
   };
+}
+
+/** A member of 0.1.0 looks through all that waits at every change. */
+function withShortBacklog(setup: Setup): Setup {
+  const isBeyond = (id: unknown): boolean =>
+    typeof id === 'string' && id.startsWith(BACKLOG) && Number(id.slice(BACKLOG.length)) >= BACKLOG_MAX;
+  return { ...setup, workload: setup.workload.filter(({ message }) => !isBeyond(message['submissionId'])) };
 }
 
 function drawUpgrade({ nodes }: Setup, random: Random): readonly PlannedFault[] {

@@ -8,6 +8,7 @@ import { withLongWorkProperties } from '../scheduler/long-work.js';
 import { withRolloutProperties } from '../scheduler/rollouts.js';
 import { withRoutingProperties } from '../scheduler/routing.js';
 import { dispatcherChanged } from '../scheduler/sightings.js';
+import { drawBacklog } from '../scheduler/users/backlog.js';
 import { drawFailingTasks } from '../scheduler/users/failing-tasks.js';
 import { drawLongTasks, PROGRESS_TELLER, simulateLongWork } from '../scheduler/users/long-tasks.js';
 import { drawNestedWorkflows } from '../scheduler/users/nested-workflows.js';
@@ -43,7 +44,8 @@ function setup(random: Random, worlds: readonly Scenario[]): Setup {
     nodes: nodes.map((node) => ({ ...node, params: { ...(node.params as PlainObject | null), world: world.name } })),
     workload: [...workload, ...nested].sort((left, right) => left.atMs - right.atMs),
   };
-  return isDrawn() ? drawRouting(random, drawn, world.faultMs) : drawn;
+  const routed = isDrawn() ? drawRouting(random, drawn, world.faultMs) : drawn;
+  return drawBacklog(random, routed, { faultMs: world.faultMs, isDispatched: true });
 }
 
 /**

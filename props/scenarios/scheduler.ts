@@ -30,6 +30,7 @@ import { withFailureProperties } from '../scheduler/failures.js';
 import {
   ALL_OPERATIONS,
   DEFAULT_TASKS,
+  drawBacklog,
   drawLimits,
   drawOperations,
   drawOptions,
@@ -223,7 +224,7 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
       ? drawVainLimits(random, all)
       : all;
   const rush = isConducted ? drawRush(random, CLIENTS, FAULT_MS) : [];
-  return {
+  const usual = {
     nodes: [
       ...members.map((id) => node(id, 'member', 'server')),
       ...stores.map((id) => node(id, 'store', 'store')),
@@ -232,6 +233,7 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
     ],
     workload: [...queued, ...rush].sort((a, b) => a.atMs - b.atMs),
   };
+  return tasks === undefined ? drawBacklog(random, usual, { faultMs: FAULT_MS, isDispatched: isConducted }) : usual;
 }
 
 /** Coordinated by Raft among the members themselves. */

@@ -11,6 +11,7 @@ import {
   tokensDiffer,
   transitionsLegal,
 } from './executions.js';
+import { backlogOutgrewMemory, historyKeepsToItsBounds } from './bounds.js';
 import { limitsKept, limitsRefused } from './limits.js';
 import { executionsHaveOnePlace } from './places.js';
 import { deposedDispatchersCommitNothing, deposedPlannersCommitNothing, mandatesExclusive } from './planners.js';
@@ -55,6 +56,7 @@ export { factOf } from './facts.js';
 export { schedulerFigures } from './figures.js';
 export { SINK_NODE, simulateTaskWork } from './users/simulated-work.js';
 export { submitter } from './users/submitter.js';
+export { drawBacklog } from './users/backlog.js';
 export { drawRush } from './users/rush.js';
 export { drawWorkflows } from './users/workflows.js';
 export { ALL_OPERATIONS, drawOperations, drawOverlaps, drawRhythm, drawWorkload } from './users/workload.js';
@@ -145,6 +147,7 @@ export function schedulerProperties({ consistency }: Guarantees): Properties {
       eventually: {
         ...eventually,
         'executions-have-one-place': executionsHaveOnePlace,
+        'history-keeps-to-its-bounds': historyKeepsToItsBounds,
         'steps-end-with-their-run': stepsEndWithTheirRun,
       },
       sometimes: {
@@ -152,6 +155,7 @@ export function schedulerProperties({ consistency }: Guarantees): Properties {
         'dispatcher-changed': sightings.dispatcherChanged,
         'executions-assigned-together': sightings.executionsAssigned,
         'paced-by-two-dispatchers': pacedByTwoDispatchers,
+        'backlog-outgrew-memory': backlogOutgrewMemory,
         'conductor-changed': conductorChanged,
         'step-cancelled': stepCancelled,
         'workflow-succeeded': workflowSucceeded,

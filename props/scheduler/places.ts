@@ -3,7 +3,7 @@ import { entriesOf } from '../../protocols/recipes/client/mirror.js';
 import type { AuditorState } from '../../scheduler/auditor/auditor.js';
 import { isPlace, KEYS, lastPartOf, openKey } from '../../scheduler/store/keys.js';
 import { placeIn } from '../../scheduler/store/places.js';
-import type { Monitor } from '../../sim/index.js';
+import type { EndOfRun, Monitor } from '../../sim/index.js';
 
 const AUDITOR = 'auditor';
 const MIRROR = 'all';
@@ -15,15 +15,20 @@ const MIRROR = 'all';
  */
 export function executionsHaveOnePlace(): Monitor {
   return {
-    end({ core, state }) {
-      for (const node of core) {
-        const auditor = state(node, AUDITOR) as AuditorState | undefined;
-        const fault = auditor === undefined ? undefined : findMisplaced(entriesOf(auditor.store, MIRROR));
+    end(end) {
+      for (const node of end.core) {
+        const fault = findMisplaced(auditedRecords(end, node));
         if (fault !== undefined) return `${node}: ${fault}`;
       }
       return undefined;
     },
   };
+}
+
+/** The copy of the store that the auditor of a node has at the end; empty where it has none. */
+export function auditedRecords({ state }: EndOfRun, node: string): ReadonlyMap<string, KeyValue> {
+  const auditor = state(node, AUDITOR) as AuditorState | undefined;
+  return auditor === undefined ? new Map() : entriesOf(auditor.store, MIRROR);
 }
 
 export function findMisplaced(entries: ReadonlyMap<string, KeyValue>): string | undefined {

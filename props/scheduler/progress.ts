@@ -9,7 +9,7 @@ import { tasksOf } from './users/workload.js';
 export const OWED_BEFORE_END_MS = 15_000;
 
 /** The last time that the members agreed on, carried forward in virtual time. */
-class ClusterTimeSeen {
+export class ClusterTimeSeen {
   private offsetMs: number | undefined;
 
   observe(atUs: number, clusterMs: number): void {

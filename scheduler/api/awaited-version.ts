@@ -4,6 +4,7 @@ import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
 import { isRouted } from '../routing/route-class.js';
 import { followVersion, isVersionKnown, knownVersion, VERSION_MIRROR } from '../upgrade/cluster-version.js';
+import { NESTING_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState } from './messages.js';
 
 /** A cluster that has just started goes up within seconds: so long whoever submits is told to try again. */
@@ -44,15 +45,20 @@ export function awaitsVersion(
     context.reply({ type: 'rejected', submissionId, reason });
     return true;
   }
-  return awaitsClusterAt(context, state, submissionId, needed);
+  // A new cluster goes up one version after the other, and the steps of its first runs would have no deadline.
+  const isWorthWaiting = task.executor.kind === 'workflow' && isYoung(context, state);
+  return awaitsClusterAt(context, state, submissionId, Math.max(needed, isWorthWaiting ? NESTING_VERSION : 0));
+}
+
+function isYoung(context: ApiContext, { startedMs }: ApiState): boolean {
+  return context.nowMs() - startedMs < PATIENCE_MS;
 }
 
 /** The same of whatever needs that version. */
 export function awaitsClusterAt(context: ApiContext, state: ApiState, submissionId: string, needed: number): boolean {
   const reached = reachedVersion(context, state);
   if (reached !== undefined && reached >= needed) return false;
-  const isYoung = context.nowMs() - state.startedMs < PATIENCE_MS;
-  if (isYoung || reached === undefined) {
+  if (isYoung(context, state) || reached === undefined) {
     context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
     return true;
   }

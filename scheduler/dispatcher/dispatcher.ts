@@ -37,7 +37,6 @@ import {
 } from './queues.js';
 import {
   dispatcherMessages,
-  DUE_IN_MEMORY,
   MIRRORS,
   newDispatcherState,
   noBreakers,
@@ -149,7 +148,7 @@ function takeOffice(context: DispatcherContext, state: DispatcherState, office: 
   context.observe(observed.dispatcherActive(office.token));
   openMirror(context, state.store, MIRRORS.workers, KEYS.workers);
   openMirror(context, state.store, MIRRORS.work, KEYS.work);
-  openMirror(context, state.store, MIRRORS.due, KEYS.due, { firstKeys: DUE_IN_MEMORY });
+  openMirror(context, state.store, MIRRORS.due, KEYS.due, { firstKeys: state.options.dueInMemory });
   tellWhereabouts(context, state.store, office);
   state.starts = noStarts(context.nowMs());
   watchQueues(context, state);

@@ -19,7 +19,7 @@ export function moveHead(queues: Queues, prefix: string, queue: Queue): void {
     // What held back the last one may not hold for this one.
     stand(queues, queue, first === undefined ? '' : headOf(prefix, first), '');
   }
-  if (first === undefined && queue.endKey === '' && !queue.isReading) queues.byPrefix.delete(prefix);
+  if (first === undefined && queue.endKey === '' && queue.readings === 0) queues.byPrefix.delete(prefix);
 }
 
 /** By priority, which is the digit at the end of the prefix, then by time. */

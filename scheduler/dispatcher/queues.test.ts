@@ -1,23 +1,24 @@
+import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
+import { sized } from '../../checks/long-run.fixture.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { execution, LonelyNode } from '../lonely-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
-import { succeeded } from '../store/execution.js';
+import { SlowReadings } from '../slow-readings.fixture.js';
+import { cancelled, succeeded } from '../store/execution.js';
 import { KEYS, lastPartOf, workerKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace, tokenOf } from '../store/places.js';
 import { dispatcher } from './dispatcher.js';
 
-const params = DEFAULT_SCHEDULER_OPTIONS;
-
 /** A dispatcher, and workers that are given executions and never report. */
 class Cluster extends LonelyNode {
-  constructor() {
+  constructor(params = DEFAULT_SCHEDULER_OPTIONS, coordinator = raftCoordinator) {
     const clockActor = { name: CLOCK_ACTOR, definition: clock, params };
-    super(raftCoordinator, clockActor, { name: 'dispatcher', definition: dispatcher, params });
+    super(coordinator, clockActor, { name: 'dispatcher', definition: dispatcher, params });
     this.write([put(KEYS.clusterVersion, { version: 5 }), put(KEYS.allAssigned, {})]);
     this.passMs(2_000, 20);
   }
@@ -35,6 +36,12 @@ class Cluster extends LonelyNode {
     const placed = decodePlaced(entry)!;
     this.write(moveOn(placed, succeeded(placed.value.execution, 5_000, null)).then);
     this.passMs(500, 20);
+  }
+  /** So many of what waits in queues, from that place on. */
+  cancel(from: number, count: number): void {
+    const waiting = this.read(KEYS.queued).map((entry) => decodePlaced(entry)!);
+    const chosen = waiting.slice(from, from + count);
+    for (const placed of chosen) this.write(moveOn(placed, cancelled(placed.value.execution, 5_000, '')).then);
   }
   /** Another dispatcher, who knows nothing, is elected. */
   takeOver(): void {
@@ -140,4 +147,54 @@ test('a slot whose work has ended is free at once', () => {
     cluster.end(ended!);
     expect(cluster.given()).toEqual([next]);
   }
+});
+
+test('a queue goes on at once when all that was in memory of it is cancelled, and when it is used again', () => {
+  const limit = { key: 'customer-7', atOnce: 500 };
+  for (let n = 0; n < 200; n++) cluster.submit(`a=${n}`, 1 + n, { limit });
+  for (let n = 0; n < 200; n++) cluster.submit(`b=${n}`, 1 + n, { limit, priority: 9 });
+  cluster.cancel(200, 200);
+  cluster.cancel(0, 130);
+  cluster.submit('b=again', 1_000, { limit, priority: 9 });
+  cluster.openSlots(100);
+  expect(cluster.given()).toHaveLength(71);
+});
+
+const happening = fc.oneof(
+  fc.record({
+    kind: fc.constant('submit'),
+    queue: fc.nat(2),
+    count: fc.integer({ min: 1, max: 40 }),
+    dueMs: fc.nat(99),
+  }),
+  fc.record({ kind: fc.constant('cancel'), from: fc.nat(8), count: fc.nat(12) }),
+  fc.record({ kind: fc.constant('slots'), count: fc.integer({ min: 1, max: 12 }) }),
+  fc.record({ kind: fc.constant('answer'), index: fc.nat(3) }),
+  fc.record({ kind: fc.constant('read-all') }),
+);
+
+test('nothing is left in a queue while slots are free, however late its pages came, and in whatever order', () => {
+  const run = (happenings: readonly (typeof happening extends fc.Arbitrary<infer T> ? T : never)[]): void => {
+    const readings = new SlowReadings();
+    const tight = new Cluster({ ...DEFAULT_SCHEDULER_OPTIONS, dueInMemory: 8 }, readings.of(raftCoordinator));
+    readings.isKeptBack = (found) => found.every(({ key }) => key.startsWith(KEYS.queued));
+    let slots = 0;
+    for (const [step, one] of happenings.entries()) {
+      if (one.kind === 'cancel') tight.cancel(one.from, one.count);
+      else if (one.kind === 'slots') tight.write([put(workerKey('w'), { session: 's', slots: (slots += one.count) })]);
+      else if (one.kind === 'answer') readings.release(one.index);
+      else if (one.kind === 'read-all')
+        tight.node.tell('n1/dispatcher', { type: 'watch-queues' }, { sequence: 1e5 + step });
+      else
+        for (let n = 0; n < one.count; n++) tight.submit(`a=${step}-${n}`, one.dueMs + n, { priority: 6 + one.queue });
+      tight.read(KEYS.work);
+      tight.passMs(3);
+    }
+    readings.isKeptBack = () => false;
+    readings.release();
+    tight.openSlots(2_000);
+    tight.passMs(1_000, 20);
+    expect(tight.read(KEYS.queued).map(({ key }) => key)).toEqual([]);
+  };
+  fc.assert(fc.property(fc.array(happening, { minLength: 8, maxLength: 30 }), run), { numRuns: sized(60, 1_000) });
 });

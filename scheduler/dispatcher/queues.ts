@@ -13,15 +13,14 @@ import { noQueues, type DispatcherContext, type DispatcherState, type Queue, typ
  * the dispatcher read that queue again.
  */
 
-export type ReadQueuesPurpose = {
-  /** All of them, or the one that `from` lies in. */
-  readonly kind: 'read-queues' | 'read-queue';
-  readonly from: string;
-};
+export type ReadQueuesPurpose =
+  /** The first entries of all queues, in a pass that ends with its watch. */
+  | { readonly kind: 'read-queues'; readonly from: string; readonly watchId: string }
+  /** A page of the queue that `from` lies in. */
+  | { readonly kind: 'read-queue'; readonly from: string };
 
-const QUEUE_IN_MEMORY = 256;
 const ALL_IN_MEMORY = 65_536;
-/** All is read anew so often, in case the watch lost something. */
+/** So long after a pass all is read anew, in case the watch lost something. */
 const AGAIN_MS = 60_000;
 
 /** Watches the queues from now on; when that has begun, what is there already is read. */
@@ -46,8 +45,8 @@ function endWatch(context: DispatcherContext, queues: Queues): void {
 }
 
 export function queuesWatched(context: DispatcherContext, state: DispatcherState): void {
-  context.setTimer('queues', AGAIN_MS, { type: 'watch-queues' });
-  readQueues(context, state, { kind: 'read-queues', from: KEYS.queued });
+  context.cancelTimer('queues');
+  readQueues(context, state, { kind: 'read-queues', from: KEYS.queued, watchId: state.queues.watchId });
 }
 
 export function queuesUnwatched(context: DispatcherContext, { store, queues }: DispatcherState): void {
@@ -56,8 +55,7 @@ export function queuesUnwatched(context: DispatcherContext, { store, queues }: D
 }
 
 export function readQueue(context: DispatcherContext, state: DispatcherState, prefix: string, from = prefix): void {
-  const queue = state.queues.byPrefix.get(prefix);
-  if (queue !== undefined) queue.isReading = true;
+  queueAt(state, prefix).readings++;
   readQueues(context, state, { kind: 'read-queue', from });
 }
 
@@ -79,24 +77,29 @@ export function queuesRead(
   purpose: ReadQueuesPurpose,
   settled: Settled,
 ): void {
+  if (purpose.kind === 'read-queues' && purpose.watchId !== state.queues.watchId) return;
   if (settled.kind === 'failed') return readQueues(context, state, purpose);
   const { found, more } = pageIn(settled.results);
-  const last = found.at(-1);
-  const isLong = more && last !== undefined;
-  const lastQueue = last === undefined ? '' : queueOf(last.key);
-  const byQueue = new Map<string, KeyValue[]>();
-  if (purpose.kind === 'read-queue') byQueue.set(prefixOf(purpose.from), []);
+  const last = more ? found.at(-1) : undefined;
+  const pageOf = (prefix: string, entries: readonly KeyValue[]): Page => {
+    const endKey = last?.key.startsWith(prefix) === true ? `${last.key}\0` : '';
+    return { prefix, entries, endKey, from: purpose.from, revision: settled.revision };
+  };
+  if (purpose.kind === 'read-queue') return takeOwnPage(context, state, pageOf(prefixOf(purpose.from), found));
+  for (const [prefix, entries] of byQueue(found)) takePageOfPass(context, state, pageOf(prefix, entries));
+  if (last === undefined) context.setTimer('queues', AGAIN_MS, { type: 'watch-queues' });
+  else readQueues(context, state, { ...purpose, from: endOfQueue(queueOf(last.key)) });
+}
+
+function byQueue(found: readonly KeyValue[]): ReadonlyMap<string, readonly KeyValue[]> {
+  const queues = new Map<string, KeyValue[]>();
   for (const entry of found) {
     const prefix = queueOf(entry.key);
-    const entries = byQueue.get(prefix);
-    if (entries === undefined) byQueue.set(prefix, [entry]);
+    const entries = queues.get(prefix);
+    if (entries === undefined) queues.set(prefix, [entry]);
     else entries.push(entry);
   }
-  for (const [prefix, entries] of byQueue) {
-    const endKey = isLong && prefix === lastQueue ? `${last.key}\0` : '';
-    takePage(context, state, prefix, { entries, endKey, from: purpose.from, revision: settled.revision });
-  }
-  if (purpose.kind === 'read-queues' && isLong) readQueues(context, state, { ...purpose, from: endOfQueue(lastQueue) });
+  return queues;
 }
 
 function pageIn([result]: readonly OperationResult[]): { readonly found: readonly KeyValue[]; readonly more: boolean } {
@@ -104,6 +107,7 @@ function pageIn([result]: readonly OperationResult[]): { readonly found: readonl
 }
 
 interface Page {
+  readonly prefix: string;
   readonly entries: readonly KeyValue[];
   readonly endKey: string;
   /** What lies before was not read. */
@@ -111,44 +115,68 @@ interface Page {
   readonly revision: number;
 }
 
-function takePage(
-  context: DispatcherContext,
-  state: DispatcherState,
-  prefix: string,
-  { entries, endKey, from, revision }: Page,
-): void {
-  const queue = queueAt(state.queues, prefix);
+function takeOwnPage(context: DispatcherContext, state: DispatcherState, page: Page): void {
+  const queue = queueAt(state, page.prefix);
+  queue.readings--;
+  // Another page may have cut the queue back meanwhile; then nobody knows what lies before this one.
+  if (!isBeyond(page.from, queue.endKey) || page.from === queue.endKey) {
+    addPage(context, state, queue, page);
+    queue.endKey = page.endKey;
+  }
+  review(context, state, page.prefix, queue);
+}
+
+/** What came behind the end of a queue while the pass was under way was let go, so the pass takes that end no further. */
+function takePageOfPass(context: DispatcherContext, state: DispatcherState, page: Page): void {
+  const queue = queueAt(state, page.prefix);
+  addPage(context, state, queue, page);
+  if (page.endKey !== '' && !isBeyond(page.endKey, queue.endKey)) queue.endKey = page.endKey;
+  review(context, state, page.prefix, queue);
+}
+
+function isBeyond(key: string, endKey: string): boolean {
+  return endKey !== '' && key >= endKey;
+}
+
+function addPage(context: DispatcherContext, state: DispatcherState, queue: Queue, page: Page): void {
+  const { entries, endKey, from, revision } = page;
   const read = new Set(entries.map(({ key }) => key));
   // The watch may have been quicker.
   const others = queue.entries.filter(
-    ({ key, modRevision }) => !read.has(key) && (key < from || modRevision > revision),
+    ({ key, modRevision }) => !read.has(key) && (key < from || isBeyond(key, endKey) || modRevision > revision),
   );
   const waiting = entries.filter((entry) => !isLeaving(context, state, entry));
   queue.entries = [...others, ...waiting].sort((left, right) => (left.key < right.key ? -1 : 1));
-  if (endKey !== '') {
-    queue.entries = queue.entries.filter(({ key }) => key < endKey);
-    const fitting = nextPageSize(queue.pageSize, entries.length, weighBytes(entries));
-    queue.pageSize = Math.min(fitting, heldOf(state.queues));
+  if (endKey === '') return;
+  queue.pageSize = Math.min(nextPageSize(queue.pageSize, entries.length, weighBytes(entries)), heldOf(state));
+}
+
+/** Follows every change of a queue: lets go of what is too much, reads on where little is left, and gives it its place. */
+function review(context: DispatcherContext, state: DispatcherState, prefix: string, queue: Queue): void {
+  const { entries, pageSize } = queue;
+  if (queue.readings === 0) {
+    while (isBeyond(entries.at(-1)?.key ?? '', queue.endKey)) entries.pop();
+    if (entries.length > 2 * pageSize) queue.endKey = entries.splice(pageSize)[0]!.key;
+    if (queue.endKey !== '' && entries.length <= pageSize / 2) readQueue(context, state, prefix, queue.endKey);
   }
-  queue.endKey = endKey;
-  queue.isReading = false;
   moveHead(state.queues, prefix, queue);
 }
 
 /** How many entries of one queue are held, or twice as many: of many queues few of each. */
-function heldOf({ byPrefix }: Queues): number {
-  return Math.max(4, Math.min(QUEUE_IN_MEMORY, Math.floor(ALL_IN_MEMORY / Math.max(1, byPrefix.size))));
+function heldOf({ options, queues }: DispatcherState): number {
+  const share = ALL_IN_MEMORY / Math.max(1, queues.byPrefix.size);
+  return Math.max(4, Math.floor(Math.min(options.dueInMemory / 2, share)));
 }
 
-function queueAt(queues: Queues, prefix: string): Queue {
-  const { byPrefix } = queues;
+function queueAt(state: DispatcherState, prefix: string): Queue {
+  const { byPrefix } = state.queues;
   const known = byPrefix.get(prefix);
   if (known !== undefined) return known;
-  const pageSize = Math.min(FIRST_PAGE, heldOf(queues));
+  const pageSize = Math.min(FIRST_PAGE, heldOf(state));
   const queue: Queue = {
     entries: [],
     endKey: '',
-    isReading: false,
+    readings: 0,
     pageSize,
     firstKey: '',
     known: null,
@@ -175,31 +203,27 @@ export function queuesChanged(context: DispatcherContext, state: DispatcherState
   for (const { kind, entry } of events) {
     const prefix = queueOf(entry.key);
     if (kind === 'put') addEntry(context, state, prefix, entry);
-    else removeEntry(state.queues, prefix, entry);
+    else removeEntry(context, state, prefix, entry);
   }
 }
 
 function addEntry(context: DispatcherContext, state: DispatcherState, prefix: string, entry: KeyValue): void {
   if (isLeaving(context, state, entry)) return;
-  const queue = queueAt(state.queues, prefix);
-  // While it is read nobody knows yet what lies behind.
-  if (queue.endKey !== '' && entry.key >= queue.endKey && !queue.isReading) return;
+  const queue = queueAt(state, prefix);
+  if (isBeyond(entry.key, queue.endKey) && queue.readings === 0) return;
   const place = queue.entries.findLastIndex(({ key }) => key <= entry.key);
   const isThere = queue.entries[place]?.key === entry.key;
   queue.entries.splice(isThere ? place : place + 1, isThere ? 1 : 0, entry);
-  if (queue.entries.length > 2 * queue.pageSize && !queue.isReading) {
-    const [first] = queue.entries.splice(queue.pageSize);
-    queue.endKey = first?.key ?? '';
-  }
-  moveHead(state.queues, prefix, queue);
+  review(context, state, prefix, queue);
 }
 
-function removeEntry(queues: Queues, prefix: string, { key, modRevision }: KeyValue): void {
-  const queue = queues.byPrefix.get(prefix);
-  const place = queue?.entries.findIndex((entry) => entry.key === key && entry.modRevision < modRevision) ?? -1;
+function removeEntry(context: DispatcherContext, state: DispatcherState, prefix: string, gone: KeyValue): void {
+  const queue = state.queues.byPrefix.get(prefix);
+  const isGone = ({ key, modRevision }: KeyValue): boolean => key === gone.key && modRevision < gone.modRevision;
+  const place = queue?.entries.findIndex(isGone) ?? -1;
   if (queue === undefined || place < 0) return;
   queue.entries.splice(place, 1);
-  moveHead(queues, prefix, queue);
+  review(context, state, prefix, queue);
 }
 
 /** The execution in an entry of a queue; the first is decoded once, however often it is asked for. */
@@ -208,13 +232,11 @@ export function placedAt(queue: Queue, entry: KeyValue): StoredPlaced | undefine
   return queue.known.placed;
 }
 
-/** Takes the first entry of a queue, which is read on where few are left. */
+/** Takes the first entry of a queue. */
 export function takeFirst(context: DispatcherContext, state: DispatcherState, prefix: string): KeyValue | undefined {
   const queue = state.queues.byPrefix.get(prefix);
   const entry = queue?.entries.shift();
   if (queue === undefined || entry === undefined) return undefined;
-  const isLow = queue.endKey !== '' && !queue.isReading && queue.entries.length <= queue.pageSize / 2;
-  if (isLow) readQueue(context, state, prefix, queue.endKey);
-  moveHead(state.queues, prefix, queue);
+  review(context, state, prefix, queue);
   return entry;
 }

@@ -9,7 +9,6 @@ import { findFreeWorkers, takeSlot } from './assigning.js';
 import { takesPlain } from './roster.js';
 import { ASK_AGAIN, SLOT_WAIT_MS, type SlotRequest, type Slots } from './slot-messages.js';
 import {
-  DUE_IN_MEMORY,
   isReady,
   MIRRORS,
   type DispatcherContext,
@@ -121,7 +120,7 @@ function isSlotNear(context: DispatcherContext, state: DispatcherState): boolean
   const sinceMs = context.nowMs() - SLOT_WAIT_MS;
   const expected = state.freed.reduce((sum, { atMs, count }) => (atMs < sinceMs ? sum : sum + count), 0);
   if (expected === 0 || !state.isBehind) return expected > 0;
-  const looked = Math.min(WAITS_BEHIND * expected, DUE_IN_MEMORY / 2);
+  const looked = Math.min(WAITS_BEHIND * expected, Math.floor(state.options.dueInMemory / 2));
   const beyond = firstEntries(state.store, MIRRORS.due, looked)[looked - 1];
   const timeMs = clusterMs(context, state);
   return state.queues.heads.blocks.length === 0 && (beyond === undefined || dueMsOf(beyond.key) > timeMs);

@@ -50,7 +50,8 @@ export interface Queue {
   entries: KeyValue[];
   /** Keys from this one on are not held; '' where all are. */
   endKey: string;
-  isReading: boolean;
+  /** How many pages of it alone are under way. Meanwhile all that comes is held, since one of them may reach further. */
+  readings: number;
   pageSize: number;
   /** The key of the entry by which it stands where it does. */
   firstKey: string;
@@ -250,9 +251,6 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
 export function readingOfClaimable(): Reading {
   return beginReading([KEYS.openExecutions]);
 }
-
-/** So many executions that are due next are in memory, or twice as many; the others wait in the store. */
-export const DUE_IN_MEMORY = 512;
 
 /** Names of the dispatcher's mirrors. */
 export const MIRRORS = Object.freeze({ due: 'due', work: 'work', workers: 'workers' });

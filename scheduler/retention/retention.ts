@@ -77,8 +77,6 @@ const CHANGED_AT_ONCE = 100;
 const PAUSE_MS = 5;
 /** After a long page the pause is longer, so that no more records than these are looked at in a millisecond. */
 const READ_PER_MS = 32;
-/** However many there are, so long an execution stays: whoever had no answer to a submission sends it again. */
-const LEAST_AGE_MS = 60_000;
 /** The share of a history that may wait for the next round, where the last minute alone has more than is kept. */
 const SURPLUS_UNDER_LOAD = 1 / 4;
 
@@ -114,7 +112,8 @@ function beginRound(
   keysMs: number,
 ): void {
   const reading = beginReading([KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys]);
-  const executionsMs = Math.max(nowMs - state.options.retentionMs, Math.min(state.roomFromMs, nowMs - LEAST_AGE_MS));
+  const { retentionMs, retentionLeastMs } = state.options;
+  const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
   const kept = { executionsMs: newTimes(), keysMs: newTimes() };
   state.round = { guard, nowMs, from: { executionsMs, keysMs }, reading, changes: [], kept };
   goOn(context, state);
@@ -138,12 +137,12 @@ function goOn(context: RetentionContext, state: RetentionState): void {
  * read again for the sake of a few: they go with the next round.
  */
 function endRound(context: RetentionContext, state: RetentionState, { guard, nowMs, kept }: Round): void {
-  const { retentionCount, retentionBytes, dedupeKeyCount } = state.options;
+  const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
   const { executionsMs: executions, keysMs: keys } = kept;
   state.round = null;
   state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
   const keysFromMs = startOfNewest(keys, dedupeKeyCount);
-  const oldFromMs = nowMs - LEAST_AGE_MS;
+  const oldFromMs = nowMs - retentionLeastMs;
   const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
   const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
   if (isTooMuch || shareBefore(keys, keysFromMs) > 0) beginRound(context, state, guard, nowMs, keysFromMs);
@@ -179,7 +178,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
 /** What is to be done about a record; one that cannot be read stays. */
 function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { key } = entry;
-  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(entry, round.nowMs);
+  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(entry, round.nowMs - options.retentionLeastMs);
   if (key.startsWith(KEYS.ticks)) {
     const tick = decode(tickType, entry)?.value;
     const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
@@ -196,9 +195,9 @@ function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): O
 }
 
 /** A submission may take the key anew between the reading and the removal. */
-function removalOfExpired(entry: KeyValue, nowMs: number): Operation | undefined {
+function removalOfExpired(entry: KeyValue, expiredByMs: number): Operation | undefined {
   const { key, modRevision } = entry;
-  if ((expiringKeyIn(entry)?.untilMs ?? Infinity) > nowMs - LEAST_AGE_MS) return undefined;
+  if ((expiringKeyIn(entry)?.untilMs ?? Infinity) > expiredByMs) return undefined;
   return { kind: 'txn', compare: [isUnchanged(key, modRevision)], then: [{ kind: 'delete', key }], else: [] };
 }
 

@@ -29,6 +29,8 @@ export type ReportPurpose = {
 
 export type CheckpointPurpose = Omit<ReportPurpose, 'kind'> & { readonly kind: 'checkpoint' };
 
+const TOO_LATE = 'it was not begun, since the deadline of its workflow had passed';
+
 /** Begins what is new among this worker's work, and gives up what is no longer there. */
 export function takeChanges(context: RunnerContext, state: RunnerState, changes: readonly Change[]): void {
   state.attempts = renewed(state.attempts, changes.length);
@@ -85,6 +87,9 @@ export function checkpointRead(
 
 function startWork(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { given, token } = attempt;
+  const { claim, deadlineMs = Infinity } = given.value.execution;
+  // After an outage the dispatcher may be quicker than the conductor, who is about to cancel it.
+  if ((claim?.claimedMs ?? 0) >= deadlineMs) return failed(context, state, attempt, 'failed', TOO_LATE);
   const execution = withProgress(beginVersion(context, given), attempt.progress);
   const { executionId, attempt: number, task, progress } = execution;
   if (progress !== undefined) {

@@ -28,9 +28,6 @@ import {
 
 export const CONDUCTOR_ACTOR = 'conductor';
 
-/** So many runs that are due next are in memory, or twice as many; the others wait in the store. */
-const DUE_IN_MEMORY = 128;
-
 const candidate: Candidate<ConductorState, ConductorContext> = {
   election: KEYS.conductorElection,
   everyMs: ({ options }) => options.campaignEveryMs,
@@ -84,7 +81,7 @@ function takeOffice(context: ConductorContext, state: ConductorState, office: Of
   context.observe(observed.conductorActive(office.token));
   openMirror(context, state.store, MIRRORS.runs, KEYS.runs);
   openMirror(context, state.store, MIRRORS.news, KEYS.workflowNews);
-  openMirror(context, state.store, MIRRORS.due, KEYS.dueRuns, { firstKeys: DUE_IN_MEMORY });
+  openMirror(context, state.store, MIRRORS.due, KEYS.dueRuns, { firstKeys: Math.floor(state.options.dueInMemory / 4) });
   reviewRuns(context, state);
 }
 

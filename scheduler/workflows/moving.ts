@@ -9,7 +9,9 @@ import { lastPartOf, openKey, runKey, waitsUntilMs } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { isUnchanged } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace, type StoredPlaced } from '../store/places.js';
-import { decode } from '../store/records.js';
+import { decode, type Execution } from '../store/records.js';
+import { hasReached } from '../upgrade/cluster-version.js';
+import { NESTING_VERSION } from '../upgrade/versions.js';
 import { cancelOpenSteps, clearUp } from './clearing.js';
 import { liveWorkersFor } from './live-workers.js';
 import { workflowNewsType } from './news.js';
@@ -103,7 +105,14 @@ function move(
   progress: Progress,
   news: readonly KeyValue[],
 ): void {
-  sendMove(context, state, progress.run.executionId, moveTransaction(before, progress, guard, news));
+  const { run, started } = progress;
+  // Nodes of an earlier version know no deadline of an execution.
+  const understood = hasReached(state.store, NESTING_VERSION) ? started : started.map(withoutDeadline);
+  sendMove(context, state, run.executionId, moveTransaction(before, { run, started: understood }, guard, news));
+}
+
+function withoutDeadline({ deadlineMs: _deadlineMs, ...execution }: Execution): Execution {
+  return execution;
 }
 
 /**

@@ -1,6 +1,5 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { heartbeatOf } from '../definitions/heartbeat.js';
-import { hasChildren, stepsIn } from '../definitions/sub-workflows.js';
 import type { Step } from '../definitions/task.js';
 import { newExecution } from '../store/execution.js';
 import { stepTaskId } from '../store/keys.js';
@@ -38,12 +37,10 @@ export class Started {
 
 /** The execution of a step, or of one of its elements. */
 export function executionOfStep(scope: Scope, definition: Step, nowMs: number): Execution {
-  // A run without children may be in a cluster whose nodes know no deadline of an execution.
-  const hasDeadline = stepsIn(scope.run.task).some(hasChildren);
   return {
     ...executionOf(scope, definition, nowMs),
     ...(definition.undo === undefined ? {} : { canBeUndone: true }),
-    ...(hasDeadline ? { deadlineMs: scope.deadlineMs } : {}),
+    deadlineMs: scope.deadlineMs,
   };
 }
 

@@ -89,7 +89,8 @@ export function countOutcome(
   const isPermanent =
     state === 'FAILED' && attempt === history.length && attemptsSpent(execution) < task.retry.maxAttempts;
   const hadItsTime = startedMs + task.timeoutMs < deadlineMs;
-  const counts = (outcome === 'timed-out' && hadItsTime) || (outcome === 'failed' && !isPermanent);
+  const counts =
+    (outcome === 'timed-out' && hadItsTime) || (outcome === 'failed' && !isPermanent && startedMs < deadlineMs);
   return counts && rule !== undefined ? countFailure(circuits, limitKey, rule, nowMs) : [];
 }
 
