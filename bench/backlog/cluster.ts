@@ -15,6 +15,8 @@ const STORE = 'store';
 const SLOTS = 48;
 /** Long texts take hardly more of a heap than of a snapshot, so a member holds more of them than by default. */
 const STATE_BYTES = 1_500_000_000;
+/** As docs/operating/cluster.md advises. */
+const ETCD_FLAGS = Object.freeze(['--auto-compaction-retention', '5m', '--snapshot-count', '2000']);
 
 /** Members and whatever coordinates them, as processes on this machine. */
 export class Cluster {
@@ -38,7 +40,8 @@ export class Cluster {
   }
 
   async start(coordinator: CoordinatorName, memberCount: number, hasLargeInputs: boolean): Promise<void> {
-    if (coordinator === 'etcd') this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd') });
+    if (coordinator === 'etcd')
+      this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd'), flags: ETCD_FLAGS });
     const stores = coordinator === 'lease' ? [STORE] : [];
     const etcd = this.#etcd && { endpoints: this.#etcd.endpoints };
     const coordinatorOptions = coordinator === 'raft' && hasLargeInputs ? { maxStateBytes: STATE_BYTES } : undefined;

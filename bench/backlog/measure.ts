@@ -34,9 +34,13 @@ export interface Figures {
   readonly losses: number;
   readonly memoryBytes: number;
   readonly restartMs: number;
+  /** The same of the store of `lease`, or of etcd. NaN where the members hold the tasks. */
+  readonly storeRestartMs: number;
   /** From the death of a member to the end of a task that was submitted to another; the longest of all. NaN with one. */
   readonly takeOverMs: number;
 }
+
+type Deaths = Pick<Figures, 'restartMs' | 'storeRestartMs' | 'takeOverMs'>;
 
 /** Each figure is of processes that were restarted since the last, and compile their code anew. */
 const WARM_UP_SECONDS = 8;
@@ -69,7 +73,7 @@ async function measureWork(
   control: Cluster | undefined,
   { waiting, inputBytes, inFlight, isQueued }: Plan,
   { from, pending, seconds }: { readonly from: number; readonly pending: number; readonly seconds: number },
-): Promise<Omit<Figures, 'pending' | 'memoryBytes' | 'restartMs' | 'takeOverMs'>> {
+): Promise<Omit<Figures, 'pending' | 'memoryBytes' | keyof Deaths>> {
   const first = cluster.members[0]!;
   const runFor = (lengthSeconds: number): Promise<[number, number | undefined]> => {
     const order = { kind: 'run', inFlight, isQueued, seconds: lengthSeconds } as const;
@@ -108,7 +112,7 @@ function isLoss({ type, stage }: Observation): boolean {
   return type === 'raft-became-leader' || type === 'dispatcher-active' || (type === 'worker-lease' && stage === 'lost');
 }
 
-async function measureDeaths({ members, store }: Cluster): Promise<Pick<Figures, 'restartMs' | 'takeOverMs'>> {
+async function measureDeaths({ members, store }: Cluster): Promise<Deaths> {
   const restarts: number[] = [];
   const takeOvers: number[] = [];
   for (const member of members) {
@@ -117,11 +121,12 @@ async function measureDeaths({ members, store }: Cluster): Promise<Pick<Figures,
     else takeOvers.push(await untilServedMs(other, () => member.kill()));
     restarts.push(await untilServedMs(member, () => member.start()));
   }
-  if (store !== undefined) {
-    await store.kill();
-    restarts.push(await untilServedMs(members[0]!, () => store.start()));
-  }
-  return { restartMs: Math.max(...restarts), takeOverMs: takeOvers.length === 0 ? NaN : Math.max(...takeOvers) };
+  await store?.kill();
+  return {
+    restartMs: Math.max(...restarts),
+    storeRestartMs: store === undefined ? NaN : await untilServedMs(members[0]!, () => store.start()),
+    takeOverMs: takeOvers.length === 0 ? NaN : Math.max(...takeOvers),
+  };
 }
 
 /** From the beginning of `act` until a task that is submitted to that member has its result. */
