@@ -60,5 +60,9 @@ function findWorkerGate(
   const free = workers.filter(({ slotsFree }) => slotsFree > 0);
   // Where no slot at all is free it keeps its place in the line, and is in nobody's way.
   const isInTheWay = free.length > 0 && !free.some(({ name }) => candidates.includes(name));
-  return first === undefined || isInTheWay ? awaitWorkers(roster, candidates) : findHandOver(starts, task, first);
+  if (first === undefined || isInTheWay) return awaitWorkers(roster, candidates);
+  const handOver = findHandOver(starts, task, first);
+  // With the next change of the roster the shard may be back with who has its work.
+  if (handOver !== undefined) roster.awaited.set(handOver, []);
+  return handOver;
 }

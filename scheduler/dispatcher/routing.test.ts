@@ -123,6 +123,18 @@ test('a shard passes to its new owner when the old one has ended its work, whoev
   expect(cluster.given()).toEqual(['new/acme:own=0', 'new/second=0']);
 });
 
+test('a shard that comes back to who has its work goes on at once', () => {
+  const route = { shard: [...'abcdefgh'].find((key) => ownerOf(ringOf(['old', 'new']), key) === 'new')! };
+  cluster.announce('old', 5);
+  cluster.submit('first', { route });
+  expect(cluster.given()).toEqual(['old/first=0']);
+  cluster.announce('new', 5);
+  cluster.submit('second', { route });
+  expect(cluster.given()).toEqual(['old/first=0']);
+  cluster.write([{ kind: 'delete', key: workerKey('new') }]);
+  expect(cluster.given()).toEqual(['old/first=0', 'old/second=0']);
+});
+
 test('a quota holds beside a limit and over a take-over, for its namespace alone, until it is raised', () => {
   cluster.write([put(quotaKey('acme'), { atOnce: 2 })]);
   cluster.submit('acme:limited', { limit: { key: 'acme:crm', atOnce: 1 } }, 3);
