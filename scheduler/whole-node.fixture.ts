@@ -1,4 +1,5 @@
 import { raftCoordinator } from '../protocols/raft/coordinator/coordinator.js';
+import type { ActorSpec } from '../runtime/actor.js';
 import type { SchedulerAnswer, SchedulerRequest } from './api/messages.js';
 import { LonelyNode } from './lonely-node.fixture.js';
 import type { SchedulerOptions } from './options.js';
@@ -9,8 +10,12 @@ import { NEWEST_VERSION } from './upgrade/versions.js';
 
 /** A member with all actors of the scheduler, in virtual time, whose cluster has been at a version for a while. */
 export class WholeNode extends LonelyNode {
-  constructor(version = NEWEST_VERSION, options: Partial<SchedulerOptions> = {}) {
-    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, options));
+  constructor(
+    version = NEWEST_VERSION,
+    options: Partial<SchedulerOptions> = {},
+    changed = (actor: ActorSpec) => actor,
+  ) {
+    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, options).map(changed));
     this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(16_000, 100);
   }

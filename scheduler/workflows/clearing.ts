@@ -76,12 +76,12 @@ export function cancelOpenSteps(
 }
 
 /** The door has answered, or has not. What is not over for certain is asked for again. */
-export function cancelAnswered(state: ConductorState, tag: Plain, isOver: boolean): boolean {
+export function cancelAnswered(context: ConductorContext, state: ConductorState, tag: Plain, isOver: boolean): boolean {
   if (typeof tag !== 'object' || tag === null || !('cancels' in tag)) return false;
   const { cancels, runId } = tag as CancelTag;
   const left = state.cancelling.get(runId);
   if (isOver) left?.delete(cancels);
-  else state.cancelling.delete(runId);
+  else if (left?.has(cancels) === true) askToCancel(context, runId, [cancels]);
   if (!isOver) state.stopping.get(runId)?.delete(cancels);
   state.toLookAt.add(runId);
   return true;
@@ -96,9 +96,11 @@ export function noteNews(state: ConductorState, runId: string, entry: KeyValue):
   if (!cancelling.has(runId) || !hasEnded) toLookAt.add(runId);
 }
 
-export function forgetNews({ news, cancelling }: ConductorState, runId: string, executionId: string): void {
+export function forgetNews({ news, cancelling, toLookAt }: ConductorState, runId: string, executionId: string): void {
   const ofRun = news.get(runId);
   ofRun?.delete(executionId);
   if (executionId === runId) cancelling.delete(runId);
   if (ofRun?.size === 0) news.delete(runId);
+  // The last look may have seen only what was taken in already.
+  else if (ofRun !== undefined) toLookAt.add(runId);
 }

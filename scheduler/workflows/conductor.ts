@@ -69,7 +69,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
   },
   signals: {
     askTimedOut(context, state, question) {
-      if (!cancelAnswered(state, question.tag, false)) storeTimedOut(context, state, question, onStore);
+      if (!cancelAnswered(context, state, question.tag, false)) storeTimedOut(context, state, question, onStore);
     },
     stopping: (context, state) => resign(candidate, context, state),
   },
@@ -125,6 +125,6 @@ function noteChange(state: ConductorState, mirror: string, { key, after }: Chang
 }
 
 function stepCancelled(context: ConductorContext, state: ConductorState, tag: Plain, isOver: boolean): void {
-  cancelAnswered(state, tag, isOver);
+  cancelAnswered(context, state, tag, isOver);
   if (state.office !== null) reviewRuns(context, state);
 }

@@ -15,7 +15,8 @@ import { NESTING_VERSION } from '../upgrade/versions.js';
 import { cancelOpenSteps, clearUp } from './clearing.js';
 import { liveWorkersFor } from './live-workers.js';
 import { workflowNewsType } from './news.js';
-import { beginRun, moveRun, type EndedStep } from './progress.js';
+import { beginRun, moveRun, succeededInTime, type EndedStep } from './progress.js';
+import { deadlineMsOf } from './scope.js';
 import { sendMove, type MovePurpose } from './sending.js';
 import type { Progress } from './starting.js';
 import { isReady, MIRRORS, WORKERS_MIRROR, type ConductorContext, type ConductorState } from './state.js';
@@ -77,14 +78,18 @@ function beginDue(context: ConductorContext, state: ConductorState, office: Offi
 
 function lookAt(context: ConductorContext, state: ConductorState, office: Office, runId: string, nowMs: number): void {
   const entry = entriesOf(state.store, MIRRORS.runs).get(runKey(runId));
-  const news = [...(state.news.get(runId)?.values() ?? [])].slice(0, NEWS_AT_ONCE);
+  const allNews = [...(state.news.get(runId)?.values() ?? [])];
+  const news = allNews.slice(0, NEWS_AT_ONCE);
   state.broadcasting.delete(runId);
   if (entry === undefined) return clearUp(context, state, office, runId, news);
   const before = decodePlaced(entry);
   if (before === undefined) return;
-  cancelOpenSteps(context, state, before.value.execution);
+  const run = before.value.execution;
+  cancelOpenSteps(context, state, run);
   const workers = liveWorkersFor(context, state, runId);
-  const progress = moveRun(before.value.execution, endsIn(news), nowMs, context.random('retry-jitter'), workers);
+  const isOverdue = run.undo === undefined && nowMs >= deadlineMsOf(run);
+  const inTime = isOverdue ? succeededInTime(run, endsIn(allNews), nowMs) : undefined;
+  const progress = inTime ?? moveRun(run, endsIn(news), nowMs, context.random('retry-jitter'), workers);
   if (progress !== undefined) move(context, state, office, before, progress, news);
 }
 

@@ -65,7 +65,7 @@ export function moveRun(
     };
   }
   const open = openExecutionsOf(before.executionId, known).length;
-  const started = new Started(room.isNested ? NESTED_OPEN_MAX - open : Infinity);
+  const started = new Started(room.canGrow ? NESTED_OPEN_MAX - open : Infinity);
   const turn: Turn = { nowMs, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
   const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : moveUndoing(turn, moved);
@@ -74,6 +74,30 @@ export function moveRun(
   return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }
     : undefined;
+}
+
+/**
+ * The end of a run that is looked at only after its deadline, where all its steps have succeeded: none of them was given
+ * time beyond it. Undefined where one has not.
+ */
+export function succeededInTime(
+  before: Execution,
+  ends: ReadonlyMap<string, EndedStep>,
+  nowMs: number,
+): Progress | undefined {
+  const room = new Room(before);
+  const turn: Turn = {
+    nowMs,
+    started: new Started(0),
+    room,
+    liveWorkers: () => undefined,
+    moveSteps,
+    awaitsWorkers: false,
+  };
+  const scope = { ...scopeOfRun(before), isStopping: true };
+  const steps = moveSteps(turn, scope, stepsIn(before.task), withEnds(before, ends, room));
+  if (!steps.every(({ state }) => state === 'SUCCEEDED' || state === 'SKIPPED')) return undefined;
+  return { run: withinRecord(succeeded({ ...before, steps }, nowMs, null)), started: [] };
 }
 
 /** The steps of a run, with those that have ended or are undone since. */

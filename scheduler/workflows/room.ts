@@ -26,15 +26,18 @@ const SHORT_REASON_LENGTH = 30;
 export class Room {
   /** Something waits for room. */
   isShort = false;
-  readonly isNested: boolean;
+  /** Whether it has more than its steps: elements, or the steps of sub-workflows. */
+  readonly canGrow: boolean;
+  readonly #isNested: boolean;
   #resultsBytes = 0;
   readonly #treeBytesMax: number = Infinity;
   #treeBytes = 0;
 
   constructor({ executionId, task, steps = [] }: Execution) {
     for (const { result } of branchesOf(steps)) this.#resultsBytes += plainSizeBytes(result);
-    this.isNested = stepsIn(task).some(hasChildren);
-    if (!this.isNested) return;
+    this.#isNested = stepsIn(task).some(hasChildren);
+    this.canGrow = this.#isNested || stepsIn(task).some(({ forEach }) => forEach !== undefined);
+    if (!this.canGrow) return;
     this.#treeBytesMax = RECORD_BYTES - RESULTS_BYTES - plainSizeBytes(task);
     this.#treeBytes = bytesOfSteps(executionId, steps);
   }
@@ -48,7 +51,7 @@ export class Room {
   keep(result: Plain, replaced: readonly { readonly result: Plain }[] = []): Plain {
     for (const other of replaced) this.#resultsBytes -= plainSizeBytes(other.result);
     if (result === null) return result;
-    if (this.isNested && !isPlain(result, RESULT_DEPTH)) {
+    if (this.#isNested && !isPlain(result, RESULT_DEPTH)) {
       return { notKept: `the result has more than ${RESULT_DEPTH} levels` };
     }
     const bytes = this.#resultsBytes + plainSizeBytes(result);

@@ -6,6 +6,7 @@ import { attemptsSpent } from '../../store/hand-over.js';
 import { mayHeedOutcomes } from '../../store/packed-execution.js';
 import { decodePlaced } from '../../store/places.js';
 import type { Execution } from '../../store/records.js';
+import { backoffMs } from '../../store/retry.js';
 import { limitOf } from '../limits.js';
 import { releaseQueues } from '../heads.js';
 import type { DispatcherContext, DispatcherState } from '../state.js';
@@ -83,11 +84,12 @@ export function countOutcome(
   nowMs: number,
 ): readonly BreakerChanged[] {
   const { task, history, state, deadlineMs = Infinity } = execution;
-  const { outcome, startedMs = 0 } = history[attempt - 1] ?? {};
+  const { outcome, startedMs = 0, endedMs = 0 } = history[attempt - 1] ?? {};
   if (outcome === 'succeeded') return countSuccess(circuits, limitKey);
   const rule = task.limit?.breaker;
-  const isPermanent =
-    state === 'FAILED' && attempt === history.length && attemptsSpent(execution) < task.retry.maxAttempts;
+  const hadRoomForMore =
+    attemptsSpent(execution) < task.retry.maxAttempts && endedMs + backoffMs(task.retry, attempt) < deadlineMs;
+  const isPermanent = state === 'FAILED' && attempt === history.length && hadRoomForMore;
   const hadItsTime = startedMs + task.timeoutMs < deadlineMs;
   const counts =
     (outcome === 'timed-out' && hadItsTime) || (outcome === 'failed' && !isPermanent && startedMs < deadlineMs);

@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest';
+import type { WatchEvent } from '../../protocols/coordinator/index.js';
+import type { ActorSpec, AnyActorDefinition } from '../../runtime/actor.js';
+import type { Message } from '../../runtime/data.js';
+import { DrivenRun, flowOf, wrote } from '../../service/scheduler/driven-run.fixture.js';
+import { KEYS } from '../store/keys.js';
+import { NEWEST_VERSION } from '../upgrade/versions.js';
+import { WholeNode } from '../whole-node.fixture.js';
+
+type Handlers = AnyActorDefinition['on'];
+
+/** A node on which one actor has other handlers, and a run that has begun. */
+class NodeWithRun extends WholeNode {
+  constructor(fields: string, name: string, others: (own: Handlers) => Handlers) {
+    const changed = (spec: ActorSpec): ActorSpec => {
+      const { on } = spec.definition;
+      return spec.name === name ? { ...spec, definition: { ...spec.definition, on: { ...on, ...others(on) } } } : spec;
+    };
+    super(NEWEST_VERSION, { slots: 64 }, changed);
+    this.request({ type: 'submit', submissionId: '1', task: flowOf(fields) });
+    this.passMs(1_000, 20);
+  }
+  endAllWork(): void {
+    for (const { workId } of this.node.works.splice(0)) this.node.node.workDone(workId, { ok: true, value: null });
+  }
+  get run(): unknown {
+    return this.request({ type: 'show', executionId: 'flow=1' });
+  }
+}
+
+/** Keeps back what the watch of news tells, from the first deletion on, until the conductor's next review. */
+function lateDeletions(own: Handlers): Handlers {
+  const late: Message[] = [];
+  let isTold = false;
+  return {
+    'watch-events'(context, state, message) {
+      const [first] = (message as { readonly events: readonly WatchEvent[] }).events;
+      const isNews = first?.entry.key.startsWith(KEYS.workflowNews) === true;
+      if (isNews && !isTold && (late.length > 0 || first.kind === 'delete')) late.push(message);
+      else own['watch-events']?.(context, state, message);
+    },
+    'review-runs'(context, state, message) {
+      isTold ||= late.length > 0;
+      for (const events of late.splice(0)) own['watch-events']?.(context, state, events);
+      own['review-runs']?.(context, state, message);
+    },
+  };
+}
+
+test('a run takes in all its news, although it hears late of those that it has taken in', () => {
+  const node = new NodeWithRun('shards: 60, RUN', 'conductor', lateDeletions);
+  node.endAllWork();
+  node.passMs(3_000, 10);
+  expect(node.run).toMatchObject({ execution: { state: 'SUCCEEDED' } });
+});
+
+test('a run whose steps have all succeeded in time has succeeded, however late the conductor looks', () => {
+  let isAway = false;
+  const away = (own: Handlers): Handlers =>
+    Object.fromEntries(
+      ['watch-events', 'review-runs', 'read-done'].map((type): [string, Handlers[string]] => [
+        type,
+        (...given) => (isAway ? undefined : own[type]?.(...given)),
+      ]),
+    );
+  const node = new NodeWithRun('timeout: 3s, steps: [{ id: a, shards: 30, RUN }]', 'conductor', away);
+  isAway = true;
+  node.endAllWork();
+  node.passMs(4_000, 20);
+  isAway = false;
+  node.passMs(8_000, 20);
+  expect(node.run).toMatchObject({ execution: { state: 'SUCCEEDED' } });
+});
+
+test('of the steps of a cancelled run only those are asked for again whose cancellation has failed', () => {
+  let asked = 0;
+  const failing = (own: Handlers): Handlers => ({
+    cancel(context, state, message) {
+      const isOfStep = (message as { readonly executionId: string }).executionId.includes('+');
+      if (!isOfStep || ++asked > 50) return own['cancel']?.(context, state, message);
+      context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
+    },
+  });
+  const node = new NodeWithRun('shards: 50, RUN', 'scheduler', failing);
+  node.request({ type: 'cancel', executionId: 'flow=1' });
+  node.passMs(3_000, 20);
+  expect(node.read(KEYS.openExecutions)).toEqual([]);
+  expect(asked).toBe(100);
+});
+
+test('lists that would not fit into the record of their run together wait for room', () => {
+  const lists = Array.from({ length: 16 }, (_, n) => `{ id: s${n}, after: l, forEach: { of: l, atOnce: 100 }, RUN }`);
+  const driven = new DrivenRun(flowOf(`steps: [{ id: l, RUN }, ${lists.join()}]`));
+  driven.move({ l: wrote(Array.from({ length: 1_000 }, (_, n) => n).join('\n')) });
+  expect(driven.open.size).toBe(300);
+});
