@@ -1,9 +1,12 @@
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Program } from '../../runtime/actor.js';
 import type { PlainObject } from '../../runtime/data.js';
 import type { Random } from '../../runtime/ports.js';
 import type { Scenario, Setup } from '../../sim/index.js';
 import { withNestingProperties } from '../scheduler/children.js';
 import { withFailureProperties } from '../scheduler/failures.js';
+import { whileHistoryKeeps } from '../scheduler/forgetting.js';
+import { schedulerProperties } from '../scheduler/index.js';
 import { withLongWorkProperties } from '../scheduler/long-work.js';
 import { withRolloutProperties } from '../scheduler/rollouts.js';
 import { withRoutingProperties } from '../scheduler/routing.js';
@@ -63,7 +66,9 @@ export const schedulerFeaturesScenario: Scenario = Object.freeze<Scenario>({
   setup: (random) => setup(random, WORLDS),
   simulateWork: simulateLongWork,
   properties: {
-    ...WITH_PROPERTIES.reduce((properties, add) => add(properties), schedulerRaftScenario.properties),
+    ...whileHistoryKeeps(
+      WITH_PROPERTIES.reduce((properties, add) => add(properties), schedulerProperties(raftCoordinator.guarantees)),
+    ),
     sometimes: { 'dispatcher-changed': dispatcherChanged },
   },
 });

@@ -27,6 +27,7 @@ import {
   type SwarmOptions,
 } from '../../sim/index.js';
 import { withFailureProperties } from '../scheduler/failures.js';
+import { whileHistoryKeeps } from '../scheduler/forgetting.js';
 import {
   ALL_OPERATIONS,
   DEFAULT_TASKS,
@@ -177,7 +178,7 @@ function schedulerScenario(coordinator: Coordinator, world: World): Scenario {
       ...swarm,
     },
     ...(coordinator.guarantees.consistency === 'linearizable' ? {} : { whyNotOwed: () => undefined }),
-    properties: schedulerProperties(coordinator.guarantees),
+    properties: whileHistoryKeeps(schedulerProperties(coordinator.guarantees)),
     gauge: schedulerFigures,
     simulateWork: simulateTaskWork,
     // The rarest sight comes in about one seed of fifty.

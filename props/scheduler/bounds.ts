@@ -1,13 +1,12 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
-import type { PlainObject } from '../../runtime/data.js';
-import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../../scheduler/index.js';
+import type { SchedulerOptions } from '../../scheduler/index.js';
 import { isRememberedKey } from '../../scheduler/retention/remembered-key.js';
 import { KEYS } from '../../scheduler/store/keys.js';
 import type { Execution } from '../../scheduler/store/records.js';
 import { executionIn } from '../../scheduler/store/stored-execution.js';
 import type { Lookout, Monitor, Setup } from '../../sim/index.js';
 import { watching } from '../watching.js';
-import type { DrawnOptions } from './drawn-options.js';
+import { optionsOf } from './drawn-options.js';
 import { auditedRecords } from './places.js';
 import { ClusterTimeSeen } from './progress.js';
 
@@ -15,11 +14,6 @@ import { ClusterTimeSeen } from './progress.js';
 const GRACE_MS = 8_000;
 /** While the newest alone are over the bounds, so much of a history may wait for a later round. */
 const SURPLUS = 1 / 4;
-
-function optionsOf({ nodes }: Setup): SchedulerOptions {
-  const { options } = (nodes[0]?.params ?? {}) as { readonly options?: DrawnOptions };
-  return { ...DEFAULT_SCHEDULER_OPTIONS, ...(options?.scheduler as PlainObject | null) };
-}
 
 /** Executions that are beyond the count or the weight that history keeps, and old enough to go, have gone. */
 export function historyKeepsToItsBounds(setup: Setup): Monitor {

@@ -3,9 +3,10 @@ import { DEFAULT_GOSSIP_OPTIONS } from '../../protocols/gossip/index.js';
 import { defaultMemberOptions, defaultServerOptions } from '../../protocols/lease/index.js';
 import { raftParameters } from '../../protocols/raft/index.js';
 import { defaultStoreLimits } from '../../protocols/store/index.js';
-import type { Plain } from '../../runtime/data.js';
+import type { Plain, PlainObject } from '../../runtime/data.js';
 import type { Random } from '../../runtime/ports.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../../scheduler/index.js';
+import type { Setup } from '../../sim/setup.js';
 
 /** What the members and stores of a run are set up with; null leaves all as declared. */
 export type DrawnOptions = {
@@ -24,6 +25,12 @@ export function drawOptions(random: Random, coordinator: Coordinator['name'], me
   const scheduler = drawSchedulerOptions(random, coordinator, members);
   const drawn = { scheduler, coordinator: drawCoordinatorOptions(random, coordinator) };
   return random.between(0, 1) === 0 ? DECLARED : drawn;
+}
+
+/** What the members of a run go by. */
+export function optionsOf({ nodes }: Setup): SchedulerOptions {
+  const { options } = (nodes[0]?.params ?? {}) as { readonly options?: DrawnOptions };
+  return { ...DEFAULT_SCHEDULER_OPTIONS, ...(options?.scheduler as PlainObject | null) };
 }
 
 function drawSchedulerOptions(random: Random, coordinator: string, members: number): Plain {

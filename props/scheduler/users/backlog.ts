@@ -107,7 +107,7 @@ function drawHistoryBounds(random: Random): Partial<SchedulerOptions> {
   const byWeight = { retentionBytes: random.between(1_000, 100_000) };
   return {
     ...(random.between(0, 1) === 0 ? byCount : byWeight),
-    // Longer than a client may repeat a submission, and than an auditor may be away.
+    // Longer than clients repeat a submission, and than an auditor may be away.
     retentionLeastMs: 40_000,
     pruneEveryMs: 2_000,
   };
