@@ -159,6 +159,7 @@ test('the ticks of a past span take place again, one after the other, and each i
   // The schedule itself has lost nothing by it.
   expect(cursor).toMatchObject({ generation: 3, throughMs: START_MS });
   const removed = endedSchedule(backfilledSchedule(cursor, START_MS - 4 * 3_600_000, START_MS)!, nowMs)!;
+  expect(nextGeneration({ ...removed, replaced: null }, hourly, nowMs, 'again')).toBeUndefined();
   expect(outcomesOf(plan({ ...removed, replaced: null }, nowMs))).toEqual(Array(4).fill('superseded'));
 });
 
@@ -184,6 +185,19 @@ test.each(['skip', 'queue-one', 'replace', 'cancel-running'] as const)(
     expect(cursor.backfill).toBeUndefined();
   },
 );
+
+test('ticks that were missed during a backfill all run, where that is their policy', () => {
+  const missedMs = START_MS + 10_000;
+  const task = taskOf({ overlap: 'skip', misfireGraceMs: 0 });
+  let { cursor } = plan(backfilledSchedule(newSchedule(task, START_MS, 's'), START_MS - 3_000, START_MS)!, START_MS)!;
+  const ledger: Tick[] = [];
+  for (let turn = 0; turn < 40; turn++) {
+    const planned = plan(cursor, missedMs + 1, { isLastOpen: turn % 2 === 0, missedMs });
+    ledger.push(...(planned?.ticks ?? []));
+    cursor = planned?.cursor ?? cursor;
+  }
+  expect(ledger.map(({ outcome }) => outcome)).toEqual(Array(12).fill('ran'));
+});
 
 test('the work of a tick begins within its jitter, each time differently, whoever plans it', () => {
   const cursor = newSchedule(taskOf({ jitterMs: 500 }), START_MS, 's');

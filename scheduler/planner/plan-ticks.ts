@@ -49,7 +49,9 @@ export function planTicks(input: PlanInput): Plan | undefined {
   const { cursor, nowMs } = input;
   if (cursor.replaced !== null) return planReplaced(input, cursor.replaced);
   if (isAstray(cursor, nowMs)) return { ticks: [], executions: [], cursor: begunAnew(cursor, nowMs) };
-  return planDue(input) ?? planBackfill(input);
+  // They take turns, or frequent ticks would leave a backfill none.
+  const isTurnOfBackfill = cronOf(cursor).overlap !== 'allow' && !isLastOfBackfill(cursor);
+  return isTurnOfBackfill ? (planBackfill(input) ?? planDue(input)) : (planDue(input) ?? planBackfill(input));
 }
 
 /** When the schedule wants to be planned next, or undefined for never. */
@@ -139,9 +141,9 @@ function lastTick(calendar: Calendar, cursor: Cursor, earlierMs: number, through
  * run, where it would be skipped otherwise.
  */
 function mustWait(input: PlanInput, nominalMs: number, isNextDue: boolean): boolean {
-  const { misfire, overlap } = policiesOf(input.cursor);
+  const { misfire, overlap } = cronOf(input.cursor);
   if (isDropped(input, nominalMs)) return false;
-  if (overlap === 'queue-one') return !isNextDue;
+  if (!isNextDue && policiesOf(input.cursor).overlap === 'queue-one') return true;
   const isMissed = nominalMs <= input.missedMs && isLate(input, nominalMs);
   const isToRun = misfire === 'run-all' || (misfire === 'run-once' && !isNextDue);
   return overlap === 'skip' && isMissed && isToRun;

@@ -14,6 +14,7 @@ export function pruneOld(context: PlannerContext, state: PlannerState): void {
     { kind: 'range', prefix: KEYS.doneExecutions, limit: 1 },
     { kind: 'range', prefix: KEYS.ticks, limit: 1 },
     { kind: 'range', prefix: KEYS.expiringKeys, limit: 1 },
+    { kind: 'range', prefix: KEYS.schedules, limit: 1 },
   ];
   readStore(context, state.store, operations, { kind: 'prune-read' });
 }

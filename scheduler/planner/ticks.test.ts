@@ -44,6 +44,8 @@ test('a look at the schedules costs nothing for those that are not due', () => {
   }
   const context = { nowMs: () => 1, calendar: createCalendar(), setTimer: () => undefined };
   lookAtAll(context as unknown as PlannerContext, state);
+  expect(entries.looks).toBe(512);
+  planAll(context as unknown as PlannerContext, state);
   expect(entries.looks).toBe(1_000);
   planAll(context as unknown as PlannerContext, state);
   expect(entries.looks).toBe(1_000);

@@ -1,4 +1,5 @@
 import type { KeyValue, OperationResult } from '../../protocols/coordinator/index.js';
+import { TRANSACTIONS_MAX, transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { assert } from '../../runtime/assert.js';
 import type { TaskDefinition } from '../definitions/task.js';
@@ -60,19 +61,31 @@ const PAUSE_PER_EXECUTION_MS = 40;
 const SURE_AHEAD_MS = 5_000;
 /** A planner that looks at the schedules later than it wanted by so much has missed ticks. */
 const AWAY_MS = 1_000;
+/** Thousands may be due in one second. The coordinator's mailbox holds only so much, and leases are renewed through it. */
+const PLANS_UNDER_WAY = 128;
+const LOOKS_AT_ONCE = 512;
+const LANE = 'plans';
 
-/** Plans every schedule that is due, and wakes again when the next one will be. */
+/** Plans the schedules that are due, a part at a time, and wakes again when the next one will be. */
 export function planAll(context: PlannerContext, state: PlannerState): void {
   if (state.mandate === null) return;
   // The schedules may have been read before the rest, and nothing else would bring the next look.
   if (!isReady(state)) return wakeIn(context, REPLAN_MS);
   const nowMs = clusterMs(context, state);
   noteLook(state, nowMs);
-  for (let taskId = takeDue(state.due, nowMs); taskId !== undefined; taskId = takeDue(state.due, nowMs)) {
+  for (let looks = 0; looks < LOOKS_AT_ONCE; looks++) {
+    // The answers bring the next look.
+    if (isBusy(state)) return wakeIn(context, REPLAN_MS);
+    const taskId = takeDue(state.due, nowMs);
+    if (taskId === undefined) break;
     planIfDue(context, state, state.mandate, taskId, nowMs);
   }
   const { planEveryMs } = state.options;
   wakeIn(context, Math.min((nextDue(state.due) ?? Infinity) - nowMs, planEveryMs));
+}
+
+function isBusy({ store }: PlannerState): boolean {
+  return store.pending.size >= PLANS_UNDER_WAY || (store.lanes.get(LANE)?.waiting.length ?? 0) >= TRANSACTIONS_MAX;
 }
 
 /** Something about a schedule has changed: it is looked at soon, and then when it is due. */
@@ -189,8 +202,11 @@ function planOne(
     executionIds: plan.executions.map(({ executionId }) => executionId),
   };
   const layout = { isAssigning: isPlaced, form: recordFormOf(state.store) };
-  const transaction = planTransaction(cursor, plan, guards, isLastOpen, layout);
-  transact(context, state.store, withoutLast(transaction, plan, cursor.value, last, planning), purpose);
+  const planned = planTransaction(cursor, plan, guards, isLastOpen, layout);
+  const transaction = withoutLast(planned, plan, cursor.value, last, planning);
+  // A plan of many ticks fills a transaction by itself.
+  if (isPlaced && plan.ticks.length === 1) transactTogether(context, state.store, LANE, transaction, purpose);
+  else transact(context, state.store, transaction, purpose);
 }
 
 /** The last execution of a schedule, where it was found open and this build can read it. */

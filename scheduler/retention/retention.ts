@@ -25,7 +25,8 @@ import { KEYS } from '../store/keys.js';
 import { isUnchanged, put } from '../store/operations.js';
 import { packExecution } from '../store/packed-execution.js';
 import { beginReading, nextPage, turnPage, withoutPages, type Reading } from '../store/pages.js';
-import { decode, tickType, type Execution } from '../store/records.js';
+import { decode, decodeCursor, tickType, type Execution } from '../store/records.js';
+import { hadEndedBy } from '../store/schedule.js';
 import { executionIn } from '../store/stored-execution.js';
 import { newTimes, noteTime, shareBefore, startOfNewest, startWithin, type Times } from './newest.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
@@ -111,7 +112,7 @@ function beginRound(
   nowMs: number,
   keysMs: number,
 ): void {
-  const reading = beginReading([KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys]);
+  const reading = beginReading([KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules]);
   const { retentionMs, retentionLeastMs } = state.options;
   const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
   const kept = { executionsMs: newTimes(), keysMs: newTimes() };
@@ -179,6 +180,10 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
 function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { key } = entry;
   if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(entry, round.nowMs - options.retentionLeastMs);
+  if (key.startsWith(KEYS.schedules)) {
+    // So long a late repetition of the command that made it changes nothing, and its ticks may be in the ledger.
+    return removalOfEnded(entry, round.nowMs - Math.max(options.dedupeKeyMs, options.retentionMs));
+  }
   if (key.startsWith(KEYS.ticks)) {
     const tick = decode(tickType, entry)?.value;
     const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
@@ -194,10 +199,17 @@ function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): O
   return put(key, typeof entry.value === 'string' ? (packExecution(left) ?? left) : left);
 }
 
-/** A submission may take the key anew between the reading and the removal. */
 function removalOfExpired(entry: KeyValue, expiredByMs: number): Operation | undefined {
-  const { key, modRevision } = entry;
-  if ((expiringKeyIn(entry)?.untilMs ?? Infinity) > expiredByMs) return undefined;
+  return (expiringKeyIn(entry)?.untilMs ?? Infinity) > expiredByMs ? undefined : removalIfUnchanged(entry);
+}
+
+function removalOfEnded(entry: KeyValue, endedByMs: number): Operation | undefined {
+  const cursor = decodeCursor(entry)?.value;
+  return cursor !== undefined && hadEndedBy(cursor, endedByMs) ? removalIfUnchanged(entry) : undefined;
+}
+
+/** A submission may take the key anew between the reading and the removal. */
+function removalIfUnchanged({ key, modRevision }: KeyValue): Operation {
   return { kind: 'txn', compare: [isUnchanged(key, modRevision)], then: [{ kind: 'delete', key }], else: [] };
 }
 

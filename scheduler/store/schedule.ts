@@ -14,6 +14,8 @@ const NEVER_MS = 32_503_680_000_000;
  */
 const ENDED = '=ended';
 const PAUSED = '=paused';
+/** Before `ENDED`, with the time. */
+const SINCE = '=since-';
 /** Latency, drift and corrections of a clock by some seconds change nothing: the schedule rests for as long. */
 const AHEAD_TOLERANCE_MS = 5_000;
 
@@ -61,7 +63,8 @@ export function nextGeneration(
   nowMs: number,
   submissionId: string,
 ): Cursor | undefined {
-  if (cursor.replaced !== null) return undefined;
+  // What is left of the backfill of a schedule that was removed is being superseded, and would run after all.
+  if (cursor.replaced !== null || (isEnded(cursor) && cursor.backfill !== undefined)) return undefined;
   const submissions = [...commandsOf(cursor), submissionId].slice(-SUBMISSIONS_REMEMBERED);
   if (isPaused(cursor)) {
     return { ...cursor, task, generation: cursor.generation + 1, submissions: [...submissions, PAUSED] };
@@ -75,7 +78,7 @@ export function nextGeneration(
 
 /** A schedule that has no more ticks until its task is submitted again. Undefined as for `nextGeneration`. */
 export function endedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined {
-  return atRest(cursor, nowMs, ENDED);
+  return atRest(cursor, nowMs, [`${SINCE}${nowMs}`, ENDED]);
 }
 
 /**
@@ -83,7 +86,7 @@ export function endedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined
  * `nextGeneration`.
  */
 export function pausedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined {
-  return atRest(cursor, nowMs, PAUSED);
+  return atRest(cursor, nowMs, [PAUSED]);
 }
 
 /** A paused schedule goes on. Ticks of the time between are none. */
@@ -102,9 +105,9 @@ export function backfilledSchedule(cursor: Cursor, afterMs: number, endMs: numbe
   return { ...cursor, generation: cursor.generation + 2, startMs: cursor.throughMs, backfill };
 }
 
-function atRest(cursor: Cursor, nowMs: number, mark: string): Cursor | undefined {
+function atRest(cursor: Cursor, nowMs: number, marks: readonly string[]): Cursor | undefined {
   if (cursor.replaced !== null) return undefined;
-  const submissions = [...commandsOf(cursor), mark];
+  const submissions = [...commandsOf(cursor), ...marks];
   const replaced = owed(cursor, Math.max(nowMs, cursor.throughMs));
   // A number is left out: to the auditors the next one would owe all ticks up to its start.
   return {
@@ -125,6 +128,13 @@ export function isEnded({ submissions }: Cursor): boolean {
   return submissions.at(-1) === ENDED;
 }
 
+/** Whether a schedule had ended before that time, and owes nothing any more. */
+export function hadEndedBy(cursor: Cursor, timeMs: number): boolean {
+  const since = cursor.submissions.at(-2) ?? '';
+  const isAtRest = isEnded(cursor) && cursor.replaced === null && cursor.backfill === undefined;
+  return isAtRest && since.startsWith(SINCE) && Number(since.slice(SINCE.length)) < timeMs;
+}
+
 export function isPaused({ submissions }: Cursor): boolean {
   return submissions.findLast((id) => id === PAUSED || id === ENDED) === PAUSED;
 }
@@ -135,7 +145,7 @@ export function isFromFile(cursor: Cursor): boolean {
 }
 
 function commandsOf({ submissions }: Cursor): readonly string[] {
-  return submissions.filter((id) => id !== PAUSED && id !== ENDED);
+  return submissions.filter((id) => id !== PAUSED && id !== ENDED && !id.startsWith(SINCE));
 }
 
 /** What a generation still owes when it ends. */
@@ -174,8 +184,8 @@ export function begunAnew(cursor: Cursor, nowMs: number): Cursor {
  * data, or a newer engine.
  */
 export function findForeign(cursor: Cursor, calendar: Calendar): string | undefined {
-  const { replaced } = cursor;
+  const { replaced, backfill } = cursor;
   const find = ({ expression, timeZone, rules }: Timetable): string | undefined =>
     calendar.findFault(expression, timeZone, rules);
-  return find(cronOf(cursor)) ?? (replaced === null ? undefined : find(replaced));
+  return find(cronOf(cursor)) ?? (replaced === null ? undefined : find(replaced)) ?? (backfill && find(backfill));
 }

@@ -1,0 +1,123 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as wait } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { processOutput, renderTable } from '../cli/output.js';
+import { readJournal } from '../runtime/node/index.js';
+import { Scheduler } from '../service/library/index.js';
+import { submitAll } from '../service/library/submit-all.js';
+import { wholeNumbers } from './flags.js';
+
+const HELP = `Measures one node with many schedules that are all due in the same second, the worst that they can do.
+
+  --schedules N,N,...  how many (10000,100000)
+  --json               print one JSON document`;
+
+const { values } = parseArgs({
+  options: {
+    schedules: { type: 'string', default: '10000,100000' },
+    json: { type: 'boolean', default: false },
+    help: { type: 'boolean', short: 'h', default: false },
+  },
+});
+
+/** Time for each to be registered before all are due, and for each to run afterwards. */
+const REGISTER_MS = 0.6;
+const RUN_AT_MOST_MS = 4;
+const LEAST_MS = 10_000;
+
+interface Figures {
+  readonly schedules: number;
+  readonly registeredMs: number;
+  readonly ran: number;
+  readonly ranTwice: number;
+  /** From the time at which all were due. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly loopDelayMs: readonly [number, number];
+  /** Offices that were taken anew, and leases of the worker that ended. */
+  readonly losses: number;
+  readonly memoryBytes: number;
+}
+
+async function measure(folder: string, schedules: number): Promise<Figures> {
+  const scheduler = new Scheduler({ folder });
+  const runs = new Uint8Array(schedules);
+  const delay = monitorEventLoopDelay({ resolution: 5 });
+  let [ran, firstMs, lastMs] = [0, NaN, NaN];
+  const remind = scheduler.handle('remind', (user: number) => {
+    lastMs = Date.now() - dueMs;
+    if (ran === 0) firstMs = lastMs;
+    if (runs[user]!++ === 0) ran++;
+  });
+  await scheduler.start();
+  const sinceMs = Date.now();
+  const dueMs = 1_000 * Math.ceil((sinceMs + LEAST_MS + REGISTER_MS * schedules) / 1_000);
+  const due = new Date(dueMs);
+  const cron = `${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * *`;
+  await submitAll(runs.keys(), (user) => remind.schedule(`user-${user}`, { cron }, user));
+  const registeredMs = Date.now() - sinceMs;
+  console.error(`${schedules} schedules are registered, and due in ${Math.round((dueMs - Date.now()) / 1_000)} s`);
+  delay.enable();
+  while (ran < schedules && Date.now() < dueMs + LEAST_MS + RUN_AT_MOST_MS * schedules) await wait(100);
+  const loopDelayMs = [delay.percentile(99.9) / 1e6, delay.max / 1e6] as const;
+  const memoryBytes = process.memoryUsage.rss();
+  await scheduler.close();
+  const ranTwice = runs.filter((count) => count > 1).length;
+  return {
+    schedules,
+    registeredMs,
+    ran,
+    ranTwice,
+    firstMs,
+    lastMs,
+    loopDelayMs,
+    losses: lossesIn(folder),
+    memoryBytes,
+  };
+}
+
+function lossesIn(folder: string): number {
+  const told = readJournal(folder).records.map(({ observation }) => observation);
+  const retaken = ['raft-became-leader', 'planner-active', 'dispatcher-active'].flatMap((office) =>
+    told.filter(({ type }) => type === office).slice(1),
+  );
+  return retaken.length + told.filter(({ type, stage }) => type === 'worker-lease' && stage === 'lost').length;
+}
+
+function print(all: readonly Figures[]): void {
+  const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
+  const columns: Readonly<Record<string, (figures: Figures) => string>> = {
+    schedules: ({ schedules }) => schedules.toLocaleString('en'),
+    'registered s': ({ registeredMs }) => seconds(registeredMs),
+    ran: ({ ran }) => ran.toLocaleString('en'),
+    twice: ({ ranTwice }) => String(ranTwice),
+    'first / last s': ({ firstMs, lastMs }) => `${seconds(firstMs)} / ${seconds(lastMs)}`,
+    'loop delay ms': ({ loopDelayMs }) => loopDelayMs.map((ms) => ms.toFixed(0)).join(' / '),
+    losses: ({ losses }) => String(losses),
+    MB: ({ memoryBytes }) => (memoryBytes / 1e6).toFixed(0),
+  };
+  const heads = Object.keys(columns);
+  const rows = all.map((figures) => Object.values(columns).map((cell) => cell(figures)));
+  const output = processOutput();
+  output.print(renderTable(output, heads, rows, [...heads.keys()]));
+}
+
+async function main(): Promise<void> {
+  if (values.help) return console.log(HELP);
+  const all: Figures[] = [];
+  for (const schedules of wholeNumbers('schedules', values.schedules, 1, 1_000_000)) {
+    const folder = mkdtempSync(join(tmpdir(), 'orrery-schedules-'));
+    try {
+      all.push(await measure(folder, schedules));
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  }
+  if (values.json) console.log(JSON.stringify(all, null, 2));
+  else print(all);
+}
+
+await main();

@@ -1,0 +1,86 @@
+import { expect, test } from 'vitest';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import type { Calendar } from '../../runtime/ports.js';
+import type { CronSchedule, TaskDefinition } from '../definitions/task.js';
+import { taskOf } from '../lonely-node.fixture.js';
+import { KEYS, scheduleKey } from '../store/keys.js';
+import { put } from '../store/operations.js';
+import type { Tick } from '../store/records.js';
+import { newSchedule } from '../store/schedule.js';
+import { NEWEST_VERSION } from '../upgrade/versions.js';
+import { WholeNode } from '../whole-node.fixture.js';
+
+class PlanningNode extends WholeNode {
+  protected override calendar(): Calendar {
+    return createCalendar();
+  }
+  /** Each attempt takes so long. */
+  work(forMs: number, takesMs: number): void {
+    const begun = new Map<number, number>();
+    for (let passedMs = 0; passedMs < forMs; passedMs += 50) {
+      this.passMs(50, 25);
+      for (const work of this.node.works.splice(0)) {
+        const sinceMs = begun.get(work.workId) ?? passedMs;
+        begun.set(work.workId, sinceMs);
+        if (passedMs - sinceMs < takesMs) this.node.works.push(work);
+        else this.node.node.workDone(work.workId, { ok: true, value: null });
+      }
+    }
+  }
+  get ticks(): readonly Tick[] {
+    return this.read(KEYS.ticks).map(({ value }) => value as Tick);
+  }
+}
+
+function cron(id: string, expression: string, overlap: CronSchedule['overlap'] = 'skip'): TaskDefinition {
+  const schedule = {
+    kind: 'cron',
+    expression,
+    timeZone: 'UTC',
+    misfire: 'skip',
+    misfireGraceMs: 5_000,
+    overlap,
+  } as const;
+  return { ...taskOf(id, schedule), timeoutMs: 60_000 };
+}
+
+test.each([
+  ['* * * * * *', 'skip', 300],
+  ['*/2 * * * * *', 'queue-one', 2_500],
+] as const)('a backfill has its turns although a tick is always due: %s, %s', (expression, overlap, takesMs) => {
+  const node = new PlanningNode();
+  node.request({ type: 'submit', submissionId: '1', task: cron('a', expression, overlap) });
+  node.work(3_000, takesMs);
+  const begun = node.request({ type: 'backfill-schedule', taskId: 'a', afterMs: 0, endMs: 6_000 });
+  node.work(30_000, takesMs);
+  const ran = node.ticks.filter(({ outcome }) => outcome === 'ran');
+  expect(begun).toMatchObject({ ticks: ran.filter(({ generation }) => generation === 2).length });
+  expect(ran.filter(({ generation }) => generation === 3).length).toBeGreaterThan(3);
+});
+
+test('schedules that are all due in one second are planned a part at a time', () => {
+  const node = new PlanningNode(NEWEST_VERSION, { slots: 0, auditRecordsMax: 10 });
+  const tasks = Array.from({ length: 2_000 }, (_, n) => cron(`s${n}`, '30 0 * * * *'));
+  node.write(tasks.map((task) => put(scheduleKey(task.id), newSchedule(task, 20_000, 's'))));
+  node.passMs(29_900 - node.node.nowUs / 1_000, 20);
+  node.passMs(500);
+  expect(node.ticks.map(({ outcome }) => outcome)).toEqual(tasks.map(() => 'ran'));
+  const together = new Map<number, number>();
+  for (const { recordedMs } of node.ticks) together.set(recordedMs, (together.get(recordedMs) ?? 0) + 1);
+  expect(Math.max(...together.values())).toBeLessThanOrEqual(512);
+});
+
+test('a schedule that was removed leaves the store in the end, and one that is paused does not', () => {
+  const node = new PlanningNode(NEWEST_VERSION, { retentionMs: 5_000, dedupeKeyMs: 10_000, pruneEveryMs: 1_000 });
+  for (const [taskId, change] of [
+    ['gone', 'remove'],
+    ['resting', 'pause'],
+  ] as const) {
+    node.request({ type: 'submit', submissionId: '1', task: cron(taskId, '0 0 * * *') });
+    node.request({ type: 'change-schedule', taskId, change });
+  }
+  node.passMs(8_000, 50);
+  expect(node.read(KEYS.schedules)).toHaveLength(2);
+  node.passMs(5_000, 50);
+  expect(node.read(KEYS.schedules).map(({ key }) => key)).toEqual([scheduleKey('resting')]);
+});
