@@ -111,7 +111,8 @@ describe('versions', () => {
   });
 
   it('are refused for a step', () => {
-    const addStep = () => scheduler.workflow('flow').step('only', [], () => null, { rollout: { versions: [] } });
+    const addStep = () =>
+      scheduler.workflow('flow').step('only', [], () => null, { rollout: { versions: [] } } as never);
     expect(addStep).toThrow('a step has no versions');
   });
 

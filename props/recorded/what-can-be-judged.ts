@@ -32,7 +32,12 @@ const NEED_THE_AUDITORS = Object.freeze([
   'steps-end-with-their-run',
 ]);
 const NEED_A_SINK = Object.freeze(['effect-at-most-once', 'effect-tokens-rise']);
-const NEED_THE_SIMULATOR = Object.freeze(['follows-model', 'submissions-end', 'ended-schedules-rest']);
+const NEED_THE_SIMULATOR = Object.freeze([
+  'follows-model',
+  'submissions-end',
+  'ended-schedules-rest',
+  'history-keeps-to-its-bounds',
+]);
 
 /** By property: why it would raise a false alarm over these recordings, or would hold whatever had happened. */
 export function findUnjudgeable(

@@ -64,10 +64,13 @@ export function retrySettled(
 const UNKNOWN =
   'there is no such run that has ended, or its history is no longer kept; give the id of an execution, not of its task';
 
+const DRAWN_MAX = 0x7fff_ffff;
+
 /** A run has one successor that goes on undoing it: a second might undo what has been done anew since. */
 function undoingOf({ executionId, finishedMs }: Execution): string {
   const random = randomStream(`undoing ${executionId}`);
-  return `undoing-${[finishedMs, random.between(0, 2 ** 31), random.between(0, 2 ** 31)].map((part) => part.toString(36)).join('')}`;
+  const parts = [finishedMs, random.between(0, DRAWN_MAX), random.between(0, DRAWN_MAX)];
+  return `undoing-${parts.map((part) => part.toString(36)).join('')}`;
 }
 
 function mendedTask(run: Execution, { task: mended = run.task, input }: Wishes): TaskDefinition {
