@@ -3,7 +3,7 @@ import type { Step, TaskDefinition } from '../../scheduler/definitions/task.js';
 import type { PlannedFault, Scenario, Setup } from '../../sim/index.js';
 import { pacedByTwoDispatchers } from '../scheduler/rates.js';
 import { sagaUndone } from '../scheduler/sagas.js';
-import { task } from '../scheduler/users/default-tasks.js';
+import { DEFAULT_TASKS, task } from '../scheduler/users/default-tasks.js';
 import { schedulerLeaseScenario } from './scheduler.js';
 
 const NOW = Object.freeze({ kind: 'now' } as const);
@@ -15,6 +15,7 @@ function drawTasks(random: Random): readonly TaskDefinition[] {
   const limit = { key: 'paced', starts: 1, perMs: random.between(1_000, 1_500) };
   const steps = [stepOf('reserve', []), stepOf('charge', ['reserve']), stepOf('ship', ['charge'])];
   return [
+    ...DEFAULT_TASKS.filter(({ schedule }) => schedule.kind === 'cron'),
     { ...task('paced', { schedule: NOW }), limit },
     { ...task('order', { schedule: NOW, maxAttempts: 1, timeoutMs: 60_000 }), executor: { kind: 'workflow', steps } },
   ];
@@ -55,6 +56,7 @@ function drawTakeovers({ nodes }: Setup, random: Random): readonly PlannedFault[
   }));
   return [
     firing('dispatcher.resign-early', 500_000),
+    firing('planner.resign-early', 300_000),
     firing('lease.snapshot-early', 50_000),
     { name: 'late-requests', fault: 'reorder', at, target: { kind: 'links', from, to }, params: late },
     ...crashes,
@@ -62,8 +64,8 @@ function drawTakeovers({ nodes }: Setup, random: Random): readonly PlannedFault[
 }
 
 /**
- * What swarm brings together in one seed of hundreds, in every run: dispatchers give up their office while their requests
- * are late, workers die between an effect and its report, and the store starts from a snapshot that it took beside the work.
+ * What swarm brings together in one seed of hundreds, in every run: dispatchers and planners give up their office
+ * while their requests are late, workers die between an effect and its report, and the store starts from a snapshot that it took beside the work.
  */
 export const schedulerTakeoversScenario: Scenario = Object.freeze<Scenario>({
   ...schedulerLeaseScenario,

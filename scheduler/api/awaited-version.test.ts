@@ -3,6 +3,7 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { Message } from '../../runtime/data.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Calendar } from '../../runtime/ports.js';
+import { flowOf } from '../../service/scheduler/driven-run.fixture.js';
 import { clock } from '../clock/clock.js';
 import { CLOCK_ACTOR } from '../clock/cluster-time-user.js';
 import type { CronSchedule, TaskDefinition } from '../definitions/task.js';
@@ -10,6 +11,7 @@ import { LonelyNode, taskOf } from '../lonely-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { KEYS, scheduleKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
+import { NESTING_VERSION } from '../upgrade/versions.js';
 import { api } from './api.js';
 
 const params = DEFAULT_SCHEDULER_OPTIONS;
@@ -90,4 +92,15 @@ test('a run is retried by a definition that all nodes can read, or not at all', 
   cluster.passMs(200, 20);
   expect(retry('newer', { ...daily, expression: '@daily' })).toMatchObject({ type: 'rejected', awaitsVersion: 4 });
   expect(retry('known', daily)).toMatchObject({ type: 'not-retried' });
+});
+
+test('the first workflow of a new cluster waits until its steps can have a deadline', () => {
+  const cluster = new Cluster();
+  const flow = flowOf('steps: [{ id: a, RUN }]');
+  cluster.write([put(KEYS.clusterVersion, { version: NESTING_VERSION - 1 })]);
+  cluster.passMs(11_000, 20);
+  expect(cluster.submit('one', taskOf('plain'))).toMatchObject({ type: 'accepted' });
+  expect(cluster.submit('two', flow)).toMatchObject({ type: 'scheduler-failed', mayHaveHappened: false });
+  cluster.write([put(KEYS.clusterVersion, { version: NESTING_VERSION })]);
+  expect(cluster.submit('two', flow)).toMatchObject({ type: 'accepted' });
 });
