@@ -50,7 +50,7 @@ export function awaitsVersion(
   return awaitsClusterAt(context, state, submissionId, Math.max(needed, isWorthWaiting ? NESTING_VERSION : 0));
 }
 
-function isYoung(context: ApiContext, { startedMs }: ApiState): boolean {
+export function isYoung(context: ApiContext, { startedMs }: ApiState): boolean {
   return context.nowMs() - startedMs < PATIENCE_MS;
 }
 

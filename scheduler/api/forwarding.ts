@@ -1,7 +1,7 @@
 import { addressOf } from '../../runtime/address.js';
 import { NEEDS_ORDER } from '../definitions/ordered-fields.js';
 import { ROLLOUTS_VERSION } from '../upgrade/versions.js';
-import { PATIENCE_MS, reachedVersion } from './awaited-version.js';
+import { isYoung, reachedVersion } from './awaited-version.js';
 import { fail, refuse, TRY_AGAIN } from './forwarded.js';
 import type { ApiContext, ApiState, SchedulerRequest } from './messages.js';
 
@@ -12,7 +12,7 @@ export function forwardTo(actor: string): (context: ApiContext, state: ApiState,
     if (!state.options.assigns) return refuse(context, replyTo, `this ${NEEDS_ORDER}`);
     const reached = reachedVersion(context, state) ?? 0;
     if (reached >= ROLLOUTS_VERSION) return context.send(addressOf(context.node, actor), { ...request, replyTo });
-    if (reached === 0 || context.nowMs() - state.startedMs < PATIENCE_MS) return fail(context, replyTo, TRY_AGAIN);
+    if (reached === 0 || isYoung(context, state)) return fail(context, replyTo, TRY_AGAIN);
     const remedy = 'ask again when all its nodes run this release';
     refuse(
       context,

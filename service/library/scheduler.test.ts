@@ -192,6 +192,7 @@ test('what a program without types gets wrong is not passed over', async () => {
     'delay: there is no such option; there are delayMs',
   );
   await expect(any.submit(null, { delayMs: NaN })).rejects.toThrow('delayMs: NaN is no number');
+  await expect(any.submit(null, { at: new Date('noon'), delayMs: 5 })).rejects.toThrow('at: Invalid Date');
   await expect(any.submit(null, { at: new Date('noon') })).rejects.toThrow('at: Invalid Date');
   await expect(any.schedule('x', { pattern: '* * * * *' } as never, null)).rejects.toThrow(
     'pattern: there is no such option',

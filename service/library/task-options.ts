@@ -204,7 +204,8 @@ export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptio
 export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Schedule {
   requireKnown(options, SUBMIT_OPTIONS);
   const { delayMs, at } = options;
-  const waitMs = Math.round(delayMs ?? (at === undefined ? 0 : timeMsOf('at', at) - nowMs));
+  const atMs = at === undefined ? nowMs : timeMsOf('at', at);
+  const waitMs = Math.round(delayMs ?? atMs - nowMs);
   if (!Number.isFinite(waitMs)) throw new TaskRejected(`delayMs: ${delayMs} is no number of milliseconds`);
   if (delayMs === undefined && waitMs > LIMITS.delayMs) {
     throw new TaskRejected('at: is more than 366 days ahead; use a schedule, such as @at 2030-01-01T08:00');
