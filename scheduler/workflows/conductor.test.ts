@@ -54,7 +54,13 @@ test('a run takes in all its news, although it hears late of those that it has t
   expect(node.run).toMatchObject({ execution: { state: 'SUCCEEDED' } });
 });
 
-test('a run whose steps have all succeeded in time has succeeded, however late the conductor looks', () => {
+const ALERT = '{ id: alert, after: a, when: failed, RUN }';
+
+test.each([
+  ['shards', '{ id: a, shards: 30, RUN }'],
+  ['a last step that is skipped', `{ id: a, RUN, UNDO }, ${ALERT}`],
+  ['the same below it', `{ id: in, timeout: 2s, steps: [{ id: a, RUN, UNDO }, ${ALERT}] }`],
+])('a run whose steps have all succeeded in time has succeeded, however late the conductor looks: %s', (_, steps) => {
   let isAway = false;
   const away = (own: Handlers): Handlers =>
     Object.fromEntries(
@@ -63,7 +69,7 @@ test('a run whose steps have all succeeded in time has succeeded, however late t
         (...given) => (isAway ? undefined : own[type]?.(...given)),
       ]),
     );
-  const node = new NodeWithRun('timeout: 3s, steps: [{ id: a, shards: 30, RUN }]', 'conductor', away);
+  const node = new NodeWithRun(`timeout: 3s, steps: [${steps}]`, 'conductor', away);
   isAway = true;
   node.endAllWork();
   node.passMs(4_000, 20);

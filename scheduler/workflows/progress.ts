@@ -7,7 +7,7 @@ import { moveSteps } from './judging.js';
 import { Room, withinRecord } from './room.js';
 import { deadlineMsOf, scopeOfRun } from './scope.js';
 import { Started, type Progress } from './starting.js';
-import { findFailure, isOpen, notBegun, openExecutionsOf, type StepEnd, type StepRun } from './steps.js';
+import { findFailure, hasGoneWell, isOpen, notBegun, openExecutionsOf, type StepEnd, type StepRun } from './steps.js';
 import { branchesOf, mapBranches } from './tree.js';
 import type { LiveWorkers, Turn } from './turn.js';
 import { moveUndoing } from './undoing.js';
@@ -77,7 +77,7 @@ export function moveRun(
 }
 
 /**
- * The end of a run that is looked at only after its deadline, where all its steps have succeeded: none of them was given
+ * The end of a run that is looked at only after its deadline, where all its steps have succeeded or are skipped: none of them was given
  * time beyond it. Undefined where one has not.
  */
 export function succeededInTime(
@@ -94,9 +94,8 @@ export function succeededInTime(
     moveSteps,
     awaitsWorkers: false,
   };
-  const scope = { ...scopeOfRun(before), isStopping: true };
-  const steps = moveSteps(turn, scope, stepsIn(before.task), withEnds(before, ends, room));
-  if (!steps.every(({ state }) => state === 'SUCCEEDED' || state === 'SKIPPED')) return undefined;
+  const steps = moveSteps(turn, scopeOfRun(before), stepsIn(before.task), withEnds(before, ends, room));
+  if (!steps.every(hasGoneWell)) return undefined;
   return { run: withinRecord(succeeded({ ...before, steps }, nowMs, null)), started: [] };
 }
 

@@ -137,3 +137,7 @@ export function openExecutionsOf(
 export function elementExecutionId(runId: string, stepId: string, index: number): string {
   return stepExecutionId(runId, `${stepId}+${index + 1}`);
 }
+
+export function hasGoneWell({ state }: StepRun): boolean {
+  return state === 'SUCCEEDED' || state === 'SKIPPED';
+}

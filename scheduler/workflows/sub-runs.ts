@@ -5,7 +5,17 @@ import { withinLength } from './news.js';
 import { plannedSteps } from './plans.js';
 import { bytesOfSteps } from './room.js';
 import type { Scope } from './scope.js';
-import { ENDED_BEFORE, findFailure, isOpen, notBegun, shortened, type Branch, type StepRun } from './steps.js';
+import { Started } from './starting.js';
+import {
+  ENDED_BEFORE,
+  findFailure,
+  hasGoneWell,
+  isOpen,
+  notBegun,
+  shortened,
+  type Branch,
+  type StepRun,
+} from './steps.js';
 import { branchesOf, definitionsBelow } from './tree.js';
 import type { Turn } from './turn.js';
 
@@ -34,13 +44,15 @@ export function beginSubRun<B extends Branch>(
 /** Moves its steps on. It ends when none of them is open, also at its deadline, so what comes after it meets none. */
 export function moveSubRun<B extends Branch>(turn: Turn, outer: Scope, definition: Step, branch: B): B {
   const { steps: before = [], deadlineMs = outer.deadlineMs } = branch;
-  const isOverdue =
-    turn.nowMs >= deadlineMs &&
-    !outer.isStopping &&
-    before.some(({ state }) => state !== 'SUCCEEDED' && state !== 'SKIPPED');
-  const stopping = branch.stopping ?? (isOverdue ? 'deadline' : undefined);
-  const scope = { ...outer, deadlineMs, isStopping: outer.isStopping || stopping !== undefined };
-  const steps = turn.moveSteps(turn, scope, definitionsBelow(definition, before), before);
+  const move = (inTurn: Turn, isStopping: boolean): readonly StepRun[] =>
+    turn.moveSteps(inTurn, { ...outer, deadlineMs, isStopping }, definitionsBelow(definition, before), before);
+  const isLate = turn.nowMs >= deadlineMs && !outer.isStopping && branch.stopping === undefined;
+  // What is left may need no work: steps that are skipped, and sub-workflows whose steps have succeeded.
+  const unaided = isLate ? move({ ...turn, started: new Started(0) }, false) : [];
+  const isInTime = isLate && unaided.every(hasGoneWell);
+  const stopping = branch.stopping ?? (isLate && !isInTime ? 'deadline' : undefined);
+  const isStopping = outer.isStopping || stopping !== undefined;
+  const steps = isInTime ? unaided : move(turn, isStopping);
   const moved: B = { ...branch, steps, ...(stopping === undefined ? {} : { stopping }) };
   if (steps.some(isOpen)) return moved;
   const failure = findFailure(steps);
@@ -53,7 +65,7 @@ export function moveSubRun<B extends Branch>(turn: Turn, outer: Scope, definitio
       reason: `took longer than ${definition.timeoutMs} ms; its steps were cancelled`,
     };
   }
-  if (failure === undefined || scope.isStopping) return { ...moved, state: 'CANCELLED', reason: ENDED_BEFORE };
+  if (failure === undefined || isStopping) return { ...moved, state: 'CANCELLED', reason: ENDED_BEFORE };
   return { ...moved, state: 'FAILED', reason: shortened(failure) };
 }
 
