@@ -32,6 +32,13 @@ export interface MirrorOptions {
   readonly isWhole?: boolean;
 }
 
+/**
+ * Beyond so many keys a reading pauses between its pages. A store on the same node answers at once, so the node would do
+ * nothing else until the last, not even renew its leases.
+ */
+const READ_AT_ONCE = 2_048;
+const PAUSE_MS = 1;
+
 /** Begins to mirror `prefix` under a name of the owner's choice. */
 export function openMirror(
   context: StoreContext,
@@ -127,7 +134,8 @@ export function mirrorRead(
     if (!isEnough(mirror, reading)) {
       mirror.reading = reading;
       if (mirror.watchId === '') beginWatch(context, client, mirror, revision);
-      readOn(context, client, mirror);
+      if (reading.found.size < READ_AT_ONCE) readOn(context, client, mirror);
+      else readOnIn(context, mirror, PAUSE_MS);
       return [];
     }
   }
@@ -223,7 +231,11 @@ function endWatch(context: StoreContext, mirror: Mirror): void {
 
 function scheduleResync(context: StoreContext, client: StoreClient, mirror: Mirror, delayMs: number): void {
   const jitterMs = context.random('mirror').between(0, client.options.retryMs);
-  context.setTimer(`mirror/${mirror.name}`, delayMs + jitterMs, { type: 'resync-mirror', mirror: mirror.name });
+  readOnIn(context, mirror, delayMs + jitterMs);
+}
+
+function readOnIn(context: StoreContext, { name }: Mirror, delayMs: number): void {
+  context.setTimer(`mirror/${name}`, delayMs, { type: 'resync-mirror', mirror: name });
 }
 
 function differences(entries: ReadonlyMap<string, KeyValue>, found: ReadonlyMap<string, KeyValue>): readonly Change[] {

@@ -93,3 +93,31 @@ test('pages grow to what a message takes, and shrink at once', () => {
   expect(nextPageSize(64, 1, 5_000_000)).toBe(1);
   expect([64, 8, 1].map(shorterPage)).toEqual([8, 1, 1]);
 });
+
+test('a long reading pauses between its pages, and a short one does not', () => {
+  const [asked, delaysMs]: [unknown[], number[]] = [[], []];
+  const context: StoreContext = {
+    ...contextOfTest().context,
+    ask: (_to, question) => question.type === 'read' && asked.push(question),
+    setTimer: (_name, delayMs) => delaysMs.push(delayMs),
+  };
+  const client = newStoreClient();
+  openMirror(context, client, 'm', '');
+  const mirror = client.mirrors.get('m') as Mirror;
+  const takePage = (page: number): void => {
+    const keys = Array.from({ length: 1_000 }, (_, n) => `k${page}${1_000 + n}`);
+    const entry = { value: 0, createRevision: 1, modRevision: 1, version: 1, leaseId: '' };
+    mirrorRead(
+      context,
+      client,
+      mirror,
+      1,
+      keys.map((name) => ({ ...entry, key: name })),
+      true,
+    );
+  };
+  [1, 2].forEach(takePage);
+  expect(asked).toHaveLength(3);
+  takePage(3);
+  expect([asked.length, delaysMs.at(-1)]).toEqual([3, 1]);
+});
