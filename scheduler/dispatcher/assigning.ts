@@ -13,10 +13,9 @@ import { isUnchanged } from '../store/operations.js';
 import type { Office } from '../store/offices.js';
 import { claimOf, decodePlaced, moveOn, POSITIONS, setAside, type StoredPlaced } from '../store/places.js';
 import { assignmentOf, forgetAssignments, noteAssignment } from './assignments.js';
-import { releaseQueues } from './heads.js';
 import { countStart, startSettled, unsettledStart } from './limits.js';
 import { placedAt, readQueue } from './queues.js';
-import { candidatesFor, fittingWorkers, releaseAwaiting, takesPlain } from './roster.js';
+import { candidatesFor, fittingWorkers, releaseAwaiting, takesPlain, releaseGates } from './roster.js';
 import { isReady, MIRRORS, type DispatcherContext, type DispatcherState, type FreeWorker } from './state.js';
 import { beginTurns, extendTurns, nextTurn, takeTurn, untilNextMs } from './turns.js';
 
@@ -198,7 +197,7 @@ export function assignmentSettled(
   const isStart = kind === 'assign';
   const unsettled = isStart ? unsettledStart(state, executionId, settled) : undefined;
   if (unsettled !== undefined) return transactAll(context, state.store, LANE, [unsettled]);
-  if (isStart) releaseQueues(state.queues, startSettled(state, executionId, settled, context.nowMs()));
+  if (isStart) releaseGates(state, startSettled(state, executionId, settled, context.nowMs()));
   const assignment = assignmentOf(state.assignments, executionId);
   if (assignment !== undefined && settled.kind === 'done') {
     assignment.revision = settled.revision;

@@ -23,7 +23,7 @@ import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claim
 import { releaseQueues } from './heads.js';
 import { countShown } from './limits.js';
 import { QUOTAS_MIRROR, quotasChanged } from './quotas.js';
-import { updateRoster } from './roster.js';
+import { updateRoster, releaseGates } from './roster.js';
 import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot, withdrawQuestion } from './reserving.js';
 import {
   forgetQueues,
@@ -188,7 +188,7 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
     countHeld(state, event.changes);
     countFreed(context, state, event.changes);
     readOutcomes(context, state, event.changes);
-    releaseQueues(state.queues, countShown(state, event.changes));
+    releaseGates(state, countShown(state, event.changes));
   }
   forgetShown(context, state);
   fillSlots(context, state);

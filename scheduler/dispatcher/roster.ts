@@ -80,3 +80,9 @@ export function releaseAwaiting({ roster: { awaited }, queues }: DispatcherState
     releaseQueues(queues, [gate]);
   }
 }
+
+/** Opens the gates that work has left: of its limit, and of its shard, which then waits for no change of the roster. */
+export function releaseGates({ roster, queues }: DispatcherState, gates: readonly string[]): void {
+  for (const gate of gates) roster.awaited.delete(gate);
+  releaseQueues(queues, gates);
+}
