@@ -27,6 +27,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-failures': { module: 'scheduler', export: 'schedulerFailuresScenario' },
   'scheduler-rollouts': { module: 'scheduler-rollouts', export: 'schedulerRolloutsScenario' },
   'scheduler-services': { module: 'scheduler-rollouts', export: 'schedulerServicesScenario' },
+  'scheduler-schedules': { module: 'scheduler-schedules', export: 'schedulerSchedulesScenario' },
   'scheduler-takeovers': { module: 'scheduler-takeovers', export: 'schedulerTakeoversScenario' },
   'scheduler-features': { module: 'scheduler-features', export: 'schedulerFeaturesScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },

@@ -8,13 +8,16 @@ import { withFailureProperties } from '../scheduler/failures.js';
 import { whileHistoryKeeps } from '../scheduler/forgetting.js';
 import { schedulerProperties } from '../scheduler/index.js';
 import { withLongWorkProperties } from '../scheduler/long-work.js';
+import { withScheduleProperties } from '../scheduler/managed-schedules.js';
 import { withRolloutProperties } from '../scheduler/rollouts.js';
 import { withRoutingProperties } from '../scheduler/routing.js';
 import { dispatcherChanged } from '../scheduler/sightings.js';
 import { drawBacklog } from '../scheduler/users/backlog.js';
 import { drawFailingTasks } from '../scheduler/users/failing-tasks.js';
 import { drawLongTasks, PROGRESS_TELLER, simulateLongWork } from '../scheduler/users/long-tasks.js';
+import { drawManagedSchedules } from '../scheduler/users/managed-schedules.js';
 import { drawNestedWorkflows } from '../scheduler/users/nested-workflows.js';
+import { withOperator } from '../scheduler/users/operator.js';
 import { drawRolloutTasks } from '../scheduler/users/rollout-tasks.js';
 import { drawRouting } from '../scheduler/users/routed-tasks.js';
 import { schedulerEtcdScenario, schedulerLeaseScenario, schedulerRaftScenario } from './scheduler.js';
@@ -26,6 +29,7 @@ const WITH_PROPERTIES = Object.freeze([
   withNestingProperties,
   withRolloutProperties,
   withRoutingProperties,
+  withScheduleProperties,
 ]);
 
 /** The program of that name in the world that a run has drawn. */
@@ -43,9 +47,11 @@ function setup(random: Random, worlds: readonly Scenario[]): Setup {
   const { nodes, workload } = world.setup(random, { tasks });
   const clients = nodes.filter(({ role }) => role === 'client').map(({ id }) => id);
   const nested = isDrawn() || tasks.length === 0 ? drawNestedWorkflows(random, clients, world.faultMs) : [];
+  const members = nodes.filter(({ role }) => role === 'server').length;
+  const managed = isDrawn() ? drawManagedSchedules(random, members, world.faultMs) : [];
   const drawn = {
     nodes: nodes.map((node) => ({ ...node, params: { ...(node.params as PlainObject | null), world: world.name } })),
-    workload: [...workload, ...nested].sort((left, right) => left.atMs - right.atMs),
+    workload: [...workload, ...nested, ...managed].sort((left, right) => left.atMs - right.atMs),
   };
   const routed = isDrawn() ? drawRouting(random, drawn, world.faultMs) : drawn;
   return drawBacklog(random, routed, { faultMs: world.faultMs, isDispatched: true });
@@ -59,7 +65,7 @@ export const schedulerFeaturesScenario: Scenario = Object.freeze<Scenario>({
   ...schedulerRaftScenario,
   name: 'scheduler-features',
   programs: {
-    ...schedulerRaftScenario.programs,
+    ...withOperator(schedulerRaftScenario),
     member: (node, params) => [...ofWorld('member')(node, params), PROGRESS_TELLER],
     store: ofWorld('store'),
   },

@@ -1,28 +1,13 @@
 import { leaseCoordinator } from '../../protocols/lease/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
-import type { Scenario, Setup } from '../../sim/index.js';
-import type { WorkItem } from '../../sim/setup.js';
+import type { Scenario } from '../../sim/index.js';
 import { schedulerProperties, simulateTaskWork } from '../scheduler/index.js';
 import { withRolloutProperties } from '../scheduler/rollouts.js';
 import { withServiceProperties } from '../scheduler/services.js';
 import { drawInstances, simulateCheck } from '../scheduler/users/instances.js';
-import { operator, OPERATOR_ACTOR } from '../scheduler/users/operator.js';
+import { withItems, withOperator } from '../scheduler/users/operator.js';
 import { drawRolloutTasks, drawVersionChanges, rivalsOf } from '../scheduler/users/rollout-tasks.js';
 import { schedulerLeaseScenario, schedulerRaftScenario } from './scheduler.js';
-
-function withOperator({ programs }: Scenario): Scenario['programs'] {
-  return {
-    ...programs,
-    client: (node, params) => [
-      ...programs['client']!(node, params),
-      { name: OPERATOR_ACTOR, definition: operator, params: null },
-    ],
-  };
-}
-
-function withItems(setup: Setup, items: readonly WorkItem[]): Setup {
-  return { ...setup, workload: [...setup.workload, ...items].sort((left, right) => left.atMs - right.atMs) };
-}
 
 /** Versions of tasks, retry budgets and dedupe keys that expire, where dispatchers change often. */
 export const schedulerRolloutsScenario: Scenario = Object.freeze<Scenario>({

@@ -1,3 +1,4 @@
+import { NEVER_MS } from '../../scheduler/store/schedule.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import type { Setup, WorkItem } from '../../sim/setup.js';
 import {
@@ -36,24 +37,37 @@ const PUT_BACK_MS = 4_000;
 /**
  * Where a schedule is changed in nothing but its words, each of its ticks falls to one edition, also the one that is
  * due in the very millisecond of the change: it is neither in two nor in none. Only what an edition had by a clock that
- * was ahead comes again once the clock is right.
+ * was ahead comes again once the clock is right. A backfill is no edition, and while a schedule rests it has no ticks.
  */
 export function ticksFallToOneEdition(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const ticks = new Map<string, Map<number, number>>();
   const editions = new Editions();
+  const spans: { readonly taskId: string; readonly afterMs: number; readonly endMs: number }[] = [];
+  /** Ticks in the span of a backfill, of a generation that is not known for an edition yet. */
+  const doubtful: TickRecorded[] = [];
+  const take = ({ taskId, nominalMs, generation }: TickRecorded): string | undefined => {
+    const ofTask = ticks.get(taskId) ?? new Map<number, number>();
+    ticks.set(taskId, ofTask);
+    const other = ofTask.get(nominalMs) ?? generation;
+    ofTask.set(nominalMs, generation);
+    if (other === generation || editions.isPutBack(taskId, Math.max(other, generation))) return undefined;
+    return `tick ${nominalMs} of ${taskId} is in the editions ${other} and ${generation}`;
+  };
   return {
-    ...watching(['tick-recorded', 'schedule-changed'], (fact) => {
+    ...watching(['tick-recorded', 'schedule-changed', 'backfill-asked'], (fact) => {
       if (fact.type === 'schedule-changed') return editions.observe(fact);
-      const { taskId, nominalMs, generation } = fact;
-      const ofTask = ticks.get(taskId) ?? new Map<number, number>();
-      ticks.set(taskId, ofTask);
-      const other = ofTask.get(nominalMs) ?? generation;
-      ofTask.set(nominalMs, generation);
-      if (other === generation || editions.isPutBack(taskId, Math.max(other, generation))) return undefined;
-      return `tick ${nominalMs} of ${taskId} is in the editions ${other} and ${generation}`;
+      if (fact.type === 'backfill-asked') return void spans.push(fact);
+      const isInSpan = spans.some(
+        ({ taskId, afterMs, endMs }) => taskId === fact.taskId && fact.nominalMs > afterMs && fact.nominalMs <= endMs,
+      );
+      return isInSpan && !editions.has(fact) ? void doubtful.push(fact) : take(fact);
     }),
     end() {
+      for (const tick of doubtful) {
+        const twice = editions.has(tick) ? take(tick) : undefined;
+        if (twice !== undefined) return twice;
+      }
       for (const [taskId, ofTask] of ticks) {
         const periodMs = periodOf(tasks.get(taskId));
         const nominals = [...ofTask.keys()].sort((a, b) => a - b);
@@ -92,6 +106,10 @@ class Editions {
     edition.throughMs = Math.max(edition.throughMs, throughMs);
   }
 
+  has({ taskId, generation }: TickRecorded): boolean {
+    return this.known.get(taskId)?.has(generation) ?? false;
+  }
+
   /**
    * Whether an edition up to this one began well before the end of an earlier one: the time of the cluster was put
    * back.
@@ -99,6 +117,7 @@ class Editions {
   isPutBack(taskId: string, latest: number): boolean {
     let endMs = 0;
     for (const [generation, { startMs, throughMs }] of this.known.get(taskId) ?? []) {
+      if (startMs >= NEVER_MS) continue;
       if (generation <= latest && endMs - startMs > PUT_BACK_MS) return true;
       endMs = Math.max(endMs, throughMs);
     }
@@ -111,9 +130,20 @@ class Editions {
     return ofTask.get(Math.max(...ofTask.keys()))?.throughMs ?? Infinity;
   }
 
-  /** Whether an edition has let ticks between two times go, which would not have been kept. */
+  /** Whether an edition has let ticks between two times go, which would not have been kept, or the schedule rested then. */
   isPassedOver(taskId: string, afterMs: number, beforeMs: number): boolean {
-    return (this.passedOver.get(taskId) ?? []).some(({ fromMs, toMs }) => fromMs < beforeMs && toMs > afterMs);
+    const ranges = [...(this.passedOver.get(taskId) ?? []), ...this.rests(taskId)];
+    return ranges.some(({ fromMs, toMs }) => fromMs < beforeMs && toMs > afterMs);
+  }
+
+  private rests(taskId: string): readonly { readonly fromMs: number; readonly toMs: number }[] {
+    const inOrder = [...(this.known.get(taskId) ?? [])].sort(([left], [right]) => left - right).map(([, one]) => one);
+    const isLive = ({ startMs }: Edition): boolean => startMs < NEVER_MS;
+    return inOrder.flatMap((edition, n) => {
+      if (isLive(edition)) return [];
+      const [before, after] = [inOrder.slice(0, n).findLast(isLive), inOrder.slice(n).find(isLive)];
+      return [{ fromMs: before?.throughMs ?? 0, toMs: after?.startMs ?? Infinity }];
+    });
   }
 }
 

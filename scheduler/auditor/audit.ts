@@ -25,7 +25,9 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     ranges.push({ ...before.replaced, afterMs: before.replaced.throughMs, throughMs });
   }
   if (before.backfill !== undefined) {
-    const throughMs = after.backfill?.throughMs ?? before.backfill.endMs;
+    // Whoever has missed changes may find the next backfill already.
+    const isUnderWay = after.backfill?.generation === before.backfill.generation;
+    const throughMs = isUnderWay ? after.backfill.throughMs : before.backfill.endMs;
     ranges.push({ ...before.backfill, afterMs: before.backfill.throughMs, throughMs });
   }
   // A change owes the rest of the generation before it; where it says nothing of that, it says that there is none.

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { ActorSpec } from '../../runtime/actor.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Calendar } from '../../runtime/ports.js';
 import type { CronSchedule, TaskDefinition } from '../definitions/task.js';
@@ -9,6 +10,7 @@ import type { Tick } from '../store/records.js';
 import { newSchedule } from '../store/schedule.js';
 import { NEWEST_VERSION } from '../upgrade/versions.js';
 import { WholeNode } from '../whole-node.fixture.js';
+import type { PlannerState } from './state.js';
 
 class PlanningNode extends WholeNode {
   protected override calendar(): Calendar {
@@ -44,6 +46,23 @@ function cron(id: string, expression: string, overlap: CronSchedule['overlap'] =
   return { ...taskOf(id, schedule), timeoutMs: 60_000 };
 }
 
+/** A planner that looks at the schedules as often as ever, but has as many plans under way as it may. */
+function crowded(crowd: { readonly isThere: boolean }): (spec: ActorSpec) => ActorSpec {
+  return (spec) => {
+    const { on } = spec.definition;
+    const planNow: (typeof on)[string] = (context, state, message) => {
+      const full = { ...(state as PlannerState).store, pending: { size: Infinity } };
+      const seen = new Proxy(state as object, {
+        get: (own, name) => (name === 'store' ? full : (Reflect.get(own, name) as unknown)),
+      });
+      on['plan-now']?.(context, crowd.isThere ? seen : state, message);
+    };
+    return spec.name === 'planner'
+      ? { ...spec, definition: { ...spec.definition, on: { ...on, 'plan-now': planNow } } }
+      : spec;
+  };
+}
+
 test.each([
   ['* * * * * *', 'skip', 300],
   ['*/2 * * * * *', 'queue-one', 2_500],
@@ -68,6 +87,18 @@ test('schedules that are all due in one second are planned a part at a time', ()
   const together = new Map<number, number>();
   for (const { recordedMs } of node.ticks) together.set(recordedMs, (together.get(recordedMs) ?? 0) + 1);
   expect(Math.max(...together.values())).toBeLessThanOrEqual(512);
+});
+
+test('where all that was missed is to run, so it does whose turn came late behind other schedules', () => {
+  const crowd = { isThere: true };
+  const node = new PlanningNode(NEWEST_VERSION, {}, crowded(crowd));
+  const task = cron('a', '*/2 * * * * *');
+  const schedule = { ...(task.schedule as CronSchedule), misfire: 'run-all', misfireGraceMs: 500 } as const;
+  node.request({ type: 'submit', submissionId: '1', task: { ...task, schedule } });
+  node.work(11_000, 100);
+  crowd.isThere = false;
+  node.work(6_000, 100);
+  expect(node.ticks.slice(0, 5).map(({ outcome }) => outcome)).toEqual(['ran', 'ran', 'ran', 'ran', 'ran']);
 });
 
 test('a schedule that was removed leaves the store in the end, and one that is paused does not', () => {

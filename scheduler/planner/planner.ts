@@ -29,7 +29,7 @@ import {
   planDone,
   planLost,
   planUnknown,
-  scheduleChanged,
+  schedulesChanged,
   type PlanPurpose,
   type WaitingPurpose,
 } from './ticks.js';
@@ -142,8 +142,8 @@ function onStore(context: PlannerContext, state: PlannerState, event: StoreEvent
   if (state.mandate === null) return;
   if (event.kind === 'settled') return onSettled(context, state, state.mandate, event.settled);
   if (event.mirror === VERSION_MIRROR) return mirrorClaims(context, state);
+  if (event.mirror === MIRRORS.schedules) return schedulesChanged(context, state, event.changes);
   for (const change of event.changes) {
-    if (event.mirror === MIRRORS.schedules) scheduleChanged(context, state, change);
     if (event.mirror === MIRRORS.open && change.after === undefined) {
       executionGone(context, state, lastPartOf(change.key));
     }

@@ -46,6 +46,9 @@ export interface Planning {
   pausedUntilMs: number;
   /** Monotonic: since when it has been seen ahead of the time of the cluster, null where it is not. */
   aheadSinceMs: number | null;
+  /** As those of the planner, for this schedule alone: its turn may come late though the planner is there. */
+  lookedMs: number;
+  missedMs: number;
   /** Refused transactions in a row. */
   refused: number;
   /** Where there is a dispatcher: the execution that a refused plan has found to be open, '' for none. */
@@ -118,6 +121,8 @@ export function planningOf(state: PlannerState, taskId: string): Planning {
     existing: new Map(),
     pausedUntilMs: 0,
     aheadSinceMs: null,
+    lookedMs: 0,
+    missedMs: 0,
     refused: 0,
     openExecutionId: '',
     early: undefined,

@@ -2,8 +2,9 @@ import type { KeyValue, OperationResult } from '../../protocols/coordinator/inde
 import { TRANSACTIONS_MAX, transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { assert } from '../../runtime/assert.js';
-import type { TaskDefinition } from '../definitions/task.js';
+import type { CronSchedule, TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
+import type { SchedulerOptions } from '../options.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { forgetDue, nextDue, setDue, takeDue } from './due-times.js';
 import { isReplacing, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
@@ -72,7 +73,7 @@ export function planAll(context: PlannerContext, state: PlannerState): void {
   // The schedules may have been read before the rest, and nothing else would bring the next look.
   if (!isReady(state)) return wakeIn(context, REPLAN_MS);
   const nowMs = clusterMs(context, state);
-  noteLook(state, nowMs);
+  noteLook(state, state.lookedMs, nowMs, state.options);
   for (let looks = 0; looks < LOOKS_AT_ONCE; looks++) {
     // The answers bring the next look.
     if (isBusy(state)) return wakeIn(context, REPLAN_MS);
@@ -118,17 +119,32 @@ function planIfDue(
   if (planning.inFlight || cursor.revision < planning.awaitedRevision) return;
   const dueAtMs = dueOf(context, state, planning, cursor, nowMs);
   if (dueAtMs === undefined) return;
+  if (makesUpInTurn(cronOf(cursor.value)))
+    noteLook(planning, Math.max(planning.lookedMs, dueAtMs), nowMs, state.options);
   const dueMs = Math.max(dueAtMs, nowMs + Math.ceil(planning.pausedUntilMs - context.nowMs()));
   if (dueMs > nowMs) return setDue(state.due, taskId, dueMs);
   planOne(context, state, mandate, planning, cursor);
   if (!planning.inFlight) setDue(state.due, taskId, nowMs + state.options.planEveryMs);
 }
 
-/** After a pause, a jump of the clocks or a change of the planner there may be ticks that nobody could plan in time. */
-function noteLook(state: PlannerState, nowMs: number): void {
-  const wasAway = nowMs - state.lookedMs > state.options.planEveryMs + AWAY_MS;
-  state.missedMs = wasAway ? nowMs : Math.min(state.missedMs, nowMs);
-  state.lookedMs = nowMs;
+/**
+ * After a pause, a jump of the clocks, a change of the planner or a long wait for its turn there may be ticks that nobody
+ * could plan in time. `sinceMs`: from when on a look was owed.
+ */
+function noteLook(
+  looks: Pick<Planning, 'lookedMs' | 'missedMs'>,
+  sinceMs: number,
+  nowMs: number,
+  { planEveryMs }: SchedulerOptions,
+): void {
+  const wasAway = nowMs - sinceMs > planEveryMs + AWAY_MS;
+  looks.missedMs = wasAway ? nowMs : Math.min(looks.missedMs, nowMs);
+  looks.lookedMs = nowMs;
+}
+
+/** Whether ticks that come together run one after the other where they were missed, and are skipped otherwise. */
+function makesUpInTurn({ misfire, overlap }: CronSchedule): boolean {
+  return misfire === 'run-all' && overlap === 'skip';
 }
 
 /** Brings the next look at the schedules forward. */
@@ -186,7 +202,7 @@ function planOne(
     maxTicks,
     maxExecutions: mostExecutions(task),
     retentionMs: state.options.retentionMs,
-    missedMs: state.missedMs,
+    missedMs: Math.max(state.missedMs, planning.missedMs),
   });
   if (plan === undefined) {
     if (isLastOpen) awaitLast(state, planning, cursor.value, isPlaced);
@@ -357,13 +373,20 @@ export function planUnknown(context: PlannerContext, state: PlannerState, purpos
   lookAt(context, state, purpose.taskId);
 }
 
-/** A schedule was registered, changed or planned, or is gone. */
-export function scheduleChanged(context: PlannerContext, state: PlannerState, { key, after }: Change): void {
-  const taskId = lastPartOf(key);
-  if (after !== undefined) return lookAt(context, state, taskId);
-  state.plannings.delete(taskId);
-  state.foreign.delete(taskId);
-  forgetDue(state.due, taskId);
+/** Schedules were registered, changed or planned, or are gone. */
+export function schedulesChanged(context: PlannerContext, state: PlannerState, changes: readonly Change[]): void {
+  for (const { key, after } of changes) {
+    const taskId = lastPartOf(key);
+    if (after === undefined) forget(state, taskId);
+    else setDue(state.due, taskId, 0);
+  }
+  if (changes.some(({ after }) => after !== undefined)) wakeIn(context, 1);
+}
+
+function forget({ plannings, foreign, due }: PlannerState, taskId: string): void {
+  plannings.delete(taskId);
+  foreign.delete(taskId);
+  forgetDue(due, taskId);
 }
 
 /** An execution has ended: missed ticks may have waited for it. */

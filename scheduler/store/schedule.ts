@@ -7,14 +7,14 @@ import type { Cursor } from './records.js';
 
 const SUBMISSIONS_REMEMBERED = 32;
 /** The year 3000, where a generation begins that has no ticks. Every build understands that. */
-const NEVER_MS = 32_503_680_000_000;
+export const NEVER_MS = 32_503_680_000_000;
 /**
  * These stand among the ids of submissions, which begin with a letter or digit: records have no field for it that every
  * build reads.
  */
 const ENDED = '=ended';
 const PAUSED = '=paused';
-/** Before `ENDED`, with the time. */
+/** Before `ENDED` or `PAUSED`, with the time up to which its ticks have their outcomes. */
 const SINCE = '=since-';
 /** Latency, drift and corrections of a clock by some seconds change nothing: the schedule rests for as long. */
 const AHEAD_TOLERANCE_MS = 5_000;
@@ -67,18 +67,18 @@ export function nextGeneration(
   if (cursor.replaced !== null || (isEnded(cursor) && cursor.backfill !== undefined)) return undefined;
   const submissions = [...commandsOf(cursor), submissionId].slice(-SUBMISSIONS_REMEMBERED);
   if (isPaused(cursor)) {
-    return { ...cursor, task, generation: cursor.generation + 1, submissions: [...submissions, PAUSED] };
+    const marks = cursor.submissions.filter(isMark);
+    return { ...cursor, task, generation: cursor.generation + 1, submissions: [...submissions, ...marks] };
   }
-  if (isAhead(cursor, nowMs)) return { ...begunAnew(cursor, nowMs), task, submissions };
-  // A wall clock that went back a little must not give the new generation ticks that the old one has recorded.
-  const startMs = Math.max(nowMs, cursor.throughMs);
+  const startMs = goesOnFromMs(cursor, nowMs);
+  if (isAhead(cursor, nowMs)) return { ...begunAnew(cursor, startMs), task, submissions };
   const generation = cursor.generation + 1;
   return { ...cursor, task, generation, startMs, throughMs: startMs, submissions, replaced: owed(cursor, startMs) };
 }
 
 /** A schedule that has no more ticks until its task is submitted again. Undefined as for `nextGeneration`. */
 export function endedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined {
-  return atRest(cursor, nowMs, [`${SINCE}${nowMs}`, ENDED]);
+  return atRest(cursor, nowMs, ENDED);
 }
 
 /**
@@ -86,12 +86,24 @@ export function endedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined
  * `nextGeneration`.
  */
 export function pausedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined {
-  return atRest(cursor, nowMs, [PAUSED]);
+  return atRest(cursor, nowMs, PAUSED);
 }
 
 /** A paused schedule goes on. Ticks of the time between are none. */
 export function resumedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined {
-  return cursor.replaced === null ? { ...begunAnew(cursor, nowMs), submissions: commandsOf(cursor) } : undefined;
+  if (cursor.replaced !== null) return undefined;
+  return { ...begunAnew(cursor, goesOnFromMs(cursor, nowMs)), submissions: commandsOf(cursor) };
+}
+
+/** A wall clock that is a little behind must not give the next generation ticks that an earlier one has recorded. */
+function goesOnFromMs(cursor: Cursor, nowMs: number): number {
+  const reachedMs = restsSinceMs(cursor) ?? cursor.throughMs;
+  return isToCome(reachedMs, nowMs) ? nowMs : Math.max(nowMs, reachedMs);
+}
+
+function restsSinceMs({ submissions }: Cursor): number | undefined {
+  const since = submissions.at(-2);
+  return since?.startsWith(SINCE) === true ? Number(since.slice(SINCE.length)) : undefined;
 }
 
 /**
@@ -105,9 +117,9 @@ export function backfilledSchedule(cursor: Cursor, afterMs: number, endMs: numbe
   return { ...cursor, generation: cursor.generation + 2, startMs: cursor.throughMs, backfill };
 }
 
-function atRest(cursor: Cursor, nowMs: number, marks: readonly string[]): Cursor | undefined {
+function atRest(cursor: Cursor, nowMs: number, mark: string): Cursor | undefined {
   if (cursor.replaced !== null) return undefined;
-  const submissions = [...commandsOf(cursor), ...marks];
+  const submissions = [...commandsOf(cursor), `${SINCE}${goesOnFromMs(cursor, nowMs)}`, mark];
   const replaced = owed(cursor, Math.max(nowMs, cursor.throughMs));
   // A number is left out: to the auditors the next one would owe all ticks up to its start.
   return {
@@ -130,9 +142,8 @@ export function isEnded({ submissions }: Cursor): boolean {
 
 /** Whether a schedule had ended before that time, and owes nothing any more. */
 export function hadEndedBy(cursor: Cursor, timeMs: number): boolean {
-  const since = cursor.submissions.at(-2) ?? '';
   const isAtRest = isEnded(cursor) && cursor.replaced === null && cursor.backfill === undefined;
-  return isAtRest && since.startsWith(SINCE) && Number(since.slice(SINCE.length)) < timeMs;
+  return isAtRest && (restsSinceMs(cursor) ?? Infinity) < timeMs;
 }
 
 export function isPaused({ submissions }: Cursor): boolean {
@@ -145,7 +156,11 @@ export function isFromFile(cursor: Cursor): boolean {
 }
 
 function commandsOf({ submissions }: Cursor): readonly string[] {
-  return submissions.filter((id) => id !== PAUSED && id !== ENDED && !id.startsWith(SINCE));
+  return submissions.filter((id) => !isMark(id));
+}
+
+function isMark(id: string): boolean {
+  return id === PAUSED || id === ENDED || id.startsWith(SINCE);
 }
 
 /** What a generation still owes when it ends. */

@@ -8,33 +8,46 @@ import {
   type SchedulerAnswer,
   type SchedulerRequest,
 } from '../../../scheduler/index.js';
-import type { WorkItem } from '../../../sim/setup.js';
+import type { Scenario } from '../../../sim/index.js';
+import type { Setup, WorkItem } from '../../../sim/setup.js';
 
-export const OPERATOR_ACTOR = 'operator';
+const OPERATOR_ACTOR = 'operator';
 
 const understood = combineMessages(
   'operator',
-  messages('operator', { operate: { member: t.string, request: t.plain, askedMs: t.int } }),
+  messages('operator', {
+    operate: { member: t.string, request: t.plain, askedMs: t.int },
+    backfill: { member: t.string, taskId: t.string, agoMs: t.int, spanMs: t.int, askedMs: t.int },
+  }),
   schedulerAnswers,
 );
 type OperatorMessage = MessageOf<typeof understood>;
 
-type Asked = { readonly request: SchedulerRequest; readonly askedMs: number };
+type Span = { readonly taskId: string; readonly agoMs: number; readonly spanMs: number };
 /** `askedMs` is true time. */
-export type OperatorObservation = Asked & { readonly type: 'operator-answered'; readonly answer: SchedulerAnswer };
+type Asked = { readonly request: SchedulerRequest; readonly askedMs: number };
+export type OperatorObservation =
+  | (Asked & { readonly type: 'operator-answered'; readonly answer: SchedulerAnswer })
+  | { readonly type: 'backfill-asked'; readonly taskId: string; readonly afterMs: number; readonly endMs: number };
 
 const TIMEOUT_MS = 3_000;
 
-/** Asks a member once about versions or services, and tells the answer where it was served. */
+/** Asks a member once about versions, services or schedules, and tells the answer where it was served. */
 export const operator: Actor<null, OperatorMessage, null> = actor(understood, {
   init: () => null,
   on: {
-    operate(context, _state, { member, request, askedMs }) {
-      context.ask(addressOf(member, SCHEDULER_ACTOR), request as SchedulerRequest, {
-        timeoutMs: TIMEOUT_MS,
-        tag: { request, askedMs },
-      });
+    operate: (context, _state, { member, request, askedMs }) =>
+      ask(context, member, { request: request as SchedulerRequest, askedMs }),
+    backfill(context, _state, { member, taskId, agoMs, spanMs, askedMs }) {
+      const endMs = Math.floor(context.wallMs()) - agoMs;
+      const span = { taskId, afterMs: endMs - spanMs, endMs };
+      context.observe({ type: 'backfill-asked', ...span } satisfies OperatorObservation);
+      ask(context, member, { request: { type: 'backfill-schedule', ...span }, askedMs });
     },
+    'schedule-changed': tell,
+    'backfill-begun': tell,
+    'no-schedule': tell,
+    accepted: tell,
     'version-changed': tell,
     'instance-registered': tell,
     'instance-deregistered': tell,
@@ -45,6 +58,10 @@ export const operator: Actor<null, OperatorMessage, null> = actor(understood, {
   },
   signals: { askTimedOut: () => undefined },
 });
+
+function ask(context: Context<OperatorMessage>, member: string, asked: Asked): void {
+  context.ask(addressOf(member, SCHEDULER_ACTOR), asked.request, { timeoutMs: TIMEOUT_MS, tag: asked });
+}
 
 function tell(context: Context<OperatorMessage>, _state: null, answer: SchedulerAnswer): void {
   const asked = context.answerTag as Asked | null;
@@ -58,4 +75,28 @@ export function operation(atMs: number, member: number, request: SchedulerReques
     to: `c1/${OPERATOR_ACTOR}`,
     message: { type: 'operate', member: `n${member}`, request, askedMs: atMs },
   };
+}
+
+/** Lets the operator of the first client ask for a backfill of a span that ends `agoMs` before that moment. */
+export function backfilling(atMs: number, member: number, span: Span): WorkItem {
+  return {
+    atMs,
+    to: `c1/${OPERATOR_ACTOR}`,
+    message: { type: 'backfill', member: `n${member}`, ...span, askedMs: atMs },
+  };
+}
+
+/** The programs of a scenario, with an operator at each client. */
+export function withOperator({ programs }: Scenario): Scenario['programs'] {
+  return {
+    ...programs,
+    client: (node, params) => [
+      ...programs['client']!(node, params),
+      { name: OPERATOR_ACTOR, definition: operator, params: null },
+    ],
+  };
+}
+
+export function withItems(setup: Setup, items: readonly WorkItem[]): Setup {
+  return { ...setup, workload: [...setup.workload, ...items].sort((left, right) => left.atMs - right.atMs) };
 }

@@ -1,0 +1,22 @@
+import { leaseCoordinator } from '../../protocols/lease/index.js';
+import type { Scenario } from '../../sim/index.js';
+import { schedulerProperties } from '../scheduler/index.js';
+import { withScheduleProperties } from '../scheduler/managed-schedules.js';
+import { drawManagedSchedules } from '../scheduler/users/managed-schedules.js';
+import { withItems, withOperator } from '../scheduler/users/operator.js';
+import { schedulerLeaseScenario } from './scheduler.js';
+
+const MEMBERS = 3;
+
+/** Schedules that are paused, resumed, removed, registered again and backfilled, where planners change often. */
+export const schedulerSchedulesScenario: Scenario = Object.freeze<Scenario>({
+  ...schedulerLeaseScenario,
+  name: 'scheduler-schedules',
+  programs: withOperator(schedulerLeaseScenario),
+  setup: (random) =>
+    withItems(
+      schedulerLeaseScenario.setup(random, { tasks: [] }),
+      drawManagedSchedules(random, MEMBERS, schedulerLeaseScenario.faultMs),
+    ),
+  properties: withScheduleProperties(schedulerProperties(leaseCoordinator.guarantees)),
+});

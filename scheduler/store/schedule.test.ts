@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import { taskOf } from '../lonely-node.fixture.js';
+import type { Cursor } from './records.js';
+import { endedSchedule, newSchedule, nextGeneration, pausedSchedule, resumedSchedule } from './schedule.js';
+
+const TASK = taskOf('a', {
+  kind: 'cron',
+  expression: '* * * * * *',
+  timeZone: 'UTC',
+  misfire: 'skip',
+  misfireGraceMs: 0,
+  overlap: 'skip',
+});
+const RESTS_AT_MS = 100_000;
+
+const workedOff = (cursor: Cursor | undefined): Cursor => ({ ...cursor!, replaced: null });
+const paused = workedOff(pausedSchedule(newSchedule(TASK, 0, 's'), RESTS_AT_MS));
+const changed = nextGeneration(paused, { ...TASK, description: 'another' }, RESTS_AT_MS, 'c')!;
+const removed = workedOff(endedSchedule(paused, RESTS_AT_MS - 1_000));
+
+test.each([
+  ['a little behind', RESTS_AT_MS - 2_000, RESTS_AT_MS],
+  ['right', RESTS_AT_MS + 2_000, RESTS_AT_MS + 2_000],
+  ['put back by a minute', RESTS_AT_MS - 60_000, RESTS_AT_MS - 60_000],
+])('a schedule that has rested goes on where it should, by a clock that is %s', (_, nowMs, startMs) => {
+  const goneOn = [
+    resumedSchedule(paused, nowMs),
+    resumedSchedule(changed, nowMs),
+    nextGeneration(removed, TASK, nowMs, 'again'),
+  ];
+  expect(goneOn.map((cursor) => cursor?.startMs)).toEqual([startMs, startMs, startMs]);
+});
