@@ -176,3 +176,24 @@ it('runs of workflows and other executions that are due in one millisecond are a
   const { open } = door.list({ state: 'PENDING', limit: 50, before: { atMs: 5_000, executionId: 'a=199' } });
   expect(idsOf(open)).toEqual(idsOf(waiting('a').slice(100)));
 });
+
+it('the few executions of a task are found without a walk through all that waits', () => {
+  const readings = new SlowReadings();
+  const door = new Door(readings.of(raftCoordinator));
+  const urgent = (one: Execution): Execution => ({ ...one, task: { ...one.task, priority: 1 } });
+  const few = [
+    execution('a=1', 'PENDING', 5),
+    urgent(execution('a=12', 'PENDING', 15_000)),
+    execution('a=2', 'PENDING', 90_000),
+  ];
+  const others = Array.from({ length: 10_000 }, (_, n) => execution(`w=${n}`, 'PENDING', 10_000 + n));
+  door.write([...few, ...others].flatMap((one) => putInPlace(one, 1, 0, 'packed')));
+  door.write([put(KEYS.allAssigned, {})]);
+  let read = 0;
+  readings.isKeptBack = (found) => (read += found.length) < 0;
+  expect(idsOf(door.list({ limit: 10, task: 'a' }).open)).toEqual(idsOf(few));
+  expect(read).toBeLessThan(4_000);
+  const page = { limit: 1, state: 'PENDING', before: { atMs: 5, executionId: 'a=1' } } as const;
+  expect(door.list({ ...page, task: 'a' })).toMatchObject({ open: [few[1]], next: { executionId: 'a=12' } });
+  expect(door.list({ limit: 1_000, task: 'w', state: 'PENDING' }).open).toHaveLength(1_000);
+});

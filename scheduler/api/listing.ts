@@ -36,6 +36,7 @@ import { executionIn } from '../store/stored-execution.js';
 import { readOnInQueues } from './queued-pages.js';
 import { answer, answerFailure, type Asked } from './answers.js';
 import { LIST_LIMIT, type ApiContext, type ApiState, type ListWishes, type PlaceInList } from './messages.js';
+import { isOfWaiting, readSigns, withSignedPlaces } from './signed-places.js';
 
 /**
  * A list in the making: it is read in pages, and holds no more of each kind than is wanted, and one that tells that
@@ -49,10 +50,14 @@ export type ListingPurpose = Asked & {
   readonly open: readonly Execution[];
   readonly done: readonly Execution[];
   readonly schedules: readonly Cursor[];
+  /** Of a list of one task: how many that wait were looked through, until its signs are asked for instead. */
+  readonly passed?: number | 'asks-for-signs' | 'has-signs';
 };
 
 /** What ended so long before may have been reported later than what is newer. */
 const LATE_REPORT_MS = 10_000;
+
+const PASSED_MAX = 2_000;
 
 export function list(context: ApiContext, state: ApiState, asked: ListWishes): void {
   const wishes = { ...withinNamespace(asked), limit: Math.max(1, Math.min(asked.limit, LIST_LIMIT)) };
@@ -78,6 +83,10 @@ function isOfClaimable({ prefixes: [prefix = ''] }: Reading): boolean {
 /** The store has answered a page. */
 export function listingSettled(context: ApiContext, state: ApiState, purpose: ListingPurpose, settled: Settled): void {
   const { reading } = purpose;
+  if (purpose.passed === 'asks-for-signs') {
+    const signed = withSignedPlaces(reading, settled.kind === 'done' ? settled.results : []);
+    return readOn(context, state, { ...purpose, reading: signed, passed: 'has-signs' });
+  }
   if (settled.kind === 'failed') {
     const whole = settled.error === 'invalid' ? withoutPages(reading) : undefined;
     if (whole === undefined) return answerFailure(context, purpose, settled.error, settled.mayHaveHappened);
@@ -93,7 +102,18 @@ export function listingSettled(context: ApiContext, state: ApiState, purpose: Li
   const listing = isOver ? purpose : withPage(purpose, entries);
   const rest = isOver || isEnough(listing, entries) ? skipPrefix(reading) : skipInQueues(listing, entries, next);
   if (rest === undefined) finishList(context, listing);
-  else readOn(context, state, { ...listing, reading: rest });
+  else goOn(context, state, { ...listing, reading: rest }, entries.length);
+}
+
+/** Reads the next page or, after a long walk through what waits for the sake of one task, the signs of that task. */
+function goOn(context: ApiContext, state: ApiState, purpose: ListingPurpose, pageLength: number): void {
+  const { wishes, reading, passed = 0 } = purpose;
+  if (wishes.task === undefined || typeof passed !== 'number' || !isOfWaiting(reading.prefixes[0] ?? '')) {
+    return readOn(context, state, purpose);
+  }
+  if (passed + pageLength < PASSED_MAX) return readOn(context, state, { ...purpose, passed: passed + pageLength });
+  const signs = readSigns(executionIdsBeginWith(wishes.task).map(openKey));
+  readStore(context, state.store, signs, { ...purpose, passed: 'asks-for-signs' } satisfies ListingPurpose);
 }
 
 /**
