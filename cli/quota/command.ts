@@ -41,6 +41,6 @@ export function registerQuotaCommands(program: Command): void {
     .description('Lifts the quota of a namespace. Its tasks stay.')
     .argument('<namespace>', 'its name', namespaceValue)
     .action(async (namespace: string, flags: TaskFlags) => {
-      process.exitCode = await (await import('./run-quota.js')).setQuota(namespace, {}, flags);
+      process.exitCode = await (await import('./run-quota.js')).removeQuota(namespace, flags);
     });
 }

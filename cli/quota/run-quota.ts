@@ -1,9 +1,9 @@
 import { formatDuration } from '../../runtime/duration.js';
 import type { Quota } from '../../scheduler/index.js';
 import { EXIT } from '../exit-code.js';
-import { renderTable } from '../output.js';
+import { renderTable, type Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
-import { REFUSED, withNode, type Result } from '../task/with-node.js';
+import { REFUSED, withNode, type NodeClient, type Result } from '../task/with-node.js';
 import { UsageError } from '../usage-error.js';
 
 export interface QuotaFlags extends TaskFlags {
@@ -27,13 +27,30 @@ export function quotaOf({ atOnce, starts, per: perMs, open }: QuotaFlags): Quota
 
 /** Answers the exit code. */
 export function setQuota(namespace: string, quota: Quota, flags: TaskFlags): Promise<number> {
+  return withNode(flags, (client, output) => putInForce(client, output, namespace, quota, flags));
+}
+
+/** Answers the exit code. */
+export function removeQuota(namespace: string, flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const result = await client.ask({ verb: 'set-quota', namespace, quota });
-    if (flags.json === true) output.print(JSON.stringify(result, null, 2));
-    else if (result.type === 'rejected') output.note(`the quota of ${namespace} stays as it was: ${result.reason}`);
-    else output.print(renderTable(output, HEADS, [rowOf(namespace, quota)]));
-    return result.type === 'quota-set' ? EXIT.fine : REFUSED;
+    const { quotas } = (await client.ask({ verb: 'quotas', namespace })) as Result<'quotas'>;
+    if (quotas.length === 0) output.note(`${namespace} had no quota; "orrery quota list" names those that have one`);
+    return putInForce(client, output, namespace, {}, flags);
   });
+}
+
+async function putInForce(
+  client: NodeClient,
+  output: Output,
+  namespace: string,
+  quota: Quota,
+  { json }: TaskFlags,
+): Promise<number> {
+  const result = await client.ask({ verb: 'set-quota', namespace, quota });
+  if (json === true) output.print(JSON.stringify(result, null, 2));
+  else if (result.type === 'rejected') output.note(`the quota of ${namespace} stays as it was: ${result.reason}`);
+  else output.print(renderTable(output, HEADS, [rowOf(namespace, quota)]));
+  return result.type === 'quota-set' ? EXIT.fine : REFUSED;
 }
 
 /** Answers the exit code. */

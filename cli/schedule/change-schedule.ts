@@ -5,14 +5,17 @@ import { EXIT } from '../exit-code.js';
 import type { Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
 import { REFUSED, withNode } from '../task/with-node.js';
-import { noSchedule } from './list-schedules.js';
+import { noSchedule, readSchedule } from './list-schedules.js';
+import { IN_FILE } from './shown-schedule.js';
 
 const DONE = Object.freeze({ pause: 'paused', resume: 'resumed', remove: 'removed' });
 
 /** Answers the exit code. */
 export async function changeSchedule(taskId: string, change: ScheduleChange, flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
+    const removed = change === 'remove' ? await readSchedule(client, taskId) : undefined;
     const result = await client.ask({ verb: 'change-schedule', taskId, change });
+    if (removed?.isFromFile === true && result.type === 'schedule-changed') output.note(`${taskId}: ${IN_FILE}`);
     const isSo = result.type === 'schedule-changed' && result.isDuplicate;
     return told(output, flags, taskId, result, isSo ? `${taskId} is so already` : `${DONE[change]} ${taskId}`);
   });

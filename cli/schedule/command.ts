@@ -1,8 +1,7 @@
 import type { Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../option-values.js';
-import { namespaceValue, speaksWithNode, takesRemoteNode, type TaskFlags } from '../task/flags.js';
+import { namespaceValue, speaksWithNode, takesRemoteNode, type NamespaceFlags, type TaskFlags } from '../task/flags.js';
 import type { BackfillFlags } from './backfill-schedule.js';
-import type { DiffFlags } from './diff-schedules.js';
 import type { PreviewFlags } from './preview-schedules.js';
 import { registerWhatIfCommand } from './what-if/command.js';
 
@@ -34,7 +33,8 @@ export function registerScheduleCommands(program: Command): void {
   speaksWithNode(schedule.command('list'))
     .summary('list schedules with their next ticks')
     .description('Lists all schedules, in the order of their tasks.')
-    .action(async (flags: TaskFlags) => {
+    .option('--namespace <name>', 'only those of this namespace', namespaceValue)
+    .action(async (flags: NamespaceFlags) => {
       process.exitCode = await (await import('./list-schedules.js')).listSchedules(flags);
     });
   speaksWithNode(schedule.command('show'))
@@ -88,10 +88,10 @@ export function registerScheduleCommands(program: Command): void {
     });
   speaksWithNode(schedule.command('diff'))
     .summary('show what a definitions file would change')
-    .description('Compares a YAML or JSON file with the schedules in force. Nothing is changed.')
+    .description('Compares a YAML or JSON file with what is in force. Nothing is changed.')
     .argument('<file>', 'definitions of tasks')
     .option('--namespace <name>', 'as tasks of this namespace', namespaceValue)
-    .action(async (file: string, flags: DiffFlags) => {
+    .action(async (file: string, flags: NamespaceFlags) => {
       process.exitCode = await (await import('./diff-schedules.js')).diffSchedules(file, flags);
     });
 }

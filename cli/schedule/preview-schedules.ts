@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { createCalendar } from '../../runtime/node/index.js';
 import type { Calendar } from '../../runtime/ports.js';
+import type { KnownSchedule } from '../../scheduler/api/messages.js';
 import { LIMITS, readDefinitions, type TaskDefinition } from '../../scheduler/index.js';
 import { readSource, valueOf } from '../../service/files/source-text.js';
 import { FileFaultsError } from '../../service/files/yaml-text.js';
@@ -49,7 +50,8 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   const earlierMs = earlier !== undefined && 'from' in earlier ? Date.parse(earlier.from) : undefined;
   const fromMs = flags.from ?? earlierMs ?? Date.now();
   const preview = (tasks: readonly TaskDefinition[]): Preview => previewOf(calendar, tasks, fromMs, count);
-  const inForce = namesNode(node) ? preview(await definitionsInForce(node)) : undefined;
+  const known = namesNode(node) ? await schedulesInForce(node) : undefined;
+  const inForce = known && preview(known.map((schedule) => schedule.task));
   const now = file === undefined ? inForce! : preview(readDefinitionsFile(file, calendar));
   const otherwise = earlier === undefined ? undefined : 'from' in earlier ? earlier : preview(earlier);
   const before = otherwise ?? (file === undefined ? undefined : inForce);
@@ -58,17 +60,25 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   const output = processOutput();
   if (json === true) output.print(JSON.stringify(before === undefined ? shown : { ...shown, before }, null, 2));
   else printPreview(output, shown, before);
+  if (json !== true && task === undefined)
+    printMissing(output, shown, before, otherwise === undefined ? known : undefined);
+  for (const {
+    task: { id },
+    isPaused,
+  } of known ?? []) {
+    if (isPaused && (task ?? id) === id) output.note(`${id} is paused: its ticks take place only once it is resumed`);
+  }
   return EXIT.fine;
 }
 
-async function definitionsInForce(node: NodeFlags): Promise<readonly TaskDefinition[]> {
-  let tasks: readonly TaskDefinition[] | undefined;
+async function schedulesInForce(node: NodeFlags): Promise<readonly KnownSchedule[]> {
+  let known: readonly KnownSchedule[] | undefined;
   await withNode(node, async (client) => {
-    tasks = (await readSchedules(client)).map(({ task }) => task);
+    known = await readSchedules(client);
     return EXIT.fine;
   });
-  if (tasks === undefined) throw new UsageError('the node did not tell its schedules; ask again');
-  return tasks;
+  if (known === undefined) throw new UsageError('the node did not tell its schedules; ask again');
+  return known;
 }
 
 /** Definitions, or what `--json` printed, perhaps with other zone data. */
@@ -95,6 +105,22 @@ function printPreview(output: Output, now: Preview, before: Preview | undefined)
     if (before === undefined) printTicks(output, schedule);
     else if (earlier === undefined) printTicks(output, schedule, ', new');
     else printChange(output, { ...earlier, count: before.count }, { ...schedule, count: now.count });
+  }
+}
+
+/** Schedules that only the earlier version has. Of those in force, the ones that came by a command are in no file anyway. */
+function printMissing(
+  output: Output,
+  now: Preview,
+  before: Preview | undefined,
+  inForce: readonly KnownSchedule[] = [],
+): void {
+  const left = new Set(now.schedules.map(({ task }) => task));
+  for (const { task, isFromFile } of inForce) if (!isFromFile) left.add(task.id);
+  for (const { task, when, timeZone, ticks } of before?.schedules ?? []) {
+    if (left.has(task)) continue;
+    output.print(`\n${task}  ${when}, not in this file`);
+    for (const tick of ticks) output.print(output.colours.red(`- ${localTime(tick, timeZone)}`));
   }
 }
 

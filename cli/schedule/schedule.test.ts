@@ -92,6 +92,10 @@ it('manages the schedules of a node, whose file says which there are', async () 
     '  Tue 2030-01-01 10:00:00 +00:00',
     '+ Tue 2030-01-01 22:00:00 +00:00',
     '',
+    'weekly  0 1 * * * (UTC), not in this file',
+    '- Tue 2030-01-01 01:00:00 +00:00',
+    '- Wed 2030-01-02 01:00:00 +00:00',
+    '',
   ]);
   await stop();
   await start();
@@ -100,10 +104,40 @@ it('manages the schedules of a node, whose file says which there are', async () 
   const span = ['--from', '2026-01-01T10:00Z', '--to', '2026-01-02T22:00Z'];
   expect(await schedule('backfill', 'report', ...span)).toMatchObject({
     code: 0,
-    stdout: '4 ticks of report will run\n',
+    stdout: '4 ticks of report will run, from 2026-01-01T10:00:00.000Z to 2026-01-02T22:00:00.000Z\n',
   });
   const noon = await schedule('backfill', 'report', '--from', 'noon', '--to', '2026-01-01');
   expect(noon).toMatchObject({ code: 2, stderr: expect.stringContaining('Give a time such as') });
+  const nowhere = await schedule('backfill', 'report', '--from', '2026-01-01T10:00', '--to', '2026-01-02');
+  expect(nowhere).toMatchObject({ code: 2, stderr: expect.stringContaining('with Z or an offset') });
   const future = await schedule('backfill', 'report', '--from', '2026-01-01', '--to', '2999-01-01');
   expect(future).toMatchObject({ code: 1, stderr: 'report: the span must be past\n' });
 }, 240_000);
+
+it('says what would surprise whoever submits by hand, and prunes nothing of that', async () => {
+  const submit = (...flags: readonly string[]): Promise<EndedCommand> =>
+    runHere(folder, 'task', 'submit', 'by-hand.yaml', '--config', 'n1.yaml', ...flags);
+  const tasks = [
+    "{ id: report, schedule: { cron: '0 7 * * *', except: [SAT-SUN], overlap: allow }, run: { shell: 'true' } }",
+    "{ id: past, schedule: { at: '2020-01-01T10:00Z' }, run: { shell: 'true' } }",
+    "{ id: later, schedule: { delay: 5h }, run: { shell: 'true' } }",
+  ];
+  writeFileSync(join(folder, 'by-hand.yaml'), `tasks: [${tasks.join()}]`);
+  expect((await schedule('diff', 'by-hand.yaml')).stdout).toContain('later runs once');
+  await schedule('pause', 'report');
+  expect((await submit('--once')).stderr.split('\n')).toEqual([
+    expect.stringContaining('report stays paused'),
+    expect.stringContaining('report: it stands in the file of a node'),
+    'past has no tick to come',
+    '',
+  ]);
+  expect((await schedule('diff', 'by-hand.yaml')).stdout).toBe('nothing changes\n');
+  const shown = (await schedule('show', 'report')).stdout;
+  expect(shown).toMatch(/overlap: allow.*except: SAT-SUN/);
+  const waiting = await runHere(folder, 'task', 'list', '--task', 'later', '--config', 'n1.yaml');
+  expect(waiting.stdout).toMatch(/PENDING.*due at 20/);
+
+  writeFileSync(join(folder, 'tasks.yaml'), 'tasks: []');
+  node.kill('SIGHUP');
+  expect(await scheduleUntil((stdout) => !stdout.includes('report'), 'list')).toContain('past');
+});

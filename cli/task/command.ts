@@ -38,7 +38,7 @@ export function registerTaskCommands(program: Command): void {
     .option('--submission-id <key>', 'makes it safe to repeat this command: the same key counts once')
     .option('--priority <n>', 'of these submissions alone: 9 goes first, 1 last', wholeNumber(1, LIMITS.priority))
     .action(async (file: string, flags: SubmitFlags) => {
-      process.exitCode = await (await import('./run-task.js')).submitTasks(file, flags);
+      process.exitCode = await (await import('./submit-tasks.js')).submitTasks(file, flags);
     });
   speaksWithNode(task.command('list'))
     .summary('list executions and schedules')

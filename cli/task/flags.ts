@@ -16,24 +16,26 @@ export interface TaskFlags extends NodeFlags {
   readonly json?: true;
 }
 
-export interface SubmitFlags extends TaskFlags {
+export interface NamespaceFlags extends TaskFlags {
+  readonly namespace?: string;
+}
+
+export interface SubmitFlags extends NamespaceFlags {
   readonly only?: readonly string[];
   readonly once?: true;
   readonly attribute?: Readonly<Record<string, string>>;
   readonly submissionId?: string;
   readonly priority?: number;
-  readonly namespace?: string;
 }
 
 /** Those of an execution, as `--state` takes them. */
 export const STATES = ['pending', 'running', 'succeeded', 'failed', 'cancelled'];
 
-export interface ListFlags extends TaskFlags {
+export interface ListFlags extends NamespaceFlags {
   readonly limit: number;
   readonly state?: string;
   readonly task?: string;
   readonly before?: string;
-  readonly namespace?: string;
 }
 
 export function namespaceValue(text: string): string {

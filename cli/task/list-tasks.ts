@@ -4,7 +4,7 @@ import { isTerminal, type Execution, type ExecutionState, type TaskDefinition } 
 import { isPaused } from '../../scheduler/store/schedule.js';
 import type { PlaceInList } from '../../scheduler/api/messages.js';
 import { EXIT } from '../exit-code.js';
-import { durationMs } from '../option-values.js';
+import { calendarTimeMs, durationMs } from '../option-values.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
 import { UsageError } from '../usage-error.js';
 import type { ListFlags } from './flags.js';
@@ -18,6 +18,7 @@ export async function listTasks(flags: ListFlags): Promise<number> {
     const listed = await askForList(client, flags);
     if (flags.json === true) output.print(JSON.stringify(listed, null, 2));
     else printList(output, listed, await readHeldBack(client, listed.open, Date.now()));
+    if (listed.schedules.length === flags.limit) output.note('there may be more schedules: orrery schedule list');
     return EXIT.fine;
   });
 }
@@ -47,11 +48,13 @@ async function placeOf(client: NodeClient, text: string): Promise<PlaceInList> {
     if (execution === null) throw new UsageError(`--before: there is no execution ${text} any more; give a time`);
     return placeInList(execution);
   }
-  const atMs = /^\d+[a-z]+$/.test(text) ? Date.now() - durationMs(text) : Date.parse(text);
-  if (Number.isSafeInteger(atMs)) return { executionId: '', atMs };
-  throw new UsageError(
-    `--before: ${JSON.stringify(text)} is no execution and no time; give an id as \`list\` prints it, 2026-01-31T08:00:00Z, or 2h for two hours ago`,
-  );
+  try {
+    return { executionId: '', atMs: /^\d+[a-z]+$/.test(text) ? Date.now() - durationMs(text) : calendarTimeMs(text) };
+  } catch {
+    throw new UsageError(
+      `--before: ${JSON.stringify(text)} is no execution and no time; give an id as \`list\` prints it, 2026-01-31T08:00:00Z, or 2h for two hours ago`,
+    );
+  }
 }
 
 function printList(
@@ -67,7 +70,7 @@ function printList(
     execution.claim?.worker ?? execution.history.at(-1)?.worker ?? '',
     formatTime(output, execution.createdMs),
     isTerminal(execution.state) ? formatTime(output, execution.finishedMs) : '',
-    heldBack.get(execution.executionId) ?? reasonOf(output, execution),
+    heldBack.get(execution.executionId) ?? [dueOf(execution), reasonOf(output, execution)].filter(Boolean).join('; '),
   ]);
   output.print(renderTable(output, heads, rows, [2]));
   if (next !== undefined) output.note(`there are older ones: --before ${next.executionId}`);
@@ -79,6 +82,11 @@ function printList(
     isPaused(cursor) ? 'paused' : new Date(cursor.throughMs).toISOString(),
   ]);
   output.print(renderTable(output, ['SCHEDULE', 'CRON', 'GENERATION', 'PLANNED THROUGH'], scheduleRows, [2]));
+}
+
+/** Of an execution that waits for its time. */
+export function dueOf({ state, notBeforeMs }: Execution): string | undefined {
+  return state === 'PENDING' && notBeforeMs > Date.now() ? `due at ${new Date(notBeforeMs).toISOString()}` : undefined;
 }
 
 /** People read how long ago, programs when. */

@@ -108,7 +108,7 @@ describe('orrery task', () => {
   it('lists, whole and in part', async () => {
     const listed = await orrery('task', 'list', '--config', 'n1.yaml');
     expect(listed.stdout).toMatch(
-      /^EXECUTION\tSTATE\tATTEMPT\tWORKER\tCREATED\tENDED\tREASON\nlater=first\tPENDING\t0\t\t\d{4}-\S+Z\t\t\nhello=first\tSUCC/,
+      /^EXECUTION\tSTATE\tATTEMPT\tWORKER\tCREATED\tENDED\tREASON\nlater=first\tPENDING\t0\t\t\d{4}-\S+Z\t\tdue at \S+Z\nhello=first\tSUCC/,
     );
     expect(listed.stdout).toContain('daily\t0 0 3 * * * (Europe/Berlin)\t1\t');
     const pending = await orrery('task', 'list', '--state', 'pending', '--json', '--config', 'n1.yaml');

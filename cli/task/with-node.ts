@@ -19,13 +19,18 @@ export async function withNode(
   work: (client: NodeClient, output: Output) => Promise<number>,
 ): Promise<number> {
   const { json } = flags;
-  const client = await connect(flags);
   const output = processOutput();
+  const printError = ({ message, mayHaveHappened }: ControlError): void =>
+    output.print(JSON.stringify({ error: message, mayHaveHappened }));
+  const client = await connect(flags).catch((error: unknown) => {
+    if (json === true && error instanceof ControlError) printError(error);
+    throw error;
+  });
   try {
     return await work(client, output);
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;
-    if (json === true) output.print(JSON.stringify({ error: error.message, mayHaveHappened: error.mayHaveHappened }));
+    if (json === true) printError(error);
     else output.note(`${output.colours.red('error:')} ${error.message}`);
     return REFUSED;
   } finally {

@@ -22,6 +22,7 @@ export async function showWorkflow(runId: string, flags: TaskFlags): Promise<num
       else printRun(output, execution);
       return EXIT.fine;
     }
+    if (flags.json === true) output.print('null');
     const seeElse = execution === null ? '"orrery workflow list" names those there are' : 'see "orrery task show"';
     output.note(`${runId} is no run of a workflow; ${seeElse}`);
     return REFUSED;

@@ -56,8 +56,17 @@ export function schedulesSettled(
 }
 
 function knownSchedule({ calendar }: ApiContext, cursor: Cursor): KnownSchedule {
-  const { task, generation, lastExecutionId, throughMs } = cursor;
+  const { task, generation, lastExecutionId, throughMs, backfill } = cursor;
   const hasNext = !isPaused(cursor) && findForeign(cursor, calendar) === undefined;
   const nextMs = hasNext ? (nextTickOf(calendar, cronOf(cursor), throughMs) ?? null) : null;
-  return { task, generation, isPaused: isPaused(cursor), isFromFile: isFromFile(cursor), nextMs, lastExecutionId };
+  const left = backfill && { backfill: { throughMs: backfill.throughMs, endMs: backfill.endMs } };
+  return {
+    task,
+    generation,
+    isPaused: isPaused(cursor),
+    isFromFile: isFromFile(cursor),
+    nextMs,
+    lastExecutionId,
+    ...left,
+  };
 }

@@ -30,12 +30,14 @@ const knownScheduleType = t.object({
   task: taskDefinitionType,
   generation: t.int,
   isPaused: t.bool,
-  /** Whether it was declared last by a definitions file, and not by a command. */
+  /** Whether the definitions file of a node has declared it, and not only a command. */
   isFromFile: t.bool,
   /** Its next tick, or null: it is paused, never occurs again, or this node cannot work it out. */
   nextMs: t.nullable(t.int),
   /** The last execution that a tick of it made, '' for none. */
   lastExecutionId: t.string,
+  /** Where one is under way: its ticks after `throughMs` and up to `endMs` are left. */
+  backfill: t.optional(t.object({ throughMs: t.int, endMs: t.int })),
 });
 export type KnownSchedule = Infer<typeof knownScheduleType>;
 

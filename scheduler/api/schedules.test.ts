@@ -197,3 +197,19 @@ test('a task that is to run once is no schedule any more, until it is submitted 
   cluster.passMs(3_000, 20);
   expect(cluster.ticks().length).toBeGreaterThan(ticks.length + 2);
 });
+
+test('a schedule is that of a file from when one declares it until it is removed, whatever commands say between', () => {
+  const everySecond = taskOf('beat', { ...everyHour('beat', 0).schedule, expression: '* * * * * *' } as never);
+  const cluster = new Cluster();
+  const known = (): unknown => cluster.manage({ type: 'schedules', limit: 1 });
+  cluster.submit('by-hand', everySecond);
+  expect(known()).toMatchObject({ schedules: [{ isFromFile: false }] });
+  cluster.submit(declaredId('a'), everySecond);
+  expect(known()).toMatchObject({ schedules: [{ isFromFile: true, generation: 1 }] });
+  expect(cluster.submit(declaredId('a'), everySecond)).toMatchObject({ isDuplicate: true });
+  cluster.submit('mended', { ...everySecond, description: 'mended' });
+  expect(known()).toMatchObject({ schedules: [{ isFromFile: true, generation: 2 }] });
+  cluster.manage({ type: 'change-schedule', taskId: 'beat', change: 'remove' });
+  cluster.submit('anew', everySecond);
+  expect(known()).toMatchObject({ schedules: [{ isFromFile: false }] });
+});

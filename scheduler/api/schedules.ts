@@ -6,7 +6,7 @@ import { observed } from '../observations.js';
 import { scheduleKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
 import { decodeCursor } from '../store/records.js';
-import { isKnown, newSchedule, nextGeneration } from '../store/schedule.js';
+import { adoptedSchedule, isKnown, newSchedule, nextGeneration } from '../store/schedule.js';
 import { answer, answerFailure, type Asked } from './answers.js';
 import type { ApiContext, ApiState } from './messages.js';
 
@@ -41,7 +41,8 @@ export function finishRegistration(
   const taskId = task.id;
   const entry = results.map(foundIn)[0];
   const found = entry === undefined ? undefined : decodeCursor(entry);
-  if (isDone || (found !== undefined && isKnown(found.value, task, submissionId))) {
+  const adopted = found && adoptedSchedule(found.value, task, submissionId);
+  if (isDone || (found !== undefined && adopted === undefined && isKnown(found.value, task, submissionId))) {
     const isDuplicate = !isDone;
     const generation = isDuplicate && found !== undefined ? found.value.generation : purpose.generation;
     context.observe(observed.taskAccepted({ submissionId, taskId, executionId: '', isDuplicate }));
@@ -54,7 +55,7 @@ export function finishRegistration(
       'the schedule of this task cannot be read by this node; submit it at one that runs the newest release';
     return answer(context, purpose, { type: 'rejected', submissionId, reason });
   }
-  const next = nextGeneration(found.value, task, clusterMs(context, state), submissionId);
+  const next = adopted ?? nextGeneration(found.value, task, clusterMs(context, state), submissionId);
   // The last change is being worked off, or others change it: whoever asked tries again in a moment.
   if (next === undefined || triesLeft === 0) return answerFailure(context, purpose, 'unavailable', false);
   const key = scheduleKey(task.id);

@@ -1,5 +1,6 @@
 import type { OperationResult } from '../../protocols/coordinator/index.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
+import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
 import { newExecution } from '../store/execution.js';
 import { dedupedExecutionId, submittedExecutionId } from '../store/keys.js';
@@ -26,10 +27,7 @@ export function createOne(
   { submissionId, task, keepsSchedule }: Submission,
   trace?: TraceHeaders,
 ): void {
-  const executionId =
-    task.dedupeKey === '' || task.dedupeForMs !== undefined
-      ? submittedExecutionId(task.id, submissionId)
-      : dedupedExecutionId(task.id, task.dedupeKey);
+  const executionId = executionIdOf(task, submissionId);
   const createdMs = clusterMs(context, state);
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : 0;
   const notBeforeMs = createdMs + delayMs;
@@ -92,4 +90,11 @@ export function finishSubmission(
   // Its last change is being worked off, or others change it: whoever asked tries again in a moment.
   if (triesLeft === 0 || ending === undefined) return answerFailure(context, purpose, 'unavailable', false);
   create(context, state, { ...purpose, triesLeft: triesLeft - 1, slotFrom: null }, ending);
+}
+
+/** Of a task that runs once. */
+export function executionIdOf(task: TaskDefinition, submissionId: string): string {
+  return task.dedupeKey === '' || task.dedupeForMs !== undefined
+    ? submittedExecutionId(task.id, submissionId)
+    : dedupedExecutionId(task.id, task.dedupeKey);
 }

@@ -96,6 +96,8 @@ function readNamedDays(reader: FieldReader, field: Field | undefined): NamedDays
   return named;
 }
 
+export const NO_TASK = 'has no task, so there is nothing to run; give at least one';
+
 function readTasks(
   reader: FieldReader,
   list: Field,
@@ -109,7 +111,7 @@ function readTasks(
     return [];
   }
   if (node.items.length === 0) {
-    reader.fault(node.at, path, 'has no task, so there is nothing to run; give at least one');
+    reader.fault(node.at, path, NO_TASK);
     return [];
   }
   if (node.items.length > LIMITS.tasksPerFile) {

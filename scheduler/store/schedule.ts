@@ -65,7 +65,7 @@ export function nextGeneration(
 ): Cursor | undefined {
   // What is left of the backfill of a schedule that was removed is being superseded, and would run after all.
   if (cursor.replaced !== null || (isEnded(cursor) && cursor.backfill !== undefined)) return undefined;
-  const submissions = [...commandsOf(cursor), submissionId].slice(-SUBMISSIONS_REMEMBERED);
+  const submissions = commandsWith(cursor, submissionId);
   if (isPaused(cursor)) {
     const marks = cursor.submissions.filter(isMark);
     return { ...cursor, task, generation: cursor.generation + 1, submissions: [...submissions, ...marks] };
@@ -150,9 +150,20 @@ export function isPaused({ submissions }: Cursor): boolean {
   return submissions.findLast((id) => id === PAUSED || id === ENDED) === PAUSED;
 }
 
-/** Whether the schedule stands in a definitions file, as far as is known, and not only in a command. */
-export function isFromFile(cursor: Cursor): boolean {
-  return isDeclared(commandsOf(cursor).at(-1) ?? '');
+/** Whether a definitions file has declared the schedule since it was last removed, whatever commands have changed it. */
+export function isFromFile({ submissions }: Cursor): boolean {
+  return submissions.some(isDeclared);
+}
+
+/** A schedule that came by a command, and now stands in a file just so; undefined where that is not the case. */
+export function adoptedSchedule(cursor: Cursor, task: TaskDefinition, submissionId: string): Cursor | undefined {
+  if (!isDeclared(submissionId) || isFromFile(cursor) || !isKnown(cursor, task, submissionId)) return undefined;
+  return { ...cursor, submissions: [...commandsWith(cursor, submissionId), ...cursor.submissions.filter(isMark)] };
+}
+
+function commandsWith(cursor: Cursor, submissionId: string): readonly string[] {
+  const earlier = commandsOf(cursor).filter((id) => !isEnded(cursor) || !isDeclared(id));
+  return [...earlier, submissionId].slice(-SUBMISSIONS_REMEMBERED);
 }
 
 function commandsOf({ submissions }: Cursor): readonly string[] {

@@ -12,8 +12,15 @@ import { confineQuestion, confineReply, outsideOf } from './access/confinement.j
 export function controlRoutes(verbs: () => ControlVerbs): readonly Route[] {
   return Object.entries(REMOTE_ROLES).flatMap(([verb, role]): Route[] => {
     if (role === null) return [];
+    const awaitsChange: Route['awaitsChange'] = ({ body }) => verb === 'instances' && 'unlike' in parseRequest(body);
     return [
-      { path: `${REMOTE_PATH}${verb}`, purpose: 'change', role, answer: (asked) => answer(verbs(), verb, asked) },
+      {
+        path: `${REMOTE_PATH}${verb}`,
+        purpose: 'change',
+        role,
+        awaitsChange,
+        answer: (asked) => answer(verbs(), verb, asked),
+      },
     ];
   });
 }

@@ -42,6 +42,8 @@ export type Route = {
   readonly role?: Role | undefined;
   /** Whether it answers with events for as long as the caller reads. */
   readonly isEndless?: boolean | undefined;
+  /** Whether a request is answered only when something has changed. It counts as a stream meanwhile. */
+  readonly awaitsChange?: ((asked: Pick<Asked, 'query' | 'body'>) => boolean) | undefined;
   answer(asked: Asked): Page | Promise<Page>;
 };
 

@@ -32,4 +32,12 @@ it('SIGHUP puts a changed file of tasks in force, and one with a mistake changes
   write('new other', '0 0 2 1 *');
   nodes.signal('n1', 'SIGHUP');
   await expect.poll(inForce, WAIT).toMatchObject({ schedules: [{ task: { id: 'other' } }] });
+
+  for (const shell of ['true', 'false']) {
+    const tasks = [{ id: 'later', schedule: { delay: '1h' }, run: { shell } }];
+    writeFileSync(join(nodes.folder, 'tasks.json'), JSON.stringify({ tasks }));
+    nodes.signal('n1', 'SIGHUP');
+    await expect.poll(inForce, WAIT).toMatchObject({ schedules: [] });
+  }
+  await expect.poll(() => nodes.said('n1'), WAIT).toMatch(/earlier-definition-waits.*task cancel later=definition-/);
 });

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
-import { declaredId } from '../../scheduler/definitions/declared.js';
-import type { TaskDefinition } from '../../scheduler/index.js';
+import { declaredId, isDeclared } from '../../scheduler/definitions/declared.js';
+import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
 import type { Log } from '../node/log.js';
 import { allSchedules, orphans, resultOf } from './declared-schedules.js';
 import type { SchedulerClient } from './scheduler-client.js';
@@ -13,7 +13,7 @@ const RESUBMIT_MS = 1000;
  * The last submission of each task that the cluster has taken from this process. It is not made again, since that would
  * bring back a schedule that somebody has changed or removed since.
  */
-export type Taken = Map<string, string>;
+export type Taken = Map<string, Extract<SchedulerAnswer, { type: 'accepted' }>>;
 
 /**
  * Submits definitions until each has been taken, or the client is closed. The id of a submission follows from the
@@ -25,7 +25,7 @@ export async function submitDefinitions(
   log: Log,
   taken: Taken = new Map(),
 ): Promise<void> {
-  const changed = tasks.filter((task) => taken.get(task.id) !== submissionIdOf(task));
+  const changed = tasks.filter((task) => taken.get(task.id)?.submissionId !== submissionIdOf(task));
   await Promise.all(changed.map((task) => submitUntilTaken(client, task, log, taken)));
   if (!client.isClosed) log('info', 'definitions-submitted', { count: changed.length });
 }
@@ -42,8 +42,13 @@ export async function declareDefinitions(
   taken: Taken = new Map(),
 ): Promise<void> {
   const defined = new Set(tasks.map(({ id }) => id));
+  const earlier = [...taken.values()];
   for (const id of taken.keys()) if (!defined.has(id)) taken.delete(id);
   await submitDefinitions(client, tasks, log, taken);
+  for (const { taskId, executionId } of earlier) {
+    if (executionId !== '' && executionId !== taken.get(taskId)?.executionId)
+      await warnIfWaiting(client, executionId, log);
+  }
   if (!prune) return;
   const schedules = await retried(client, () => allSchedules((request) => client.ask(request)));
   for (const { task } of schedules === undefined ? [] : orphans(schedules, tasks)) {
@@ -51,6 +56,13 @@ export async function declareDefinitions(
     const removed = await retried(client, async () => resultOf(await client.ask(request)));
     if (removed !== undefined) log('info', 'schedule-removed', { task: task.id });
   }
+}
+
+/** It is not cancelled, since the definition would be known, and not run, if it came back into the file. */
+async function warnIfWaiting(client: SchedulerClient, executionId: string, log: Log): Promise<void> {
+  const shown = resultOf(await client.ask({ type: 'show', executionId }), 'shown');
+  if (shown?.execution?.state !== 'PENDING') return;
+  log('warn', 'earlier-definition-waits', { execution: executionId, remedy: `orrery task cancel ${executionId}` });
 }
 
 /** Undefined only where the client was closed. */
@@ -72,7 +84,7 @@ async function submitUntilTaken(client: SchedulerClient, task: TaskDefinition, l
     const reply = await client.ask({ type: 'submit', submissionId: submissionIdOf(task), task });
     if (reply.ok) {
       const { result } = reply;
-      if (result.type !== 'rejected') return void taken.set(task.id, submissionIdOf(task));
+      if (result.type !== 'rejected') return void (result.type === 'accepted' && taken.set(task.id, result));
       const told = { task: task.id, reason: result.reason };
       if (result.awaitsVersion === undefined) return log('error', 'definition-rejected', told);
       if (!isTold) log('warn', 'definition-waits', told);
@@ -84,4 +96,9 @@ async function submitUntilTaken(client: SchedulerClient, task: TaskDefinition, l
 
 export function submissionIdOf(task: TaskDefinition): string {
   return declaredId(createHash('sha256').update(JSON.stringify(task)).digest('hex').slice(0, 20));
+}
+
+/** The id of a user's command, which must not make a schedule look like one of a node's file. */
+export function commandIdOf(key: string, { schedule }: TaskDefinition): string {
+  return schedule.kind === 'cron' && isDeclared(key) ? key.replace('-', '_') : key;
 }

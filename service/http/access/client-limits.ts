@@ -43,6 +43,11 @@ export class ConcurrencyLimit {
     return undefined;
   }
 
+  /** Counts one again that was released for a while, whatever the limits say. */
+  retake(client: string): void {
+    this.#count(client, 1);
+  }
+
   release(client: string): void {
     this.#count(client, -1);
   }

@@ -5,7 +5,7 @@ import { plainText, type Asked, type Page, type Route } from '../route.js';
 /* What a token may do that is confined to a namespace. Whatever is not named here it may not, so a new route is closed to it. */
 
 /** These take a namespace in their query. */
-const COLLECTIONS = /^\/api\/v1\/(tasks|workflows|schedules|quotas)$/;
+const COLLECTIONS = /^\/api\/v1\/(tasks|workflows|schedules|schedules\/diff|quotas)$/;
 /** These concern the one execution, schedule or rollout that their path names. */
 const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\}|rollouts\/\{name\})(\/[\w-]+)?$/;
 /** Clients are made from these, which are the same for everybody. */

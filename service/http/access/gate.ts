@@ -81,11 +81,26 @@ export class Gate {
       const content = await read();
       if ('status' in content) return content;
       const asked = confineRequest(route, { ...content, headers, caller });
-      const page = 'status' in asked ? asked : await route.answer(asked);
+      const page = 'status' in asked ? asked : await this.#ask(route, asked);
       return { ...page, about: { ...content.named, ...page.about } };
     } catch (error) {
       this.log('error', 'page-failed', { path: route.path, error: String(error) });
       return plainText(500, 'this page could not be made; the log of the node says why');
+    }
+  }
+
+  /** Who waits for a change gives up its place among the requests, or a few watchers would keep all others out. */
+  async #ask(route: Route, asked: Asked): Promise<Page> {
+    if (route.awaitsChange?.(asked) !== true) return route.answer(asked);
+    const { name } = asked.caller;
+    const excess = this.#streams.take(name);
+    if (excess !== undefined) return excess;
+    this.#requests.release(name);
+    try {
+      return await route.answer(asked);
+    } finally {
+      this.#streams.release(name);
+      this.#requests.retake(name);
     }
   }
 

@@ -6,18 +6,20 @@ import { plainText, type Page } from '../route.js';
 export async function answerPage(
   client: SchedulerClient,
   request: SchedulerRequest,
-  shown: (answer: SchedulerAnswer) => Page,
+  shown: (answer: SchedulerAnswer) => Page | Promise<Page>,
 ): Promise<Page> {
   const reply = await client.ask(request);
-  return reply.ok ? shown(reply.result) : failurePage(reply);
+  return reply.ok
+    ? shown(reply.result)
+    : failurePage(reply, 'submissionId' in request ? request.submissionId : undefined);
 }
 
-export function failurePage({
-  error,
-  mayHaveHappened,
-}: {
-  readonly error: string;
-  readonly mayHaveHappened: boolean;
-}): Page {
-  return plainText(503, mayHaveHappened ? `${error}; what was asked for may have happened` : error);
+/** `submission`: the key under which it is safe to ask again. */
+export function failurePage(
+  { error, mayHaveHappened }: { readonly error: string; readonly mayHaveHappened: boolean },
+  submission?: string,
+): Page {
+  if (!mayHaveHappened) return plainText(503, error);
+  const remedy = submission === undefined ? '' : `; with ?submission=${submission} it counts once`;
+  return plainText(503, `${error}; what was asked for may have happened${remedy}`);
 }

@@ -25,11 +25,16 @@ const taskFields = {
 export const taskRowAnswer = z.strictObject(taskFields) satisfies z.ZodType<TaskRow>;
 const workflowRow = z.strictObject({ ...taskFields, steps: count, succeeded: count }) satisfies z.ZodType<WorkflowRow>;
 const next = z.string().nullable().describe('the "before" or "after" of the next page; null at the end');
+const rest = {
+  next,
+  nextRunning: z.string().exactOptional().describe('where more run: "before" for state=running'),
+  nextPending: z.string().exactOptional().describe('where more wait: "before" for state=pending'),
+};
 
-export const taskListAnswer = z.strictObject({ tasks: z.array(taskRowAnswer), next }) satisfies z.ZodType<TaskList>;
+export const taskListAnswer = z.strictObject({ tasks: z.array(taskRowAnswer), ...rest }) satisfies z.ZodType<TaskList>;
 export const workflowListAnswer = z.strictObject({
   workflows: z.array(workflowRow),
-  next,
+  ...rest,
 }) satisfies z.ZodType<WorkflowList>;
 
 const scheduleRow = z.strictObject({
@@ -49,6 +54,7 @@ export const scheduleAnswer = scheduleRow.extend({
     .array(z.strictObject({ nominalMs: ms, outcome: z.string(), executionId: z.string() }))
     .nullable()
     .describe('what became of its last ticks, the newest first; null where the coordinator cannot tell'),
+  backfill: z.strictObject({ throughMs: ms, endMs: ms }).nullable().describe('what is left of one under way'),
 });
 export const scheduleDiffAnswer = z.strictObject({
   changes: z.array(z.strictObject({ taskId: z.string(), change: z.string(), fields: z.array(z.string()) })),

@@ -10,7 +10,9 @@ import {
 } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/store/keys.js';
 import { traceIn } from '../../../scheduler/store/trace.js';
+import { resultOf } from '../../scheduler/declared-schedules.js';
 import type { SchedulerClient, SchedulerReply } from '../../scheduler/scheduler-client.js';
+import { commandIdOf } from '../../scheduler/submit-definitions.js';
 import { submitTogether } from '../../scheduler/submit-together.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonPage, plainText, type Asked, type Page } from '../route.js';
@@ -26,9 +28,10 @@ import { describedRoute, queryCount, type DescribedRoute, type Description } fro
 import { inNamespace, isFullTaskId, namespaceOf } from '../../../scheduler/namespaces/names.js';
 import { namespaceName } from '../../scheduler/control/control-protocol.js';
 
-const submission = z.string().refine(isSubmissionKey, `use ${KEY_FORM}`).optional();
-const submitQuery = z.strictObject({
-  submission: submission.describe('the same one counts once'),
+const onceQuery = z.strictObject({
+  submission: z.string().refine(isSubmissionKey, `use ${KEY_FORM}`).optional().describe('the same one counts once'),
+});
+const submitQuery = onceQuery.extend({
   namespace: namespaceName.optional().describe('of all these tasks'),
 });
 
@@ -64,7 +67,7 @@ export function changingRoutes(
       ({ named: { id = '' } }) =>
         answerPage(client(), { type: 'cancel', executionId: id }, (answer) =>
           answer.type === 'not-cancelled'
-            ? plainText(409, `${id} was not cancelled: ${answer.reason}`)
+            ? refusalPage(client(), id, `${id} was not cancelled: ${answer.reason}`)
             : jsonPage(answer),
         ),
     ),
@@ -75,10 +78,11 @@ export function changingRoutes(
         name: 'retryWorkflow',
         summary:
           'Let a run that has failed go on from there, as a run of its own; of the workflow as it is mended, where that is sent',
+        query: onceQuery,
         definitions: 'optional',
         answer: acceptedAnswer,
       },
-      (asked) => retry(client(), definitions, asked),
+      (asked, { submission }) => retry(client(), definitions, asked, submission),
     ),
     describedRoute(
       'change',
@@ -86,10 +90,11 @@ export function changingRoutes(
       {
         name: 'retryTask',
         summary: 'Run again what has ended, as a new execution; by its mended definition, where that is sent',
+        query: onceQuery,
         definitions: 'optional',
         answer: acceptedAnswer,
       },
-      (asked) => retry(client(), definitions, asked),
+      (asked, { submission }) => retry(client(), definitions, asked, submission),
     ),
     ...scheduleRoutes(client),
   ];
@@ -117,9 +122,11 @@ function scheduleRoutes(client: () => SchedulerClient): readonly DescribedRoute[
         return { type: 'change-schedule', taskId, change };
       }),
     ),
-    ofSchedule('run', { summary: 'Run the task of a schedule once, now', answer: acceptedAnswer }, (taskId) => {
-      return { type: 'run-schedule', taskId, submissionId: randomUUID() };
-    }),
+    ofSchedule(
+      'run',
+      { summary: 'Run the task of a schedule once, now', query: onceQuery, answer: acceptedAnswer },
+      (taskId, { submission = randomUUID() }) => ({ type: 'run-schedule', taskId, submissionId: submission }),
+    ),
     ofSchedule(
       'backfill',
       { summary: 'Let the ticks of a past span run', query: spanQuery, answer: backfillAnswer },
@@ -127,6 +134,11 @@ function scheduleRoutes(client: () => SchedulerClient): readonly DescribedRoute[
       (taskId, { fromMs, toMs }) => ({ type: 'backfill-schedule', taskId, afterMs: fromMs - 1, endMs: toMs }),
     ),
   ];
+}
+
+async function refusalPage(client: SchedulerClient, executionId: string, text: string): Promise<Page> {
+  const shown = resultOf(await client.ask({ type: 'show', executionId }), 'shown');
+  return plainText(shown?.execution === null ? 404 : 409, text);
 }
 
 function schedulePage(task: string, answer: SchedulerAnswer): Page {
@@ -139,6 +151,7 @@ async function retry(
   client: SchedulerClient,
   definitions: DefinitionsReader,
   { named: { id = '' }, body, type }: Asked,
+  submissionId = `retry-${randomUUID()}`,
 ): Promise<Page> {
   const tasks = body.trim() === '' ? [] : await definitions.read({ body, type });
   if ('status' in tasks) return tasks;
@@ -147,9 +160,9 @@ async function retry(
   if (tasks.length > 0 && mended === undefined) {
     return plainText(400, `the definitions have no task ${taskId}, of which ${id} is a run`);
   }
-  const request = { type: 'retry-run', executionId: id, submissionId: `retry-${randomUUID()}` } as const;
+  const request = { type: 'retry-run', executionId: id, submissionId } as const;
   return answerPage(client, mended === undefined ? request : { ...request, task: mended }, (answer) =>
-    'reason' in answer ? plainText(409, `${id} does not go on: ${answer.reason}`) : jsonPage(answer),
+    'reason' in answer ? refusalPage(client, id, `${id} does not go on: ${answer.reason}`) : jsonPage(answer),
   );
 }
 
@@ -165,24 +178,31 @@ async function submit(
   const tasks = read.map((task) => inNamespace(task, namespace));
   const trace = traceIn(asked.headers);
   const traced = trace === undefined ? {} : { trace };
-  const replies = await submitTogether(tasks, (task) => client.ask({ type: 'submit', submissionId, task, ...traced }));
+  const replies = await submitTogether(tasks, (task) =>
+    client.ask({ type: 'submit', submissionId: commandIdOf(submissionId, task), task, ...traced }),
+  );
   return {
-    ...submittedPage(tasks, replies),
+    ...submittedPage(tasks, replies, submissionId),
     about: { submission: submissionId, tasks: tasks.map(({ id }) => id).join() },
   };
 }
 
-function submittedPage(tasks: readonly TaskDefinition[], replies: readonly SchedulerReply[]): Page {
-  const accepted: SchedulerAnswer[] = [];
+function submittedPage(tasks: readonly TaskDefinition[], replies: readonly SchedulerReply[], key: string): Page {
+  const accepted: Extract<SchedulerAnswer, { type: 'accepted' }>[] = [];
   const refused: string[] = [];
   for (const [n, reply] of replies.entries()) {
     // One task that was certainly not taken says nothing of the others.
     if (!reply.ok)
-      return failurePage({ ...reply, mayHaveHappened: replies.some((other) => other.ok || other.mayHaveHappened) });
+      return failurePage(
+        { ...reply, mayHaveHappened: replies.some((other) => other.ok || other.mayHaveHappened) },
+        key,
+      );
     const { result } = reply;
     if (result.type === 'rejected') refused.push(`${tasks[n]?.id}: ${result.reason}`);
-    else accepted.push(result);
+    else if (result.type === 'accepted') accepted.push(result);
   }
   if (refused.length === 0) return jsonPage({ accepted });
-  return plainText(409, [...refused, `${accepted.length} others were accepted`].join('\n'));
+  const others = accepted.map(({ taskId, executionId }) => executionId || taskId);
+  const told = others.length === 0 ? '' : `, and with ?submission=${key} count once: ${others.join(', ')}`;
+  return plainText(409, [...refused, `${others.length} others were accepted${told}`].join('\n'));
 }

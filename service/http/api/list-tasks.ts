@@ -23,10 +23,16 @@ export const listQuery = z.strictObject({
 });
 export type ListQuery = z.infer<typeof listQuery>;
 
-/** What is listed, and where the list goes on; null where it is at its end. */
-export type TaskList = { readonly tasks: readonly TaskRow[]; readonly next: string | null };
-export type WorkflowList = { readonly workflows: readonly WorkflowRow[]; readonly next: string | null };
-type Found = { readonly found: readonly Execution[]; readonly next: string | null };
+/** Where a list goes on; null where it is at its end. */
+type Rest = {
+  readonly next: string | null;
+  /** Of a list of all states, whose `next` leads through what has ended: `before` for more in these two. */
+  readonly nextRunning?: string;
+  readonly nextPending?: string;
+};
+export type TaskList = Rest & { readonly tasks: readonly TaskRow[] };
+export type WorkflowList = Rest & { readonly workflows: readonly WorkflowRow[] };
+type Found = Rest & { readonly found: readonly Execution[] };
 
 /**
  * So many that have ended are looked through for those in one state, or for workflows: whoever looks for the few that failed must not
@@ -55,7 +61,15 @@ export async function findExecutions(
     if ('ok' in page) return page;
     pages.push(page);
   }
-  return { found: pages.flatMap(({ found }) => found), next: pages.at(-1)?.next ?? null };
+  // What has moved on between two of the readings is met twice.
+  const found = new Map(pages.flatMap((page) => page.found).map((one) => [one.executionId, one]));
+  const [nextRunning = null, nextPending = null] = pages.slice(0, -1).map(({ next }) => next);
+  return {
+    found: [...found.values()],
+    next: pages.at(-1)?.next ?? null,
+    ...(nextRunning === null ? {} : { nextRunning }),
+    ...(nextPending === null ? {} : { nextPending }),
+  };
 }
 
 type Page = ReturnType<typeof findExecutions>;
@@ -106,7 +120,8 @@ function textOf({ atMs, executionId }: PlaceInList): string {
   return `${atMs},${executionId}`;
 }
 
+/** No id has a space, but those of steps have a `+`, which a query turns into one. */
 function placeIn(text: string): PlaceInList {
   const comma = text.indexOf(',');
-  return { atMs: Number(text.slice(0, comma)), executionId: text.slice(comma + 1) };
+  return { atMs: Number(text.slice(0, comma)), executionId: text.slice(comma + 1).replaceAll(' ', '+') };
 }

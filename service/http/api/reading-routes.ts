@@ -37,7 +37,9 @@ export function readingRoutes({ client, overview }: ApiSource): readonly Describ
       },
       async (_, query) => {
         const list = await findExecutions(client(), query);
-        return 'ok' in list ? failurePage(list) : jsonPage({ tasks: list.found.map(taskRow), next: list.next });
+        if ('ok' in list) return failurePage(list);
+        const { found, ...rest } = list;
+        return jsonPage({ tasks: found.map(taskRow), ...rest });
       },
     ),
     describedRoute(
@@ -52,7 +54,9 @@ export function readingRoutes({ client, overview }: ApiSource): readonly Describ
       { name: 'listWorkflows', summary: 'Runs of workflows', query: listQuery, answer: workflowListAnswer },
       async (_, query) => {
         const list = await findExecutions(client(), { ...query, workflows: true });
-        return 'ok' in list ? failurePage(list) : jsonPage({ workflows: list.found.map(workflowRow), next: list.next });
+        if ('ok' in list) return failurePage(list);
+        const { found, ...rest } = list;
+        return jsonPage({ workflows: found.map(workflowRow), ...rest });
       },
     ),
     describedRoute(

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { isNamespace, NAMESPACE_FORM } from '../../../scheduler/namespaces/names.js';
 import type { Quota } from '../../../scheduler/namespaces/quota.js';
 import { namespaceName } from '../../scheduler/control/control-protocol.js';
 import type { SchedulerClient } from '../../scheduler/scheduler-client.js';
@@ -53,10 +54,12 @@ export function routingRoutes(client: () => SchedulerClient): readonly Described
         query: quota,
         answer: quotaSetAnswer,
       },
-      ({ named: { namespace = '' } }, given: Quota) =>
-        answerPage(client(), { type: 'set-quota', namespace, quota: given }, (answer) =>
+      ({ named: { namespace = '' } }, given: Quota) => {
+        if (!isNamespace(namespace)) return plainText(400, `namespace: use ${NAMESPACE_FORM}`);
+        return answerPage(client(), { type: 'set-quota', namespace, quota: given }, (answer) =>
           answer.type === 'rejected' ? plainText(409, answer.reason) : jsonPage(answer),
-        ),
+        );
+      },
     ),
   ];
 }

@@ -5,7 +5,8 @@ import { ticksPrefix } from '../../../scheduler/store/keys.js';
 import { decode, tickType, type Tick } from '../../../scheduler/store/records.js';
 import { namespaceName, taskId } from '../../scheduler/control/control-protocol.js';
 import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
-import { allSchedules, changesOf, resultOf } from '../../scheduler/declared-schedules.js';
+import { readChanges } from '../../scheduler/declared-changes.js';
+import { resultOf } from '../../scheduler/declared-schedules.js';
 import { readCoordinator } from '../../scheduler/read-coordinator.js';
 import { upcomingTicks } from '../../scheduler/upcoming-ticks.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
@@ -68,10 +69,11 @@ export function scheduleReadingRoutes(
       name: 'diffSchedules',
       summary: 'What definitions would change',
       role: 'reader',
+      query: z.strictObject({ namespace: namespaceName.optional() }),
       definitions: 'needed',
       answer: scheduleDiffAnswer,
     },
-    (asked) => diffSchedules(verbs(), definitions, asked),
+    (asked, { namespace }) => diffSchedules(verbs(), definitions, asked, namespace),
   );
   return [sharedAnswers(list), sharedAnswers(show), diff];
 }
@@ -87,6 +89,7 @@ async function showSchedule({ scheduler, node }: ControlVerbs, task: string, cou
   return jsonPage({
     ...scheduleRow(known),
     definition: known.task,
+    backfill: known.backfill ?? null,
     upcomingMs: nextMs === null ? [] : upcomingTicks(createCalendar(), known.task.schedule, nextMs - 1, count),
     ticks: ticks?.map(({ nominalMs, outcome, executionId }) => ({ nominalMs, outcome, executionId })) ?? null,
   });
@@ -99,10 +102,15 @@ async function lastTicks(node: RunningNode, task: string, limit: number): Promis
   return read?.kind === 'range' ? read.found.flatMap((entry) => decode(tickType, entry)?.value ?? []) : undefined;
 }
 
-async function diffSchedules({ scheduler }: ControlVerbs, definitions: DefinitionsReader, asked: Asked): Promise<Page> {
+async function diffSchedules(
+  { scheduler }: ControlVerbs,
+  definitions: DefinitionsReader,
+  asked: Asked,
+  namespace: string | undefined,
+): Promise<Page> {
   const tasks = await definitions.read(asked);
   if ('status' in tasks) return tasks;
-  const schedules = await allSchedules((request) => scheduler.ask(request));
-  if (schedules === undefined) return plainText(503, 'the cluster does not answer; /api/v1/status says what is wrong');
-  return jsonPage({ changes: changesOf(schedules, tasks) });
+  const changes = await readChanges((request) => scheduler.ask(request), tasks, namespace);
+  if (changes === undefined) return plainText(503, 'the cluster does not answer; /api/v1/status says what is wrong');
+  return jsonPage({ changes });
 }

@@ -38,6 +38,7 @@ export function serviceRoutes(client: () => SchedulerClient): readonly Described
         name: 'listInstances',
         summary: 'Instances of services, now or when they have changed',
         query: z.strictObject(LISTING_FIELDS),
+        awaitsChange: ({ query }) => query.has('unlike'),
         answer: z.strictObject({ instances: z.array(instanceAnswer), digest: z.string() }),
       },
       (_, query) => fieldsPage(client(), { type: 'instances', ...query }),

@@ -51,6 +51,12 @@ export function taskRow(execution: Execution): TaskRow {
     dueMs: state === 'PENDING' ? notBeforeMs : null,
     endedMs: isTerminal(state) ? finishedMs : null,
     reason: last === undefined ? '' : reasonOf(last),
-    output: written.join('\n').slice(-OUTPUT_LENGTH),
+    output: (written.join('\n') || outputIn(execution.result)).slice(-OUTPUT_LENGTH),
   };
+}
+
+/** What a command that has succeeded wrote is its result. */
+function outputIn(result: Execution['result']): string {
+  const output = (result as { readonly output?: unknown } | null)?.output;
+  return typeof output === 'string' ? output : '';
 }

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { isNodeId } from '../../../runtime/address.js';
 import { findNotPlain, type Plain } from '../../../runtime/data.js';
 import { SCHEDULE_CHANGES, type SchedulerAnswer } from '../../../scheduler/api/messages.js';
-import { ID_FORM, taskDefinitionType, type TaskDefinition } from '../../../scheduler/index.js';
+import { taskDefinitionType, type TaskDefinition } from '../../../scheduler/index.js';
 import { EXECUTION_STATES } from '../../../scheduler/store/records.js';
 import { traceIn, type TraceHeaders } from '../../../scheduler/store/trace.js';
 import { issueMessage } from '../../files/issue-message.js';
@@ -14,7 +14,7 @@ import type { NodeStatus } from '../../node/node-status.js';
 import type { RequestFailure } from '../scheduler-client.js';
 import { ROLLOUT_VERBS } from './rollout-verbs.js';
 import { SERVICE_VERBS } from './service-verbs.js';
-import { isFullTaskId, isNamespace, NAMESPACE_FORM } from '../../../scheduler/namespaces/names.js';
+import { FULL_ID_FORM, isFullTaskId, isNamespace, NAMESPACE_FORM } from '../../../scheduler/namespaces/names.js';
 import { quotaType, type Quota } from '../../../scheduler/namespaces/quota.js';
 
 /**
@@ -33,7 +33,7 @@ const task = z.custom<TaskDefinition>((value) => taskDefinitionType.check(value,
 });
 
 export const nodeName = z.string().refine(isNodeId, 'no name of a node');
-export const taskId = z.string().refine(isFullTaskId, ID_FORM);
+export const taskId = z.string().refine(isFullTaskId, FULL_ID_FORM);
 export const namespaceName = z.string().refine(isNamespace, `use ${NAMESPACE_FORM}`);
 const quota = z.custom<Quota>(
   (value) => quotaType.check(value, 'quota') === undefined,

@@ -1,0 +1,108 @@
+import { randomUUID } from 'node:crypto';
+import { createCalendar } from '../../runtime/node/index.js';
+import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../scheduler/index.js';
+import { inNamespace, namespaceOf } from '../../scheduler/namespaces/names.js';
+import { ControlError } from '../../service/scheduler/control/control-client.js';
+import type { ControlResult } from '../../service/scheduler/control/control-protocol.js';
+import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
+import { commandIdOf, submissionIdOf } from '../../service/scheduler/submit-definitions.js';
+import { submitTogether } from '../../service/scheduler/submit-together.js';
+import { traceOfProcess } from '../../service/tracing/variables.js';
+import { EXIT } from '../exit-code.js';
+import { renderTable } from '../output.js';
+import { readSchedule } from '../schedule/list-schedules.js';
+import { IN_FILE, nextOf } from '../schedule/shown-schedule.js';
+import { UsageError } from '../usage-error.js';
+import { withAttributes } from './attributes.js';
+import type { SubmitFlags } from './flags.js';
+import { isOfFirstRelease, REFUSED, withNode, type NodeClient } from './with-node.js';
+
+/** Answers the exit code. */
+export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
+  const tasks = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only)
+    .map((task) => withAttributes(task, flags.attribute))
+    .map((task) => withPriority(placed(task, flags.namespace), flags.priority));
+  const idOf = submissionIds(flags);
+  return withNode(flags, async (client, output) => {
+    const trace = traceOfProcess();
+    const traced = trace === undefined || (await isOfFirstRelease(client)) ? {} : { trace };
+    const results = await submitTogether(tasks, (task) =>
+      client.ask({ verb: 'submit', submissionId: idOf(task), task, ...traced }),
+    );
+    const rows = results.map((result, i) => submitRow(tasks[i], result));
+    if (flags.json === true) output.print(JSON.stringify(results, null, 2));
+    else {
+      output.print(renderTable(output, ['TASK', 'RESULT', 'EXECUTION'], rows));
+      for (const surprise of await readSurprises(client, results)) output.note(surprise);
+    }
+    return results.every(({ type }) => type === 'accepted') ? EXIT.fine : REFUSED;
+  });
+}
+
+function placed(task: TaskDefinition, namespace: string | undefined): TaskDefinition {
+  const own = namespaceOf(task.id);
+  if (namespace === undefined || own === '' || own === namespace) return inNamespace(task, namespace);
+  throw new UsageError(`--namespace ${namespace}: the file puts ${task.id} into ${own}; leave out one of the two`);
+}
+
+/** What is not as whoever has submitted a schedule would think. All is done by then, so a node may well not tell. */
+async function readSurprises(client: NodeClient, results: readonly ControlResult[]): Promise<readonly string[]> {
+  const schedules = results.flatMap((result) =>
+    result.type === 'accepted' && result.executionId === '' ? result : [],
+  );
+  try {
+    if (schedules.length === 0 || (await isOfFirstRelease(client))) return [];
+    const told = await submitTogether(schedules, async ({ taskId, isDuplicate }) => {
+      const known = await readSchedule(client, taskId);
+      if (known === undefined) return [];
+      return [
+        ...(known.isPaused ? [`${taskId} stays paused until "orrery schedule resume ${taskId}"`] : []),
+        ...(nextOf(known) === 'none' ? [`${taskId} has no tick to come`] : []),
+        ...(known.isFromFile && !isDuplicate ? [`${taskId}: ${IN_FILE}`] : []),
+      ];
+    });
+    return told.flat();
+  } catch (error) {
+    if (error instanceof ControlError) return [];
+    throw error;
+  }
+}
+
+function withPriority(task: TaskDefinition, priority: number | undefined): TaskDefinition {
+  if (priority === undefined) return task;
+  const { priority: _own, ...rest } = task;
+  return priority === DEFAULT_PRIORITY ? rest : { ...rest, priority };
+}
+
+function chosen(
+  tasks: readonly TaskDefinition[],
+  file: string,
+  only: readonly string[] | undefined,
+): readonly TaskDefinition[] {
+  const unknown = only?.find((id) => !tasks.some((task) => task.id === id));
+  if (unknown !== undefined) {
+    throw new UsageError(
+      `${file} defines no task ${JSON.stringify(unknown)}; it has ${tasks.map(({ id }) => id).join(', ')}`,
+    );
+  }
+  return tasks.filter(({ id }) => only?.includes(id) ?? true);
+}
+
+function submissionIds({ once, submissionId }: SubmitFlags): (task: TaskDefinition) => string {
+  if (once === true && submissionId !== undefined)
+    throw new UsageError('--once and --submission-id exclude each other; give one');
+  // A schedule that is unchanged is known anyway, and under the id of its definition it would count as that of a node's file.
+  if (once === true) return (task) => (task.schedule.kind === 'cron' ? randomUUID() : submissionIdOf(task));
+  if (submissionId !== undefined && !isSubmissionKey(submissionId))
+    throw new UsageError(`--submission-id: use ${KEY_FORM}`);
+  const id = submissionId ?? randomUUID();
+  return (task) => commandIdOf(id, task);
+}
+
+function submitRow(task: TaskDefinition | undefined, result: ControlResult): readonly string[] {
+  const taskId = task?.id ?? '';
+  if (result.type === 'rejected') return [taskId, `rejected: ${result.reason}`, ''];
+  if (result.type !== 'accepted') return [taskId, result.type, ''];
+  const what = result.isDuplicate ? 'known already' : 'accepted';
+  return [taskId, what, result.executionId === '' ? `schedule, generation ${result.generation}` : result.executionId];
+}

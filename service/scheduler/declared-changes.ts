@@ -1,0 +1,80 @@
+import type { KnownSchedule, SchedulerRequest } from '../../scheduler/api/messages.js';
+import { executionIdOf } from '../../scheduler/api/submissions.js';
+import { isSameTask } from '../../scheduler/definitions/same-task.js';
+import type { Step } from '../../scheduler/definitions/task.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
+import { inNamespace } from '../../scheduler/namespaces/names.js';
+import { allSchedules, orphans, resultOf } from './declared-schedules.js';
+import type { SchedulerReply } from './scheduler-client.js';
+import { submissionIdOf } from './submit-definitions.js';
+import { submitTogether } from './submit-together.js';
+
+/** What a file of definitions would change in a cluster. */
+export interface DeclaredChange {
+  readonly taskId: string;
+  readonly change: 'add' | 'change' | 'run' | 'once' | 'remove';
+  /** The fields that differ, such as `schedule.expression`. */
+  readonly fields: readonly string[];
+}
+
+/**
+ * The schedules that a file adds, changes and, where it is pruned, removes; and its tasks that would run once: `run` for
+ * those that are schedules so far. Undefined where the cluster does not answer.
+ */
+export async function readChanges(
+  ask: (request: Extract<SchedulerRequest, { type: 'schedules' | 'show' }>) => Promise<SchedulerReply>,
+  defined: readonly TaskDefinition[],
+  namespace: string | undefined,
+): Promise<readonly DeclaredChange[] | undefined> {
+  const tasks = defined.map((task) => inNamespace(task, namespace));
+  const schedules = await allSchedules(ask, namespace);
+  if (schedules === undefined) return undefined;
+  const once = tasks.filter(({ schedule }) => schedule.kind !== 'cron');
+  const shown = await submitTogether(once, async (task) =>
+    resultOf(await ask({ type: 'show', executionId: executionIdOf(task, submissionIdOf(task)) }), 'shown'),
+  );
+  if (shown.includes(undefined)) return undefined;
+  return changesOf(schedules, tasks, new Set(once.filter((_, n) => shown[n]?.execution === null)));
+}
+
+function changesOf(
+  schedules: readonly KnownSchedule[],
+  tasks: readonly TaskDefinition[],
+  toRun: ReadonlySet<TaskDefinition>,
+): readonly DeclaredChange[] {
+  const known = new Map(schedules.map(({ task }) => [task.id, task]));
+  const changes = tasks.flatMap((task): readonly DeclaredChange[] => {
+    const before = known.get(task.id);
+    const taskId = task.id;
+    if (task.schedule.kind !== 'cron') {
+      if (before !== undefined) return [{ taskId, change: 'run', fields: [] }];
+      return toRun.has(task) ? [{ taskId, change: 'once', fields: [] }] : [];
+    }
+    if (before === undefined) return [{ taskId, change: 'add', fields: [] }];
+    return isSameTask(before, task) ? [] : [{ taskId, change: 'change', fields: differences(before, task, '') }];
+  });
+  const removed = orphans(schedules, tasks).map(
+    ({ task }) => ({ taskId: task.id, change: 'remove', fields: [] }) as const,
+  );
+  return [...changes, ...removed];
+}
+
+function differences(before: unknown, after: unknown, path: string): readonly string[] {
+  if (JSON.stringify(before) === JSON.stringify(after)) return [];
+  if (areSteps(before, path) && areSteps(after, path)) return differences(byId(before), byId(after), path);
+  if (!isRecord(before) || !isRecord(after)) return [path];
+  const names = new Set([...Object.keys(before), ...Object.keys(after)]);
+  return [...names].flatMap((name) => differences(before[name], after[name], path === '' ? name : `${path}.${name}`));
+}
+
+function areSteps(value: unknown, path: string): value is readonly Step[] {
+  return Array.isArray(value) && path.endsWith('executor.steps') && value.every(isRecord);
+}
+
+function byId(steps: readonly Step[]): object {
+  return Object.fromEntries(steps.map((step) => [step.id, step]));
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
