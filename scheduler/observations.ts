@@ -104,8 +104,10 @@ export type SchedulerObservation =
 /** Which attempt it was, with its fencing token. */
 export type AttemptFields = { readonly executionId: string; readonly attempt: number; readonly token: number };
 
-/** The dispatcher has opened or closed the circuit breaker of a limit. */
-export type BreakerChanged = { readonly type: 'breaker-opened' | 'breaker-closed'; readonly limitKey: string };
+/** The dispatcher has opened or closed the circuit breaker of a limit. `openedMs` is by its own monotonic clock. */
+export type BreakerChanged =
+  | { readonly type: 'breaker-opened'; readonly limitKey: string; readonly openedMs: number }
+  | { readonly type: 'breaker-closed'; readonly limitKey: string };
 
 export type TaskAccepted = {
   readonly type: 'task-accepted';

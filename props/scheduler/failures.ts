@@ -26,13 +26,25 @@ function failuresRetriedByClass(setup: Setup): Monitor {
   });
 }
 
+interface Moment {
+  readonly life: string;
+  /** By the monotonic clock of that life. */
+  readonly ownMs: number;
+  readonly toldMs: number;
+}
+
+/** A node tells what it did only when its disk has caught up, so within one life its own clock is the better witness. */
+function betweenMs(earlier: Moment, later: Moment): number {
+  return earlier.life === later.life ? later.ownMs - earlier.ownMs : later.toldMs - earlier.toldMs;
+}
+
 /**
  * While a breaker is open, attempts are given out a pause apart. That binds the dispatcher that opened it and, once the
  * store knows, all later ones. What a deposed dispatcher still sends the store refuses, so it is not judged.
  */
 function openBreakersHold(setup: Setup): Monitor {
   const taskOf = taskFinder(setup);
-  const open = new Map<string, { sinceMs: number; isStored: boolean }>();
+  const open = new Map<string, { since: Moment; isStored: boolean }>();
   const tokens = new Map<string, number>();
   let newest = 0;
   const types = [
@@ -42,8 +54,8 @@ function openBreakersHold(setup: Setup): Monitor {
     'breakers-stored',
     'paced-start-sent',
   ] as const;
-  return watching(types, (fact, { node, atUs }) => {
-    const atMs = atUs / 1000;
+  return watching(types, (fact, { node, incarnation, atUs }) => {
+    const at = (ownMs: number): Moment => ({ life: `${node} ${incarnation}`, ownMs, toldMs: atUs / 1000 });
     if (fact.type === 'dispatcher-active') tokens.set(node, fact.token);
     if (fact.type === 'breaker-closed') open.delete(fact.limitKey);
     if ((tokens.get(node) ?? 0) < newest) return undefined;
@@ -51,14 +63,14 @@ function openBreakersHold(setup: Setup): Monitor {
       newest = fact.token;
       for (const [key, { isStored }] of open) if (!isStored) open.delete(key);
     }
-    if (fact.type === 'breaker-opened') open.set(fact.limitKey, { sinceMs: atMs, isStored: false });
+    if (fact.type === 'breaker-opened') open.set(fact.limitKey, { since: at(fact.openedMs), isStored: false });
     if (fact.type === 'breakers-stored') for (const [key, breaker] of open) breaker.isStored = fact.open.includes(key);
     if (fact.type !== 'paced-start-sent') return undefined;
     const { key = '', breaker: rule } = taskOf(fact.executionId)?.limit ?? {};
     const breaker = open.get(key);
     if (breaker === undefined || rule === undefined) return undefined;
-    const pausedMs = atMs - breaker.sinceMs;
-    breaker.sinceMs = atMs;
+    const pausedMs = betweenMs(breaker.since, at(fact.sentMs));
+    breaker.since = at(fact.sentMs);
     if (pausedMs >= leastTrueMs(rule.pauseMs)) return undefined;
     return `breaker ${key} is open, and ${node} gave out ${fact.executionId} after ${Math.floor(pausedMs)} ms of a pause of ${rule.pauseMs}`;
   });

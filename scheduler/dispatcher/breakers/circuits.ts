@@ -38,7 +38,7 @@ export function countFailure(
   circuits.set(limitKey, { failures, pausedMs: wasOpen || opens ? nowMs : null });
   const [oldest] = circuits.keys();
   const forgotten = circuits.size > CIRCUITS_MAX ? countSuccess(circuits, oldest!) : [];
-  return opens ? [...forgotten, { type: 'breaker-opened', limitKey }] : forgotten;
+  return opens ? [...forgotten, { type: 'breaker-opened', limitKey, openedMs: nowMs }] : forgotten;
 }
 
 /** The pause begins anew with a probe, so that it also holds where nobody learns how the probe ended. */
