@@ -91,8 +91,7 @@ function chosen(
 function submissionIds({ once, submissionId }: SubmitFlags): (task: TaskDefinition) => string {
   if (once === true && submissionId !== undefined)
     throw new UsageError('--once and --submission-id exclude each other; give one');
-  // A schedule that is unchanged is known anyway, and under the id of its definition it would count as that of a node's file.
-  if (once === true) return (task) => (task.schedule.kind === 'cron' ? randomUUID() : submissionIdOf(task));
+  if (once === true) return submissionIdOf;
   if (submissionId !== undefined && !isSubmissionKey(submissionId))
     throw new UsageError(`--submission-id: use ${KEY_FORM}`);
   const id = submissionId ?? randomUUID();

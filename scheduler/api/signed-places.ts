@@ -5,7 +5,7 @@ import { placeIn } from '../store/places.js';
 
 /*
  * What waits lies in the order of time, so the few executions of one task may be anywhere among a million. Their signs lie
- * together, and tell the places.
+ * together, and tell the places. One that moves to another place between the two readings is missing in that list.
  */
 
 /** Each place takes a reading of its own. Of a task with more, a walk through all that waits soon finds enough. */

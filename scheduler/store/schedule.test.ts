@@ -1,7 +1,17 @@
 import { expect, test } from 'vitest';
+import { declaredId } from '../definitions/declared.js';
 import { taskOf } from '../lonely-node.fixture.js';
 import type { Cursor } from './records.js';
-import { endedSchedule, newSchedule, nextGeneration, pausedSchedule, resumedSchedule } from './schedule.js';
+import {
+  adoptedSchedule,
+  endedSchedule,
+  isEnded,
+  isFromFile,
+  newSchedule,
+  nextGeneration,
+  pausedSchedule,
+  resumedSchedule,
+} from './schedule.js';
 
 const TASK = taskOf('a', {
   kind: 'cron',
@@ -29,4 +39,18 @@ test.each([
     nextGeneration(removed, TASK, nowMs, 'again'),
   ];
   expect(goneOn.map((cursor) => cursor?.startMs)).toEqual([startMs, startMs, startMs]);
+});
+
+test("a schedule that a node of the first release has brought back is no file's until one declares it, and then lives on", () => {
+  const ended = workedOff(endedSchedule(newSchedule(TASK, 0, declaredId('a')), RESTS_AT_MS));
+  const back = { ...ended, submissions: [...ended.submissions, 'by-an-old-node'] };
+  const adopted = adoptedSchedule(back, TASK, declaredId('a'))!;
+  expect([isFromFile(back), isFromFile(adopted), isEnded(adopted)]).toEqual([false, true, false]);
+});
+
+test('a schedule stays that of its file, however often commands change it', () => {
+  let cursor = newSchedule(TASK, 0, declaredId('a'));
+  for (let n = 1; n <= 100; n++)
+    cursor = workedOff(nextGeneration(cursor, { ...TASK, description: `${n}` }, n, `${n}`));
+  expect([isFromFile(cursor), cursor.submissions.length]).toEqual([true, 33]);
 });

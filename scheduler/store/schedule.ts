@@ -65,11 +65,8 @@ export function nextGeneration(
 ): Cursor | undefined {
   // What is left of the backfill of a schedule that was removed is being superseded, and would run after all.
   if (cursor.replaced !== null || (isEnded(cursor) && cursor.backfill !== undefined)) return undefined;
-  const submissions = commandsWith(cursor, submissionId);
-  if (isPaused(cursor)) {
-    const marks = cursor.submissions.filter(isMark);
-    return { ...cursor, task, generation: cursor.generation + 1, submissions: [...submissions, ...marks] };
-  }
+  const submissions = submissionsWith(cursor, submissionId);
+  if (isPaused(cursor)) return { ...cursor, task, generation: cursor.generation + 1, submissions };
   const startMs = goesOnFromMs(cursor, nowMs);
   if (isAhead(cursor, nowMs)) return { ...begunAnew(cursor, startMs), task, submissions };
   const generation = cursor.generation + 1;
@@ -151,23 +148,28 @@ export function isPaused({ submissions }: Cursor): boolean {
 }
 
 /** Whether a definitions file has declared the schedule since it was last removed, whatever commands have changed it. */
-export function isFromFile({ submissions }: Cursor): boolean {
-  return submissions.some(isDeclared);
+export function isFromFile(cursor: Cursor): boolean {
+  return commandsOf(cursor).some(isDeclared);
 }
 
 /** A schedule that came by a command, and now stands in a file just so; undefined where that is not the case. */
 export function adoptedSchedule(cursor: Cursor, task: TaskDefinition, submissionId: string): Cursor | undefined {
   if (!isDeclared(submissionId) || isFromFile(cursor) || !isKnown(cursor, task, submissionId)) return undefined;
-  return { ...cursor, submissions: [...commandsWith(cursor, submissionId), ...cursor.submissions.filter(isMark)] };
+  return { ...cursor, submissions: submissionsWith(cursor, submissionId) };
 }
 
-function commandsWith(cursor: Cursor, submissionId: string): readonly string[] {
-  const earlier = commandsOf(cursor).filter((id) => !isEnded(cursor) || !isDeclared(id));
-  return [...earlier, submissionId].slice(-SUBMISSIONS_REMEMBERED);
+/** Those that are remembered after another one: the latest, the last of a file among them, and the marks of a pause. */
+function submissionsWith(cursor: Cursor, submissionId: string): readonly string[] {
+  const all = [...commandsOf(cursor), submissionId];
+  const latest = all.slice(-SUBMISSIONS_REMEMBERED);
+  const declared = latest.some(isDeclared) ? [] : all.filter(isDeclared).slice(-1);
+  return [...declared, ...latest, ...(isPaused(cursor) ? cursor.submissions.filter(isMark) : [])];
 }
 
+/** What a file had declared before the schedule was removed counts no more. */
 function commandsOf({ submissions }: Cursor): readonly string[] {
-  return submissions.filter((id) => !isMark(id));
+  const endedAt = submissions.lastIndexOf(ENDED);
+  return submissions.filter((id, n) => !isMark(id) && (n > endedAt || !isDeclared(id)));
 }
 
 function isMark(id: string): boolean {

@@ -108,7 +108,7 @@ async function diffSchedules(
   asked: Asked,
   namespace: string | undefined,
 ): Promise<Page> {
-  const tasks = await definitions.read(asked);
+  const tasks = await definitions.read({ ...asked, mayBeEmpty: true });
   if ('status' in tasks) return tasks;
   const changes = await readChanges((request) => scheduler.ask(request), tasks, namespace);
   if (changes === undefined) return plainText(503, 'the cluster does not answer; /api/v1/status says what is wrong');

@@ -54,6 +54,7 @@ it("a key makes a run of a schedule count once, and no schedule that of a node's
   expect(await read('schedules/diff', file('id: once, schedule: now'))).toEqual({
     changes: [{ taskId: 'once', change: 'once', fields: [] }],
   });
+  expect(await read('schedules/diff', 'tasks: []')).toEqual({ changes: [] });
   expect(await read('schedules/yearly/run?submission=k', '')).toMatchObject({ isDuplicate: false });
   expect(await read('schedules/yearly/run?submission=k', '')).toMatchObject({ isDuplicate: true });
 });

@@ -1,8 +1,8 @@
 import type { Piscina } from 'piscina';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import type { NodePart } from '../../node/part.js';
-import { plainText, retryLater, type Asked, type Page } from '../route.js';
-import { definitionsIn } from './worker.js';
+import { plainText, retryLater, type Page } from '../route.js';
+import { definitionsIn, type Sent } from './worker.js';
 
 /** The worst text of this length takes some tens of milliseconds. */
 const MAX_INLINE_LENGTH = 4_096;
@@ -22,24 +22,25 @@ export class DefinitionsReader implements NodePart {
   constructor(private readonly patienceMs = PATIENCE_MS) {}
 
   /** Resolves with the tasks, or with the page that says what is wrong. */
-  async read({ body, type }: Pick<Asked, 'body' | 'type'>): Promise<readonly TaskDefinition[] | Page> {
-    if (body.length <= MAX_INLINE_LENGTH) return definitionsIn({ body, type });
+  async read({ body, type, mayBeEmpty = false }: Sent): Promise<readonly TaskDefinition[] | Page> {
+    const sent = { body, type, mayBeEmpty };
+    if (body.length <= MAX_INLINE_LENGTH) return definitionsIn(sent);
     const sinceMs = performance.now();
     const reading = this.#last.then(() =>
       performance.now() - sinceMs > this.patienceMs
         ? retryLater(503, 'the long definitions of others are being read')
-        : this.#readInThread({ body, type }),
+        : this.#readInThread(sent),
     );
     this.#last = reading.catch(() => undefined);
     return reading;
   }
 
-  async #readInThread({ body, type }: Pick<Asked, 'body' | 'type'>): Promise<readonly TaskDefinition[] | Page> {
+  async #readInThread(sent: Sent): Promise<readonly TaskDefinition[] | Page> {
     if (this.#isClosed) return retryLater(503, 'this node stops');
     const pool = await (this.#pool ??= startPool());
     const signal = AbortSignal.timeout(this.patienceMs);
     try {
-      return await pool.run({ body, type }, { signal });
+      return await pool.run(sent, { signal });
     } catch (error) {
       if (!signal.aborted && (error as NodeJS.ErrnoException).code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
       const limit = signal.aborted ? `${this.patienceMs / 1000} s` : `${HEAP_MB} MB`;

@@ -1,5 +1,7 @@
+import { randomUUID } from 'node:crypto';
 import type { RunningNode } from '../../../runtime/node/index.js';
 import type { SchedulerRequest } from '../../../scheduler/api/messages.js';
+import { isDeclared } from '../../../scheduler/definitions/declared.js';
 import { takeBackup } from '../../backup/take-backup.js';
 import { diagnose } from '../../node/diagnosis.js';
 import { changeMembers, handOverLeadership, UnsettledChange } from '../../node/member-changes.js';
@@ -26,11 +28,26 @@ export class ControlVerbs {
     const { verb: type, ...fields } = question;
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
     if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(question);
+    if (question.verb === 'submit') return this.#submit(question);
     return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
   }
 
   close(): void {
     this.scheduler.close();
+  }
+
+  /**
+   * `--once` sends the id of the definition, under which a schedule would count as one of a node's file, and be pruned.
+   * It needs none: one that is unchanged is known anyway.
+   */
+  async #submit({
+    verb: type,
+    submissionId,
+    ...fields
+  }: Extract<ControlQuestion, { verb: 'submit' }>): Promise<ControlReply> {
+    const id = fields.task.schedule.kind === 'cron' && isDeclared(submissionId) ? randomUUID() : submissionId;
+    const reply = await this.scheduler.ask({ type, submissionId: id, ...fields } as SchedulerRequest);
+    return reply.ok && 'submissionId' in reply.result ? { ok: true, result: { ...reply.result, submissionId } } : reply;
   }
 
   async #describe(verb: 'status' | 'diagnose'): Promise<ControlReply> {
