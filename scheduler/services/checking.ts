@@ -1,10 +1,9 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import { plainEqual } from '../../protocols/store/index.js';
-import type { WorkResult } from '../../runtime/ports.js';
 import { DEFAULT_SIMULATE } from '../definitions/task.js';
 import { foundIn, isUnchanged } from '../store/operations.js';
-import type { WorkInput } from '../worker/work-input.js';
+import type { AttemptResult, WorkInput } from '../worker/work-input.js';
 import { checked, checkedUrl, recordIn } from './instance.js';
 import type { RegistryContext, RegistryState } from './state.js';
 
@@ -35,9 +34,12 @@ export function checkDue(context: RegistryContext, { store }: RegistryState, { k
   readStore(context, store, [{ kind: 'get', key }], { kind: 'check-read', key, loop } satisfies CheckPurpose);
 }
 
-export function probeEnded(context: RegistryContext, { store }: RegistryState, probe: Probe, result: WorkResult): void {
+export function probeEnded(context: RegistryContext, state: RegistryState, probe: Probe, result: AttemptResult): void {
+  // This node is stopping, which says nothing of the instance.
+  if (result.outcome === 'handed-over' || result.outcome === 'lost')
+    return checkLater(context, state, probe, probe.everyMs);
   const fault = result.ok ? null : result.error.split('\n', 1).join('').slice(0, REASON_LENGTH).toWellFormed();
-  readStore(context, store, [{ kind: 'get', key: probe.key }], {
+  readStore(context, state.store, [{ kind: 'get', key: probe.key }], {
     ...probe,
     kind: 'check-found',
     fault,

@@ -111,3 +111,17 @@ test('no path of a request or a check leads away from its instance', () => {
     { numRuns: 1_000 },
   );
 });
+
+test.each([
+  ['handed-over', 'unchecked'],
+  ['timed-out', 'unhealthy'],
+])('a check that is %s leaves its instance %s', (outcome, health) => {
+  const node = new WholeNode();
+  const registration = { ...registrationOf('a', 60_000), check: { ...DEFAULT_CHECK, path: '/' } };
+  node.request({ type: 'register-instance', registration });
+  node.passMs(100);
+  const result = { ok: false, error: 'ended', mayHaveHappened: true, outcome } as const;
+  node.node.node.workDone(node.node.works[0]!.workId, result);
+  node.passMs(100);
+  expect(node.request({ type: 'instances' })).toMatchObject({ instances: [{ health }] });
+});

@@ -9,6 +9,8 @@ test.each([
   ['answered 504 Gateway Timeout', true],
   ['answered 500 Internal Server Error', false],
   ['answered 5021', false],
+  ['exit code 137: Killed', true],
+  ['exit code 13', false],
   ['exit code 3: ended by the user', false],
   ['nobody was asked: connect ECONNREFUSED', false],
 ])('after "%s" the work may have been done: %s', (reason, isDoubtful) => {

@@ -2,6 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { copyPlain, type Plain } from '../../../runtime/data.js';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
+import { DOUBT } from '../../../scheduler/workflows/doubt.js';
 import type { Shard, StepEnd } from '../../../scheduler/workflows/steps.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../node/user-code.js';
 import { failure, resultOfAnswer, resultOfError } from './function-result.js';
@@ -129,7 +130,7 @@ class FunctionAttempt implements CodeOwner {
 
   failed(reason: string): boolean {
     if (this.#isOver) return false;
-    this.#end(failure(`an error that nobody caught: ${reason}`));
+    this.#end(failure(`${DOUBT.endedBySignal}an error that nobody caught: ${reason}`));
     this.#tellFunction('the attempt has failed');
     return true;
   }

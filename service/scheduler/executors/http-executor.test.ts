@@ -18,7 +18,10 @@ beforeAll(async () => {
       const status = Number(/\/(\d{3})/.exec(request.url ?? '')?.[1] ?? 200);
       if (request.url === '/silent') return;
       if (request.url === '/cut') return void request.socket.destroy();
-      response.writeHead(status, status === 302 ? { location: '/elsewhere' } : {}).end(`said ${status}`);
+      if (request.url?.endsWith('/half') === true) {
+        return void response.writeHead(status, { 'content-length': 9 }).write('half', () => request.socket.destroy());
+      }
+      response.writeHead(status, status === 302 ? { location: '/elsewhere?signed=secret' } : {}).end(`said ${status}`);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -139,4 +142,9 @@ describe('the request of a task', () => {
     expect(await closed).toBe('closed');
     expect(await Promise.race([result, Promise.resolve('nothing')])).toBe('nothing');
   });
+});
+
+it('a failure keeps its status where its body breaks off, and a success is in doubt', async () => {
+  expect(await asked({ url: `${origin}/429/half` }).result).toMatchObject({ classes: ['429', '4xx'] });
+  expect(await asked({ url: `${origin}/200/half` }).result).toMatchObject({ error: 'no answer: aborted' });
 });

@@ -64,10 +64,14 @@ async function ask(
 ): Promise<AttemptResult> {
   try {
     const answer = await send(url, asked, input, signal);
-    const output = await readEnd(answer, maxOutputBytes);
     const status = answer.statusCode ?? 0;
-    if (countsAsDone(asked, status)) return { ok: true, value: { status, output } };
-    const said = [`answered ${status}`, answer.statusMessage, answer.headers.location].filter(Boolean).join(' ');
+    const reading = readEnd(answer, maxOutputBytes);
+    if (countsAsDone(asked, status)) return { ok: true, value: { status, output: await reading } };
+    // The status of a failure says all that matters, also where its body breaks off.
+    const output = await reading.catch(() => '');
+    // Reasons are logged, and a query may be signed.
+    const location = answer.headers.location?.replace(/[?#].*/s, '');
+    const said = [`answered ${status}`, answer.statusMessage, location].filter(Boolean).join(' ');
     return { ok: false, error: failureText(said, output), mayHaveHappened: true, ...adviceOfAnswer(answer) };
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;

@@ -26,6 +26,11 @@ export class ProgressLines {
       this.refused(thrownText(error));
     }
   }
+
+  /** The last line needs no end. */
+  end(): void {
+    if (this.#unfinished !== '') this.push('\n');
+  }
 }
 
 /** A number that would come back otherwise, such as `1.10` or an id of 20 digits, stays text. */

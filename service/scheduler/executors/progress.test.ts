@@ -76,3 +76,11 @@ it('the last line comes back as it was written, however the pipe cuts it', () =>
     }),
   );
 });
+
+it('the last line of progress needs no end', () => {
+  const beat = vi.fn();
+  const lines = new ProgressLines(beat, vi.fn());
+  lines.push('6\n7');
+  lines.end();
+  expect(beat.mock.calls).toEqual([[6], [7]]);
+});

@@ -1,7 +1,7 @@
 import type { Plain } from '../../../runtime/data.js';
 import { variableOf } from '../../../scheduler/definitions/step-faults.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
-import { DOUBT } from '../../../scheduler/workflows/doubt.js';
+import { DOUBT, SIGNALS_BY_EXIT_CODE } from '../../../scheduler/workflows/doubt.js';
 import { traceVariables } from '../../tracing/variables.js';
 import { failureText } from './failure-text.js';
 import { failure } from './function-result.js';
@@ -53,6 +53,8 @@ export class ShellExecutor implements Executor {
       { command, directory, environment: this.#environment(input), maxOutputBytes, killGraceMs, told },
       (outcome) => {
         markEnded();
+        // Only a failure needs a checkpoint, and a line that a signal has cut short is none.
+        if ((outcome.exitCode ?? 0) !== 0 && refusal === undefined) lines.end();
         done(refusal === undefined ? resultOf(outcome, input) : failure(refusal, outcome.output));
       },
     );
@@ -133,6 +135,6 @@ function resultOf(
     ok: false,
     error: failureText(reason, output),
     mayHaveHappened: true,
-    classes: [String(exitCode ?? signal)],
+    classes: [String(exitCode ?? signal), SIGNALS_BY_EXIT_CODE[String(exitCode)] ?? []].flat(),
   };
 }

@@ -114,3 +114,18 @@ describe('a shell process', () => {
     for (const pid of pids) await until(`${pid} ends`, () => !isAlive(pid));
   });
 });
+
+it.runIf(process.platform === 'linux')('what has made a process group of its own ends with the command', async () => {
+  const command = commandOf('timeout 300 sh -c \'trap "" TERM; echo $$ > id; mv id child; exec sleep 300\'; true');
+  const child = join(directory, 'child');
+  await run(command, (running) => void until('it runs', () => existsSync(child)).then(() => running.terminate()));
+  await expect.poll(() => isAlive(Number(readFileSync(child, 'utf8'))), { timeout: 20_000 }).toBe(false);
+});
+
+it.runIf(process.platform === 'linux')(
+  'a command has no child that it has not made, for which it might wait',
+  async () => {
+    const { output } = await run(commandOf('read -r ids < /proc/$$/task/$$/children; echo "[$ids]"'));
+    expect(output).toBe('[]\n');
+  },
+);

@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { OutputTail } from './output-tail.js';
 import { thrownText } from '../../node/user-code.js';
+import { groupsBelow } from './process-groups.js';
 
 export interface ShellCommand {
   /** A line for the shell, or a program and its arguments, which no shell reads. */
@@ -32,17 +33,19 @@ const PIPE_LINGER_MS = 500;
 
 /**
  * Runs in the command's process group, ignores its signals, and waits on a pipe whose other end only the node holds: when the node
- * dies, by whatever death, the pipe closes and the whole group is killed. It is there before the command begins. In its other
+ * dies, by whatever death, the pipe closes and the whole group is killed. It is there before the command begins, and no
+ * child of it, which may wait for all that it has. In its other
  * direction the same pipe carries what the command tells.
  */
 const GUARDED_SHELL = [
-  "(trap '' TERM INT HUP QUIT; read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 &",
+  "(trap '' TERM INT HUP QUIT; (read -r _ <&3; kill -s KILL 0) &) >/dev/null 2>&1",
   'exec "$@"',
 ].join('\n');
 
 /**
  * A shell command with its descendants, in a process group of their own. They end together: when the command ends, when it
- * is killed, and when this process dies. Only a descendant that makes a session of its own can escape.
+ * is killed, and when this process dies. One that makes a group of its own ends only when the command is ended from here; one that
+ * makes a session escapes.
  */
 export class ShellProcess {
   /** Missing where the system took no such command. */
@@ -51,6 +54,8 @@ export class ShellProcess {
   readonly #standardOutput: OutputTail;
   #isOver = false;
   #wasKilled = false;
+  /** Noted while they can be found: their parents may die of the first signal. */
+  readonly #groupsBelow = new Set<number>();
   /** Set while the command has ended and its descendants use their grace. */
   #endGrace: (() => void) | undefined;
   #killTimer: NodeJS.Timeout | undefined;
@@ -81,6 +86,7 @@ export class ShellProcess {
   /** Asks the group to end, and ends it where it does not. `ended` is still called. */
   terminate(): void {
     if (this.#isOver || this.#killTimer !== undefined) return;
+    this.#noteGroups();
     this.#signal('SIGTERM');
     this.#killTimer = setTimeout(() => this.kill(), this.command.killGraceMs);
   }
@@ -88,6 +94,7 @@ export class ShellProcess {
   /** Ends the group at once. `ended` is still called. */
   kill(): void {
     this.#wasKilled = true;
+    this.#noteGroups();
     this.#signal('SIGKILL');
     this.#endGrace?.();
   }
@@ -141,13 +148,20 @@ export class ShellProcess {
     });
   }
 
+  #noteGroups(): void {
+    const pid = this.processId;
+    if (pid !== undefined && !this.#isOver) for (const group of groupsBelow(pid)) this.#groupsBelow.add(group);
+  }
+
   #signal(signal: 'SIGTERM' | 'SIGKILL'): void {
     const pid = this.processId;
     if (pid === undefined || this.#isOver) return;
-    try {
-      process.kill(-pid, signal);
-    } catch {
-      // The group is gone already.
+    for (const group of [pid, ...this.#groupsBelow]) {
+      try {
+        process.kill(-group, signal);
+      } catch {
+        // The group is gone already.
+      }
     }
   }
 

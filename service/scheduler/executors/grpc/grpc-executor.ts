@@ -12,6 +12,7 @@ import { failureText } from '../failure-text.js';
 import { failure, resultOfAnswer } from '../function-result.js';
 import { waitOf } from '../retry-advice.js';
 import { attemptHeaders, refusedWork, type Executor, type RunningWork } from '../running-work.js';
+import { withReadableKeys } from './long-keys.js';
 import { loadMethods, type UnaryMethod } from './methods.js';
 import { findMessageFault, hasFields } from './request-fault.js';
 
@@ -149,7 +150,9 @@ function fieldsOfSteps(request: Type, { stepsBefore = {} }: WorkInput): object {
 function resultOfResponse(type: Type, bytes: Uint8Array = new Uint8Array()): AttemptResult {
   try {
     const form = { longs: String, enums: String, bytes: String, defaults: true, json: true };
-    const result = resultOfAnswer(JSON.parse(JSON.stringify(type.toObject(type.decode(bytes), form))));
+    const result = resultOfAnswer(
+      JSON.parse(JSON.stringify(withReadableKeys(type, type.toObject(type.decode(bytes), form)))),
+    );
     return result.ok ? result : { ok: true, value: { notKept: 'the response is no plain data' } };
   } catch (error) {
     return { ok: true, value: { notKept: `the response is no ${type.name}: ${thrownText(error)}` } };
