@@ -18,7 +18,7 @@ export type SchedulerOptions = {
    * store. Of a queue it is half of that, of runs of workflows a quarter. At least 8.
    */
   readonly dueInMemory: number;
-  /** A worker waits up to so long before it claims, differently for each execution, so that not all claim the same. */
+  /** A worker waits up to so long before it claims, differently for each execution, so that not all claim the same. Over gossip the first in turn does not wait, the second half of it, the others up to twice as long. */
   readonly claimSpreadMs: number;
   /** The planner looks at the wall clock at least so often, since it may jump. */
   readonly planEveryMs: number;

@@ -21,8 +21,8 @@ import { CONDUCTOR_ACTOR, conductor } from './workflows/conductor.js';
 const SUPERVISION = Object.freeze({ strategy: 'restart', maxRestarts: 10, withinMs: 60_000 } as const);
 
 /**
- * Without linearizable transactions a claim is known to the others only after a while: workers wait longer, each
- * differently, so that mostly one has claimed an execution before the next one would.
+ * Without linearizable transactions a claim is known to the others only after a while: workers wait longer for
+ * those whose turn comes before theirs.
  */
 function optionsOver({ consistency }: Guarantees): Partial<SchedulerOptions> {
   return consistency === 'linearizable' ? {} : { claimSpreadMs: 800 };

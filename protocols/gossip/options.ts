@@ -40,7 +40,7 @@ export type GossipOptions = {
   readonly registerSyncIntervalMs: number;
   /** Registers in one message at most. */
   readonly registersPerMessage: number;
-  /** More registers than this (tombstones included) are refused. */
+  /** More registers than this (tombstones included) are refused. From three quarters of it on, answers to transactions say `isFull`. */
   readonly registersMax: number;
   /**
    * How long a deleted register is remembered, at least, by each replica that was not restarted meanwhile. A replica that was out of reach for more than
@@ -52,7 +52,7 @@ export type GossipOptions = {
   readonly siblingPrefixes: readonly string[];
   /** A longer key is refused. */
   readonly keyLengthMax: number;
-  /** A larger value is refused; measured as about its length in JSON. */
+  /** A larger value is refused; a character of text counts two. */
   readonly valueBytesMax: number;
   /** Revisions of which the events are kept for watches that begin in the past. */
   readonly historyRevisions: number;
@@ -78,7 +78,7 @@ export const DEFAULT_GOSSIP_OPTIONS: GossipOptions = Object.freeze({
   membersMax: 1000,
   registerSyncIntervalMs: 1000,
   registersPerMessage: 64,
-  registersMax: 100_000,
+  registersMax: 200_000,
   registerTombstoneMs: 86_400_000,
   siblingPrefixes: Object.freeze([]) as readonly string[],
   keyLengthMax: 512,

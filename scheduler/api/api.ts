@@ -1,6 +1,6 @@
 import { actor, type Actor } from '../../runtime/actor.js';
 import type { Plain } from '../../runtime/data.js';
-import { newStoreClient } from '../../protocols/recipes/client/client.js';
+import { newStoreClient, type Settled } from '../../protocols/recipes/client/client.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { askForTime } from '../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../definitions/definition-fault.js';
@@ -12,6 +12,7 @@ import { REGISTRY_ACTOR } from '../services/messages.js';
 import { followVersion, isVersionKnown } from '../upgrade/cluster-version.js';
 import { admissionSettled, type AdmissionPurpose } from './admission.js';
 import { listQuotas, quotaSettled, setQuota, type QuotaPurpose } from './quotas.js';
+import { readBack, readsBack, settledAtLast, type ReadBackPurpose } from './reading-back.js';
 import { listWorkers, workersRead, type WorkersPurpose } from './workers.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
@@ -42,6 +43,7 @@ export type ApiPurpose =
   | QuotaPurpose
   | WorkersPurpose
   | BackfillPurpose
+  | ReadBackPurpose
   | RetryPurpose;
 
 /**
@@ -95,6 +97,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     quotas: listQuotas,
     workers: listWorkers,
     'ask-for-slots': askForSlots,
+    'read-back': readBack,
     'slots-reserved': slotsAnswered,
     cancel: (context, state, { executionId }) => cancel(context, state, executionId),
     show: (context, state, { executionId }) => show(context, state, executionId),
@@ -137,9 +140,15 @@ function onStore(context: ApiContext, state: ApiState, event: StoreEvent): void 
   if (event.kind !== 'settled') return;
   const { settled } = event;
   const purpose = settled.purpose as ApiPurpose;
+  if (!state.options.assigns && settled.kind === 'done' && readsBack(context, purpose)) return;
+  onSettled(context, state, purpose.kind === 'read-back' ? settledAtLast(purpose, settled) : settled);
+}
+
+function onSettled(context: ApiContext, state: ApiState, settled: Settled): void {
+  const purpose = settled.purpose as Exclude<ApiPurpose, ReadBackPurpose>;
   if (purpose.kind === 'admission') {
     const ends = admissionSettled(context, state, purpose, settled);
-    return ends.forEach((end) => onStore(context, state, { kind: 'settled', settled: end }));
+    return ends.forEach((end) => onSettled(context, state, end));
   }
   if (purpose.kind === 'create') countGiven(context, state, purpose, settled);
   if (purpose.kind === 'list') return listingSettled(context, state, purpose, settled);

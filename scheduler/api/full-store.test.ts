@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { leaseCoordinator } from '../../protocols/lease/index.js';
 import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
@@ -54,3 +55,19 @@ it.each(SMALL)(
     expect(submit()?.type).toBe('accepted');
   },
 );
+
+it('takes no new task while gossip still has room to end the others, and outlives a store without any', () => {
+  const node = alone(gossipCoordinator, { registersMax: 60 });
+  node.passMs(3_000, 20);
+  const submit = (n: number) => {
+    const task = { ...taskOf('mail'), timeoutMs: 600_000 };
+    return node.ask('n1/scheduler', { type: 'submit', submissionId: `s${n}`, task } as never);
+  };
+  const answers = Array.from({ length: 60 }, (_, n) => submit(n));
+  expect(answers.at(-1)).toMatchObject({ type: 'rejected', reason: expect.stringContaining('registersMax') });
+  expect(() => Array.from({ length: 30 }, (_, n) => node.write([put(`other/${n}`, n)]))).toThrow('registers already');
+  expect(node.node.works).not.toEqual([]);
+  for (const { workId } of node.node.works.splice(0)) node.node.node.workDone(workId, { ok: true, value: null });
+  node.passMs(5_000, 50);
+  expect(node.ask('n1/scheduler', { type: 'list', limit: 1 } as never)?.type).toBe('listed');
+});

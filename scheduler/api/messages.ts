@@ -157,7 +157,7 @@ export const schedulerAnswers = messages('scheduler-answer', {
 });
 export type SchedulerAnswer = MessageOf<typeof schedulerAnswers>;
 
-const apiTimers = messages('scheduler', { 'ask-for-slots': {} });
+const apiTimers = messages('scheduler', { 'ask-for-slots': {}, 'read-back': { written: t.plain } });
 
 export const apiMessages = combineMessages(
   'scheduler',

@@ -58,7 +58,7 @@ export function createTraced(context: ApiContext, state: ApiState, submission: S
 export function refuseMore(context: ApiContext, submissionId: string): void {
   const reason =
     'the cluster holds as many tasks as it can, and takes no new one: submit it again when some have ended, ' +
-    'cancel what is not needed, keep less history, or raise maxStateBytes in coordinatorOptions';
+    'cancel what is not needed, keep less history, or raise maxStateBytes (on gossip registersMax) in coordinatorOptions';
   context.observe(observed.taskRejected(submissionId, reason));
   context.reply({ type: 'rejected', submissionId, reason });
 }

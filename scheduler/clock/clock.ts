@@ -19,7 +19,7 @@ import { openMirror } from '../../protocols/recipes/client/mirror.js';
 import { put } from '../store/operations.js';
 import { clockType, decode } from '../store/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
-import { CLUSTER_TIME_USERS, timeRequests, type TimeNews } from './cluster-time-user.js';
+import { clusterTimeUsers, timeRequests, type TimeNews } from './cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 
 export const clockMessages = combineMessages(
@@ -115,5 +115,5 @@ function settle(context: ClockContext, state: ClockState): void {
   const { epochMs } = time;
   context.observe(observed.clusterTime(Math.floor(context.nowMs() + epochMs)));
   const news: TimeNews = { type: 'cluster-time', epochMs };
-  for (const user of CLUSTER_TIME_USERS) context.send(addressOf<TimeNews>(context.node, user), news);
+  for (const user of clusterTimeUsers(options.assigns)) context.send(addressOf<TimeNews>(context.node, user), news);
 }

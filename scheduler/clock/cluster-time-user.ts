@@ -5,15 +5,9 @@ import { messages, t, type MessageOf } from '../../runtime/schema.js';
 /** The actor path of a node's clock. */
 export const CLOCK_ACTOR = 'clock';
 /** Actors of a node that want to know the time of the cluster. */
-export const CLUSTER_TIME_USERS = [
-  'planner',
-  'worker',
-  'scheduler',
-  'auditor',
-  'dispatcher',
-  'runner',
-  'conductor',
-] as const;
+export function clusterTimeUsers(assigns: boolean): readonly string[] {
+  return ['planner', 'worker', 'scheduler', 'auditor', ...(assigns ? ['dispatcher', 'runner', 'conductor'] : [])];
+}
 
 /** What the clock tells them. */
 export const timeNews = messages('time-news', {

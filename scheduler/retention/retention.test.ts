@@ -5,11 +5,12 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { Message } from '../../runtime/data.js';
 import { execution, LonelyNode, taskOf } from '../lonely-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
-import { doneKey, KEYS, lastPartOf, tickKey } from '../store/keys.js';
+import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
 import { submissionIdOf } from '../../service/scheduler/submit-definitions.js';
 import { api } from '../api/api.js';
 import { SCHEDULER_ACTOR } from '../api/messages.js';
+import { endedSchedule, newSchedule } from '../store/schedule.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { newTimes, noteTime, startOfNewest } from './newest.js';
 import { RETENTION_ACTOR, retention } from './retention.js';
@@ -150,4 +151,31 @@ it('the start of the newest is exact for few, and close to it for many', () => {
   for (let atMs = 101; atMs <= 100_000; atMs++) noteTime(times, atMs);
   expect(times.held.length).toBeLessThan(10_000);
   expect(Math.abs(startOfNewest(times, 30_000) - 70_000)).toBeLessThan(100);
+});
+
+it('over gossip a schedule that was removed long ago goes too, and holds nothing else up', () => {
+  const params = {
+    ...DEFAULT_SCHEDULER_OPTIONS,
+    assigns: false,
+    retentionMs: 60 * MINUTE_MS,
+    retentionCount: 2,
+    dedupeKeyMs: 1,
+  };
+  const node = new LonelyNode(gossipCoordinator, { name: RETENTION_ACTOR, definition: retention, params });
+  const cron = {
+    kind: 'cron',
+    expression: '* * * * *',
+    timeZone: 'UTC',
+    misfire: 'skip',
+    misfireGraceMs: 0,
+    overlap: 'skip',
+  } as const;
+  const removed = { ...endedSchedule(newSchedule(taskOf('s', cron), 1, 's'), 2)!, replaced: null };
+  const ended = [100, 9, 8, 7, 6].map((ago) => execution(`a=${ago}`, 'SUCCEEDED', 1, NOW_MS - ago * MINUTE_MS));
+  node.write([put(scheduleKey('s'), removed), ...ended.map((one) => put(doneKey(one.executionId), one))]);
+  node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('x'), nowMs: NOW_MS } as Message, {
+    sequence: 1_000,
+  });
+  node.passMs(1_000, 5);
+  expect(node.read(KEYS.all).map(({ key }) => lastPartOf(key))).toEqual(['a=6', 'a=7']);
 });

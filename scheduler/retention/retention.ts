@@ -129,7 +129,14 @@ function goOn(context: RetentionContext, state: RetentionState): void {
     return readStore(context, state.store, nextPage(reading), { kind: 'page' });
   }
   if (changes.length === 0) return endRound(context, state, round);
-  const then = changes.splice(0, CHANGED_AT_ONCE);
+  // Gossip knows no transaction within another one.
+  const flatUpTo = state.options.assigns ? -1 : changes.findIndex(({ kind }) => kind === 'txn');
+  const then = changes.splice(0, flatUpTo < 0 ? CHANGED_AT_ONCE : Math.min(Math.max(flatUpTo, 1), CHANGED_AT_ONCE));
+  const [inner] = then;
+  if (flatUpTo === 0 && inner?.kind === 'txn') {
+    const removal = { compare: [guard, ...inner.compare], then: inner.then, else: [] };
+    return transact(context, state.store, removal, { kind: 'removal' });
+  }
   transact(context, state.store, { compare: [guard], then, else: [] }, { kind: 'change' });
 }
 
@@ -153,10 +160,10 @@ function onStore(context: RetentionContext, state: RetentionState, event: StoreE
   const { round } = state;
   if (event.kind !== 'settled' || round === null) return;
   const { settled } = event;
-  const { kind } = settled.purpose as { readonly kind: 'page' | 'change' };
+  const { kind } = settled.purpose as { readonly kind: 'page' | 'change' | 'removal' };
   if (kind === 'page') return pageSettled(context, state, round, settled);
   // Another planner is in office, or the store does not serve: the next request begins anew.
-  if (settled.kind === 'done') goOn(context, state);
+  if (settled.kind === 'done' || (kind === 'removal' && settled.kind === 'lost')) goOn(context, state);
   else state.round = null;
 }
 

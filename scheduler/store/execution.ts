@@ -165,7 +165,7 @@ function ended(
  */
 export function withoutTexts({ progress: _progress, ...execution }: Execution): Execution {
   const history = execution.history.map((attempt) => ({ ...attempt, detail: shortened(reasonOf(attempt), 50) }));
-  const notKept = 'the result, since the task itself fills the record';
+  const notKept = 'the result, since the store has no room for it beside the task';
   return { ...execution, history, result: execution.result === null ? null : { notKept } };
 }
 

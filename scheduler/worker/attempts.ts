@@ -1,12 +1,13 @@
 import type { OperationResult } from '../../protocols/coordinator/index.js';
+import { plainEqual } from '../../protocols/store/index.js';
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
 import { observed } from '../observations.js';
 import { transact } from '../../protocols/recipes/client/client.js';
-import { attemptFailed, claimed, isSameEnd, lastOutcome, succeeded } from '../store/execution.js';
-import { openKey } from '../store/keys.js';
+import { attemptFailed, claimed, isSameEnd, lastOutcome, succeeded, withoutTexts } from '../store/execution.js';
+import { doneKey, openKey } from '../store/keys.js';
 import { entriesOf } from '../../protocols/recipes/client/mirror.js';
-import { claimExecution, endAttempt, forgetOpen, foundIn } from '../store/operations.js';
+import { claimExecution, endAttempt, forgetOpen, foundIn, isAbsent } from '../store/operations.js';
 import type { Execution, Stored } from '../store/records.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { executionIn } from '../store/stored-execution.js';
@@ -79,9 +80,11 @@ export function claimLost(
     return claimDone(context, state, attempt, found.revision);
   }
   state.attempts.delete(executionId);
-  if (open !== undefined && done !== undefined) {
-    transact(context, state.store, forgetOpen(executionId), { kind: 'forget', executionId });
-  }
+  if (open !== undefined && done !== undefined) forget(context, state, executionId);
+}
+
+function forget(context: WorkerContext, state: WorkerState, executionId: string): void {
+  transact(context, state.store, forgetOpen(executionId), { kind: 'forget', executionId });
 }
 
 function isOwn(state: WorkerState, attempt: RunningAttempt, found: Execution): boolean {
@@ -151,7 +154,23 @@ export function report(context: WorkerContext, state: WorkerState, attempt: Runn
     return preempt(context, attempt, 'the lease ended before the report');
   }
   const { executionId } = after;
-  transact(context, state.store, endAttempt(after, token, leaseId), { kind: 'report', executionId });
+  const { compare, ...ending } = endAttempt(after, token, leaseId);
+  // Replicas that merge key by key may hold a claim beside the cancellation that it has crossed.
+  const notEnded = state.options.assigns ? [] : [isAbsent(doneKey(executionId))];
+  transact(context, state.store, { ...ending, compare: [...compare, ...notEnded] }, { kind: 'report', executionId });
+}
+
+const REFUSED_PAUSE_MS = 1_000;
+
+/** The store does not take the report: it is too large or, where there is nothing more to leave out, the store is full. */
+export function reportShorter(context: WorkerContext, state: WorkerState, attempt: RunningAttempt): void {
+  const {
+    after,
+    execution: { executionId },
+  } = attempt;
+  attempt.after = after && withoutTexts(after);
+  if (!plainEqual(attempt.after, after)) return report(context, state, attempt);
+  context.setTimer(`report/${executionId}`, REFUSED_PAUSE_MS, { type: 'report-again', executionId });
 }
 
 export function reportDone(context: WorkerContext, attempt: RunningAttempt, revision: number): void {
@@ -178,6 +197,7 @@ export function reportLost(
   if (found !== undefined && isSameEnd(found.value, after)) return reportDone(context, attempt, found.revision);
   context.observe(observed.reportRefused(after.executionId, after.attempt, token));
   attempt.phase = 'over';
+  if (open !== undefined && done !== undefined) forget(context, state, after.executionId);
 }
 
 /** Gives an attempt up: its work is ended as far as possible, and nothing is reported. */

@@ -1,9 +1,30 @@
-import { fnv1a } from '../../runtime/text-hash.js';
+import { fnv1a, hash32 } from '../../runtime/text-hash.js';
+import type { ClaimOffer, WorkerState } from './state.js';
 
-/**
- * A number from 0 to `below` - 1 that the text decides, and close texts differently (FNV-1a, 32 bits). Each worker gets its own
- * order of claiming, so that they seldom want the same execution at once.
+/*
+ * Workers that claim must seldom want the same execution at once. Over a linearizable store that only wastes a transaction,
+ * and each waits a little, by lot. Over gossip both would run it: there they take turns, in an order that all work out alike
+ * from the members that are alive (rendezvous hashing).
  */
-export function spread(text: string, below: number): number {
-  return below <= 1 ? 0 : (fnv1a(text) >>> 0) % below;
+
+/** From this place on nobody waits for another: few members may have slots at all. */
+const LAST_PLACE = 2;
+/** Under a backlog a worker takes what it is first for, unless that of another has waited so much longer for each place. */
+const YIELDS_MS = 5_000;
+
+/** The turn of a worker at an execution that it has just seen to be due. */
+export function offerOf(node: string, state: WorkerState, executionId: string, nowMs: number): ClaimOffer {
+  const { claimSpreadMs, assigns } = state.options;
+  const byLotMs = claimSpreadMs <= 1 ? 0 : (fnv1a(`${node}/${executionId}`) >>> 0) % claimSpreadMs;
+  if (assigns) return { atMs: nowMs + byLotMs, yieldsMs: 0 };
+  const place = placeOf(node, state, executionId);
+  const patienceMs = (place * claimSpreadMs) / LAST_PLACE + (place === LAST_PLACE ? byLotMs : 0);
+  return { atMs: nowMs + patienceMs, yieldsMs: place * YIELDS_MS };
+}
+
+function placeOf(node: string, { alive }: WorkerState, executionId: string): number {
+  const own = hash32(`${node}/${executionId}`);
+  let place = 0;
+  for (const other of alive) if (hash32(`${other}/${executionId}`) > own && ++place === LAST_PLACE) break;
+  return place;
 }

@@ -12,6 +12,7 @@ const workerTimers = messages('worker', {
   'seek-now': {},
   /** Claims nothing from now on. Answer: `ClaimsLeft`. */
   drain: {},
+  'report-again': { executionId: t.string },
   'attempt-overdue': { executionId: t.string, token: t.int },
 });
 
@@ -51,6 +52,13 @@ export interface RunningAttempt {
   after: Execution | null;
 }
 
+export interface ClaimOffer {
+  /** Monotonic: when this worker will try to claim. */
+  readonly atMs: number;
+  /** So much younger the execution seems to it where it chooses among several. */
+  readonly yieldsMs: number;
+}
+
 export interface WorkerState extends KnowsTime, HoldsLeases {
   readonly store: StoreClient;
   /** Unique for this life of the worker. */
@@ -58,8 +66,10 @@ export interface WorkerState extends KnowsTime, HoldsLeases {
   isDraining: boolean;
   readonly attempts: Map<string, RunningAttempt>;
   candidates: Candidates;
-  /** When (monotonic) this worker will try to claim what it has seen to be due. */
-  readonly offers: Map<string, number>;
+  /** Of what it has seen to be due. */
+  readonly offers: Map<string, ClaimOffer>;
+  /** Over gossip: the members that are alive. */
+  alive: readonly string[];
 }
 
 export function newWorkerState(options: SchedulerOptions): WorkerState {
@@ -73,6 +83,7 @@ export function newWorkerState(options: SchedulerOptions): WorkerState {
     attempts: new Map(),
     candidates: noCandidates(),
     offers: new Map(),
+    alive: [],
   };
 }
 

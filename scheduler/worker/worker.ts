@@ -1,11 +1,11 @@
+import { tellCoordinator } from '../../protocols/recipes/client/client.js';
 import { actor, type Actor } from '../../runtime/actor.js';
 import type { Plain } from '../../runtime/data.js';
 import { KEYS, openKey } from '../store/keys.js';
 import { closeMirror, entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
 import type { Execution, Stored } from '../store/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
-import { withoutTexts } from '../store/execution.js';
-import { spread } from './claim-order.js';
+import { offerOf } from './claim-order.js';
 import { askForTime, clusterMs } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-version.js';
@@ -21,6 +21,7 @@ import {
   report,
   reportDone,
   reportLost,
+  reportShorter,
   workEnded,
   type AttemptPurpose,
 } from './attempts.js';
@@ -39,6 +40,7 @@ import {
   newWorkerState,
   OPEN_MIRROR,
   workerMessages,
+  type ClaimOffer,
   type ClaimsLeft,
   type WorkerContext,
   type WorkerMessage,
@@ -58,8 +60,9 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
     state.session = context.uniqueId();
     askForTime(context);
     // Whether there is anything to claim, the version of the cluster tells.
-    if (state.options.assigns) followVersion(context, state.store);
-    else openMirror(context, state.store, OPEN_MIRROR, KEYS.openExecutions);
+    if (state.options.assigns) return followVersion(context, state.store);
+    tellCoordinator(context, { type: 'watch-members' });
+    openMirror(context, state.store, OPEN_MIRROR, KEYS.openExecutions);
   },
   on: {
     ...store,
@@ -82,6 +85,13 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
       if (lostId !== undefined) leaseLost(context, state, lostId);
     },
     'seek-now': seek,
+    members(_context, state, { members }) {
+      state.alive = members.filter(({ alive }) => alive).map(({ node }) => node);
+    },
+    'report-again'(context, state, { executionId }) {
+      const attempt = state.attempts.get(executionId);
+      if (attempt?.phase === 'reporting') report(context, state, attempt);
+    },
     drain(context, state) {
       state.isDraining = true;
       const left: ClaimsLeft = { type: 'claims-left', count: slotsTaken(state), hasRunner: state.options.assigns };
@@ -128,10 +138,8 @@ function onStore(context: WorkerContext, state: WorkerState, event: StoreEvent):
     if (attempt.phase !== 'reporting') return;
     if (settled.kind === 'done') reportDone(context, attempt, settled.revision);
     else if (settled.kind === 'lost') reportLost(context, state, attempt, settled.results);
-    else {
-      if (settled.error === 'invalid' && attempt.after !== null) attempt.after = withoutTexts(attempt.after);
-      report(context, state, attempt);
-    }
+    else if (settled.error === 'invalid') reportShorter(context, state, attempt);
+    else report(context, state, attempt);
   } else {
     if (attempt.phase !== 'claiming') return;
     if (settled.kind === 'done') return claimDone(context, state, attempt, settled.revision);
@@ -140,7 +148,7 @@ function onStore(context: WorkerContext, state: WorkerState, event: StoreEvent):
       state.attempts.delete(purpose.executionId);
       if (settled.error === 'lease-not-found') leaseLost(context, state, attempt.leaseId);
     }
-    state.offers.set(purpose.executionId, context.nowMs() + RECLAIM_MS);
+    state.offers.set(purpose.executionId, { atMs: context.nowMs() + RECLAIM_MS, yieldsMs: 0 });
   }
   // The watch may have shown a report before its answer came; nothing would come after it.
   compareWithMirror(context, state);
@@ -167,20 +175,21 @@ function seek(context: WorkerContext, state: WorkerState): void {
   const timeMs = clusterMs(context, state);
   const isOver = isAssigning(state.store);
   let wakeInMs = SEEK_AT_LEAST_MS;
-  const due: Stored<Execution>[] = [];
+  const due: { readonly found: Stored<Execution>; readonly sinceMs: number }[] = [];
   for (const found of candidatesUntil(state.candidates, timeMs + SEEK_AT_LEAST_MS)) {
     if (state.attempts.has(found.value.executionId)) continue;
     if (found.value.state === 'RUNNING') adoptOwn(context, state, found);
     if (found.value.state !== 'PENDING' || isOver) continue;
     const untilDueMs = found.value.notBeforeMs - timeMs;
-    const offerMs = untilDueMs > 0 ? nowMs + untilDueMs : offerTime(context, state, found.value.executionId);
-    if (offerMs <= nowMs) due.push(found);
-    else wakeInMs = Math.min(wakeInMs, Math.ceil(offerMs - nowMs));
+    const { atMs, yieldsMs } =
+      untilDueMs > 0 ? { atMs: nowMs + untilDueMs, yieldsMs: 0 } : offerFor(context, state, found.value.executionId);
+    if (atMs <= nowMs) due.push({ found, sinceMs: found.value.notBeforeMs + yieldsMs });
+    else wakeInMs = Math.min(wakeInMs, Math.ceil(atMs - nowMs));
   }
   if (isOver && state.attempts.size === 0) return endClaiming(context, state);
-  due.sort((a, b) => a.value.notBeforeMs - b.value.notBeforeMs || (a.value.executionId < b.value.executionId ? -1 : 1));
+  due.sort((a, b) => a.sinceMs - b.sinceMs || (a.found.value.executionId < b.found.value.executionId ? -1 : 1));
   let slotsFree = state.isDraining ? 0 : state.options.slots - slotsTaken(state);
-  for (const found of due) {
+  for (const { found } of due) {
     if (slotsFree-- <= 0) break;
     const lease = leaseFor(context, state, found.value.task.leaseMs);
     if (lease !== undefined) claim(context, state, found, lease);
@@ -214,12 +223,10 @@ function adoptOwn(context: WorkerContext, state: WorkerState, found: Stored<Exec
   if (lease?.leaseId === own.leaseId) adopt(context, state, found, lease);
 }
 
-function offerTime(context: WorkerContext, state: WorkerState, executionId: string): number {
-  const known = state.offers.get(executionId);
-  if (known !== undefined) return known;
-  const offerMs = context.nowMs() + spread(`${context.node}/${executionId}`, state.options.claimSpreadMs);
-  state.offers.set(executionId, offerMs);
-  return offerMs;
+function offerFor(context: WorkerContext, state: WorkerState, executionId: string): ClaimOffer {
+  const offer = state.offers.get(executionId) ?? offerOf(context.node, state, executionId, context.nowMs());
+  state.offers.set(executionId, offer);
+  return offer;
 }
 
 function forgetOffers(state: WorkerState): void {

@@ -123,7 +123,8 @@ export class SchedulerClient {
     const { error, mayHaveHappened } = result;
     const isOver = leftMsOf(waiting) < 2 * RETRY_MS;
     if (error === 'unavailable' && !mayHaveHappened && !isOver) return this.#askAgain(questionId, waiting);
-    waiting.reply(failure(`the cluster did not serve in time (${error})`, mayHaveHappened));
+    const isRefused = error === 'invalid' && !mayHaveHappened;
+    waiting.reply(failure(isRefused ? REFUSED : `the cluster did not serve in time (${error})`, mayHaveHappened));
   }
 
   /**
@@ -172,3 +173,5 @@ function leftMsOf({ sinceMs }: Waiting): number {
 function failure(error: string, mayHaveHappened: boolean): RequestFailure {
   return { ok: false, error, mayHaveHappened };
 }
+
+const REFUSED = 'the store of the cluster refuses it: a record is too large for this coordinator, or the store is full';

@@ -19,6 +19,8 @@ import { keyValueOf, reply, type CoordinatorContext, type CoordinatorState } fro
 
 const OPERATIONS_MAX = 1024;
 const ANSWERS_KEPT = 1024;
+/** The rest is for work that was taken already, which needs more registers to end. */
+const FULL_FROM = 3 / 4;
 
 type Failure = Extract<CoordinatorAnswer, { type: 'failed' }>;
 
@@ -47,6 +49,7 @@ export function onTxn(context: CoordinatorContext, state: CoordinatorState, txn:
     succeeded,
     revision: state.replica.revision,
     results,
+    ...(state.replica.held.size >= FULL_FROM * state.options.registersMax && { isFull: true }),
   });
   return changes;
 }

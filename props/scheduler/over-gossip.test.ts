@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { schedulerObservation, type TaskDefinition } from '../../scheduler/index.js';
+import { NEVER_MS } from '../../scheduler/store/schedule.js';
+import { runInline, type Scenario, type WorkItem } from '../../sim/index.js';
+import { schedulerGossipScenario } from '../scenarios/scheduler.js';
+import { DEFAULT_TASKS, task } from './users/default-tasks.js';
+import { operation, withItems, withOperator } from './users/operator.js';
+
+type Told = Parameters<typeof schedulerObservation>[0];
+
+/** What three healthy members tell who are given this to do. */
+function toldOf(workload: readonly WorkItem[]): readonly Told[] {
+  const told: Told[] = [];
+  const scenario: Scenario = {
+    ...schedulerGossipScenario,
+    faults: 'none',
+    faultMs: 15_000,
+    healMs: 10_000,
+    programs: withOperator(schedulerGossipScenario),
+    setup: (random) => withItems(schedulerGossipScenario.setup(random, { tasks: [] }), workload),
+    properties: { always: { listens: () => ({ observe: (record) => void told.push(record) }) } },
+  };
+  runInline(scenario, { seed: 1 }, { calendar: createCalendar() });
+  return told;
+}
+
+function submission(atMs: number, definition: TaskDefinition, n: number): WorkItem {
+  return { atMs, to: 'c1/client', message: { type: 'submit-task', submissionId: `s${n}`, task: definition } };
+}
+
+const taking = (ms: number): TaskDefinition =>
+  task('work', { schedule: { kind: 'now' }, simulate: { minDurationMs: ms, maxDurationMs: ms } });
+const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n));
+
+test.each([
+  ['as they come', 40, 20, 0],
+  ['under a backlog', 1, 300, 30],
+])('members do not run the same tasks: %s', (_, everyMs, takesMs, twiceAtMost) => {
+  const told = toldOf(times(200, (n) => submission(5_000 + n * everyMs, taking(takesMs), n)));
+  const begun = told.flatMap((record) => schedulerObservation(record, 'attempt-started')?.executionId ?? []);
+  expect(new Set(begun).size).toBe(200);
+  expect(begun.length - 200).toBeLessThanOrEqual(twiceAtMost);
+});
+
+test('what was cancelled stays so, although a claim has crossed the cancellation', () => {
+  const workload = times(80, (n): WorkItem[] => [
+    submission(5_000 + 100 * n, taking(600), n),
+    { atMs: 5_000 + 103 * n, to: 'c2/client', message: { type: 'cancel-execution', executionId: `work=s${n}` } },
+  ]);
+  const changes = toldOf(workload.flat()).flatMap((record) => schedulerObservation(record, 'execution-changed') ?? []);
+  const idsIn = (wanted: string) =>
+    new Set(changes.filter(({ state }) => state === wanted).map((one) => one.executionId));
+  const [cancelled, succeeded] = [idsIn('CANCELLED'), idsIn('SUCCEEDED')];
+  expect(cancelled.size).toBeGreaterThan(20);
+  expect([...cancelled].filter((id) => succeeded.has(id))).toEqual([]);
+});
+
+test('a pause holds, although a tick has crossed it', () => {
+  const workload = times(60, (n) => [
+    submission(3_000, { ...DEFAULT_TASKS[0]!, id: `beat-${n}` }, n),
+    operation(8_000 + 17 * n, 1 + (n % 3), { type: 'change-schedule', taskId: `beat-${n}`, change: 'pause' }),
+  ]);
+  const told = toldOf(workload.flat()).flatMap((record) => schedulerObservation(record, 'schedule-changed') ?? []);
+  const last = new Map(told.map(({ taskId, startMs }) => [taskId, startMs]));
+  expect([...last.values()]).toEqual(times(60, () => NEVER_MS));
+});
