@@ -60,6 +60,11 @@ export function registerScheduleCommands(program: Command): void {
       process.exitCode = await (await import('./preview-schedules.js')).previewSchedules(file, flags);
     });
   registerWhatIfCommand(schedule);
+  registerChanges(schedule);
+}
+
+/** The commands that change schedules, and the one that tells what a file would. */
+function registerChanges(schedule: Command): void {
   for (const verb of ['pause', 'resume', 'remove'] as const) {
     const [summary, description] = VERBS[verb];
     speaksWithNode(schedule.command(verb))

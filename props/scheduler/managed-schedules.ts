@@ -1,6 +1,6 @@
 import type { ScheduleChanged, TickRecorded } from '../../scheduler/index.js';
 import { NEVER_MS } from '../../scheduler/store/schedule.js';
-import type { Lookout, Monitor, Properties, Setup } from '../../sim/index.js';
+import type { Lookout, Monitor, Properties } from '../../sim/index.js';
 import { watching } from '../watching.js';
 import { BACKFILLED, MANAGED, MANAGED_PERIOD_MS } from './users/managed-schedules.js';
 

@@ -5,7 +5,7 @@ import { task } from './default-tasks.js';
 import { backfilling, operation } from './operator.js';
 
 /** The schedule that is only ever backfilled, and the one that also is paused, resumed, removed and registered again. */
-export const [BACKFILLED, MANAGED] = ['backfilled', 'managed'];
+export const [BACKFILLED, MANAGED] = ['backfilled', 'managed'] as const;
 /** Both are due at the multiples of this. */
 export const MANAGED_PERIOD_MS = 2_000;
 

@@ -98,7 +98,7 @@ test('a long reading pauses between its pages, and a short one does not', () => 
   const [asked, delaysMs]: [unknown[], number[]] = [[], []];
   const context: StoreContext = {
     ...contextOfTest().context,
-    ask: (_to, question) => question.type === 'read' && asked.push(question),
+    ask: (_to, question) => (question.type === 'read' ? asked.push(question) : 0),
     setTimer: (_name, delayMs) => delaysMs.push(delayMs),
   };
   const client = newStoreClient();
