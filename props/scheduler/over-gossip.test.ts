@@ -29,6 +29,12 @@ function submission(atMs: number, definition: TaskDefinition, n: number): WorkIt
   return { atMs, to: 'c1/client', message: { type: 'submit-task', submissionId: `s${n}`, task: definition } };
 }
 
+/** Where each schedule's last generation begins. */
+function lastStartsMs(told: readonly Told[]): readonly number[] {
+  const changes = told.flatMap((record) => schedulerObservation(record, 'schedule-changed') ?? []);
+  return [...new Map(changes.map(({ taskId, startMs }) => [taskId, startMs])).values()];
+}
+
 const taking = (ms: number): TaskDefinition =>
   task('work', { schedule: { kind: 'now' }, simulate: { minDurationMs: ms, maxDurationMs: ms } });
 const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n));
@@ -41,6 +47,32 @@ test.each([
   const begun = told.flatMap((record) => schedulerObservation(record, 'attempt-started')?.executionId ?? []);
   expect(new Set(begun).size).toBe(200);
   expect(begun.length - 200).toBeLessThanOrEqual(twiceAtMost);
+});
+
+test('nor the same retries', () => {
+  const failing = task('work', {
+    schedule: { kind: 'now' },
+    simulate: { failFirst: 1, minDurationMs: 200, maxDurationMs: 200 },
+  });
+  const submit = (n: number) =>
+    operation(5_000 + 120 * n, 1 + (n % 3), { type: 'submit', submissionId: `s${n}`, task: failing });
+  const begun = toldOf(times(80, submit)).flatMap((record) => schedulerObservation(record, 'attempt-started') ?? []);
+  expect(begun).toHaveLength(160);
+});
+
+test('of a pause and a new definition that cross each other both take effect', () => {
+  const beat = (n: number): TaskDefinition => ({ ...DEFAULT_TASKS[0]!, id: `beat-${n}` });
+  const workload = times(10, (n) => [
+    submission(3_000, beat(n), n),
+    operation(8_000 + 70 * n, 1, { type: 'change-schedule', taskId: beat(n).id, change: 'pause' }),
+    operation(8_000 + 70 * n, 2, { type: 'submit', submissionId: 'new', task: { ...beat(n), description: 'new' } }),
+    operation(14_000, 3, { type: 'submit', submissionId: 'again', task: { ...beat(n), description: 'new' } }),
+  ]);
+  const told = toldOf(workload.flat());
+  const accepted = told.flatMap((record) => schedulerObservation(record, 'task-accepted') ?? []);
+  const again = accepted.filter(({ submissionId }) => submissionId === 'again');
+  expect(again.map(({ isDuplicate }) => isDuplicate)).toEqual(times(10, () => true));
+  expect(lastStartsMs(told)).toEqual(times(10, () => NEVER_MS));
 });
 
 test('what was cancelled stays so, although a claim has crossed the cancellation', () => {
@@ -61,7 +93,5 @@ test('a pause holds, although a tick has crossed it', () => {
     submission(3_000, { ...DEFAULT_TASKS[0]!, id: `beat-${n}` }, n),
     operation(8_000 + 17 * n, 1 + (n % 3), { type: 'change-schedule', taskId: `beat-${n}`, change: 'pause' }),
   ]);
-  const told = toldOf(workload.flat()).flatMap((record) => schedulerObservation(record, 'schedule-changed') ?? []);
-  const last = new Map(told.map(({ taskId, startMs }) => [taskId, startMs]));
-  expect([...last.values()]).toEqual(times(60, () => NEVER_MS));
+  expect(lastStartsMs(toldOf(workload.flat()))).toEqual(times(60, () => NEVER_MS));
 });

@@ -2,7 +2,8 @@ import { readStore, type Settled } from '../../protocols/recipes/client/client.j
 import type { Plain } from '../../runtime/data.js';
 import { scheduleKey } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
-import { decodeCursor } from '../store/records.js';
+import { decodeCursor, type Cursor } from '../store/records.js';
+import { isEnded, isKnown, isPaused } from '../store/schedule.js';
 import type { BackfillPurpose } from './backfill.js';
 import type { ApiContext, ApiState } from './messages.js';
 import type { ChangePurpose } from './schedule-changes.js';
@@ -21,8 +22,9 @@ export type ReadBackPurpose = { readonly kind: 'read-back'; readonly written: Ch
 
 /** Whether what was written has changed a schedule that was there, and is read back after a while. */
 export function readsBack(context: ApiContext, written: { readonly kind: string }): boolean {
-  const { kind, generation } = written as Changing;
-  if (kind !== 'change' && kind !== 'backfill' && !(kind === 'register' && generation > 1)) return false;
+  const one = written as Changing;
+  if (one.kind !== 'change' && one.kind !== 'backfill' && !(one.kind === 'register' && one.generation > 1))
+    return false;
   context.setTimer(`back/${context.uniqueId()}`, SPREADS_IN_MS, { type: 'read-back', written: written as Plain });
   return true;
 }
@@ -37,6 +39,23 @@ export function readBack(context: ApiContext, state: ApiState, message: { readon
 export function settledAtLast({ written }: ReadBackPurpose, read: Settled): Settled {
   if (read.kind === 'failed') return { ...read, purpose: written, mayHaveHappened: true };
   const [entry] = read.results.map(foundIn);
-  const isKept = ((entry && decodeCursor(entry))?.value.generation ?? 0) >= written.generation;
+  const cursor = (entry && decodeCursor(entry))?.value;
+  const isKept = cursor !== undefined && hasTakenEffect(written, cursor);
   return isKept ? { ...read, purpose: written } : { ...read, kind: 'lost', purpose: written };
+}
+
+/** The change of another member may have won, so a later generation proves little. */
+function hasTakenEffect(written: Changing, cursor: Cursor): boolean {
+  if (written.kind === 'register') {
+    return cursor.submissions.includes(written.submissionId) || isKnown(cursor, written.task, written.submissionId);
+  }
+  if (written.kind === 'change') {
+    return written.change === 'remove' ? isEnded(cursor) : isPaused(cursor) === (written.change === 'pause');
+  }
+  // A backfill may be over by now; one that is paused is not.
+  return (
+    written.kind === 'backfill' &&
+    cursor.generation > written.generation &&
+    (cursor.backfill !== undefined || !isPaused(cursor))
+  );
 }

@@ -13,8 +13,6 @@ import { create } from './creating.js';
 export type ChangePurpose = Asked & {
   readonly taskId: string;
   readonly triesLeft: number;
-  /** The generation that is being written; 0 while it is only read. */
-  readonly generation: number;
 } & (
     | { readonly kind: 'change-read' | 'change'; readonly change: ScheduleChange }
     | { readonly kind: 'run-read'; readonly submissionId: string }
@@ -24,26 +22,12 @@ const CHANGES = Object.freeze({ pause: pausedSchedule, resume: resumedSchedule, 
 
 /** Pauses, resumes or removes a schedule. */
 export function changeSchedule(context: ApiContext, state: ApiState, taskId: string, change: ScheduleChange): void {
-  read(context, state, {
-    kind: 'change-read',
-    taskId,
-    change,
-    triesLeft: 10,
-    generation: 0,
-    replyTo: context.replyTo(),
-  });
+  read(context, state, { kind: 'change-read', taskId, change, triesLeft: 10, replyTo: context.replyTo() });
 }
 
 /** Runs the task of a schedule once, as it is defined now. The execution's id follows from the submission. */
 export function runSchedule(context: ApiContext, state: ApiState, taskId: string, submissionId: string): void {
-  read(context, state, {
-    kind: 'run-read',
-    taskId,
-    submissionId,
-    triesLeft: 0,
-    generation: 0,
-    replyTo: context.replyTo(),
-  });
+  read(context, state, { kind: 'run-read', taskId, submissionId, triesLeft: 0, replyTo: context.replyTo() });
 }
 
 function read(context: ApiContext, state: ApiState, purpose: ChangePurpose): void {
@@ -85,13 +69,7 @@ function change(
     then: [put(key, after)],
     else: [{ kind: 'get', key } as const],
   };
-  const next = {
-    ...purpose,
-    kind: 'change',
-    change: wanted,
-    generation: after.generation,
-    triesLeft: purpose.triesLeft - 1,
-  } satisfies ChangePurpose;
+  const next = { ...purpose, kind: 'change', change: wanted, triesLeft: purpose.triesLeft - 1 } satisfies ChangePurpose;
   transact(context, state.store, transaction, next);
 }
 

@@ -1,5 +1,6 @@
 import { fnv1a, hash32 } from '../../runtime/text-hash.js';
-import type { ClaimOffer, WorkerState } from './state.js';
+import type { Execution } from '../store/records.js';
+import type { ClaimOffer, WorkerContext, WorkerState } from './state.js';
 
 /*
  * Workers that claim must seldom want the same execution at once. Over a linearizable store that only wastes a transaction,
@@ -12,8 +13,17 @@ const LAST_PLACE = 2;
 /** Under a backlog a worker takes what it is first for, unless that of another has waited so much longer for each place. */
 const YIELDS_MS = 5_000;
 
-/** The turn of a worker at an execution that it has just seen to be due. */
-export function offerOf(node: string, state: WorkerState, executionId: string, nowMs: number): ClaimOffer {
+/** The turn of a worker at an execution that is due, from when it has first seen it so. */
+export function offerFor(context: WorkerContext, state: WorkerState, { executionId, attempt }: Execution): ClaimOffer {
+  const known = state.offers.get(executionId);
+  // Over gossip the turns begin anew with each attempt, or all who have waited out the last would come at once.
+  if (known !== undefined && (state.options.assigns || known.attempts === attempt)) return known;
+  const offer = { ...turnOf(context.node, state, executionId, context.nowMs()), attempts: attempt };
+  state.offers.set(executionId, offer);
+  return offer;
+}
+
+function turnOf(node: string, state: WorkerState, executionId: string, nowMs: number): Omit<ClaimOffer, 'attempts'> {
   const { claimSpreadMs, assigns } = state.options;
   const byLotMs = claimSpreadMs <= 1 ? 0 : (fnv1a(`${node}/${executionId}`) >>> 0) % claimSpreadMs;
   if (assigns) return { atMs: nowMs + byLotMs, yieldsMs: 0 };

@@ -53,6 +53,8 @@ export interface RunningAttempt {
 }
 
 export interface ClaimOffer {
+  /** So many attempts the execution had behind it. */
+  readonly attempts: number;
   /** Monotonic: when this worker will try to claim. */
   readonly atMs: number;
   /** So much younger the execution seems to it where it chooses among several. */

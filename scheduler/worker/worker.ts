@@ -5,7 +5,7 @@ import { KEYS, openKey } from '../store/keys.js';
 import { closeMirror, entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
 import type { Execution, Stored } from '../store/records.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
-import { offerOf } from './claim-order.js';
+import { offerFor } from './claim-order.js';
 import { askForTime, clusterMs } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-version.js';
@@ -40,7 +40,6 @@ import {
   newWorkerState,
   OPEN_MIRROR,
   workerMessages,
-  type ClaimOffer,
   type ClaimsLeft,
   type WorkerContext,
   type WorkerMessage,
@@ -148,7 +147,11 @@ function onStore(context: WorkerContext, state: WorkerState, event: StoreEvent):
       state.attempts.delete(purpose.executionId);
       if (settled.error === 'lease-not-found') leaseLost(context, state, attempt.leaseId);
     }
-    state.offers.set(purpose.executionId, { atMs: context.nowMs() + RECLAIM_MS, yieldsMs: 0 });
+    state.offers.set(purpose.executionId, {
+      atMs: context.nowMs() + RECLAIM_MS,
+      yieldsMs: 0,
+      attempts: attempt.execution.attempt - 1,
+    });
   }
   // The watch may have shown a report before its answer came; nothing would come after it.
   compareWithMirror(context, state);
@@ -182,7 +185,7 @@ function seek(context: WorkerContext, state: WorkerState): void {
     if (found.value.state !== 'PENDING' || isOver) continue;
     const untilDueMs = found.value.notBeforeMs - timeMs;
     const { atMs, yieldsMs } =
-      untilDueMs > 0 ? { atMs: nowMs + untilDueMs, yieldsMs: 0 } : offerFor(context, state, found.value.executionId);
+      untilDueMs > 0 ? { atMs: nowMs + untilDueMs, yieldsMs: 0 } : offerFor(context, state, found.value);
     if (atMs <= nowMs) due.push({ found, sinceMs: found.value.notBeforeMs + yieldsMs });
     else wakeInMs = Math.min(wakeInMs, Math.ceil(atMs - nowMs));
   }
@@ -221,12 +224,6 @@ function adoptOwn(context: WorkerContext, state: WorkerState, found: Stored<Exec
   if (own?.session !== state.session) return;
   const lease = leaseFor(context, state, task.leaseMs);
   if (lease?.leaseId === own.leaseId) adopt(context, state, found, lease);
-}
-
-function offerFor(context: WorkerContext, state: WorkerState, executionId: string): ClaimOffer {
-  const offer = state.offers.get(executionId) ?? offerOf(context.node, state, executionId, context.nowMs());
-  state.offers.set(executionId, offer);
-  return offer;
 }
 
 function forgetOffers(state: WorkerState): void {

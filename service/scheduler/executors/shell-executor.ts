@@ -54,7 +54,8 @@ export class ShellExecutor implements Executor {
       (outcome) => {
         markEnded();
         // Only a failure needs a checkpoint, and a line that a signal has cut short is none.
-        if ((outcome.exitCode ?? 0) !== 0 && refusal === undefined) lines.end();
+        const code = outcome.exitCode ?? 0;
+        if (code !== 0 && !(code in SIGNALS_BY_EXIT_CODE) && refusal === undefined) lines.end();
         done(refusal === undefined ? resultOf(outcome, input) : failure(refusal, outcome.output));
       },
     );
