@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import Ajv from 'ajv';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { z } from 'zod';
 import { definitionsSchema, SCHEMA_FILE } from './definitions-schema.js';
 
 const published = readFileSync(SCHEMA_FILE, 'utf8');
-const schema = z.fromJSONSchema(JSON.parse(published) as never);
+const validate = new Ajv().compile(JSON.parse(published) as object);
 
 it('the published schema is fresh; "npm run docs" writes it', () => {
   expect(published).toBe(definitionsSchema());
@@ -16,7 +16,7 @@ it('it takes all definitions that the manual shows', () => {
   const blocks = pages.flatMap((page) => [...page.matchAll(/```yaml\n([^]*?)```/g)].map(([, text = '']) => text));
   const files = [readFileSync('examples/tasks.yaml', 'utf8'), ...blocks.filter((text) => /^tasks:$/m.test(text))];
   expect(files.length).toBeGreaterThan(10);
-  expect(files.flatMap((text) => schema.safeParse(parse(text)).error?.issues ?? [])).toEqual([]);
+  expect(files.flatMap((text) => (validate(parse(text)) === true ? [] : validate.errors))).toEqual([]);
 });
 
 it.each([
@@ -24,8 +24,12 @@ it.each([
   { timeout: '5 min' },
   { retry: { maxAtempts: 3 } },
   { priority: 10 },
+  { run: { shell: 'a', function: 'b' } },
+  { steps: [] },
+  { limit: { starts: 3 } },
+  { schedule: { timeZone: 'UTC' } },
   { schedule: { every: '1m', overlap: 'no' } },
 ])('it refuses %j', (wrong) => {
   const task = { id: 'a', schedule: 'now', run: { shell: 'true' } };
-  expect([task, { ...task, ...wrong }].map((one) => schema.safeParse({ tasks: [one] }).success)).toEqual([true, false]);
+  expect([task, { ...task, ...wrong }].map((one) => validate({ tasks: [one] }))).toEqual([true, false]);
 });

@@ -41,7 +41,7 @@ import { SCRIPT_LIMITS, type SCRIPT_FIELDS } from '../scheduler/definitions/scri
 
 /*
  * The JSON Schema by which editors complete and check a definitions file. Each map has the very fields that its reader names,
- * or this does not compile. What takes a calendar, or a look at several fields, is left to the reader.
+ * or this does not compile. What takes a calendar, or the values of several fields, is left to the reader.
  */
 
 export const SCHEMA_FILE = 'docs/scheduler/tasks.schema.json';
@@ -56,6 +56,7 @@ function fields<Names extends readonly string[]>(
   return z.strictObject(Object.fromEntries(entries));
 }
 
+const exactlyOneOf = (...names: readonly string[]) => ({ oneOf: names.map((name) => ({ required: [name] })) });
 const text = (longest: number) => z.string().max(longest);
 const count = (least: number, most: number) => z.int().min(least).max(most);
 const oneOrMore = (one: z.ZodType) => z.union([one, z.array(one)]);
@@ -77,7 +78,9 @@ const schedule = fields<typeof SCHEDULE_FIELDS>({
   at: texts.describe('At these times, such as 2026-12-24T18:00.'),
   every: duration('At this interval, without drift.'),
   cron: texts.describe('Such as "30 2 * * *" or @daily.'),
-  crontab: texts.describe('The five fields of a line, with the meaning that they have in a crontab.'),
+  crontab: text(LIMITS.expressionLength).describe(
+    'The five fields of a line, with the meaning that they have in a crontab.',
+  ),
   timeZone: text(64).describe('An IANA name, such as Europe/Berlin. Default UTC.'),
   start: z.string().describe('No tick is before this day or time.'),
   end: z.string().describe('No tick is after this day or time.'),
@@ -90,7 +93,7 @@ const schedule = fields<typeof SCHEDULE_FIELDS>({
   misfireGrace: duration('A tick that is later counts as missed.'),
   misfireWindow: duration('What was missed longer ago is not run.'),
   overlap: z.enum(OVERLAP_POLICIES).describe('What becomes of a tick while the last one is still open.'),
-});
+}).meta(exactlyOneOf('delay', 'at', 'every', 'cron', 'crontab'));
 
 const request = fields<typeof HTTP_FIELDS>(
   {
@@ -136,7 +139,7 @@ const work = {
     http: z.union([text(LIMITS.urlLength), request]).describe('An address to GET, or a request.'),
     script,
     grpc,
-  }).meta({ id: 'run' }),
+  }).meta({ id: 'run', ...exactlyOneOf('shell', 'function', 'http', 'script', 'grpc') }),
   retry: fields<typeof RETRY_FIELDS>({
     maxAttempts: count(1, LIMITS.maxAttempts).describe('Attempts in all, the first included.'),
     initial: duration('The delay after the first attempt.'),
@@ -202,7 +205,7 @@ const step: z.ZodType = fields<typeof STEP_FIELDS>(
     ...work,
   },
   'id',
-).meta({ id: 'step', anyOf: [{ required: ['run'] }, { required: ['steps'] }] });
+).meta({ id: 'step', ...exactlyOneOf('run', 'steps') });
 
 const attribute = text(ROLLOUT_LIMITS.attributeLength);
 const version = fields<typeof VERSION_FIELDS>(
@@ -251,7 +254,7 @@ const limit = fields<typeof LIMIT_FIELDS>({
     floor: count(1, LIMITS.starts).describe('So many more in each period.'),
     per: duration('That period.'),
   }),
-});
+}).meta({ dependencies: { starts: ['per'], per: ['starts'] } });
 
 const route = fields<typeof ROUTE_FIELDS>({
   labels: z
@@ -281,14 +284,14 @@ const task = fields<typeof TASK_FIELDS>(
   },
   'id',
   'schedule',
-);
+).meta(exactlyOneOf('run', 'steps'));
 
 const file = fields<typeof FILE_FIELDS>(
   {
     version: z.literal(1),
     namespace: z.string().regex(NAMESPACE).describe('That of all tasks of this file.'),
     days: z.record(z.string(), texts).describe('Days under names, for "only" and "except".'),
-    tasks: z.array(task).min(1).max(LIMITS.tasksPerFile),
+    tasks: z.array(task).max(LIMITS.tasksPerFile),
   },
   'tasks',
 );

@@ -142,3 +142,11 @@ test('a step that is handed out after its deadline is not begun', () => {
     history: [{ detail: expect.stringContaining('not begun') }],
   });
 });
+
+test('another input is refused for a retry where a version would run with its own', () => {
+  const version = '{ name: v2, run: { function: g, input: 17 }, weight: 100 }';
+  node.submit(flowOf(`run: { function: f, input: 17 }, rollout: { versions: [${version}] }`));
+  node.end(DONE);
+  const retried = node.request({ type: 'retry-run', executionId: 'flow=1', submissionId: 'r', input: 18 });
+  expect(retried).toMatchObject({ type: 'not-retried', reason: expect.stringContaining('version v2 would not get') });
+});

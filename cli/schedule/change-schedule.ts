@@ -33,6 +33,6 @@ function told(output: Output, { json }: TaskFlags, taskId: string, result: Contr
   const isDone = result.type === 'schedule-changed' || result.type === 'accepted';
   if (json === true) output.print(JSON.stringify(result, null, 2));
   else if (isDone) output.print(done);
-  else output.note(noSchedule(taskId));
+  else output.note(result.type === 'rejected' ? `${taskId}: ${result.reason}` : noSchedule(taskId));
   return isDone ? EXIT.fine : REFUSED;
 }

@@ -32,7 +32,10 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
     else if (result.type === 'accepted') output.print(result.executionId);
     else if ('reason' in result) output.note(`${runId} does not go on: ${result.reason}`);
     else output.note(`${runId} does not go on: ${result.type}`);
-    return result.type === 'accepted' ? EXIT.fine : REFUSED;
+    if (result.type !== 'accepted') return REFUSED;
+    if (!result.isDuplicate || file === undefined) return EXIT.fine;
+    output.note(`${runId} has gone on as ${result.executionId} already, without this file; retry that one with it`);
+    return REFUSED;
   });
 }
 

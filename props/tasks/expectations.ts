@@ -6,7 +6,7 @@ import { taskObservation } from './observations.js';
 import { NEVER_BEGAN, OF_RUNS, RunBook, type SimulatedExecution, type SimulatedRun } from './run-book.js';
 
 /**
- * What must hold of each run of a task: it fails by answering false or by throwing, as assertions do. It is asked at
+ * What must hold of each run of a task: it fails by answering false, 0, '' or null, or by throwing, as assertions do. It is asked at
  * the end of the run, and again after each effect that comes later. `step` finds a step by its id, also one that never
  * began, and throws where the task has none of that name.
  */
@@ -65,7 +65,7 @@ function findUnmet(expectation: Expectation, run: SimulatedRun, workNames: Reado
   };
   try {
     const answer = expectation(run, step);
-    if (answer === false) return 'not as expected';
+    if (answer !== undefined && !answer) return 'not as expected';
     const isLate = typeof answer === 'object' && answer !== null && 'then' in answer;
     return isLate ? 'an expectation must answer at once; take "async" away' : undefined;
   } catch (error) {

@@ -44,6 +44,15 @@ describe('simulated tasks', () => {
     expect(simulate(tasks, {}).simulatedMs).toBeLessThan(31_000);
   });
 
+  it('begin while faults strike, however slow their rate', () => {
+    const [run] = runsOf(tasksFrom(`${JOB}, limit: { starts: 10, per: 1d }`));
+    expect(run?.tookMs).toBeLessThan(5_000);
+  });
+
+  it('are not as expected where the expectation answers 0', () => {
+    expect(failureOf(JOB, { expect: { job: () => 0 } })).toContain('not as expected');
+  });
+
   it('fail by class, by time-out and for want of an answer', () => {
     const tasks = tasksFrom(
       "id: job, schedule: now, run: { http: 'http://127.0.0.1/' }, timeout: 2s, retry: { never: [4xx] }",

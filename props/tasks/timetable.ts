@@ -8,6 +8,7 @@ import { OUTSIDE } from './outside.js';
 const READY_MS = 6_000;
 /** Work begins within so long after that, which leaves the faults time to strike it. */
 const SPREAD_MS = 10_000;
+const START_EVERY_MS = 1_000;
 const MINUTES_A_YEAR = 365 * 24 * 60;
 
 /** When a simulation begins: seconds before some tick of one of the schedules, so that no night has to be waited for. */
@@ -35,7 +36,7 @@ export function drawSubmissions(
       ? [READY_MS / 2]
       : Array.from({ length: submissions }, () => READY_MS + random.between(0, SPREAD_MS));
   return tasks
-    .flatMap((task) => timesOf(task).map((atMs) => ({ atMs, task: withoutLongWait(task) })))
+    .flatMap((task) => timesOf(task).map((atMs) => ({ atMs, task: withoutSlowRate(withoutLongWait(task)) })))
     .sort((a, b) => a.atMs - b.atMs)
     .map(({ atMs, task }, n) => ({
       atMs,
@@ -52,4 +53,11 @@ function withoutLongWait(task: TaskDefinition): TaskDefinition {
   }
   const isSpread = schedule.kind === 'cron' && (schedule.jitterMs ?? 0) > SPREAD_MS;
   return isSpread ? { ...task, schedule: { ...schedule, jitterMs: SPREAD_MS } } : task;
+}
+
+/** So would a slow rate: each new dispatcher waits for one step of it. */
+function withoutSlowRate(task: TaskDefinition): TaskDefinition {
+  const { starts = Infinity, perMs = 0 } = task.limit ?? {};
+  if (task.limit === undefined || perMs <= starts * START_EVERY_MS) return task;
+  return { ...task, limit: { ...task.limit, perMs: starts * START_EVERY_MS } };
 }

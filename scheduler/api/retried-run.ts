@@ -94,6 +94,10 @@ function findRefusal(run: Execution, task: TaskDefinition, { input }: Wishes): s
   if (input !== undefined && task.executor.kind !== 'function') {
     return 'only a function takes an input; give a mended definition instead';
   }
+  const deaf = task.rollout?.versions.find(({ executor }) => executor.kind !== 'function' || executor.input !== null);
+  if (input !== undefined && deaf !== undefined) {
+    return `version ${deaf.name} would not get this input; give a mended definition instead`;
+  }
   const left = run.undo?.state === 'UNDO_FAILED' ? findForgottenStep(run, task) : undefined;
   return left === undefined ? undefined : `step ${left} is still to be undone, and ${task.id} no longer says how`;
 }

@@ -303,6 +303,7 @@ ${schedule('cron: "@daily", except: [rest, 05-01]')}`);
 test.each([
   ['every: 10ms', 'every: "10ms" is out of range; allowed is 1s to 366d'],
   ['at: 2026-02-30', 'at: cron expression "@at 2026-02-30" cannot be read: there is no time 2026-02-30'],
+  ['crontab: ["0 1 * * *", "0 13 * * *"]', 'crontab: takes one line'],
   ['crontab: "0 0 * * * /bin/true"', 'crontab: takes the five fields of a crontab line; its command belongs under'],
   ['cron: []', 'cron: has 0 entries; allowed are 1 to 400'],
   ['cron: "@reboot"', 'a cluster has no time at which it starts'],

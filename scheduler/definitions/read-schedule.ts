@@ -111,7 +111,9 @@ function readExpression(
 }
 
 function readCrontab(reader: FieldReader, field: Field): { readonly expression: string; readonly taken: TickRules } {
-  const [text = ''] = readTexts(reader, field, 'write the five fields of the line');
+  const [text = '', ...others] = readTexts(reader, field, 'write the five fields of the line');
+  if (others.length > 0)
+    reader.fault(field.node.at, field.path, 'takes one line; write several under "cron", or as tasks of their own');
   const line = text === '' ? undefined : readCrontabLine(text);
   if (line === undefined && text !== '') {
     reader.fault(field.node.at, field.path, 'takes the five fields of a crontab line; its command belongs under "run"');

@@ -60,6 +60,8 @@ test.each([
   ['', 'sssss', true],
   ['', `ffff${'.'.repeat(16)}f`, false],
   ['ffffffff', 'ffffffffff', false],
+  ['f', 'f'.repeat(20), false],
+  ['f', 'f'.repeat(21), true],
   ['f.........', `${'.'.repeat(14)}ffffff`, false],
   ['f.........', `${'.'.repeat(13)}fffffff`, true],
 ])('beside a stable version with "%s" one with "%s" is rolled back: %s', (ofStable, ofNew, expected) => {

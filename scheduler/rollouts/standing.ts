@@ -21,6 +21,8 @@ export const standingType = t.object({
   /** As the task says whose attempt was counted last; '' before the first. */
   stable: t.string,
   versions: t.array(versionStandingType),
+  /** Attempts of other versions since the last of the stable one. */
+  sinceStable: t.optional(t.int),
 });
 export type RolloutStanding = Infer<typeof standingType>;
 
@@ -50,9 +52,12 @@ export function withOutcome(standing: RolloutStanding, outcome: Outcome, atMs: n
   const mark = hasFailed ? MARKS.failed : tookMs > slowerThanMs ? MARKS.slow : MARKS.fine;
   const recent = (before.recent + mark).slice(-window);
   const isJudged = rule !== null && mark !== MARKS.fine && name !== stable && before.rolledBack === null;
-  const reason = isJudged ? findReason(rule, mark, recent, versionIn(standing, stable).recent) : undefined;
+  const sinceStable = name === stable ? 0 : (standing.sinceStable ?? 0) + 1;
+  // A stable version that no longer runs would excuse the others for ever with how it once fared.
+  const ofStable = sinceStable > window ? '' : versionIn(standing, stable).recent;
+  const reason = isJudged ? findReason(rule, mark, recent, ofStable) : undefined;
   return withChanged(
-    { ...standing, stable },
+    { ...standing, stable, sinceStable },
     {
       name,
       attempts: before.attempts + 1,

@@ -3,8 +3,8 @@ import { ownerOf, ringOf, type Ring } from '../routing/ring.js';
 import { SERVICE_LIMITS, type ServiceInstance } from './instance.js';
 
 interface Choices {
-  /** The instance whose turn it was last. */
-  last: string;
+  /** The instance whose turn it was last, in each way of choosing. */
+  readonly last: { inTurn: string; leastLoaded: string };
   /** It takes milliseconds to make, so it is kept until the healthy instances are others. */
   ring: { readonly members: string; readonly owners: Ring } | null;
 }
@@ -29,13 +29,14 @@ export function chooseInstance(
   const loadOf = (one: ServiceInstance): number => (balance === 'least-loaded' ? one.load + underWay(one) : 0);
   const least = Math.min(...healthy.map(loadOf));
   const equals = healthy.filter((one) => loadOf(one) === least);
-  const next = equals.find(({ instance }) => instance > choices.last) ?? equals[0]!;
-  choices.last = next.instance;
+  const way = balance === 'least-loaded' ? 'leastLoaded' : 'inTurn';
+  const next = equals.find(({ instance }) => instance > choices.last[way]) ?? equals[0]!;
+  choices.last[way] = next.instance;
   return next;
 }
 
 function choicesOf(balancer: Balancer, service: string): Choices {
-  const choices = balancer.get(service) ?? { last: '', ring: null };
+  const choices = balancer.get(service) ?? { last: { inTurn: '', leastLoaded: '' }, ring: null };
   // So many services are never there at once.
   if (balancer.size > SERVICE_LIMITS.instances) balancer.clear();
   balancer.set(service, choices);

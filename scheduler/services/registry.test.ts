@@ -79,6 +79,12 @@ test('healthy instances take turns, all or the least loaded', () => {
   const turns = (balance: 'round-robin' | 'least-loaded', balancer: Balancer = new Map()): string =>
     instances.map(() => chooseInstance(balancer, instances, { balance })?.instance).join('');
   expect([turns('round-robin'), turns('least-loaded')]).toEqual(['abda', 'bdbd']);
+  const shared: Balancer = new Map();
+  const inTurn = instances.map(() => {
+    chooseInstance(shared, instances, { balance: 'least-loaded' });
+    return chooseInstance(shared, instances, {})?.instance;
+  });
+  expect(inTurn.join('')).toBe('abda');
 });
 
 test('by hash an instance that goes moves only its own keys', () => {

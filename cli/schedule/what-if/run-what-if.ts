@@ -27,9 +27,15 @@ export async function runWhatIf(file: string | undefined, given: WhatIfFlags): P
   const defined = file === undefined ? undefined : readDefinitionsFile(file, calendar);
   const changed = flags.with === undefined ? undefined : readDefinitionsFile(flags.with, calendar);
   const saved = flags.history && readHistories(flags.history);
-  const answer = (tasks: readonly TaskDefinition[], history: readonly Execution[], namespace?: string): number => {
-    const placed = (task: TaskDefinition): TaskDefinition => inNamespace(task, namespace);
-    const variants = variantsOf({ name: 'today', ...size, tasks: tasks.map(placed) }, flags, changed?.map(placed));
+  const answer = (
+    tasks: readonly TaskDefinition[],
+    history: readonly Execution[],
+    namespace?: string,
+    paused: ReadonlySet<string> = new Set(),
+  ): number => {
+    const placed = (all: readonly TaskDefinition[]): readonly TaskDefinition[] =>
+      all.map((task) => inNamespace(task, namespace)).filter(({ id }) => !paused.has(id));
+    const variants = variantsOf({ name: 'today', ...size, tasks: placed(tasks) }, flags, changed && placed(changed));
     const { from: fromMs = Date.now() } = flags;
     const question = { variants, history, deadlinesMs: new Map(flags.deadline), fromMs, untilMs: fromMs + flags.for };
     const document = whatIf(question, calendar);
@@ -39,9 +45,12 @@ export async function runWhatIf(file: string | undefined, given: WhatIfFlags): P
     return EXIT.fine;
   };
   if (defined !== undefined && (saved !== undefined || !namesNode(flags))) return answer(defined, saved ?? []);
-  return withNode(flags, async (client) => {
-    const tasks = defined ?? (await readSchedules(client)).flatMap(({ task, isPaused }) => (isPaused ? [] : [task]));
-    return answer(tasks, saved ?? (await askForHistory(client)), await namespaceOfToken(client));
+  return withNode(flags, async (client, output) => {
+    const inForce = defined === undefined ? await readSchedules(client) : [];
+    const paused = new Set(inForce.flatMap(({ task, isPaused }) => (isPaused ? task.id : [])));
+    if (paused.size > 0) output.note(`paused, and so left out: ${[...paused].join(', ')}`);
+    const tasks = defined ?? inForce.map(({ task }) => task);
+    return answer(tasks, saved ?? (await askForHistory(client)), await namespaceOfToken(client), paused);
   });
 }
 

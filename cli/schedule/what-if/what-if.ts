@@ -48,9 +48,11 @@ export function whatIf(question: Question, calendar: Calendar): WhatIf {
   if (scheduled.length === 0) throw new UsageError('there is no schedule; name a file or a cluster that has some');
   const unknown = [...deadlinesMs.keys()].find((task) => !scheduled.some(({ id }) => id === task));
   if (unknown !== undefined) throw new UsageError(`--deadline: there is no schedule ${unknown}; name the id of one`);
-  const work = new RecordedWork(scheduled, history);
+  const unrecorded = new Set<string>();
   const variants = question.variants.map(({ tasks: given, ...variant }) => {
     const tasks = given.filter(isScheduled).map((task) => modelled(task).task);
+    const work = new RecordedWork(tasks, history);
+    for (const name of work.unrecorded) unrecorded.add(name);
     const played = forecast(
       { tasks, slots: variant.workers * variant.slots, fromMs, untilMs, work, calendar },
       deadlinesMs,
@@ -62,7 +64,7 @@ export function whatIf(question: Question, calendar: Calendar): WhatIf {
   const submitted = [...defined.filter((task) => !isScheduled(task)), ...submissions.map(({ task }) => task)];
   const notTakenIntoAccount = {
     fields: [...new Set(schedules.flatMap(({ task, ignored }) => ignored.map((field) => `${task.id}: ${field}`)))],
-    unrecorded: work.unrecorded,
+    unrecorded: [...unrecorded],
     submitted: [...new Set(submitted.map(({ id }) => id))],
   };
   return { version: 1, fromMs, untilMs, recordedExecutions: history.length, notTakenIntoAccount, variants };

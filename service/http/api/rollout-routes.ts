@@ -18,6 +18,7 @@ const standing = z.strictObject({
       rolledBack: z.strictObject({ atMs: z.int(), reason: z.string() }).nullable(),
     }),
   ),
+  sinceStable: z.int().exactOptional().describe('attempts of other versions since the last of the stable one'),
 }) satisfies z.ZodType<RolloutStanding>;
 const changed = z.strictObject({ isDuplicate: z.boolean().describe('it was so already') });
 
