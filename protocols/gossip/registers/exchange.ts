@@ -264,6 +264,10 @@ export function onSyncRegisters(
   if (!isFresh(context, exchange, message.heardEra)) return [];
   const changes = mergeEntries(context, exchange, message.entries);
   if (message.complete && message.entries.length <= entriesMax(exchange)) follow(context, exchange, message);
+  // A batch that fits no message would otherwise come a part in each interval. Only news asks on, so this ends.
+  else if (changes.length > 0 && exchange.peers.all.includes(nodeOf(context.sender))) {
+    requestSync(context, exchange, nodeOf(context.sender));
+  }
   return changes;
 }
 
