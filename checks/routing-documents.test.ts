@@ -111,9 +111,12 @@ it('the token of a tenant reaches nothing of others', async () => {
   ]) {
     expect(await statusOf(path)).toEqual([path, 403]);
   }
-  for (const path of ['tasks/abroad=s/cancel', 'schedules/zeta:nightly/pause', 'schedules/diff']) {
+  for (const path of ['tasks/abroad=s/cancel', 'schedules/zeta:nightly/pause', 'schedules/diff?namespace=zeta']) {
     expect(await statusOf(path, OF_ACME)).toEqual([path, 403]);
   }
+  const diff = await node.fetch(tenantToken, 'schedules/diff', OF_ACME.replace('acme', 'zeta'));
+  const { changes } = (await diff.json()) as { changes: { taskId: string }[] };
+  expect(new Set(changes.map(({ taskId }) => taskId.split(':')[0]))).toEqual(new Set(['acme']));
   expect(await statusOf('tasks', OF_ACME.replace('acme', 'zeta'))).toEqual(['tasks', 409]);
   for (const command of [
     'task show settle=s',
