@@ -8,7 +8,7 @@ import { OUTSIDE } from './outside.js';
 const READY_MS = 6_000;
 /** Work begins within so long after that, which leaves the faults time to strike it. */
 const SPREAD_MS = 10_000;
-const START_EVERY_MS = 1_000;
+const START_EVERY_MS = 5_000;
 const MINUTES_A_YEAR = 365 * 24 * 60;
 
 /** When a simulation begins: seconds before some tick of one of the schedules, so that no night has to be waited for. */
