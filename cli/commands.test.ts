@@ -360,6 +360,7 @@ describe('nondeterminism', () => {
     expect(verified.stdout).toContain('first difference: step n1:1');
     expect(verified.code).toBe(3);
     expect((await orrery('hunt', leaking, '--seeds', '2..2')).code).toBe(3);
+    expect((await orrery('hunt', leaking, '--seeds', '2..2', '--no-verify')).code).toBe(0);
     // Only every tenth seed is run twice, unless all are asked for.
     const sound = userScenario('sound', '', '');
     expect((await orrery('hunt', sound, '--seeds', '12', '--verify')).code).toBe(0);

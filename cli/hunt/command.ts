@@ -64,6 +64,7 @@ export function registerHuntCommand(program: Command): void {
     .option('--explore-crashes <n>', 'exhaustive: crashes in one run (default: 0)', wholeNumber(0, 100))
     .option('-m, --minimise', 'make what was found small, one of each kind, a minute for each at most')
     .option('--verify', 'run every seed twice (else every tenth) and compare')
+    .option('--no-verify', 'run no seed twice')
     .option('--no-guard', 'do not watch turns for clocks, timers, randomness, promises and I/O')
     .option(
       '--seed-timeout <s>',

@@ -21,7 +21,7 @@ export interface HuntFlags {
   readonly keepGoing?: true;
   readonly timeBudget?: number;
   readonly resume?: string;
-  readonly verify?: true;
+  readonly verify?: boolean;
   readonly guard: boolean;
   readonly seedTimeout: number;
   readonly maxSteps?: number;

@@ -53,7 +53,7 @@ export function huntRules(flags: HuntFlags): Rules {
     isByCause: flags.byCause === true,
     bounds: boundsOf(flags),
     failuresWanted: flags.keepGoing === true ? Infinity : (flags.collect ?? 1),
-    verify: flags.verify === true ? 'all' : 'tenth',
+    verify: flags.verify === undefined ? 'tenth' : flags.verify ? 'all' : 'none',
     isGuarded: flags.guard,
     limits: {
       timeoutMs: flags.seedTimeout * 1000,
