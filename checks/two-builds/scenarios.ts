@@ -22,12 +22,17 @@ async function besideOther(builtIn: string, vary = (scenario: Scenario) => scena
   return mixing(vary(await loadScenario(reference)), other.programs);
 }
 
+/** The store decides, so a member may be down though it is the only one. Else that one would never be upgraded. */
+function withOneDown(scenario: Scenario): Scenario {
+  return { ...scenario, faults: { ...(scenario.faults === 'none' ? {} : scenario.faults), maxDown: 1 } };
+}
+
 export const raft = await besideOther('raft');
 export const lease = await besideOther('lease');
 export const leaseReplicated = await besideOther('lease-replicated');
 export const gossip = await besideOther('gossip');
 export const schedulerRaft = upgrading(await besideOther('scheduler-raft'));
-export const schedulerLease = upgrading(await besideOther('scheduler-lease'));
+export const schedulerLease = upgrading(await besideOther('scheduler-lease', withOneDown));
 export const schedulerGossip = upgrading(await besideOther('scheduler-gossip'));
 export const featuresRaft = upgrading(await besideOther('scheduler-raft', featuresOn));
 export const featuresLease = upgrading(await besideOther('scheduler-lease', featuresOn));
