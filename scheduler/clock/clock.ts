@@ -5,7 +5,14 @@ import type { Plain } from '../../runtime/data.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema.js';
 import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
 import { observed } from '../observations.js';
-import { forgetClocks, hearClock, newClusterTime, settleTime, type ClusterTime } from './cluster-time.js';
+import {
+  forgetClocks,
+  hearClock,
+  hearPublished,
+  newClusterTime,
+  settleTime,
+  type ClusterTime,
+} from './cluster-time.js';
 import {
   askCoordinator,
   forgetRequests,
@@ -101,7 +108,7 @@ function onStore(context: ClockContext, state: ClockState, event: StoreEvent): v
     const published = after === undefined ? undefined : decode(clockType, after);
     // How old the first reading of a clock is, nobody knows; the next one is fresh.
     if (before === undefined || published === undefined || node === context.node) continue;
-    hearClock(state.time, node, published.value.wallMs, context.nowMs());
+    hearPublished(state.time, node, published.value.wallMs, context.nowMs());
   }
   settle(context, state);
 }

@@ -1,6 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { CLOCK_TOLERANCE_MS, forgetClocks, hearClock, newClusterTime, settleTime, SILENT_MS } from './cluster-time.js';
+import {
+  CLOCK_TOLERANCE_MS,
+  DOUBT_MS,
+  forgetClocks,
+  hearClock,
+  hearPublished,
+  newClusterTime,
+  settleTime,
+  SILENT_MS,
+} from './cluster-time.js';
 
 test('nothing is agreed before a quorum was heard', () => {
   const time = newClusterTime();
@@ -72,4 +81,42 @@ test('does not follow one of three clocks back while another is away, but does f
     return time.epochMs;
   };
   expect([epochWith(900_000, 100_000), epochWith(100_000, 100_000)]).toEqual([900_000, 100_000]);
+});
+
+describe('readings that are behind', () => {
+  /** The epoch after each reading of one member, given as when it was heard and how far it is behind true time. */
+  function epochsAfter(readings: readonly (readonly [nowMs: number, behindMs: number])[]): (number | null)[] {
+    const time = newClusterTime();
+    return readings.map(([nowMs, behindMs]) => {
+      hearPublished(time, 'n2', nowMs - behindMs, nowMs);
+      settleTime(time, 1);
+      return time.epochMs;
+    });
+  }
+
+  test('move nothing where they were only held up, however often they were published', () => {
+    const [everyMs, heldMs] = [fc.integer({ min: 100, max: 5_000 }), fc.integer({ min: 0, max: 60_000 })];
+    fc.assert(
+      fc.property(everyMs, heldMs, (everyMs, heldMs) => {
+        const publishedMs = Array.from({ length: 700 }, (_, n) => n * everyMs);
+        const readings = publishedMs.map((atMs) => [Math.max(atMs, heldMs), Math.max(0, heldMs - atMs)] as const);
+        const epochsMs = epochsAfter([[0, 0], ...readings]);
+        expect(Math.min(...epochsMs.map((epochMs) => epochMs ?? 0))).toBeGreaterThanOrEqual(-DOUBT_MS);
+      }),
+    );
+  });
+
+  test('are followed from the second on where the clock was put back', () => {
+    const readings = [0, 60_000, 60_000].map((behindMs, n) => [n * 2_000, behindMs] as const);
+    expect(epochsAfter(readings)).toEqual([0, 0, -60_000]);
+  });
+
+  test('are followed also where every other one is late', () => {
+    const readings = [0, 61_300, 60_000, 61_300].map((behindMs, n) => [n * 2_000, behindMs] as const);
+    expect(epochsAfter(readings)).toEqual([0, 0, 0, -60_000]);
+  });
+
+  test('count at once where nothing is known of the clock, or a node that is ahead would go by its own', () => {
+    expect(epochsAfter([[0, 3_600_000]])).toEqual([-3_600_000]);
+  });
 });

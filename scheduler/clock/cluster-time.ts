@@ -5,6 +5,8 @@
  */
 export interface ClusterTime {
   readonly clocks: Map<string, HeardClock>;
+  /** By member, a reading that is behind, and waits for another one to confirm it. */
+  readonly doubted: Map<string, HeardClock>;
   /** What everybody here adds to the monotonic clock; null as long as too few members were heard. */
   epochMs: number | null;
 }
@@ -20,14 +22,32 @@ interface HeardClock {
 export const SILENT_MS = 30_000;
 /** Differences up to here are latency and drift, and are not followed. */
 export const CLOCK_TOLERANCE_MS = 250;
+/** A reading that is behind by more is believed only when another one confirms it, at least as much later. */
+export const DOUBT_MS = 1_000;
 
 export function newClusterTime(): ClusterTime {
-  return { clocks: new Map(), epochMs: null };
+  return { clocks: new Map(), doubted: new Map(), epochMs: null };
 }
 
 /** Notes a member's wall clock as heard at `nowMs` of the own monotonic clock. */
 export function hearClock(time: ClusterTime, member: string, wallMs: number, nowMs: number): void {
   time.clocks.set(member, { epochMs: wallMs - nowMs, heardMs: nowMs });
+}
+
+/**
+ * As `hearClock`, for a reading that has travelled. One that was held up, by a pause of this node or a partition, looks
+ * like a clock that was put back. But old readings come all at once, each less behind than the last, whereas a clock
+ * stays behind.
+ */
+export function hearPublished(time: ClusterTime, member: string, wallMs: number, nowMs: number): void {
+  const { clocks, doubted } = time;
+  const heard = { epochMs: wallMs - nowMs, heardMs: nowMs };
+  const [known, first] = [clocks.get(member), doubted.get(member)];
+  if (known === undefined || known.epochMs - heard.epochMs <= DOUBT_MS) clocks.set(member, heard);
+  else if (first === undefined || heard.epochMs - first.epochMs > DOUBT_MS) return void doubted.set(member, heard);
+  else if (nowMs - first.heardMs < DOUBT_MS) return;
+  else clocks.set(member, { ...heard, epochMs: Math.max(first.epochMs, heard.epochMs) });
+  doubted.delete(member);
 }
 
 /**
