@@ -7,6 +7,11 @@ export interface SettledRange extends Timetable {
   readonly generation: number;
   readonly afterMs: number;
   readonly throughMs: number;
+  /**
+   * Set where the range is only inferred from the next change. Replicas that each made the same change, at times of
+   * their own, keep one of them; what was due between those times has its outcome under the generation before.
+   */
+  readonly isInferred?: true;
 }
 
 /**
@@ -33,7 +38,7 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
   // A change owes the rest of the generation before it; where it says nothing of that, it says that there is none.
   if (isChangeOf(before, after) && after.replaced?.generation !== before.generation) {
     const { generation, throughMs: afterMs } = before;
-    ranges.push({ ...timetableOf(cronOf(before)), generation, afterMs, throughMs: after.startMs });
+    ranges.push({ ...timetableOf(cronOf(before)), generation, afterMs, throughMs: after.startMs, isInferred: true });
   }
   return nonEmpty(ranges);
 }

@@ -6,7 +6,7 @@ import { coordinatorAnswers, type KeyValue } from '../../protocols/coordinator/i
 import { observed } from '../observations.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { settledRanges, ticksIn, type SettledRange } from './audit.js';
-import { findForeign } from '../store/schedule.js';
+import { findForeign, isToCome } from '../store/schedule.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
 import { isPlace, KEYS, tickKey } from '../store/keys.js';
 import { closeMirror, entriesOf, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
@@ -39,6 +39,8 @@ interface TickIdentity {
 interface MissingTick extends TickIdentity {
   /** Monotonic. */
   readonly sinceMs: number;
+  /** As of its range. */
+  readonly isInferred: boolean;
   isTold: boolean;
 }
 
@@ -61,6 +63,8 @@ type Copies = Readonly<Record<string, string>>;
 const CHANGES_TOLD = 2_000;
 /** Most ticks looked for at one move of a cursor. */
 const TICKS_AUDITED = 1_000;
+/** So many generations back the outcome of a tick is looked for whose range was inferred. */
+const GENERATIONS_ASKED = 8;
 /** What is copied, by the names of the copies: everything, so that each transaction is seen whole, or what the calendar is held against. */
 const WHOLE_STORE: Copies = Object.freeze({ all: KEYS.all });
 const LEDGER: Copies = Object.freeze({ schedules: KEYS.schedules, ticks: KEYS.ticks });
@@ -176,21 +180,36 @@ function isForeign(context: AuditorContext, state: AuditorState, cursor: Cursor)
 }
 
 function expectTicks(context: AuditorContext, state: AuditorState, before: Cursor | undefined, after: Cursor): void {
-  const ledger = entriesOf(state.store, state.options.auditsExecutions ? 'all' : 'ticks');
+  const ledger = ledgerOf(state);
   const taskId = after.task.id;
-  const oldestMs = clusterMs(context, state) - Math.floor(state.options.retentionMs / 2);
+  const nowMs = clusterMs(context, state);
+  // A clock that is ahead of this one has planned, and nobody knows what was too old by it to be kept.
+  if (before === undefined && isToCome(after.throughMs, nowMs)) return;
+  const oldestMs = nowMs - Math.floor(state.options.retentionMs / 2);
   for (const range of settledRanges(before, after, oldestMs)) {
-    const { generation } = range;
+    const { generation, isInferred = false } = range;
     const expected = ticksIn(context.calendar, range, TICKS_AUDITED);
     for (const nominalMs of expected) {
       const key = tickKey(taskId, nominalMs, generation);
       state.recorded.get(taskId)?.delete(key);
       if (ledger.has(key)) continue;
-      state.missing.set(key, { taskId, generation, nominalMs, sinceMs: context.nowMs(), isTold: false });
+      state.missing.set(key, { taskId, generation, nominalMs, sinceMs: context.nowMs(), isInferred, isTold: false });
     }
     const isWhole = expected.length < TICKS_AUDITED;
     tellUnknown(context, state, taskId, isWhole ? range : { ...range, throughMs: expected.at(-1) ?? range.afterMs });
   }
+}
+
+function ledgerOf({ store, options }: AuditorState): ReadonlyMap<string, KeyValue> {
+  return entriesOf(store, options.auditsExecutions ? 'all' : 'ticks');
+}
+
+function isOfEarlierGeneration(state: AuditorState, { taskId, generation, nominalMs }: MissingTick): boolean {
+  const ledger = ledgerOf(state);
+  for (let earlier = Math.max(1, generation - GENERATIONS_ASKED); earlier < generation; earlier++) {
+    if (ledger.has(tickKey(taskId, nominalMs, earlier))) return true;
+  }
+  return false;
 }
 
 function tellTick(context: AuditorContext, state: AuditorState, after: KeyValue): void {
@@ -253,7 +272,11 @@ function tellUnknown(context: AuditorContext, state: AuditorState, taskId: strin
 function auditNow(context: AuditorContext, state: AuditorState): void {
   context.setTimer('audit', state.options.auditEveryMs, { type: 'audit-now' });
   const unaccounted = new Map<string, number>();
-  for (const tick of state.missing.values()) {
+  for (const [key, tick] of state.missing) {
+    if (tick.isInferred && isOfEarlierGeneration(state, tick)) {
+      state.missing.delete(key);
+      continue;
+    }
     if (context.nowMs() - tick.sinceMs < state.options.auditGraceMs) continue;
     unaccounted.set(tick.taskId, (unaccounted.get(tick.taskId) ?? 0) + 1);
     if (tick.isTold) continue;
