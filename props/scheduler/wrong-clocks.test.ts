@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
-import { runInline, type PlannedFault } from '../../sim/index.js';
-import { schedulerLeaseScenario } from '../scenarios/scheduler.js';
+import { runInline, type PlannedFault, type Properties } from '../../sim/index.js';
+import { schedulerGossipScenario, schedulerLeaseScenario, schedulerRaftScenario } from '../scenarios/scheduler.js';
 import { watching } from '../watching.js';
 import { DEFAULT_TASKS } from './users/default-tasks.js';
 
@@ -42,16 +42,36 @@ describe.each([1, 3])('with seed %i schedules are up to date soon', (seed) => {
   });
 });
 
-test('the clock of a node that is gone helps no other one to move the time of the cluster', () => {
+test('work that a clock has begun too early is replaced like any other once the clock is put right', () => {
+  const { schedule, simulate, ...task } = DEFAULT_TASKS.find(({ id }) => id === 'every-third')!;
+  const long = {
+    ...task,
+    schedule: { ...schedule, overlap: 'replace' },
+    simulate: { ...simulate, minDurationMs: 20_000, maxDurationMs: 20_000 },
+    timeoutMs: 60_000,
+  };
+  const faults = [...allClocksJump(8_000, 600_000), ...allClocksJump(16_000, -600_000)];
+  const plan = { faults: faults.filter(({ name }) => /n[123]/.test(name)) };
+  const { violations } = runInline(schedulerLeaseScenario, { seed: 1, plan, params: { tasks: [long] } }, { calendar });
+  expect(violations).toEqual([]);
+});
+
+/** The time of the cluster goes with true time, on every node. */
+function timeStays(withinMs: number): Properties {
   let epochMs: number | undefined;
-  const timeStays = () =>
-    watching(['cluster-time'], ({ clusterMs }, { atUs }) => {
+  const monitor = () =>
+    watching(['cluster-time'], ({ clusterMs }, { node, atUs }) => {
       epochMs ??= clusterMs - atUs / 1000;
-      return Math.abs(clusterMs - atUs / 1000 - epochMs) < HOUR_MS / 2
-        ? undefined
-        : 'the time of the cluster has moved';
+      const movedMs = Math.round(clusterMs - atUs / 1000 - epochMs);
+      return Math.abs(movedMs) < withinMs ? undefined : `the time of ${node} has moved by ${movedMs} ms`;
     });
-  const scenario = { ...schedulerLeaseScenario, properties: { always: { 'time-stays': timeStays } } };
+  return { always: { 'time-stays': monitor } };
+}
+
+const ONE_TASK = { tasks: DEFAULT_TASKS.slice(0, 1) };
+
+test('the clock of a node that is gone helps no other one to move the time of the cluster', () => {
+  const scenario = { ...schedulerLeaseScenario, properties: timeStays(HOUR_MS / 2) };
   const ahead = { params: { offsetMs: HOUR_MS } };
   const faults = [
     onNode('n3', 'clock-jump', 5_000, ahead),
@@ -59,6 +79,14 @@ test('the clock of a node that is gone helps no other one to move the time of th
     onNode('n2', 'clock-jump', 50_000, ahead),
   ];
   const phases = { faultMs: 55_000, healMs: 5_000 };
-  const spec = { seed: 1, plan: { faults }, phases, params: { tasks: DEFAULT_TASKS.slice(0, 1) } };
+  const spec = { seed: 1, plan: { faults }, phases, params: ONE_TASK };
   expect(runInline(scenario, spec, { calendar }).violations).toEqual([]);
+});
+
+describe.each([schedulerRaftScenario, schedulerLeaseScenario, schedulerGossipScenario])('in $name', (world) => {
+  test.each(['pause', 'crash'])('what was published during its %s does not take a node back in time', (fault) => {
+    const faults = [onNode('n1', fault, 6_000, { forMs: 12_000 })];
+    const spec = { seed: 1, plan: { faults }, phases: { faultMs: 19_000, healMs: 5_000 }, params: ONE_TASK };
+    expect(runInline({ ...world, properties: timeStays(2_000) }, spec, { calendar }).violations).toEqual([]);
+  });
 });

@@ -8,11 +8,12 @@ import type { SchedulerOptions } from '../options.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { forgetDue, nextDue, setDue, takeDue } from './due-times.js';
 import { isReplacing, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
-import { cronOf, findForeign, isAstray, isToCome } from '../store/schedule.js';
+import { cronOf, findForeign, isAstray } from '../store/schedule.js';
 import {
   MAX_EXECUTIONS_PER_PLAN,
   MAX_TICKS_PER_PLAN,
   planTransaction,
+  isEarly,
   lastInPlace,
   lastUnderId,
   replacing,
@@ -185,6 +186,8 @@ function planOne(
   const { task, lastExecutionId } = cursor.value;
   const isPlaced = isAssigning(state.store);
   const last = isPlaced ? undefined : entriesOf(state.store, MIRRORS.open).get(openKey(lastExecutionId));
+  // The clock may have jumped ahead again.
+  if (!isEarly(planning.early, clusterMs(context, state))) planning.early = undefined;
   const early = isPlaced ? earlyOf(planning, cursor.value) : undefined;
   const isLastOpen = isPlaced ? isTakenForOpen(planning, lastExecutionId) : last !== undefined;
   const maxTicks = context.faultPoint('planner.plan-of-one') ? 1 : MAX_TICKS_PER_PLAN;
@@ -356,9 +359,8 @@ export function lastWaits(
   const [found] = results.map(foundIn);
   const placed = found === undefined ? undefined : decodePlaced(found);
   const planning = planningOf(state, taskId);
-  if (placed !== undefined && isToCome(placed.value.execution.nominalMs, clusterMs(context, state))) {
-    planning.early = placed;
-  } else if (replaces !== true) return;
+  if (isEarly(placed, clusterMs(context, state))) planning.early = placed;
+  else if (replaces !== true) return;
   // Where it has moved on, the next plan tries whether it is over.
   else if (placed === undefined) planning.openExecutionId = '';
   else planning.toReplace = placed;

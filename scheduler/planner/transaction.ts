@@ -5,7 +5,7 @@ import { cancelled } from '../store/execution.js';
 import { cancelExecution, isAbsent, isPresent, isUnchanged, put, readExecution } from '../store/operations.js';
 import { moveOn, putInPlace, type RecordForm, type StoredPlaced } from '../store/places.js';
 import type { Cursor, Execution, Stored } from '../store/records.js';
-import { cronOf } from '../store/schedule.js';
+import { cronOf, isToCome } from '../store/schedule.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import type { Plan } from './plan-ticks.js';
 
@@ -65,6 +65,12 @@ export function lastInPlace(last: StoredPlaced): LastExecution {
 export function lastUnderId(entry: KeyValue | undefined): LastExecution | undefined {
   const last = entry === undefined ? undefined : decodeExecution(entry);
   return last && { execution: last.value, moveOn: (after) => cancelExecution(last, after) };
+}
+
+/** Whether the execution of a tick waits for a time to come, since a clock was ahead. One that has begun is like any other. */
+export function isEarly(placed: StoredPlaced | undefined, nowMs: number): boolean {
+  const execution = placed?.value.execution;
+  return execution?.state === 'PENDING' && isToCome(execution.nominalMs, nowMs);
 }
 
 /**
