@@ -1,4 +1,5 @@
-import type { ActorSpec } from '../runtime/actor.js';
+import type { ActorSpec, AnyActorDefinition } from '../runtime/actor.js';
+import type { Context } from '../runtime/context.js';
 import type { Message } from '../runtime/data.js';
 import { HandDrivenNode } from '../runtime/hand-driven-node.fixture.js';
 import type { Calendar } from '../runtime/ports.js';
@@ -65,4 +66,27 @@ export function execution(executionId: string, state: ExecutionState, createdMs:
   const task = taskOf(/^[^=@~]+/.exec(executionId)?.[0] ?? '');
   const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs: createdMs });
   return { ...created, state, finishedMs };
+}
+
+/** The same coordinator, which loses the messages for which `isLost` says so. */
+export function intercepted(
+  coordinator: Coordinator,
+  isLost: (message: Message, nowMs: number) => boolean,
+): Coordinator {
+  const losing = (definition: AnyActorDefinition): AnyActorDefinition => {
+    const handlers = Object.entries(definition.on).map(([type, handler]) => [
+      type,
+      (context: Context<Message>, state: unknown, message: Message): void => {
+        if (!isLost(message, context.nowMs())) handler?.(context, state, message);
+      },
+    ]);
+    return { ...definition, on: Object.fromEntries(handlers) as AnyActorDefinition['on'] };
+  };
+  return {
+    ...coordinator,
+    memberActors: (...given) =>
+      coordinator
+        .memberActors(...given)
+        .map((spec) => (spec.name === 'coordinator' ? { ...spec, definition: losing(spec.definition) } : spec)),
+  };
 }

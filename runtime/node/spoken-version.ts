@@ -27,7 +27,7 @@ export class SpokenVersion {
     if (this.#current <= newest) return;
     throw new NodeSetupError(
       `the cluster of ${directory} has gone up to version ${this.#current}, and this node understands ${newest} at most; ` +
-        `run the release that its other nodes run, and let it go up with them`,
+        `run the release that its other nodes run, without stayAtVersion, and let it go up with them`,
     );
   }
 

@@ -64,7 +64,8 @@ export function awaitsClusterAt(context: ApiContext, state: ApiState, submission
   }
   const reason =
     `this definition needs version ${needed} of the cluster, which is at ${reached}: ` +
-    'some of its nodes could not read it; submit it again when all of them run this release';
+    'some of its nodes could not read it; submit it again when all of them are up and run this release, ' +
+    'without stayAtVersion ("version-waits" in the log names those that are not)';
   context.observe(observed.taskRejected(submissionId, reason));
   context.reply({ type: 'rejected', submissionId, reason, awaitsVersion: needed });
   return true;

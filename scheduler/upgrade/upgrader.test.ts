@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { Coordinator } from '../../protocols/coordinator/index.js';
 import type { Message } from '../../runtime/data.js';
-import { LonelyNode } from '../lonely-node.fixture.js';
+import { intercepted, LonelyNode } from '../lonely-node.fixture.js';
+import { KEYS, understoodVersionKey } from '../store/keys.js';
+import { put } from '../store/operations.js';
 import { upgrader, UPGRADER_ACTOR } from './upgrader.js';
 
 test('a cluster waits for those who belong to it now, and for nobody who has gone', () => {
@@ -18,4 +21,43 @@ test('a cluster waits for those who belong to it now, and for nobody who has gon
   });
   cluster.passMs(12_000, 20);
   expect(told().at(-1)).toContain('{"type":"version-reached","version":2');
+});
+
+/** A member of two, in that order, whose peer understands version 2 and says so whenever it is asked. */
+function reachedWithin(ms: number, members: readonly string[], stepsLostForMs = 0): unknown {
+  const params = { newest: 2, members, stores: [] };
+  const cluster = new LonelyNode(losingSteps(2_000 + stepsLostForMs), {
+    name: UPGRADER_ACTOR,
+    definition: upgrader,
+    params,
+  });
+  cluster.write([put(understoodVersionKey('n2'), { version: 2 })]);
+  for (let passedMs = 0, sequence = 1_000; passedMs < ms; passedMs += 100) {
+    cluster.passMs(100, 20);
+    for (const { message, correlation } of cluster.node.sent.splice(0)) {
+      if (message.type !== 'tell-version') continue;
+      const answer = {
+        from: `n2/${UPGRADER_ACTOR}`,
+        correlation: -correlation,
+        sequence: sequence++,
+        toIncarnation: 1,
+      };
+      cluster.node.tell(`n1/${UPGRADER_ACTOR}`, { type: 'newest-version', version: 2 } as Message, answer);
+    }
+  }
+  return cluster.read(KEYS.clusterVersion)[0]?.value;
+}
+
+function losingSteps(untilMs: number): Coordinator {
+  return intercepted(raftCoordinator, (message, nowMs) => {
+    return nowMs < untilMs && message.type === 'txn' && JSON.stringify(message).includes(KEYS.clusterVersion);
+  });
+}
+
+test('a cluster goes up in whatever order its members are listed', () => {
+  expect(reachedWithin(6_000, ['n2', 'n1'])).toEqual({ version: 2 });
+});
+
+test('a step that the store did not take, for longer than it is tried, is begun anew', () => {
+  expect(reachedWithin(30_000, ['n1', 'n2'], 20_000)).toEqual({ version: 2 });
 });

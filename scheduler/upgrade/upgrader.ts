@@ -69,7 +69,7 @@ const ANSWER_MS = 2_000;
 
 /**
  * Takes a cluster to the next version when all its nodes understand it, one version at a time. Each member says in the store what it
- * understands. That may be out of date, since a node can be given its old build back: so the first member asks all nodes before it takes the step, by a
+ * understands. That may be out of date, since a node can be given its old build back: so the first member by name asks all nodes before it takes the step, by a
  * transaction that only the first of several succeeds with. Whatever ends on the way begins anew at the next review.
  */
 export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = actor(upgraderMessages, {
@@ -128,6 +128,8 @@ export const storeUpgrader: Actor<UpgraderParams, MessageOf<typeof versionMessag
 
 function onStore(context: UpgraderContext, state: UpgraderState, event: StoreEvent): void {
   if (event.kind === 'changed') review(context, state);
+  // All have answered, so only the step is under way; the next review asks them anew.
+  else if (event.settled.kind !== 'done' && state.round?.left.size === 0) state.round = null;
 }
 
 /** Tells how far the cluster is, says what this node understands, and begins the next step where it can be taken. */
@@ -149,7 +151,7 @@ function review(context: UpgraderContext, state: UpgraderState): void {
   if (reached >= params.newest || state.round !== null) return;
   const behind = state.members.filter((member) => (versionAt(state, understoodVersionKey(member)) ?? 1) <= reached);
   if (behind.length > 0) return waitFor(context, state, behind);
-  if (state.members[0] === context.node) askAll(context, state, reached + 1);
+  if ([...state.members].sort()[0] === context.node) askAll(context, state, reached + 1);
 }
 
 function askAll(context: UpgraderContext, state: UpgraderState, version: number): void {
