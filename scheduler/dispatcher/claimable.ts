@@ -1,6 +1,6 @@
-import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import { readStore, transact, type Settled, type Transaction } from '../../protocols/recipes/client/client.js';
-import { transactTogether } from '../../protocols/recipes/client/lanes.js';
+import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
+import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
+import { isLaneFree, transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { workerLost } from '../store/execution.js';
 import { claimKey, KEYS } from '../store/keys.js';
@@ -9,7 +9,7 @@ import { foundIn, isAbsent, put } from '../store/operations.js';
 import { nextPage, turnPage } from '../store/pages.js';
 import { placeClaimable, placeIn } from '../store/places.js';
 import { decodeExecution } from '../store/stored-execution.js';
-import { readingOfClaimable, type DispatcherContext, type DispatcherState } from './state.js';
+import { newSearch, readingOfClaimable, type DispatcherContext, type DispatcherState } from './state.js';
 
 /*
  * Before a cluster had a dispatcher, its open executions lay under their ids, where workers claimed them. They are
@@ -18,59 +18,108 @@ import { readingOfClaimable, type DispatcherContext, type DispatcherState } from
  * of. So once a search has found none there are none, and that is noted for good.
  */
 
-export type PlacePurpose = { readonly kind: 'search' | 'place' | 'end-search' };
+export type PlacePurpose = { readonly kind: 'place' | 'end-search' } | SearchPurpose;
 
-/** Pause between two searches, while workers still run what they claimed. */
+/** `turn` is how many readings had been answered when this one was asked for. */
+type SearchPurpose = {
+  readonly kind: 'search';
+  readonly of: 'note' | 'awaited' | 'page';
+  readonly turn: number;
+};
+
+/** Pause between two searches, and between two looks at an execution that a worker still runs. */
 const AGAIN_MS = 500;
+/** Pause while the moves of the last page are written. */
+const WRITING_MS = 5;
+/** So many records of the largest size fit into a message. */
+const LOOKS_AT_ONCE = 4;
 
-/** Reads the next page. */
+/** Reads the next page, or the next few of those that are awaited. */
 export function placeNext(context: DispatcherContext, state: DispatcherState): void {
-  if (state.office === null) return;
+  const { office, store, search } = state;
+  if (office === null || search.isOver) return;
+  if (!isLaneFree(store, 'place')) return goOnIn(context, WRITING_MS);
   // What gets no answer is asked again.
-  context.setTimer('place', state.options.store.giveUpMs, { type: 'place-next' });
-  const operations: Operation[] = [{ kind: 'get', key: KEYS.allAssigned }, ...nextPage(state.search.reading)];
-  readStore(context, state.store, operations, { kind: 'search' });
+  goOnIn(context, state.options.store.giveUpMs);
+  const read = (of: SearchPurpose['of'], operations: readonly Operation[]): void =>
+    readStore(context, store, operations, { kind: 'search', of, turn: search.turn } satisfies SearchPurpose);
+  const get = (key: string): Operation => ({ kind: 'get', key });
+  // An etcd counts all keys of a range, whatever its limit, so none is read in vain.
+  if (search.turn === 0) read('note', [get(KEYS.allAssigned)]);
+  else if (search.awaited.length > 0) read('awaited', search.awaited.slice(0, LOOKS_AT_ONCE).map(get));
+  else read('page', nextPage(search.reading));
+}
+
+/** Only the first answer of a turn counts: a last page that came twice would pass for a whole search that found nothing. */
+export function placeFound(context: DispatcherContext, state: DispatcherState, office: Office, settled: Settled): void {
+  const { of, turn } = settled.purpose as SearchPurpose;
+  const { search } = state;
+  if (settled.kind === 'failed' || turn !== search.turn) return;
+  search.turn++;
+  if (of === 'page') return takePage(context, state, office, settled.results);
+  const entries = settled.results.flatMap((result) => foundIn(result) ?? []);
+  if (of === 'awaited') return takeAwaited(context, state, office, entries.filter(isClaimable));
+  search.isOver = entries.length > 0;
+  placeNext(context, state);
 }
 
 /** Gives what a page holds its places, and goes on with the next. */
-export function placeFound(context: DispatcherContext, state: DispatcherState, office: Office, settled: Settled): void {
-  if (settled.kind === 'failed') return;
-  const [noted, ...page] = settled.results;
+function takePage(
+  context: DispatcherContext,
+  state: DispatcherState,
+  office: Office,
+  page: readonly OperationResult[],
+): void {
   const { search } = state;
-  if (page[0]?.kind !== 'range') return;
-  if (noted !== undefined && foundIn(noted) !== undefined) {
-    search.isOver = true;
-    return context.cancelTimer('place');
-  }
   const { entries, rest } = turnPage(search.reading, page);
-  for (const entry of entries) {
-    if (placeIn(entry) !== undefined) continue;
+  for (const entry of entries.filter(isClaimable)) {
     search.found++;
-    const transaction = transactionFor(context, state, office, entry);
-    if (transaction !== undefined) transactTogether(context, state.store, 'place', transaction, { kind: 'place' });
+    if (!place(context, state, office, entry)) search.held.push(entry.key);
   }
   search.reading = rest ?? readingOfClaimable();
-  if (rest !== undefined) return context.setTimer('place', 1, { type: 'place-next' });
+  if (rest !== undefined) return goOnIn(context, 1);
   if (search.found === 0) {
     const note = { compare: [office.guard], then: [put(KEYS.allAssigned, {})], else: [] };
     return transact(context, state.store, note, { kind: 'end-search' });
   }
-  search.found = 0;
-  context.setTimer('place', AGAIN_MS, { type: 'place-next' });
+  // An attempt may take hours, and a search reads all that waits.
+  const awaited = search.held.length === search.found ? search.held : [];
+  state.search = { ...newSearch(), turn: search.turn, awaited };
+  goOnIn(context, AGAIN_MS);
 }
 
-function transactionFor(
+/** Those that still have no place go to the end of the line. When none is left, a search has the last word. */
+function takeAwaited(
   context: DispatcherContext,
   state: DispatcherState,
-  { guard }: Office,
-  entry: KeyValue,
-): Transaction | undefined {
+  office: Office,
+  left: readonly KeyValue[],
+): void {
+  const { search } = state;
+  for (const entry of left) place(context, state, office, entry);
+  search.awaited = [...search.awaited.slice(LOOKS_AT_ONCE), ...left.map(({ key }) => key)];
+  goOnIn(context, Math.ceil((AGAIN_MS * left.length) / Math.max(1, search.awaited.length)));
+}
+
+function goOnIn(context: DispatcherContext, delayMs: number): void {
+  context.setTimer('place', delayMs, { type: 'place-next' });
+}
+
+function isClaimable(entry: KeyValue): boolean {
+  return placeIn(entry) === undefined;
+}
+
+/** Answers whether it is sure to move: one that runs does so only if its worker is gone, a damaged one never. */
+function place(context: DispatcherContext, state: DispatcherState, { guard }: Office, entry: KeyValue): boolean {
   const before = decodeExecution(entry);
-  if (before === undefined) return undefined;
+  if (before === undefined) return false;
   const { value } = before;
-  if (value.state === 'PENDING') return placeClaimable(before, entry.version, value, [guard]);
-  const after = workerLost(value, clusterMs(context, state), context.random('retry-jitter'));
-  return placeClaimable(before, entry.version, after, [guard, isAbsent(claimKey(value.executionId))]);
+  const isWaiting = value.state === 'PENDING';
+  const after = isWaiting ? value : workerLost(value, clusterMs(context, state), context.random('retry-jitter'));
+  const compare = isWaiting ? [guard] : [guard, isAbsent(claimKey(value.executionId))];
+  const transaction = placeClaimable(before, entry.version, after, compare);
+  transactTogether(context, state.store, 'place', transaction, { kind: 'place' });
+  return isWaiting;
 }
 
 export function searchSettled(state: DispatcherState, purpose: PlacePurpose, settled: Settled): void {

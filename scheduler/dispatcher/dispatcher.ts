@@ -42,7 +42,7 @@ import {
   noBreakers,
   noRoster,
   noStarts,
-  readingOfClaimable,
+  newSearch,
   type DispatcherContext,
   type DispatcherMessage,
   type DispatcherState,
@@ -153,7 +153,7 @@ function takeOffice(context: DispatcherContext, state: DispatcherState, office: 
   state.starts = noStarts(context.nowMs());
   watchQueues(context, state);
   takeBackAbandoned(context, state);
-  if (!state.search.isOver) placeNext(context, state);
+  placeNext(context, state);
 }
 
 function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
@@ -173,7 +173,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   state.roster = noRoster();
   state.starts = noStarts(0);
   state.breakers = noBreakers();
-  Object.assign(state.search, { reading: readingOfClaimable(), found: 0 });
+  state.search = { ...newSearch(), isOver: state.search.isOver };
 }
 
 function onStore(context: DispatcherContext, state: DispatcherState, event: StoreEvent): void {

@@ -187,8 +187,24 @@ export interface DispatcherState extends KnowsTime {
   starts: StartCounts;
   breakers: Breakers;
   readonly rollbacks: KnownRollbacks;
-  /** The search for executions that workers used to claim. */
-  readonly search: { reading: Reading; found: number; isOver: boolean };
+  search: Search;
+}
+
+/** The search for executions that workers used to claim. */
+interface Search {
+  /** How many readings have been answered in this office. */
+  turn: number;
+  reading: Reading;
+  found: number;
+  /** The keys of those among them that could not be moved at once. */
+  readonly held: string[];
+  /** The same of the last search, where it found no others: only they are looked at until they have gone. */
+  awaited: readonly string[];
+  isOver: boolean;
+}
+
+export function newSearch(): Search {
+  return { turn: 0, reading: readingOfClaimable(), found: 0, held: [], awaited: [], isOver: false };
 }
 
 export function noQueues(): Queues {
@@ -243,7 +259,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     starts: noStarts(0),
     breakers: noBreakers(),
     rollbacks: new Map(),
-    search: { reading: readingOfClaimable(), found: 0, isOver: false },
+    search: newSearch(),
   };
 }
 

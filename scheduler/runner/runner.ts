@@ -91,6 +91,11 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
       if (!state.isDraining && slots !== state.slots) offerSlots(context, state, slots);
       tellFigures(context, state);
     },
+    'slots-claimed'(context, state, { count }) {
+      if (count === state.claimedSlots) return;
+      state.claimedSlots = count;
+      offerSlots(context, state, state.slots);
+    },
     'offer-work'(context, state, { offer }) {
       offerWork(context, state, offer);
       tellFigures(context, state);

@@ -32,13 +32,19 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   const lease = leaseFor(context, state, state.ttlMs);
   if (lease === undefined || lease.leaseId === state.announcedUnder) return;
   state.announcedUnder = lease.leaseId;
-  const { session, slots } = state;
+  const { session } = state;
+  const slots = slotsToAnnounce(state);
   const offer = readableOffer(state);
   state.announcedOffer = offer;
   const announcement: Announcement = offer === null ? { session, slots } : { session, slots, offer };
   const put: Operation = { kind: 'put', key: workerKey(context.node), value: announcement, leaseId: lease.leaseId };
   const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId, slots, offer };
   transact(context, state.store, { compare: [isNotOvertaken(context, state)], then: [put], else: [] }, purpose);
+}
+
+/** One at least: a worker without slots counts as gone, and what it alone can do would be failed by another. */
+function slotsToAnnounce({ slots, claimedSlots }: RunnerState): number {
+  return Math.max(Math.min(1, slots), slots - claimedSlots);
 }
 
 /** An announcement that reaches the store late must not replace a newer one: what that offers would wait for ever. */
@@ -68,7 +74,7 @@ export function announcementSettled(
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (state.announcedUnder !== leaseId) return;
   // A newer one is under way, which is made again if this one has come between.
-  if (slots !== state.slots || !plainEqual(offer, state.announcedOffer)) return;
+  if (slots !== slotsToAnnounce(state) || !plainEqual(offer, state.announcedOffer)) return;
   if (settled.kind === 'done') return endOtherLeases(context, state, leaseId);
   state.announcedUnder = '';
   if (settled.kind === 'failed' && settled.error === 'lease-not-found') dropLease(state, leaseId);

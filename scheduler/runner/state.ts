@@ -19,6 +19,8 @@ export const runnerRequests = messages('runner-request', {
   drain: {},
   /** Takes so many attempts at once from now on, unless it drains; what runs goes on. Answer: `runner-figures`. */
   'offer-slots': { slots: t.int },
+  /** From the worker of this node: so many attempts that it had claimed still take their slots. No answer. */
+  'slots-claimed': { count: t.int },
   /** Announces these labels, queues and types of work from now on; what runs goes on. Answer: `runner-figures`. */
   'offer-work': { offer: offerType },
   /** Answer: `runner-figures`. */
@@ -98,6 +100,8 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   session: string;
   /** How many attempts it takes at once. */
   slots: number;
+  /** How many of them are taken by what was claimed before the cluster had a dispatcher. */
+  claimedSlots: number;
   offer: Offer;
   /** What it has last announced of that; null while the cluster could not read it. */
   announcedOffer: Offer | null;
@@ -126,6 +130,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     leases: new Map(),
     session: '',
     slots: options.slots,
+    claimedSlots: 0,
     offer: options.offer ?? {},
     announcedOffer: null,
     announcedRevision: 0,

@@ -66,6 +66,8 @@ export interface WorkerState extends KnowsTime, HoldsLeases {
   /** Unique for this life of the worker. */
   session: string;
   isDraining: boolean;
+  /** How many slots the runner of this node knows to be taken by its attempts; null at first, when it may know those of an earlier life. */
+  slotsTold: number | null;
   readonly attempts: Map<string, RunningAttempt>;
   candidates: Candidates;
   /** Of what it has seen to be due. */
@@ -80,6 +82,7 @@ export function newWorkerState(options: SchedulerOptions): WorkerState {
     store: newStoreClient(options.store),
     session: '',
     isDraining: false,
+    slotsTold: null,
     epochMs: null,
     leases: new Map(),
     attempts: new Map(),

@@ -1,5 +1,6 @@
 import { tellCoordinator } from '../../protocols/recipes/client/client.js';
 import { actor, type Actor } from '../../runtime/actor.js';
+import { addressOf } from '../../runtime/address.js';
 import type { Plain } from '../../runtime/data.js';
 import { KEYS, openKey } from '../store/keys.js';
 import { closeMirror, entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
@@ -8,6 +9,7 @@ import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/r
 import { offerFor } from './claim-order.js';
 import { askForTime, clusterMs } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
+import { RUNNER_ACTOR, type RunnerMessage } from '../runner/state.js';
 import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import {
   adopt,
@@ -58,8 +60,11 @@ export const worker: Actor<WorkerState, WorkerMessage, SchedulerOptions & Plain>
   start(context, state) {
     state.session = context.uniqueId();
     askForTime(context);
-    // Whether there is anything to claim, the version of the cluster tells.
-    if (state.options.assigns) return followVersion(context, state.store);
+    if (state.options.assigns) {
+      tellRunner(context, state);
+      // Whether there is anything to claim, the version of the cluster tells.
+      return followVersion(context, state.store);
+    }
     tellCoordinator(context, { type: 'watch-members' });
     openMirror(context, state.store, OPEN_MIRROR, KEYS.openExecutions);
   },
@@ -189,6 +194,7 @@ function seek(context: WorkerContext, state: WorkerState): void {
     if (atMs <= nowMs) due.push({ found, sinceMs: found.value.notBeforeMs + yieldsMs });
     else wakeInMs = Math.min(wakeInMs, Math.ceil(atMs - nowMs));
   }
+  if (isOver) tellRunner(context, state);
   if (isOver && state.attempts.size === 0) return endClaiming(context, state);
   due.sort((a, b) => a.sinceMs - b.sinceMs || (a.found.value.executionId < b.found.value.executionId ? -1 : 1));
   let slotsFree = state.isDraining ? 0 : state.options.slots - slotsTaken(state);
@@ -199,6 +205,14 @@ function seek(context: WorkerContext, state: WorkerState): void {
   }
   forgetOffers(state);
   context.setTimer('seek', wakeInMs, { type: 'seek-now' });
+}
+
+/** The two share the slots of their node. */
+function tellRunner(context: WorkerContext, state: WorkerState): void {
+  const count = slotsTaken(state);
+  if (count === state.slotsTold) return;
+  state.slotsTold = count;
+  context.send(addressOf<RunnerMessage>(context.node, RUNNER_ACTOR), { type: 'slots-claimed', count });
 }
 
 /** The dispatcher hands out the work from now on, and this worker has ended what it had claimed. */

@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest';
+import type { Operation } from '../../protocols/coordinator/index.js';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { ActorSpec } from '../../runtime/actor.js';
+import { execution, intercepted, LonelyNode } from '../lonely-node.fixture.js';
+import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
+import { schedulerActors } from '../program.js';
+import { SlowReadings } from '../slow-readings.fixture.js';
+import { claimed } from '../store/execution.js';
+import { claimKey, KEYS, openKey, workerKey } from '../store/keys.js';
+import { put } from '../store/operations.js';
+import { putInPlace } from '../store/places.js';
+import type { Execution } from '../store/records.js';
+import { ASSIGNING_VERSION } from '../upgrade/versions.js';
+
+const GO_UP = [put(KEYS.clusterVersion, { version: ASSIGNING_VERSION })];
+const NEVER_MS = 4e12;
+
+function dispatching(options: Partial<SchedulerOptions> = {}): readonly ActorSpec[] {
+  return schedulerActors(raftCoordinator.guarantees, options).filter(({ name }) => /^(dispatcher|clock)$/.test(name));
+}
+
+function idsOf(task: string, length: number): readonly string[] {
+  return Array.from({ length }, (_, n) => `${task}=${n}`);
+}
+
+function waiting(id: string): Execution {
+  return execution(id, 'PENDING', NEVER_MS);
+}
+
+/** Claimed by another node. */
+function running(id: string): readonly Operation[] {
+  const claim = { worker: 'n2', session: 's', leaseId: 'l', claimedMs: 1 };
+  return [put(openKey(id), claimed(execution(id, 'PENDING', 1), claim)), put(claimKey(id), claim)];
+}
+
+test('attempts that were claimed before the step are awaited without reading all that waits again', () => {
+  let pagesRead = 0;
+  const counting = intercepted(raftCoordinator, (message) => {
+    const { operations = [] } = message as { readonly operations?: readonly Operation[] };
+    if (operations.some((read) => read.kind === 'range' && read.prefix === KEYS.openExecutions)) pagesRead++;
+    return false;
+  });
+  const member = new LonelyNode(counting, ...dispatching());
+  member.write(idsOf('waits', 300).map((id) => put(openKey(id), waiting(id))));
+  member.write(idsOf('runs', 10).flatMap(running));
+  const endClaims = (ids: readonly string[]): void => {
+    member.write(ids.map((id) => ({ kind: 'delete', key: claimKey(id) })));
+    member.passMs(1_500, 5);
+  };
+  member.write(GO_UP);
+  member.passMs(5_000, 5);
+  expect(member.read(KEYS.due)).toHaveLength(300);
+
+  pagesRead = 0;
+  endClaims(['runs=9']);
+  expect([member.read(KEYS.due).length, pagesRead]).toEqual([301, 0]);
+  expect(member.read(KEYS.allAssigned)).toEqual([]);
+
+  endClaims(idsOf('runs', 9));
+  expect(member.read(KEYS.due)).toHaveLength(310);
+  expect(member.read(KEYS.allAssigned)).toHaveLength(1);
+});
+
+test('a node is given no work for the slots in which it still runs what it had claimed', () => {
+  const member = new LonelyNode(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots: 4 }));
+  const submit = (id: string): void => {
+    const due = execution(id, 'PENDING', 0);
+    const task = { ...due.task, timeoutMs: 10_000, retry: { ...due.task.retry, maxAttempts: 1 } };
+    member.write([put(openKey(id), { ...due, task })]);
+  };
+  const announced = (): unknown => member.read(workerKey('n1'))[0]?.value;
+  idsOf('long', 2).forEach(submit);
+  member.passMs(2_000, 10);
+  member.write(GO_UP);
+  member.passMs(5_000, 10);
+  expect(announced()).toMatchObject({ slots: 2 });
+  // They have timed out.
+  member.passMs(6_000, 10);
+  expect(announced()).toMatchObject({ slots: 4 });
+});
+
+test('a last page that is answered twice does not end the search', () => {
+  const readings = new SlowReadings();
+  const store = { ...DEFAULT_SCHEDULER_OPTIONS.store, askTimeoutMs: 60_000 };
+  const member = new LonelyNode(readings.of(raftCoordinator), ...dispatching({ store }));
+  member.write([...running('a=1'), ...idsOf('waits', 300).flatMap((id) => putInPlace(waiting(id), 1, 0, 'packed'))]);
+  readings.isKeptBack = (found) => found.at(-1)?.key === openKey('waits=99');
+  member.write(GO_UP);
+  member.passMs(store.giveUpMs + 5_000, 10);
+  readings.isKeptBack = () => false;
+  readings.release();
+  member.passMs(2_000, 10);
+  expect(member.read(KEYS.allAssigned)).toEqual([]);
+});
