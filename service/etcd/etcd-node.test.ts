@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -22,7 +22,8 @@ describe.skipIf(!hasPrograms('a node on an etcd', 'etcd'))('a node on an etcd', 
 
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'orrery-etcd-node-'));
-    etcd = await startEtcd();
+    logged.length = 0;
+    etcd = await startEtcd({ folder: join(folder, 'etcd') });
     writeFileSync(join(folder, 'functions.mjs'), 'export const greet = () => "hello";\n');
     writeFileSync(
       join(folder, 'tasks.yaml'),
@@ -71,9 +72,7 @@ describe.skipIf(!hasPrograms('a node on an etcd', 'etcd'))('a node on an etcd', 
       const [member] = etcd.members as [EtcdMember];
       await member.kill();
       const reason = `etcd at ${member.endpoint}: `;
-      const isKnown = async (): Promise<void> =>
-        expect(await client.ask({ verb: 'status' })).toMatchObject({ outage: expect.stringContaining(reason) });
-      await vi.waitFor(isKnown, { timeout: WAIT_MS, interval: 100 });
+      await untilOutage(reason);
       const refused = client.ask({ verb: 'submit', submissionId: 'meanwhile', task });
       await expect(refused).rejects.toMatchObject({ message: expect.stringContaining(reason), mayHaveHappened: false });
       await member.start();
@@ -84,6 +83,53 @@ describe.skipIf(!hasPrograms('a node on an etcd', 'etcd'))('a node on an etcd', 
         { message: 'etcd-unreachable', reason: expect.stringContaining(reason) },
         { message: 'etcd-answers-again' },
       ]);
+    },
+    3 * WAIT_MS,
+  );
+
+  async function untilOutage(reason: string | undefined): Promise<void> {
+    const isKnown = async (): Promise<void> => {
+      const { outage } = (await client.ask({ verb: 'status' })) as { readonly outage?: string };
+      expect(outage ?? undefined).toEqual(reason && expect.stringContaining(reason));
+    };
+    await vi.waitFor(isKnown, { timeout: WAIT_MS, interval: 100 });
+  }
+
+  it(
+    'says that it must be restarted after etcd was given an older state back',
+    async () => {
+      const [member] = etcd.members as [EtcdMember];
+      const [data, backup] = [join(folder, 'etcd', member.name), join(folder, 'backup')];
+      await member.pause();
+      cpSync(data, backup, { recursive: true });
+      member.resume();
+      for (let n = 0; n < 20; n++) await run(`after-the-backup-${n}`);
+      await member.kill();
+      rmSync(data, { recursive: true });
+      cpSync(backup, data, { recursive: true });
+      await member.start();
+      await untilOutage('as after a restore; restart all nodes');
+      expect(logged.filter(({ message }) => message === 'etcd-went-back')).toHaveLength(1);
+    },
+    3 * WAIT_MS,
+  );
+
+  it(
+    'says that etcd is full, and goes on when it has room again',
+    async () => {
+      const ask = async (path: string, body: object): Promise<unknown> =>
+        (await fetch(`http://${etcd.endpoints[0]}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) })).json();
+      await run('before');
+      const alarm = { alarm: 'NOSPACE', memberID: '1' };
+      await ask('maintenance/alarm', { ...alarm, action: 'ACTIVATE' });
+      const { leases } = (await ask('lease/leases', {})) as { readonly leases: readonly object[] };
+      for (const lease of leases) await ask('lease/revoke', lease);
+      await untilOutage('compact and defragment etcd');
+      await ask('maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
+      await untilOutage(undefined);
+      await run('after');
+      const ofEtcd = logged.map(({ message }) => message).filter((message) => message.startsWith('etcd-'));
+      expect(ofEtcd).toEqual(['etcd-full', 'etcd-has-room-again']);
     },
     3 * WAIT_MS,
   );

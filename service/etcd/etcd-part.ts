@@ -21,6 +21,7 @@ export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): No
   const commands = new Set<string>();
   let client: LocalClient | undefined;
   let outage: { readonly reason: string; readonly sinceMs: number } | undefined;
+  let whyUnfit: string | undefined;
   const store = openStore(options, {
     answer(message: StoreAnswer): void {
       if (message.type === 'store-executed') commands.delete(message.requestId);
@@ -34,6 +35,11 @@ export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): No
       outage = { reason, sinceMs: performance.now() };
       log('error', 'etcd-unreachable', { reason, remedy: `${node} asks again by itself; see that etcd runs` });
     },
+    unfit(unfitness) {
+      whyUnfit = unfitness?.reason;
+      if (unfitness === undefined) log('info', 'etcd-has-room-again', {});
+      else log('error', `etcd-${unfitness.kind}`, { reason: whyUnfit });
+    },
   });
   return {
     started(running) {
@@ -45,7 +51,7 @@ export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): No
         store.take(request);
       }, LEASE_STORE_ACTOR);
     },
-    outage: () => (outage !== undefined && since(outage) > OUTAGE_AFTER_MS ? outage.reason : undefined),
+    outage: () => (outage !== undefined && since(outage) > OUTAGE_AFTER_MS ? outage.reason : whyUnfit),
     // The member's last word ends its session, for which the others would have to wait otherwise.
     async stopped() {
       const untilMs = performance.now() + LAST_WORD_MS;

@@ -3,6 +3,7 @@ import { execute } from './commands.js';
 import type { EtcdOptions } from './client.js';
 import { EtcdConnection } from './connection.js';
 import { failureOf } from './failures.js';
+import { Fitness, type Unfitness } from './fitness.js';
 import { keepAlive } from './keep-alives.js';
 import { LongRanges } from './long-ranges.js';
 import { listLeases, read, readPresent, readTimeToLive } from './readings.js';
@@ -16,6 +17,8 @@ export interface EtcdStoreEvents {
   reachable(): void;
   /** Told once, until `reachable`. */
   unreachable(reason: string): void;
+  /** etcd answers, and is of no use; undefined when that is over. */
+  unfit?(unfitness: Unfitness | undefined): void;
 }
 
 /**
@@ -25,7 +28,10 @@ export interface EtcdStoreEvents {
 export class EtcdStore {
   private readonly connection: EtcdConnection;
   private readonly watches: Watches;
-  private readonly ranges = new LongRanges((operations) => readPresent(this.connection, operations));
+  private readonly fitness: Fitness;
+  private readonly ranges = new LongRanges((operations) =>
+    this.fitness.reading(() => readPresent(this.connection, operations)),
+  );
   /** Reads under way, by their ids, and who was asked: a repetition waits for the same answer, unless somebody else is asked by now. */
   private readonly reading = new Map<string, object>();
   private readonly answer: (message: StoreAnswer) => void;
@@ -41,6 +47,7 @@ export class EtcdStore {
       unreachable: (reason) => events.unreachable(reason),
       moved: () => this.watches.moved(),
     });
+    this.fitness = new Fitness((unfitness) => events.unfit?.(unfitness));
     this.watches = new Watches(this.connection, this.answer);
   }
 
@@ -78,9 +85,10 @@ export class EtcdStore {
 
   private execute({ command }: Extract<StoreRequest, { type: 'store-execute' }>): void {
     const requestId = 'requestId' in command ? command.requestId : '';
-    void execute(this.connection, command).then((outcome) =>
-      this.answer({ type: 'store-executed', requestId, outcome }),
-    );
+    void execute(this.connection, command).then((outcome) => {
+      this.fitness.executed(command, outcome);
+      this.answer({ type: 'store-executed', requestId, outcome });
+    });
   }
 
   private read(readId: string, ask: () => Promise<StoreAnswer>): void {

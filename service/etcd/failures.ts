@@ -26,6 +26,8 @@ export class EtcdFailure extends Error {
 
 type Row = readonly [text: string, error: CoordinatorError, remedy?: string];
 
+export const NO_SPACE = 'database space exceeded';
+
 /** What etcd answers about a request that, but for `unknown`, has not taken effect. */
 const REFUSALS: readonly Row[] = [
   ['required revision has been compacted', 'compacted', 'ask for a later one, or 0 for the present'],
@@ -40,7 +42,7 @@ const REFUSALS: readonly Row[] = [
   ['too large lease TTL', 'invalid', 'ask for a shorter time to live'],
   ['permission denied', 'invalid', 'grant the user of the store a role with read and write on its keys'],
   // Told of the change for which the space gave out as well, which is made.
-  ['database space exceeded', 'unknown', 'compact and defragment etcd, then disarm its alarm'],
+  [NO_SPACE, 'unknown', 'compact and defragment etcd, then disarm its alarm'],
   ['too many requests', 'unavailable', 'etcd is overloaded'],
   ['corrupt cluster', 'unavailable', 'etcd has found its members to differ; see its alarms'],
 ];
