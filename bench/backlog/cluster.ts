@@ -34,9 +34,11 @@ export class Cluster {
     return [...this.#nodes.values()];
   }
 
-  /** What holds the tasks, where the members do not. */
+  /** What holds the tasks, where the members do not. It has started when it answers. */
   get store(): { kill(): Promise<void>; start(): Promise<unknown> } | undefined {
-    return this.#nodes.get(STORE) ?? this.#etcd?.members[0];
+    const etcd = this.#etcd?.members[0];
+    if (etcd === undefined) return this.#nodes.get(STORE);
+    return { kill: () => etcd.kill(), start: () => etcd.start().then(() => etcd.untilHealthy()) };
   }
 
   async start(coordinator: CoordinatorName, memberCount: number, hasLargeInputs: boolean): Promise<void> {

@@ -46,6 +46,7 @@ function print(all: readonly Figures[]): void {
     'kB each': ({ memoryBytes, pending }) => written((memoryBytes - none.memoryBytes) / pending / 1000, 2),
     'restart s': ({ restartMs }) => written(restartMs / 1000, 1),
     'of the store': ({ storeRestartMs }) => written(storeRestartMs / 1000, 1),
+    'its own start': ({ storeStartMs }) => written(storeStartMs / 1000, 1),
     'take-over s': ({ takeOverMs }) => written(takeOverMs / 1000, 1),
     'loop delay ms': ({ loopDelayMs }) => loopDelayMs.map((ms) => ms.toFixed(0)).join(' / '),
     'while filled': ({ fillingDelayMs }) => fillingDelayMs.map((ms) => ms.toFixed(0)).join(' / '),

@@ -36,11 +36,13 @@ export interface Figures {
   readonly restartMs: number;
   /** The same of the store of `lease`, or of etcd. NaN where the members hold the tasks. */
   readonly storeRestartMs: number;
+  /** So much of that went by until the store itself answered. */
+  readonly storeStartMs: number;
   /** From the death of a member to the end of a task that was submitted to another; the longest of all. NaN with one. */
   readonly takeOverMs: number;
 }
 
-type Deaths = Pick<Figures, 'restartMs' | 'storeRestartMs' | 'takeOverMs'>;
+type Deaths = Pick<Figures, 'restartMs' | 'storeRestartMs' | 'storeStartMs' | 'takeOverMs'>;
 
 /** Each figure is of processes that were restarted since the last, and compile their code anew. */
 const WARM_UP_SECONDS = 8;
@@ -122,9 +124,17 @@ async function measureDeaths({ members, store }: Cluster): Promise<Deaths> {
     restarts.push(await untilServedMs(member, () => member.start()));
   }
   await store?.kill();
+  let storeStartMs = NaN;
+  const startStore = async (): Promise<void> => {
+    const sinceMs = performance.now();
+    await store?.start();
+    storeStartMs = performance.now() - sinceMs;
+  };
+  const storeRestartMs = store === undefined ? NaN : await untilServedMs(members[0]!, startStore);
   return {
     restartMs: Math.max(...restarts),
-    storeRestartMs: store === undefined ? NaN : await untilServedMs(members[0]!, () => store.start()),
+    storeRestartMs,
+    storeStartMs,
     takeOverMs: takeOvers.length === 0 ? NaN : Math.max(...takeOvers),
   };
 }
