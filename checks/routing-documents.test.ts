@@ -114,10 +114,13 @@ it('the token of a tenant reaches nothing of others', async () => {
   for (const path of ['tasks/abroad=s/cancel', 'schedules/zeta:nightly/pause', 'schedules/diff?namespace=zeta']) {
     expect(await statusOf(path, OF_ACME)).toEqual([path, 403]);
   }
-  const diff = await node.fetch(tenantToken, 'schedules/diff', OF_ACME.replace('acme', 'zeta'));
-  const { changes } = (await diff.json()) as { changes: { taskId: string }[] };
-  expect(new Set(changes.map(({ taskId }) => taskId.split(':')[0]))).toEqual(new Set(['acme']));
-  expect(await statusOf('tasks', OF_ACME.replace('acme', 'zeta'))).toEqual(['tasks', 409]);
+  for (const path of ['tasks', 'schedules/diff']) {
+    const refusal = await node.fetch(tenantToken, path, OF_ACME.replace('acme', 'zeta'));
+    expect([refusal.status, await refusal.text()]).toEqual([
+      400,
+      expect.stringContaining('puts zeta:report into zeta'),
+    ]);
+  }
   for (const command of [
     'task show settle=s',
     'task retry zeta:report=s',

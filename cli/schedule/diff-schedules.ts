@@ -1,9 +1,11 @@
 import { createCalendar } from '../../runtime/node/index.js';
+import { findOtherNamespace } from '../../scheduler/namespaces/names.js';
 import { readChanges, type DeclaredChange } from '../../service/scheduler/declared-changes.js';
-import { readDeclaredFile } from '../../service/scheduler/definitions-file.js';
+import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { EXIT } from '../exit-code.js';
 import type { NamespaceFlags } from '../task/flags.js';
 import { namespaceOfToken, withNode } from '../task/with-node.js';
+import { UsageError } from '../usage-error.js';
 import { askingOf } from './list-schedules.js';
 
 const WORDS: Readonly<Record<DeclaredChange['change'], string>> = Object.freeze({
@@ -16,7 +18,9 @@ const WORDS: Readonly<Record<DeclaredChange['change'], string>> = Object.freeze(
 
 /** Answers the exit code. */
 export async function diffSchedules(file: string, flags: NamespaceFlags): Promise<number> {
-  const tasks = readDeclaredFile(file, createCalendar());
+  const tasks = readDefinitionsFile(file, createCalendar(), { mayBeEmpty: true });
+  const conflict = findOtherNamespace(tasks, flags.namespace);
+  if (conflict !== undefined) throw new UsageError(`--${conflict}`);
   return withNode(flags, async (client, output) => {
     const namespace = flags.namespace ?? (await namespaceOfToken(client));
     const changes = (await readChanges(askingOf(client), tasks, namespace)) ?? [];

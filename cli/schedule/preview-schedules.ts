@@ -5,7 +5,7 @@ import type { KnownSchedule } from '../../scheduler/api/messages.js';
 import { LIMITS, readDefinitions, type TaskDefinition } from '../../scheduler/index.js';
 import { readSource, valueOf } from '../../service/files/source-text.js';
 import { FileFaultsError } from '../../service/files/yaml-text.js';
-import { readDeclaredFile } from '../../service/scheduler/definitions-file.js';
+import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { EXIT } from '../exit-code.js';
 import { processOutput, type Output } from '../output.js';
 import { namesNode, withDefaultNode, type NodeFlags } from '../task/flags.js';
@@ -52,7 +52,7 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   const preview = (tasks: readonly TaskDefinition[]): Preview => previewOf(calendar, tasks, fromMs, count);
   const known = namesNode(node) ? await schedulesInForce(node) : undefined;
   const inForce = known && preview(known.map((schedule) => schedule.task));
-  const now = file === undefined ? inForce! : preview(readDeclaredFile(file, calendar));
+  const now = file === undefined ? inForce! : preview(readDefinitionsFile(file, calendar, { mayBeEmpty: true }));
   const otherwise = earlier === undefined ? undefined : 'from' in earlier ? earlier : preview(earlier);
   const before = otherwise ?? (file === undefined ? undefined : inForce);
   const shown = { ...now, schedules: now.schedules.filter((schedule) => task === undefined || schedule.task === task) };

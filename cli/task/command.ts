@@ -56,7 +56,7 @@ export function registerTaskCommands(program: Command): void {
     .description('Shows one execution: its task, its state, every attempt and how it ended.')
     .argument('<execution>', 'id of the execution, as `list` prints it')
     .action(async (executionId: string, flags: TaskFlags) => {
-      process.exitCode = await (await import('./run-task.js')).showTask(executionId, flags);
+      process.exitCode = await (await import('./show-task.js')).showTask(executionId, flags);
     });
   speaksWithNode(task.command('retry'))
     .summary('run again what has ended')
@@ -78,6 +78,6 @@ export function registerTaskCommands(program: Command): void {
     .description('Cancels an execution. An attempt that runs is ended, and may have had its effect.')
     .argument('<execution>', 'id of the execution, as `list` prints it')
     .action(async (executionId: string, flags: TaskFlags) => {
-      process.exitCode = await (await import('./run-task.js')).cancelTask(executionId, flags);
+      process.exitCode = await (await import('./cancel-task.js')).cancelTask(executionId, flags);
     });
 }

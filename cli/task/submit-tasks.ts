@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { createCalendar } from '../../runtime/node/index.js';
 import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../scheduler/index.js';
-import { inNamespace, namespaceOf } from '../../scheduler/namespaces/names.js';
+import { findOtherNamespace, inNamespace } from '../../scheduler/namespaces/names.js';
 import { ControlError } from '../../service/scheduler/control/control-client.js';
 import type { ControlResult } from '../../service/scheduler/control/control-protocol.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { commandIdOf, submissionIdOf } from '../../service/scheduler/submit-definitions.js';
-import { submitTogether } from '../../service/scheduler/submit-together.js';
+import { askTogether } from '../../service/scheduler/ask-together.js';
 import { traceOfProcess } from '../../service/tracing/variables.js';
 import { EXIT } from '../exit-code.js';
 import { renderTable } from '../output.js';
@@ -19,14 +19,17 @@ import { isOfFirstRelease, REFUSED, withNode, type NodeClient } from './with-nod
 
 /** Answers the exit code. */
 export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
-  const tasks = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only)
+  const defined = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only);
+  const conflict = findOtherNamespace(defined, flags.namespace);
+  if (conflict !== undefined) throw new UsageError(`--${conflict}`);
+  const tasks = defined
     .map((task) => withAttributes(task, flags.attribute))
-    .map((task) => withPriority(placed(task, flags.namespace), flags.priority));
+    .map((task) => withPriority(inNamespace(task, flags.namespace), flags.priority));
   const idOf = submissionIds(flags);
   return withNode(flags, async (client, output) => {
     const trace = traceOfProcess();
     const traced = trace === undefined || (await isOfFirstRelease(client)) ? {} : { trace };
-    const results = await submitTogether(tasks, (task) =>
+    const results = await askTogether(tasks, (task) =>
       client.ask({ verb: 'submit', submissionId: idOf(task), task, ...traced }),
     );
     const rows = results.map((result, i) => submitRow(tasks[i], result));
@@ -39,12 +42,6 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<num
   });
 }
 
-function placed(task: TaskDefinition, namespace: string | undefined): TaskDefinition {
-  const own = namespaceOf(task.id);
-  if (namespace === undefined || own === '' || own === namespace) return inNamespace(task, namespace);
-  throw new UsageError(`--namespace ${namespace}: the file puts ${task.id} into ${own}; leave out one of the two`);
-}
-
 /** What is not as whoever has submitted a schedule would think. All is done by then, so a node may well not tell. */
 async function readSurprises(client: NodeClient, results: readonly ControlResult[]): Promise<readonly string[]> {
   const schedules = results.flatMap((result) =>
@@ -52,7 +49,7 @@ async function readSurprises(client: NodeClient, results: readonly ControlResult
   );
   try {
     if (schedules.length === 0 || (await isOfFirstRelease(client))) return [];
-    const told = await submitTogether(schedules, async ({ taskId, isDuplicate }) => {
+    const told = await askTogether(schedules, async ({ taskId, isDuplicate }) => {
       const known = await readSchedule(client, taskId);
       if (known === undefined) return [];
       return [

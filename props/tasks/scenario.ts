@@ -71,9 +71,8 @@ export function scenarioOfTasks(
     schedule.kind !== 'cron' || nextTickOf(calendar, schedule, fromMs) !== undefined;
   const schedules = tasks.filter(hasTicks).flatMap(({ schedule }) => (schedule.kind === 'cron' ? [schedule] : []));
   // Where none has a tick left nothing is tried, which must not pass.
-  const mustRun = tasks
-    .filter((task) => hasTicks(task) || expectations.has(task.id) || !tasks.some(hasTicks))
-    .map(({ id }) => id);
+  const owed = tasks.some(hasTicks) ? tasks.filter((task) => hasTicks(task) || expectations.has(task.id)) : tasks;
+  const mustRun = owed.map(({ id }) => id);
   const workers = typeof options.workers === 'object' ? options.workers : workersFor(tasks, options.workers ?? 3);
   // A minority, or the only one.
   const maxDown = Math.max(1, Math.floor((Object.keys(workers).length - 1) / 2));

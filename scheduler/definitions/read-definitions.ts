@@ -58,8 +58,16 @@ const WORK_FORM = `${RUN_FORM}; or several of these under "steps"`;
 export const RETRY_FIELDS = ['maxAttempts', 'initial', 'max', 'multiplier', 'jitterPercent', ...RETRY_TIMES] as const;
 export const SIMULATE_FIELDS = ['duration', 'maxDuration', 'exitCode', 'failFirst', 'effect'] as const;
 
-/** Reads a parsed document as task definitions. `calendar` judges cron expressions and zones. */
-export function readDefinitions(file: string, document: SourceNode, calendar: Calendar): DefinitionsRead {
+/**
+ * Reads a parsed document as task definitions. `calendar` judges cron expressions and zones. `mayBeEmpty` is for
+ * definitions that say what is to be in force, which may be nothing: `tasks: []`.
+ */
+export function readDefinitions(
+  file: string,
+  document: SourceNode,
+  calendar: Calendar,
+  { mayBeEmpty = false }: { readonly mayBeEmpty?: boolean } = {},
+): DefinitionsRead {
   const reader = new FieldReader(file);
   const root: Field = { node: document, path: '' };
   const fields = reader.map(root, FILE_FIELDS);
@@ -74,6 +82,9 @@ export function readDefinitions(file: string, document: SourceNode, calendar: Ca
   const list = reader.required(root, fields, 'tasks', 'give a list of tasks under it');
   const named = readNamedDays(reader, fields.get('days'));
   const namespace = readNamespace(reader, fields.get('namespace'));
+  if (!mayBeEmpty && list?.node.kind === 'list' && list.node.items.length === 0) {
+    reader.fault(list.node.at, list.path, 'has no task, so there is nothing to run; give at least one');
+  }
   const tasks = list === undefined ? [] : readTasks(reader, list, calendar, named, namespace);
   return { tasks: reader.faults.length > 0 ? [] : tasks, faults: reader.faults };
 }
@@ -96,8 +107,6 @@ function readNamedDays(reader: FieldReader, field: Field | undefined): NamedDays
   return named;
 }
 
-export const NO_TASK = 'has no task, so there is nothing to run; give at least one';
-
 function readTasks(
   reader: FieldReader,
   list: Field,
@@ -108,10 +117,6 @@ function readTasks(
   const { node, path } = list;
   if (node.kind !== 'list') {
     reader.fault(node.at, path, `expected a list of tasks, found ${describe(node)}`);
-    return [];
-  }
-  if (node.items.length === 0) {
-    reader.fault(node.at, path, NO_TASK);
     return [];
   }
   if (node.items.length > LIMITS.tasksPerFile) {

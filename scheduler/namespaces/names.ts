@@ -39,6 +39,17 @@ export function inNamespace(task: TaskDefinition, namespace: string = namespaceO
   return { ...task, id: qualified(namespace, id), ...limited, ...versioned };
 }
 
+/** Why tasks cannot be put into the namespace that is asked for: their definitions name another. */
+export function findOtherNamespace(
+  tasks: readonly TaskDefinition[],
+  namespace: string | undefined,
+): string | undefined {
+  const other = tasks.find(({ id }) => namespaceOf(id) !== '' && !isIn(namespace, id));
+  return (
+    other && `namespace ${namespace}: the file puts ${other.id} into ${namespaceOf(other.id)}; leave out one of the two`
+  );
+}
+
 /** A tenant must not use up the limit of another, nor open its breaker. */
 export function findForeignLimit({ id, limit }: TaskDefinition): string | undefined {
   if (limit === undefined) return undefined;

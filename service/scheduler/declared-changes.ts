@@ -7,7 +7,7 @@ import { inNamespace } from '../../scheduler/namespaces/names.js';
 import { allSchedules, orphans, resultOf } from './declared-schedules.js';
 import type { SchedulerReply } from './scheduler-client.js';
 import { submissionIdOf } from './submit-definitions.js';
-import { submitTogether } from './submit-together.js';
+import { askTogether } from './ask-together.js';
 
 /** What a file of definitions would change in a cluster. */
 export interface DeclaredChange {
@@ -30,7 +30,7 @@ export async function readChanges(
   const schedules = await allSchedules(ask, namespace);
   if (schedules === undefined) return undefined;
   const once = tasks.filter(({ schedule }) => schedule.kind !== 'cron');
-  const shown = await submitTogether(once, async (task) =>
+  const shown = await askTogether(once, async (task) =>
     resultOf(await ask({ type: 'show', executionId: executionIdOf(task, submissionIdOf(task)) }), 'shown'),
   );
   if (shown.includes(undefined)) return undefined;

@@ -3,7 +3,7 @@ import type { TaskDefinition } from '../../scheduler/index.js';
 import type { NodeConfig } from '../node/config.js';
 import type { Log } from '../node/log.js';
 import type { NodePart } from '../node/part.js';
-import { readDeclaredFile } from './definitions-file.js';
+import { readDefinitionsFile } from './definitions-file.js';
 import { SchedulerClient } from './scheduler-client.js';
 import { declareDefinitions, submissionIdOf, type Taken } from './submit-definitions.js';
 
@@ -45,5 +45,7 @@ export function definitionsPart(config: NodeConfig, log: Log): NodePart {
 }
 
 function declaredBy({ tasks }: NodeConfig): Declared | undefined {
-  return tasks && { tasks: readDeclaredFile(tasks.file, createCalendar()), prune: tasks.prune };
+  return (
+    tasks && { tasks: readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true }), prune: tasks.prune }
+  );
 }

@@ -13,7 +13,7 @@ import { traceIn } from '../../../scheduler/store/trace.js';
 import { resultOf } from '../../scheduler/declared-schedules.js';
 import type { SchedulerClient, SchedulerReply } from '../../scheduler/scheduler-client.js';
 import { commandIdOf } from '../../scheduler/submit-definitions.js';
-import { submitTogether } from '../../scheduler/submit-together.js';
+import { askTogether } from '../../scheduler/ask-together.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonPage, plainText, type Asked, type Page } from '../route.js';
 import { answerPage, failurePage } from './answer-page.js';
@@ -25,7 +25,7 @@ import {
   submittedAnswer,
 } from './answer-schemas.js';
 import { describedRoute, queryCount, type DescribedRoute, type Description } from './described-route.js';
-import { inNamespace, isFullTaskId, namespaceOf } from '../../../scheduler/namespaces/names.js';
+import { findOtherNamespace, inNamespace, isFullTaskId, namespaceOf } from '../../../scheduler/namespaces/names.js';
 import { namespaceName } from '../../scheduler/control/control-protocol.js';
 
 const onceQuery = z.strictObject({
@@ -175,10 +175,12 @@ async function submit(
 ): Promise<Page> {
   const read = await definitions.read(asked);
   if ('status' in read) return read;
+  const conflict = findOtherNamespace(read, namespace);
+  if (conflict !== undefined) return plainText(400, conflict);
   const tasks = read.map((task) => inNamespace(task, namespace));
   const trace = traceIn(asked.headers);
   const traced = trace === undefined ? {} : { trace };
-  const replies = await submitTogether(tasks, (task) =>
+  const replies = await askTogether(tasks, (task) =>
     client.ask({ type: 'submit', submissionId: commandIdOf(submissionId, task), task, ...traced }),
   );
   return {

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { createCalendar, type RunningNode } from '../../../runtime/node/index.js';
 import { ID_FORM, type SchedulerAnswer } from '../../../scheduler/index.js';
+import { findOtherNamespace } from '../../../scheduler/namespaces/names.js';
 import { ticksPrefix } from '../../../scheduler/store/keys.js';
 import { decode, tickType, type Tick } from '../../../scheduler/store/records.js';
 import { namespaceName, taskId } from '../../scheduler/control/control-protocol.js';
@@ -110,6 +111,8 @@ async function diffSchedules(
 ): Promise<Page> {
   const tasks = await definitions.read({ ...asked, mayBeEmpty: true });
   if ('status' in tasks) return tasks;
+  const conflict = findOtherNamespace(tasks, namespace);
+  if (conflict !== undefined) return plainText(400, conflict);
   const changes = await readChanges((request) => scheduler.ask(request), tasks, namespace);
   if (changes === undefined) return plainText(503, 'the cluster does not answer; /api/v1/status says what is wrong');
   return jsonPage({ changes });

@@ -1,5 +1,4 @@
 import { createCalendar } from '../../../runtime/node/index.js';
-import { NO_TASK } from '../../../scheduler/definitions/read-definitions.js';
 import { readDefinitions, type TaskDefinition } from '../../../scheduler/index.js';
 import { parseSource } from '../../files/source-text.js';
 import { FileFaultsError } from '../../files/yaml-text.js';
@@ -12,8 +11,8 @@ export type Sent = Pick<Asked, 'body' | 'type'> & { readonly mayBeEmpty?: boolea
 export function definitionsIn({ body, type, mayBeEmpty = false }: Sent): readonly TaskDefinition[] | Page {
   const name = /json/i.test(type) ? 'definitions.json' : 'definitions.yaml';
   try {
-    const { tasks, faults } = readDefinitions(name, parseSource(name, body), createCalendar());
-    if (faults.every(({ message }) => mayBeEmpty && message === NO_TASK)) return tasks;
+    const { tasks, faults } = readDefinitions(name, parseSource(name, body), createCalendar(), { mayBeEmpty });
+    if (faults.length === 0) return tasks;
     throw new FileFaultsError(faults);
   } catch (error) {
     if (error instanceof FileFaultsError) return plainText(400, error.message);

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import type { TaskDefinition } from '../../scheduler/index.js';
-import { submitTogether } from './submit-together.js';
+import { askTogether } from './ask-together.js';
 
 it('many wait together, no more than fifty, and are answered in their order', async () => {
   const tasks = Array.from({ length: 120 }, (_, n) => ({ id: String(n) }) as TaskDefinition);
   let waiting = 0;
   let most = 0;
-  const ids = await submitTogether(tasks, async ({ id }) => {
+  const ids = await askTogether(tasks, async ({ id }) => {
     most = Math.max(most, ++waiting);
     await new Promise((resolve) => setTimeout(resolve, Number(id) % 3));
     waiting -= 1;
