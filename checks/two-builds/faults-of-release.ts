@@ -5,15 +5,17 @@ type Always = NonNullable<Properties['always']>;
 type Property = Always[string];
 
 /**
- * Two properties were made for faults of 0.1.0, which a node still has until it is upgraded. Here they judge what nodes
+ * Three properties notice faults of 0.1.0, which a node still has until it is upgraded. Here they judge what nodes
  * of this build do, also beside old ones; all other properties judge every node.
  */
 export function exceptFaultsOfRelease(always: Always): Always {
   const { 'missed-ticks-run': missedTicksRun, 'ended-schedules-rest': endedSchedulesRest } = always;
+  const { 'ticks-accounted': ticksAccounted } = always;
   return {
     ...always,
     ...(missedTicksRun && { 'missed-ticks-run': ofNewPlanners(missedTicksRun) }),
     ...(endedSchedulesRest && { 'ended-schedules-rest': ofNewDoors(endedSchedulesRest) }),
+    ...(ticksAccounted && { 'ticks-accounted': withoutFalseAlarms(ticksAccounted) }),
   };
 }
 
@@ -54,5 +56,30 @@ function ofNewDoors(property: Property): Property {
         return records.map((record) => monitor.observe?.(record)).find(Boolean) ?? monitor.end?.(end);
       },
     };
+  };
+}
+
+/** The ticks that have been in the ledger. */
+class RecordedTicks implements Observer {
+  readonly watches = ['tick-recorded'];
+  readonly ticks = new Set<string>();
+
+  observe({ observation }: ObservedRecord): void {
+    this.ticks.add(tickOf(observation));
+  }
+}
+
+function tickOf({ taskId, nominalMs, generation }: ObservedRecord['observation']): string {
+  return JSON.stringify([taskId, nominalMs, generation]);
+}
+
+/** An old auditor that has just started misses ticks that were recorded, and removed as old by a clock that was ahead. */
+function withoutFalseAlarms(property: Property): Property {
+  return (setup, shared) => {
+    const [{ nodes }, { ticks }] = [shared.the(NewNodes), shared.the(RecordedTicks)];
+    const monitor = property(setup, shared);
+    const isFalse = ({ node, observation }: ObservedRecord): boolean =>
+      !nodes.has(node) && ticks.has(tickOf(observation));
+    return { ...monitor, observe: (record) => (isFalse(record) ? undefined : monitor.observe?.(record)) };
   };
 }
