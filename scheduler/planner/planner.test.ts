@@ -115,3 +115,22 @@ test('a schedule that was removed leaves the store in the end, and one that is p
   node.passMs(5_000, 50);
   expect(node.read(KEYS.schedules).map(({ key }) => key)).toEqual([scheduleKey('resting')]);
 });
+
+test('arrears are worked off without waiting for the watch to show each plan', () => {
+  const deaf = (spec: ActorSpec): ActorSpec => {
+    const { on } = spec.definition;
+    let isDeaf = false;
+    const hearing: (typeof on)[string] = (context, state, message) => {
+      if (!isDeaf) on['watch-events']?.(context, state, message);
+      isDeaf ||= JSON.stringify(message).includes(scheduleKey('late'));
+    };
+    return spec.name === 'planner'
+      ? { ...spec, definition: { ...spec.definition, on: { ...on, 'watch-events': hearing } } }
+      : spec;
+  };
+  const node = new PlanningNode(NEWEST_VERSION, {}, deaf);
+  node.passMs(400_000, 1_000);
+  node.write([put(scheduleKey('late'), newSchedule(cron('late', '* * * * * *'), 0, 's'))]);
+  node.passMs(100);
+  expect(node.ticks.length).toBeGreaterThan(400);
+});

@@ -7,6 +7,7 @@ import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 import type { Office } from '../store/offices.js';
 import type { StoredPlaced } from '../store/places.js';
+import type { Cursor, Stored } from '../store/records.js';
 import { isAssigning } from '../upgrade/cluster-version.js';
 import { newDueTimes, type DueTimes } from './due-times.js';
 
@@ -37,6 +38,8 @@ export interface Planning {
   inFlight: boolean;
   /** The mirror must show this revision of the cursor before the schedule is planned on. */
   awaitedRevision: number;
+  /** The cursor as the last plan has written it, where the next one goes on from it at once. */
+  written?: Stored<Cursor> | undefined;
   /** The next due time, computed from the cursor of that revision. */
   dueMs: number | undefined;
   dueRevision: number;

@@ -2,11 +2,11 @@ import type { KeyValue, OperationResult } from '../../protocols/coordinator/inde
 import { TRANSACTIONS_MAX, transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { assert } from '../../runtime/assert.js';
-import type { CronSchedule, TaskDefinition } from '../definitions/task.js';
+import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
-import type { SchedulerOptions } from '../options.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { forgetDue, nextDue, setDue, takeDue } from './due-times.js';
+import { makesUpInTurn, noteLook } from './missed-looks.js';
 import { isReplacing, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
 import { cronOf, findForeign, isAstray } from '../store/schedule.js';
 import {
@@ -44,6 +44,8 @@ export interface PlanPurpose {
   readonly caughtUp: number;
   /** Ids of the executions that the plan makes, in the order of its `else` reads. */
   readonly executionIds: readonly string[];
+  /** The cursor after a plan that is full of ticks without work, so that more arrears follow. */
+  readonly goesOnFrom?: Cursor;
 }
 
 /** After so many refusals in a row the mandate is taken for lost, whatever the coordinator still says. */
@@ -61,8 +63,6 @@ const PAUSE_PER_EXECUTION_MS = 40;
  * few clocks.
  */
 const SURE_AHEAD_MS = 5_000;
-/** A planner that looks at the schedules later than it wanted by so much has missed ticks. */
-const AWAY_MS = 1_000;
 /** Thousands may be due in one second. The coordinator's mailbox holds only so much, and leases are renewed through it. */
 const PLANS_UNDER_WAY = 128;
 const LOOKS_AT_ONCE = 512;
@@ -110,12 +110,15 @@ function planIfDue(
   nowMs: number,
 ): void {
   const entry = entriesOf(state.store, MIRRORS.schedules).get(scheduleKey(taskId));
-  const cursor = entry === undefined ? undefined : decodeCursor(entry);
-  if (cursor === undefined) {
+  const shown = entry === undefined ? undefined : decodeCursor(entry);
+  if (shown === undefined) {
     if (entry !== undefined) context.observe(observed.recordDamaged(entry.key));
     return;
   }
   const planning = planningOf(state, taskId);
+  // Days of arrears take a thousand plans, which need not each wait for a watch that they flood.
+  const { written } = planning;
+  const cursor = written !== undefined && written.revision > shown.revision ? written : shown;
   // The answer to the plan under way, or the news of what it has written, brings the next look.
   if (planning.inFlight || cursor.revision < planning.awaitedRevision) return;
   const dueAtMs = dueOf(context, state, planning, cursor, nowMs);
@@ -126,26 +129,6 @@ function planIfDue(
   if (dueMs > nowMs) return setDue(state.due, taskId, dueMs);
   planOne(context, state, mandate, planning, cursor);
   if (!planning.inFlight) setDue(state.due, taskId, nowMs + state.options.planEveryMs);
-}
-
-/**
- * After a pause, a jump of the clocks, a change of the planner or a long wait for its turn there may be ticks that nobody
- * could plan in time. `sinceMs`: from when on a look was owed.
- */
-function noteLook(
-  looks: Pick<Planning, 'lookedMs' | 'missedMs'>,
-  sinceMs: number,
-  nowMs: number,
-  { planEveryMs }: SchedulerOptions,
-): void {
-  const wasAway = nowMs - sinceMs > planEveryMs + AWAY_MS;
-  looks.missedMs = wasAway ? nowMs : Math.min(looks.missedMs, nowMs);
-  looks.lookedMs = nowMs;
-}
-
-/** Whether ticks that come together run one after the other where they were missed, and are skipped otherwise. */
-function makesUpInTurn({ misfire, overlap }: CronSchedule): boolean {
-  return misfire === 'run-all' && overlap === 'skip';
 }
 
 /** Brings the next look at the schedules forward. */
@@ -219,6 +202,7 @@ function planOne(
     tickCount: plan.ticks.length,
     caughtUp: plan.ticks.filter(({ nominalMs }) => nominalMs < mandate.sinceMs).length,
     executionIds: plan.executions.map(({ executionId }) => executionId),
+    ...(plan.ticks.length === MAX_TICKS_PER_PLAN && plan.executions.length === 0 && { goesOnFrom: plan.cursor }),
   };
   const layout = { isAssigning: isPlaced, form: recordFormOf(state.store) };
   const planned = planTransaction(cursor, plan, guards, isLastOpen, layout);
@@ -291,6 +275,7 @@ export function planDone(
   planning.inFlight = false;
   planning.refused = 0;
   planning.awaitedRevision = revision;
+  planning.written = purpose.goesOnFrom && { value: purpose.goesOnFrom, revision };
   planning.pausedUntilMs = context.nowMs() + PAUSE_PER_EXECUTION_MS * purpose.executionIds.length;
   context.observe(observed.planCommitted(mandate.token, revision, purpose.taskId, purpose.tickCount, purpose.caughtUp));
   lookAt(context, state, purpose.taskId);
