@@ -83,6 +83,17 @@ test('the clock of a node that is gone helps no other one to move the time of th
   expect(runInline(scenario, spec, { calendar }).violations).toEqual([]);
 });
 
+test.each(['n2', 'n3'])('a node that starts does not take the time of %s, whose clock alone is behind', (wrong) => {
+  const faults = [
+    onNode(wrong, 'clock-jump', 4_000, { params: { offsetMs: -HOUR_MS } }),
+    onNode('n1', 'crash', 8_000, { forMs: 500 }),
+  ];
+  const spec = { seed: 1, plan: { faults }, phases: { faultMs: 15_000, healMs: 1_000 }, params: ONE_TASK };
+  expect(runInline({ ...schedulerLeaseScenario, properties: timeStays(2_000) }, spec, { calendar }).violations).toEqual(
+    [],
+  );
+});
+
 describe.each([schedulerRaftScenario, schedulerLeaseScenario, schedulerGossipScenario])('in $name', (world) => {
   test.each(['pause', 'crash'])('what was published during its %s does not take a node back in time', (fault) => {
     const faults = [onNode('n1', fault, 6_000, { forMs: 12_000 })];

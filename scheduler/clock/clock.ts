@@ -9,6 +9,7 @@ import {
   forgetClocks,
   hearClock,
   hearPublished,
+  isMedianSure,
   newClusterTime,
   settleTime,
   type ClusterTime,
@@ -55,8 +56,8 @@ const MIRROR = 'clocks';
 
 /**
  * Publishes this node's wall clock, hears those of the others, and tells the actors of this node the time that the
- * members agree on. Until a majority was heard (or nobody for `clockPatienceMs`) there is no time, and nothing is
- * planned.
+ * members agree on. Until a majority was heard that agrees, or `clockPatienceMs` is over, there is no time, and
+ * nothing is planned.
  */
 export const clock: Actor<ClockState, ClockMessage, SchedulerOptions & Plain> = actor(clockMessages, {
   init: (options: SchedulerOptions & Plain): ClockState => ({
@@ -116,7 +117,7 @@ function onStore(context: ClockContext, state: ClockState, event: StoreEvent): v
 function settle(context: ClockContext, state: ClockState): void {
   const { time, memberCount, options, sinceMs } = state;
   const isPatient = context.nowMs() - sinceMs < options.clockPatienceMs;
-  if (isPatient && memberCount === 0) return;
+  if (isPatient && (memberCount === 0 || (time.epochMs === null && !isMedianSure(time, memberCount)))) return;
   const quorum = isPatient ? Math.floor(memberCount / 2) + 1 : 1;
   if (!settleTime(time, quorum) || time.epochMs === null) return;
   const { epochMs } = time;

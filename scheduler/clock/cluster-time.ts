@@ -65,6 +65,20 @@ export function forgetClocks({ clocks, epochMs }: ClusterTime, memberCount: numb
   clocks.set(node, { epochMs, heardMs });
 }
 
+/** Heard clocks that differ by no more may decide the time before all members were heard. */
+const AGREEMENT_MS = 5_000;
+
+/**
+ * Whether the median is about the same whatever the clocks say that have not been heard. Of three members, two that
+ * disagree do not tell which of them is wrong.
+ */
+export function isMedianSure({ clocks }: ClusterTime, memberCount: number): boolean {
+  const heardMs = [...clocks.values()].map(({ epochMs }) => epochMs);
+  const medianWith = (ms: number): number =>
+    lowerMedian([...heardMs, ...Array<number>(Math.max(0, memberCount - clocks.size)).fill(ms)]);
+  return medianWith(Number.MAX_VALUE) - medianWith(-Number.MAX_VALUE) <= AGREEMENT_MS;
+}
+
 /**
  * Follows the median once at least `quorum` members were heard. Of two middle ones the lower is taken: late ticks are
  * made up for, early ones cannot be taken back. Answers whether the time has changed.
