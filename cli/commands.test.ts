@@ -362,8 +362,7 @@ describe('nondeterminism', () => {
     expect((await orrery('hunt', leaking, '--seeds', '2..2')).code).toBe(3);
     expect((await orrery('hunt', leaking, '--seeds', '2..2', '--no-verify')).code).toBe(0);
     // Only every tenth seed is run twice, unless all are asked for.
-    const sound = userScenario('sound', '', '');
-    expect((await orrery('hunt', sound, '--seeds', '12', '--verify')).code).toBe(0);
+    expect((await orrery('hunt', userScenario('sound', '', ''), '--seeds', '12', '--verify')).code).toBe(0);
   });
 });
 
