@@ -31,3 +31,9 @@ it('the ticks of a replaced edition are owed once the cursor has let go of it', 
 it('a change of the same millisecond that another replica made owes nothing of the one that it displaces', () => {
   expect(settledRanges(changed(1_000, 'a'), changed(8_000, 'b'), 0)).toEqual([]);
 });
+
+it('a change that is first seen after its planner has passed over old ticks leaves none of them owed', () => {
+  const before = newSchedule(TASK, 1_000, 'first');
+  const after = { ...nextGeneration(before, TASK, 2_000, 'a')!, replaced: null, startMs: 90_000, throughMs: 130_000 };
+  expect(settledRanges(before, after, 110_000)).toMatchObject([{ generation: 2, afterMs: 110_000 }]);
+});

@@ -37,7 +37,8 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
   }
   // A change owes the rest of the generation before it; where it says nothing of that, it says that there is none.
   if (isChangeOf(before, after) && after.replaced?.generation !== before.generation) {
-    const { generation, throughMs: afterMs } = before;
+    // The start of a generation moves on where its planner passes over what is too old to be kept.
+    const [{ generation }, afterMs] = [before, Math.max(before.throughMs, oldestMs)];
     ranges.push({ ...timetableOf(cronOf(before)), generation, afterMs, throughMs: after.startMs, isInferred: true });
   }
   return nonEmpty(ranges);

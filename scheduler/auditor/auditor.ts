@@ -185,7 +185,7 @@ function expectTicks(context: AuditorContext, state: AuditorState, before: Curso
   const nowMs = clusterMs(context, state);
   // A clock that is ahead of this one has planned, and nobody knows what was too old by it to be kept.
   if (before === undefined && isToCome(after.throughMs, nowMs)) return;
-  const oldestMs = nowMs - Math.floor(state.options.retentionMs / 2);
+  const oldestMs = Math.max(nowMs, after.throughMs) - Math.floor(state.options.retentionMs / 2);
   for (const range of settledRanges(before, after, oldestMs)) {
     const { generation, isInferred = false } = range;
     const expected = ticksIn(context.calendar, range, TICKS_AUDITED);
