@@ -19,9 +19,9 @@ it('the mistake of the example is found, replayed, and gone once it is mended', 
     seeds: { first: 5, last: 40 },
     out: folder,
   }).then(() => 'passed', String);
-  expect(message).toMatch(
-    /expected-of-order: .*charge FAILED \(attempts: lost; effects: 1\) \| reserve\+undo SUCCEEDED/,
-  );
+  // Steps are told in the order in which they were first seen, which crashes change.
+  expect(message).toMatch(/expected-of-order: .*charge FAILED \(attempts: lost; effects: 1\)/);
+  expect(message).toMatch(/expected-of-order: .*reserve\+undo SUCCEEDED/);
   const [, seed = '', artifact = ''] = /seed (\d+) failed[^]*orrery replay (.*)/.exec(message) ?? [];
   expect((await runHere('.', 'replay', artifact)).stdout).toContain('reproduces, as recorded');
   expect((await runHere(EXAMPLE, 'replay', 'simulation.ts#mended', '--seed', seed)).code).toBe(0);
