@@ -35,4 +35,4 @@ export const schedulerRaft = upgrading(await besideOther('scheduler-raft'));
 export const schedulerLease = upgrading(await besideOther('scheduler-lease', withOneDown));
 export const schedulerGossip = upgrading(await besideOther('scheduler-gossip'));
 export const featuresRaft = upgrading(await besideOther('scheduler-raft', featuresOn));
-export const featuresLease = upgrading(await besideOther('scheduler-lease', featuresOn));
+export const featuresLease = upgrading(await besideOther('scheduler-lease', (plain) => withOneDown(featuresOn(plain))));
