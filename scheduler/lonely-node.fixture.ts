@@ -68,25 +68,32 @@ export function execution(executionId: string, state: ExecutionState, createdMs:
   return { ...created, state, finishedMs };
 }
 
+/** What stands before each handler of an actor, and calls it or not. */
+type Interceptor = (handle: (context: Context<Message>) => void, context: Context<Message>, message: Message) => void;
+
+export function withHandlers(actor: ActorSpec, intercept: Interceptor): ActorSpec {
+  const { definition } = actor;
+  const handlers = Object.entries(definition.on).map(([type, handler]) => [
+    type,
+    (context: Context<Message>, state: unknown, message: Message): void =>
+      intercept((given) => handler?.(given, state, message), context, message),
+  ]);
+  return { ...actor, definition: { ...definition, on: Object.fromEntries(handlers) as AnyActorDefinition['on'] } };
+}
+
 /** The same coordinator, which loses the messages for which `isLost` says so. */
 export function intercepted(
   coordinator: Coordinator,
   isLost: (message: Message, nowMs: number) => boolean,
 ): Coordinator {
-  const losing = (definition: AnyActorDefinition): AnyActorDefinition => {
-    const handlers = Object.entries(definition.on).map(([type, handler]) => [
-      type,
-      (context: Context<Message>, state: unknown, message: Message): void => {
-        if (!isLost(message, context.nowMs())) handler?.(context, state, message);
-      },
-    ]);
-    return { ...definition, on: Object.fromEntries(handlers) as AnyActorDefinition['on'] };
+  const losing: Interceptor = (handle, context, message) => {
+    if (!isLost(message, context.nowMs())) handle(context);
   };
   return {
     ...coordinator,
     memberActors: (...given) =>
       coordinator
         .memberActors(...given)
-        .map((spec) => (spec.name === 'coordinator' ? { ...spec, definition: losing(spec.definition) } : spec)),
+        .map((spec) => (spec.name === 'coordinator' ? withHandlers(spec, losing) : spec)),
   };
 }

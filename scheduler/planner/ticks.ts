@@ -169,8 +169,8 @@ function planOne(
   const { task, lastExecutionId } = cursor.value;
   const isPlaced = isAssigning(state.store);
   const last = isPlaced ? undefined : entriesOf(state.store, MIRRORS.open).get(openKey(lastExecutionId));
-  // The clock may have jumped ahead again.
-  if (!isEarly(planning.early, clusterMs(context, state))) planning.early = undefined;
+  // Its time has come after all, so the next plan tries what has become of it.
+  if (planning.early !== undefined && !isEarly(planning.early, clusterMs(context, state))) takeForOver(planning);
   const early = isPlaced ? earlyOf(planning, cursor.value) : undefined;
   const isLastOpen = isPlaced ? isTakenForOpen(planning, lastExecutionId) : last !== undefined;
   const maxTicks = context.faultPoint('planner.plan-of-one') ? 1 : MAX_TICKS_PER_PLAN;
@@ -257,6 +257,11 @@ function awaitLast(
  */
 function isTakenForOpen({ openExecutionId }: Planning, executionId: string): boolean {
   return executionId !== '' && openExecutionId === executionId;
+}
+
+function takeForOver(planning: Planning): void {
+  planning.openExecutionId = '';
+  planning.early = undefined;
 }
 
 /** The last execution of a schedule, where it waits for a time to come by a clock that was ahead. */

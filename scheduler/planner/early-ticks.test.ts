@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import type { Context } from '../../runtime/context.js';
+import type { Message } from '../../runtime/data.js';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import type { Calendar } from '../../runtime/ports.js';
+import { taskOf, withHandlers } from '../lonely-node.fixture.js';
+import { KEYS } from '../store/keys.js';
+import type { Tick } from '../store/records.js';
+import { WholeNode } from '../whole-node.fixture.js';
+
+class NodeWithCalendar extends WholeNode {
+  protected override calendar(): Calendar {
+    return createCalendar();
+  }
+  workMs(ms: number): void {
+    for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+      this.passMs(100, 50);
+      for (const { workId } of this.node.works.splice(0)) this.node.node.workDone(workId, { ok: true, value: null });
+    }
+  }
+}
+
+test.each(['replace', 'cancel-running', 'skip'] as const)(
+  'with overlap %s a schedule goes on after a clock was ahead by less than its period',
+  (overlap) => {
+    let aheadMs = 0;
+    const withClockAhead = (context: Context<Message>): Context<Message> =>
+      Object.assign(Object.create(context) as Context<Message>, { wallMs: () => context.wallMs() + aheadMs });
+    const node = new NodeWithCalendar(undefined, {}, (actor) =>
+      actor.name === 'clock' ? withHandlers(actor, (handle, context) => handle(withClockAhead(context))) : actor,
+    );
+    const everyMinute = { kind: 'cron', expression: '0 * * * * *', timeZone: 'UTC', jitterMs: 30_000 } as const;
+    const task = taskOf('a', { ...everyMinute, misfire: 'skip', misfireGraceMs: 10_000, overlap });
+    node.request({ type: 'submit', submissionId: '1', task });
+    aheadMs = 40_000;
+    node.workMs(5_000);
+    aheadMs = 0;
+    node.workMs(170_000);
+    const ticksMs = node.read(KEYS.ticks).map(({ value }) => (value as Tick).nominalMs);
+    expect(ticksMs).toEqual([60_000, 60_000, 120_000, 180_000]);
+  },
+);
