@@ -11,6 +11,8 @@ export class AskedStore {
   readonly answers: StoreAnswer[] = [];
   /** `reachable`, and the reasons of `unreachable`. */
   readonly outages: string[] = [];
+  /** Each change of etcd's fitness. */
+  readonly fitness: string[] = [];
   private readonly waiting = new Set<() => void>();
   private lastId = 0;
 
@@ -22,6 +24,7 @@ export class AskedStore {
       },
       reachable: () => this.outages.push('reachable'),
       unreachable: (reason) => this.outages.push(reason),
+      unfit: (unfitness) => this.fitness.push(unfitness?.kind ?? 'fit'),
     });
   }
 

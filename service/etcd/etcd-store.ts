@@ -47,7 +47,10 @@ export class EtcdStore {
       unreachable: (reason) => events.unreachable(reason),
       moved: () => this.watches.moved(),
     });
-    this.fitness = new Fitness((unfitness) => events.unfit?.(unfitness));
+    this.fitness = new Fitness(
+      (command) => execute(this.connection, command),
+      (unfitness) => events.unfit?.(unfitness),
+    );
     this.watches = new Watches(this.connection, this.answer);
   }
 
@@ -79,16 +82,14 @@ export class EtcdStore {
   /** No answer comes any more. */
   async close(): Promise<void> {
     this.isClosed = true;
+    this.fitness.close();
     this.watches.close();
     this.connection.close();
   }
 
   private execute({ command }: Extract<StoreRequest, { type: 'store-execute' }>): void {
     const requestId = 'requestId' in command ? command.requestId : '';
-    void execute(this.connection, command).then((outcome) => {
-      this.fitness.executed(command, outcome);
-      this.answer({ type: 'store-executed', requestId, outcome });
-    });
+    void this.fitness.execute(command).then((outcome) => this.answer({ type: 'store-executed', requestId, outcome }));
   }
 
   private read(readId: string, ask: () => Promise<StoreAnswer>): void {

@@ -1,0 +1,25 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { AskedStore } from './asked-store.fixture.js';
+import { hasPrograms, startEtcd } from './etcd-cluster.fixture.js';
+
+const WAIT_MS = 60_000;
+
+test.skipIf(!hasPrograms('the fitness of etcd', 'etcd'))(
+  'that a full etcd has room again is noticed, though nobody asks for a lease any more',
+  async () => {
+    const etcd = await startEtcd();
+    const asked = new AskedStore({ endpoints: etcd.endpoints });
+    onTestFinished(() => asked.close().then(() => etcd.close()));
+    const alarm = (action: string): Promise<Response> =>
+      fetch(`http://${etcd.endpoints[0]}/v3/maintenance/alarm`, {
+        method: 'POST',
+        body: JSON.stringify({ alarm: 'NOSPACE', memberID: '1', action }),
+      });
+    await alarm('ACTIVATE');
+    await asked.execute({ kind: 'lease-grant', requestId: '', ttlMs: 5_000 });
+    expect(asked.fitness).toEqual(['full']);
+    await alarm('DEACTIVATE');
+    await vi.waitFor(() => expect(asked.fitness).toEqual(['full', 'fit']), WAIT_MS);
+  },
+  2 * WAIT_MS,
+);
