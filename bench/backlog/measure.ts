@@ -115,14 +115,7 @@ function isLoss({ type, stage }: Observation): boolean {
 }
 
 async function measureDeaths({ members, store }: Cluster): Promise<Deaths> {
-  const restarts: number[] = [];
-  const takeOvers: number[] = [];
-  for (const member of members) {
-    const other = members.find((one) => one !== member);
-    if (other === undefined) await member.kill();
-    else takeOvers.push(await untilServedMs(other, () => member.kill()));
-    restarts.push(await untilServedMs(member, () => member.start()));
-  }
+  // The store dies first, while the members still watch from where they began.
   await store?.kill();
   let storeStartMs = NaN;
   const startStore = async (): Promise<void> => {
@@ -131,6 +124,14 @@ async function measureDeaths({ members, store }: Cluster): Promise<Deaths> {
     storeStartMs = performance.now() - sinceMs;
   };
   const storeRestartMs = store === undefined ? NaN : await untilServedMs(members[0]!, startStore);
+  const restarts: number[] = [];
+  const takeOvers: number[] = [];
+  for (const member of members) {
+    const other = members.find((one) => one !== member);
+    if (other === undefined) await member.kill();
+    else takeOvers.push(await untilServedMs(other, () => member.kill()));
+    restarts.push(await untilServedMs(member, () => member.start()));
+  }
   return {
     restartMs: Math.max(...restarts),
     storeRestartMs,

@@ -18,6 +18,7 @@ type Stream = Awaited<ReturnType<Etcd3['watchClient']['watch']>>;
 
 interface Placed {
   readonly watched: Watched;
+  /** 0 for "from now on", with which each watch begins. */
   readonly startRevision: number;
   /** Of a revision that is cut here, the events that have come. */
   held: readonly IEvent[];
@@ -25,6 +26,11 @@ interface Placed {
 
 const RETRY_AT_LEAST_MS = 50;
 const RETRY_AT_MOST_MS = 1000;
+/**
+ * For a watch that begins in the past etcd reads every version of every key since then, and takes no write meanwhile. Where
+ * that lasts seconds, leases end, the stream is given up as silent, and the next one asks the same again.
+ */
+export const WATCHED_BACK_REVISIONS_MAX = 2_000;
 
 /**
  * All watches on one stream of etcd. Where it breaks, a new one begins with each watch where it stands, so that none misses an event or gets one
@@ -99,7 +105,7 @@ export class WatchStream {
     for (const watched of this.watched) this.place(stream, watched);
   }
 
-  private place(stream: Promise<Stream>, watched: Watched, startRevision = watched.nextRevision): void {
+  private place(stream: Promise<Stream>, watched: Watched, startRevision = 0): void {
     this.lastId += 1;
     const id = this.lastId;
     this.placed.set(id, { watched, startRevision, held: [] });
@@ -149,15 +155,23 @@ export class WatchStream {
   }
 
   /**
-   * A watch that begins in the past is begun anew one revision earlier than needed. For etcd before 3.5.16 loses, without a word, a
+   * A watch that stands in the past is begun anew, one revision earlier than needed. For etcd before 3.5.16 loses, without a word, a
    * deletion at the very revision of a compaction, to a watch that begins there. So that one ends with `compacted` instead.
    */
   private takeConfirmation(id: number, { watched, startRevision }: Placed, presentRevision: number): void {
     this.failures = 0;
     const { nextRevision } = watched;
-    if (nextRevision > presentRevision || startRevision < nextRevision || nextRevision === 1) return;
+    if (startRevision > 0 || nextRevision > presentRevision) return;
     this.remove(id);
-    this.place(this.stream as Promise<Stream>, watched, nextRevision - 1);
+    const oldestRevision = presentRevision + 1 - WATCHED_BACK_REVISIONS_MAX;
+    if (nextRevision >= oldestRevision)
+      this.place(this.stream as Promise<Stream>, watched, Math.max(1, nextRevision - 1));
+    else this.fail(watched, outOfReach(oldestRevision));
+  }
+
+  private fail(watched: Watched, failure: EtcdFailure): void {
+    this.watched.delete(watched);
+    watched.fail(failure);
   }
 
   private remove(id: number): void {
@@ -173,12 +187,18 @@ export class WatchStream {
       return;
     }
     this.placed.delete(id);
-    this.watched.delete(watched);
-    const detail = `events before revision ${compactedRevision} are gone; read, then watch from there`;
-    watched.fail(
-      compactedRevision > 0 ? new EtcdFailure('compacted', detail) : failureOf(new Error(response.cancel_reason)),
+    this.fail(
+      watched,
+      compactedRevision > 0 ? outOfReach(compactedRevision) : failureOf(new Error(response.cancel_reason)),
     );
   }
+}
+
+function outOfReach(oldestRevision: number): EtcdFailure {
+  return new EtcdFailure(
+    'compacted',
+    `events before revision ${oldestRevision} are out of reach; read, then watch from there`,
+  );
 }
 
 function takeEvents(placed: Placed, response: IWatchResponse): void {

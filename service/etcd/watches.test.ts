@@ -3,6 +3,7 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import type { Outcome } from '../../protocols/store/index.js';
 import { AskedStore, WatchingMember } from './asked-store.fixture.js';
 import { hasPrograms, startEtcd, type EtcdCluster } from './etcd-cluster.fixture.js';
+import { WATCHED_BACK_REVISIONS_MAX } from './watch-stream.js';
 
 const put = (key: string, value: string | Uint8Array = ''): Operation => ({ kind: 'put', key, value, leaseId: '' });
 
@@ -139,6 +140,21 @@ describe.skipIf(!hasPrograms('watches of a store in etcd', 'etcd'))('a watch in 
     member.sendRound();
     await member.reach(last + 1);
     expect(member.changes.map(({ revision }) => revision)).toEqual([last]);
+  });
+
+  it('goes back so far, and has etcd read no history for one that stands before that', async () => {
+    const first = await change(put('far/a'));
+    const second = await change(put('far/b'));
+    await Promise.all(Array.from({ length: WATCHED_BACK_REVISIONS_MAX - 1 }, () => change(put('busy/a'))));
+    const [tooFar, within] = [first, second].map(
+      (from) => new WatchingMember(asked, `far-${from}`, { prefix: 'far/' }, from),
+    );
+    for (const member of [tooFar!, within!]) {
+      member.sendRound();
+      await member.reach(second + 1);
+    }
+    expect([tooFar!.changes, tooFar!.failures.map(({ error }) => error)]).toEqual([[], ['compacted']]);
+    expect(within!.changes.map(({ revision }) => revision)).toEqual([second]);
   });
 
   it('goes on where it stood when etcd is killed and started again', async () => {
