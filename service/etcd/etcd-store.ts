@@ -4,6 +4,7 @@ import type { EtcdOptions } from './client.js';
 import { EtcdConnection } from './connection.js';
 import { failureOf } from './failures.js';
 import { Fitness, type Unfitness } from './fitness.js';
+import { JoinedReads } from './joined-reads.js';
 import { keepAlive } from './keep-alives.js';
 import { LongRanges } from './long-ranges.js';
 import { listLeases, read, readPresent, readTimeToLive } from './readings.js';
@@ -29,9 +30,10 @@ export class EtcdStore {
   private readonly connection: EtcdConnection;
   private readonly watches: Watches;
   private readonly fitness: Fitness;
-  private readonly ranges = new LongRanges((operations) =>
+  private readonly joined = new JoinedReads((operations) =>
     this.fitness.reading(() => readPresent(this.connection, operations)),
   );
+  private readonly ranges = new LongRanges((operations) => this.joined.read(operations));
   /** Reads under way, by their ids, and who was asked: a repetition waits for the same answer, unless somebody else is asked by now. */
   private readonly reading = new Map<string, object>();
   private readonly answer: (message: StoreAnswer) => void;
