@@ -48,7 +48,7 @@ function readBytes(file: string, maxBytes: number, failed: (message: string) => 
 export type Path = readonly (string | number)[];
 
 /** What a path leads to, if it leads to something. Of two fields of one name the first. */
-export function nodeAt(root: SourceNode, path: Path): SourceNode | undefined {
+function nodeAt(root: SourceNode, path: Path): SourceNode | undefined {
   let node: SourceNode | undefined = root;
   for (const part of path) node = node === undefined ? undefined : childOf(node, part);
   return node;

@@ -6,7 +6,7 @@ import { isNodeId } from '../../runtime/address.js';
 import { findInsecurity } from '../../runtime/node/index.js';
 import type { SourceNode } from '../../scheduler/definitions/source.js';
 import { issueMessage, unknownFieldMessage } from '../files/issue-message.js';
-import { nodeAt, positionOf, readSource, valueOf, type Path } from '../files/source-text.js';
+import { positionOf, readSource, valueOf, type Path } from '../files/source-text.js';
 import { FileFaultsError } from '../files/yaml-text.js';
 import { healingSchema, RULE_FIELDS } from '../healing/rules.js';
 import { RECORDING_FIELDS, recordingSchema } from '../recording/recording-config.js';
@@ -208,7 +208,8 @@ const FORMS: Readonly<Record<string, string>> = {
 /** Reads and checks a configuration. Throws FileFaultsError that names file, line and field of every fault. */
 export function readConfig(file: string): NodeConfig {
   const source: Source = { file, root: readSource(file, MAX_CONFIG_BYTES) };
-  const parsed = configSchema.safeParse(valueOf(file, source.root));
+  // An issue has to bring its value along: where a short form was written, its path leads to nothing in the file.
+  const parsed = configSchema.safeParse(valueOf(file, source.root), { reportInput: true });
   if (!parsed.success) {
     throw new FileFaultsError(parsed.error.issues.flatMap((issue) => faultsOf(source, issue)));
   }
@@ -247,10 +248,8 @@ function faultsOf(source: Source, issue: z.core.$ZodIssue): ReturnType<typeof fa
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map((key) => faultAt(source, [...path, key], unknownFieldMessage(key, FIELDS[field] ?? [])));
   }
-  const node = nodeAt(source.root, path);
-  const found = node === undefined ? undefined : valueOf(source.file, node);
   const form = FORMS[field] ?? (path.length === 2 && path[0] === 'peers' ? ENDPOINT_FORM : undefined);
-  return [faultAt(source, path, issueMessage(issue, { found, form }))];
+  return [faultAt(source, path, issueMessage(issue, { found: issue.input, form }))];
 }
 
 function faultAt({ file, root }: Source, path: Path, message: string): FileFaultsError['faults'][number] {
@@ -303,7 +302,7 @@ function findContradictions(config: NodeConfig): ConfigFault[] {
   const notPlain = findNotPlain(config.coordinatorOptions ?? null, 'it');
   if (notPlain !== undefined) found.push({ path: ['coordinatorOptions'], message: notPlain });
   else found.push(...findOptionFaults(coordinator, config.coordinatorOptions));
-  if (config.peers[node] !== undefined) {
+  if (Object.hasOwn(config.peers, node)) {
     found.push({
       path: ['peers', node],
       message: `${node} is this node itself; remove it: its own address is "listen"`,
