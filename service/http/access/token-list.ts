@@ -2,8 +2,9 @@ import { createHash, randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { replaceFile } from '../../../runtime/node/durable-file.js';
 import { ID_FORM, isTaskId } from '../../../scheduler/definitions/limits.js';
+import type { SourceNode } from '../../../scheduler/definitions/source.js';
 import { positionOf, readSource, valueOf, type Path } from '../../files/source-text.js';
-import { FileFaultsError } from '../../files/yaml-text.js';
+import { FileFaultsError, WHOLE_FILE } from '../../files/yaml-text.js';
 import { ROLES } from './roles.js';
 import { isNamespace, NAMESPACE_FORM } from '../../../scheduler/namespaces/names.js';
 
@@ -33,16 +34,37 @@ export function hashOf(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }
 
-/** Throws FileFaultsError with the place of what cannot be read. */
+/**
+ * Throws FileFaultsError with the place of what cannot be read. It never quotes the file, which may hold a token by
+ * mistake, since nodes log the message.
+ */
 export function readTokenList(file: string): readonly ListedToken[] {
-  const source = readSource(file, MAX_FILE_BYTES);
-  const read = tokenList.safeParse(valueOf(file, source));
+  const { source, values } = readDocument(file);
+  const read = tokenList.safeParse(values, { error: withoutUnknownNames });
   if (read.success) return read.data.tokens;
   throw new FileFaultsError(
     read.error.issues.slice(0, 1).map(({ path, message }) => {
       return { file, ...positionOf(source, path as Path), field: path.join('.'), message };
     }),
   );
+}
+
+function readDocument(file: string): { readonly source: SourceNode; readonly values: unknown } {
+  try {
+    const source = readSource(file, MAX_FILE_BYTES);
+    return { source, values: valueOf(file, source) };
+  } catch (error) {
+    const fault = error instanceof FileFaultsError ? error.faults[0] : undefined;
+    if (fault === undefined || fault.line === WHOLE_FILE.line) throw error;
+    const message = 'what stands here cannot be read as part of a list of tokens; check quotes, commas and brackets';
+    throw new FileFaultsError([{ ...fault, field: '', message }]);
+  }
+}
+
+function withoutUnknownNames({ code, path = [] }: z.core.$ZodRawIssue): string | undefined {
+  if (code !== 'unrecognized_keys') return undefined;
+  const { shape } = path.length === 0 ? tokenList : listedToken;
+  return `has an unknown field; use only ${Object.keys(shape).join(', ')}`;
 }
 
 /** A node that reads meanwhile finds the old list or the new one. */
