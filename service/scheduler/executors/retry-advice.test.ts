@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { adviceOfAnswer } from './retry-advice.js';
 
@@ -14,4 +15,54 @@ it.each([
   onTestFinished(() => void vi.useRealTimers());
   const advice = adviceOfAnswer({ statusCode: 429, headers: { 'retry-after': after } });
   expect(advice).toEqual({ classes: ['429', '4xx'], retryAfterMs });
+});
+
+const DAY_MS = 86_400_000;
+
+function waitMsOf(after: string): number | undefined {
+  return adviceOfAnswer({ statusCode: 503, headers: { 'retry-after': after } }).retryAfterMs;
+}
+
+/** In seconds, and as the three forms of a date in RFC 9110, section 5.6.7. */
+function formsOf(nowMs: number, seconds: number): string[] {
+  const date = new Date(nowMs + 1000 * seconds);
+  const [, day = '', month, year = '', time] = date.toUTCString().split(' ');
+  const weekday = ['Sun', 'Mon', 'Tues', 'Wednes', 'Thurs', 'Fri', 'Satur'][date.getUTCDay()]!;
+  return [
+    String(seconds),
+    date.toUTCString(),
+    `${weekday}day, ${day}-${month}-${year.slice(2)} ${time} GMT`,
+    `${weekday.slice(0, 3)} ${month} ${day.replace(/^0/, ' ')} ${time} ${year}`,
+  ];
+}
+
+const seconds = fc.integer({ min: -1000, max: 100_000 });
+
+it('retry-after means the same wait in each of its forms, up to a day, in any time zone', () => {
+  vi.stubEnv('TZ', 'Asia/Tokyo');
+  onTestFinished(() => void vi.useRealTimers().unstubAllEnvs());
+  const now = fc.integer({ min: 1e9, max: 2.5e9 }).map((second) => 1000 * second);
+  fc.assert(
+    fc.property(now, seconds, (nowMs, seconds) => {
+      vi.setSystemTime(nowMs);
+      const waitMs = seconds > 0 ? Math.min(1000 * seconds, DAY_MS) : undefined;
+      expect(formsOf(nowMs, seconds).map(waitMsOf)).toEqual([waitMs, waitMs, waitMs, waitMs]);
+    }),
+  );
+});
+
+it('retry-after with a slip is passed over, or is a wait of whole milliseconds up to a day', () => {
+  const nowMs = Date.UTC(2026, 0, 1);
+  vi.setSystemTime(nowMs);
+  onTestFinished(() => void vi.useRealTimers());
+  const written = seconds.chain((seconds) => fc.constantFrom(...formsOf(nowMs, seconds)));
+  const slip = fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom('-', '.0001', 'e9', '9'.repeat(400)));
+  fc.assert(
+    fc.property(written, fc.nat(), fc.nat(40), slip, (text, place, cut, put) => {
+      const at = place % (text.length + 1);
+      const waitMs = waitMsOf(text.slice(0, at) + put + text.slice(at + cut));
+      expect(waitMs ?? 1).toSatisfy((ms: number) => Number.isInteger(ms) && ms > 0 && ms <= DAY_MS);
+    }),
+    { numRuns: 500 },
+  );
 });

@@ -3,6 +3,9 @@ import { FAILURE_CLASS } from '../../../scheduler/definitions/failure-classes.js
 import { LIMITS } from '../../../scheduler/definitions/limits.js';
 import type { RetryAdvice } from '../../../scheduler/store/retry.js';
 
+/** `Sun Nov  6 08:49:37 1994`: the one form of a date in HTTP that means GMT without saying so. */
+const ASCTIME = /^\w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}$/;
+
 /** What an error says by its `code`, its class, its `name` and its `retryAfterMs`. */
 export function adviceOfError(thrown: unknown): RetryAdvice {
   try {
@@ -28,8 +31,14 @@ function classesOf(value: unknown, depthLeft = 16): readonly string[] {
 export function adviceOfAnswer({ statusCode, headers }: Pick<IncomingMessage, 'statusCode' | 'headers'>): RetryAdvice {
   const status = String(statusCode);
   const after = headers['retry-after'] ?? '';
-  const waitMs = /^\d+$/.test(after) ? 1000 * Number(after) : after.endsWith('GMT') && Date.parse(after) - Date.now();
+  const waitMs = /^\d+$/.test(after) ? 1000 * Number(after) : timeMsOf(after) - Date.now();
   return { classes: [status, `${status[0]}xx`], ...waitOf(waitMs) };
+}
+
+/** NaN where the text is no date. */
+function timeMsOf(text: string): number {
+  if (ASCTIME.test(text)) return Date.parse(`${text} GMT`);
+  return text.endsWith('GMT') ? Date.parse(text) : NaN;
 }
 
 export function waitOf(waitMs: unknown): RetryAdvice {
