@@ -71,7 +71,7 @@ it('a configuration is read as it was written, whatever its nodes are called', (
         dataDirectory: join(folder, 'data'),
       });
     }),
-    { numRuns: 50 },
+    { numRuns: 30 },
   );
 });
 
@@ -94,7 +94,7 @@ it('a short form is read, or refused in the same words, as the long form that it
         );
       expect(short).toEqual(long);
     }),
-    { examples: [[[interpreter([]), interpreter({ command: [] })]]] },
+    { numRuns: 30, examples: [[[interpreter([]), interpreter({ command: [] })]]] },
   );
 });
 

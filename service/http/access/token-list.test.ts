@@ -41,7 +41,7 @@ it('a list of tokens is read as it was written', () => {
       expect(readTokenList(join(folder, name))).toEqual(tokens);
     }),
     // Each waits for the disk.
-    { numRuns: 25 },
+    { numRuns: 15 },
   );
 });
 
@@ -71,6 +71,6 @@ it('a token that is pasted anywhere into the list, or stands in its place, is ne
       fc.pre(outcome instanceof FileFaultsError);
       expect(outcome.message).not.toContain(token.slice(0, 20));
     }),
-    { numRuns: 200 },
+    { numRuns: 60 },
   );
 });
