@@ -1,13 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runHere } from '../cli/command-line.fixture.js';
 import { ServedNode, tokenOf } from '../service/http/served-node.fixture.js';
 import { readConfig } from '../service/node/config.js';
-
-const blocks = (page: string, language: string): readonly string[] =>
-  [...readFileSync(`docs/scheduler/${page}.md`, 'utf8').matchAll(/```(\w*)\n([^]*?)```/g)]
-    .filter(([, found]) => found === language)
-    .map(([, , text = '']) => text);
+import { blocks } from './document-node.fixture.js';
 
 const NODE =
   'node: n1\ncluster: single\nlisten: 127.0.0.1:0\ncoordinator: raft\ndataDirectory: data\nhttp: { listen: 127.0.0.1:0, tokens: tokens.json }';
