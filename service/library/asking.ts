@@ -1,7 +1,7 @@
 import { schedulerRequests, type SchedulerAnswer, type SchedulerRequest } from '../../scheduler/api/messages.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { TaskRejected } from './failures.js';
-import { taken } from './submitting.js';
+import { refusalIn, taken } from './submitting.js';
 
 /** The answer of that type. Rejects with `TaskRejected` where the request is refused, and with `SchedulerUnavailable`. */
 export async function answerOf<Type extends SchedulerAnswer['type']>(
@@ -13,5 +13,5 @@ export async function answerOf<Type extends SchedulerAnswer['type']>(
   if (fault !== undefined) throw new TaskRejected(fault);
   const answer = taken(await client.ask(request));
   if (answer.type === type) return answer as Extract<SchedulerAnswer, { type: Type }>;
-  throw new TaskRejected('reason' in answer ? answer.reason : `the scheduler answered ${answer.type}`);
+  throw new TaskRejected(refusalIn(answer));
 }

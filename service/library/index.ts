@@ -7,11 +7,13 @@
 export { Scheduler, type AttemptEnd, type SchedulerEvents, type SchedulerSettings } from './scheduler.js';
 export { Task } from './task.js';
 export { Workflow } from './workflow.js';
-export type { EachOptions, PlannedStep, StepHandler, StepOptions } from './workflow-types.js';
+export type { EachOptions, Ends, PlannedStep, StepHandler, StepOptions, WorkflowOptions } from './workflow-types.js';
 export type { StepComparison, StepCondition } from './step-conditions.js';
 export type { BroadcastOptions, Shards } from './fan-out.js';
 export type { Shard } from '../../scheduler/workflows/steps.js';
 export type { Run, RunProgress } from './runs.js';
+export type { ListedRun, RunFilter } from './listed-runs.js';
+export { Schedules, type ScheduleStanding } from './schedules.js';
 export { inThread, type ThreadOptions } from './in-thread.js';
 export type { ProgressContext } from '../scheduler/executors/progress.js';
 export type { ScalingSettings } from '../scaling/scaling-config.js';

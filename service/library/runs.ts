@@ -144,14 +144,18 @@ export class Runs {
   }
 }
 
-function resultOf({ executionId, task, state, result, history, steps }: Execution): Execution['result'] {
+export function whyFailed({ history }: Execution): string {
+  const last = history.at(-1);
+  return last === undefined ? 'no attempt was made' : reasonOf(last);
+}
+
+function resultOf(execution: Execution): Execution['result'] {
+  const { executionId, task, state, result, steps } = execution;
   if (state === 'SUCCEEDED' && fannedStepOf(task) !== undefined) return steps?.[0]?.result ?? null;
   // That of a workflow is what each of its steps has answered.
   if (state === 'SUCCEEDED' && steps !== undefined)
     return Object.fromEntries(steps.map((step) => [step.id, step.result]));
   if (state === 'SUCCEEDED') return result;
-  const last = history.at(-1);
-  const reason = last === undefined ? 'no attempt was made' : reasonOf(last);
-  const why = state === 'CANCELLED' ? 'was cancelled' : `failed: ${reason}`;
+  const why = state === 'CANCELLED' ? 'was cancelled' : `failed: ${whyFailed(execution)}`;
   throw new TaskFailed(`${executionId} ${why}`, executionId, state === 'CANCELLED' ? state : 'FAILED');
 }

@@ -14,11 +14,14 @@ import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
 import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
+import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
+import { Schedules } from './schedules.js';
 import { Services } from './services.js';
 import { taken } from './submitting.js';
 import { requireKnown, requireTaskOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
+import type { WorkflowOptions } from './workflow-types.js';
 import { Workflow } from './workflow.js';
 
 /** Where a scheduler keeps what it knows, and with whom. */
@@ -76,6 +79,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly services = new Services(() => this.#connected(this.#closing !== undefined));
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs = new Runs(() => this.#connected());
+  /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
+  readonly schedules = new Schedules(() => this.#connected(), this.#runs);
   #node: ConfiguredNode | undefined;
   #client: SchedulerClient | undefined;
   #starting: Promise<void> | undefined;
@@ -120,17 +125,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     if (answer.type === 'rejected') throw new TaskRejected(answer.reason);
   }
 
-  /**
-   * Names a task of several steps, which are added with `step`. `timeoutMs` is the deadline of a whole run, 24 hours
-   * where it is left out.
-   */
-  workflow<Input = null>(
-    name: string,
-    options: { readonly timeoutMs?: number } = {},
-  ): Workflow<Input, Record<never, never>> {
-    requireKnown(options, { timeoutMs: true });
+  /** Names a task of several steps, which are added with `step`. */
+  workflow<Input = null>(name: string, options: WorkflowOptions = {}): Workflow<Input, Record<never, never>> {
+    requireKnown(options, { timeoutMs: true, priority: true, limit: true, route: true });
     const register = (step: string, work: TaskFunction): void => this.#register(step, work);
-    return new Workflow(name, options.timeoutMs, register, () => this.#connected(), this.#runs);
+    return new Workflow(name, options, register, () => this.#connected(), this.#runs);
   }
 
   /**
@@ -158,6 +157,14 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   run<Result>(id: string): Run<Result> {
     if (typeof id !== 'string') throw new TypeError(`run: ${String(id)} is no id; give what Run.id was`);
     return this.#runs.of(id);
+  }
+
+  /**
+   * The runs of the cluster that are in one state, read page by page: those that wait as they are due, others the newest
+   * first. Steps of workflows are among them. Rejects with `TaskRejected` for a wrong filter, and with `SchedulerUnavailable`.
+   */
+  runs(filter: RunFilter): AsyncGenerator<ListedRun, void> {
+    return listRuns(() => this.#connected(), this.#runs, filter);
   }
 
   /**

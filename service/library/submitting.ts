@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { copyIfPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../runtime/data.js';
-import { schedulerRequests, type SchedulerRequest } from '../../scheduler/api/messages.js';
+import { schedulerRequests, type SchedulerAnswer, type SchedulerRequest } from '../../scheduler/api/messages.js';
 import { LIMITS, type TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerClient, SchedulerReply } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
@@ -28,6 +28,11 @@ export function retryRun(client: () => SchedulerClient, executionId: string, inp
   return handIn(client, executionId, { type: 'retry-run', submissionId: nextSubmissionId(), executionId, ...changes });
 }
 
+/** Has the work of a schedule run once. Answers the id of the execution. */
+export function runSchedule(client: () => SchedulerClient, taskId: string): Promise<string> {
+  return handIn(client, taskId, { type: 'run-schedule', submissionId: nextSubmissionId(), taskId });
+}
+
 async function handIn(client: () => SchedulerClient, name: string, request: SchedulerRequest): Promise<string> {
   for (let triesLeft = TRIES; ; triesLeft--) {
     try {
@@ -35,12 +40,18 @@ async function handIn(client: () => SchedulerClient, name: string, request: Sche
       if (!reply.ok) requireWellFormed(name, request);
       const answer = taken(reply);
       if (answer.type === 'accepted') return answer.executionId;
-      const reason = 'reason' in answer ? answer.reason : `the scheduler answered ${answer.type}`;
-      throw new TaskRejected(`${name}: ${reason}`);
+      throw new TaskRejected(`${name}: ${refusalIn(answer)}`);
     } catch (error) {
       if (!(error instanceof SchedulerUnavailable) || !error.mayHaveHappened || triesLeft === 1) throw error;
     }
   }
+}
+
+/** Why a request was not carried out, by an answer that is not the one it hoped for. */
+export function refusalIn(answer: SchedulerAnswer): string {
+  if (answer.type === 'no-schedule')
+    return `there is no schedule ${answer.taskId}; schedules.list() names those that there are`;
+  return 'reason' in answer ? answer.reason : `the scheduler answered ${answer.type}`;
 }
 
 /** The node has checked the request, so this is asked only where it has not taken it. */

@@ -14,6 +14,7 @@ import {
   type TaskDefinition,
 } from '../../scheduler/index.js';
 import type { Plain } from '../../runtime/data.js';
+import { readCrontabLine, type CrontabLine } from '../../scheduler/definitions/crontab.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { rolloutOf, type RolloutOptions } from './versions.js';
@@ -76,7 +77,9 @@ export interface ScheduleOptions {
    * Cron, also with seconds, such as `0 30 3 * * *`; `@daily` and its like; `@every 15m`; `@at 2026-12-24T18:00`. A list
    * is due whenever one of them is.
    */
-  readonly cron: string | readonly string[];
+  readonly cron?: string | readonly string[];
+  /** In place of `cron`: the five fields of a crontab line, with the meaning that cron gives them. */
+  readonly crontab?: string;
   /** The IANA name of the zone whose clocks the expression speaks of. Default `UTC`. */
   readonly timeZone?: string;
   /** Default `run-once`: late ticks run as one. */
@@ -125,6 +128,7 @@ const TASK_OPTIONS = {
 } satisfies Record<keyof TaskOptions, true>;
 const SCHEDULE_OPTIONS = {
   cron: true,
+  crontab: true,
   timeZone: true,
   misfire: true,
   misfireGraceMs: true,
@@ -215,14 +219,13 @@ export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Sch
 
 export function cronOf(options: ScheduleOptions): CronSchedule {
   requireKnown(options, SCHEDULE_OPTIONS);
-  if ((options.cron as unknown) === undefined) throw new TaskRejected('cron: is missing; give an expression');
-  const { cron, timeZone = 'UTC', misfire = 'run-once', overlap = 'skip' } = options;
+  const { timeZone = 'UTC', misfire = 'run-once', overlap = 'skip' } = options;
   const { misfireGraceMs = DEFAULT_MISFIRE_GRACE_MS, misfireWindowMs, jitterMs = 0 } = options;
-  const expression = typeof cron === 'string' ? cron : cron.join(' | ');
-  const rules = rulesOf(options);
+  const line = lineOf(options);
+  const rules = { ...line.rules, ...rulesOf(options) };
   return {
     kind: 'cron',
-    expression,
+    expression: line.cron,
     timeZone,
     misfire,
     misfireGraceMs,
@@ -231,6 +234,18 @@ export function cronOf(options: ScheduleOptions): CronSchedule {
     ...(jitterMs === 0 ? {} : { jitterMs }),
     ...(misfireWindowMs === undefined ? {} : { misfireWindowMs }),
   };
+}
+
+function lineOf({ cron, crontab }: ScheduleOptions): CrontabLine {
+  if (crontab === undefined) {
+    if (cron === undefined) throw new TaskRejected('cron: is missing; give an expression');
+    return { cron: [cron].flat().join(' | '), rules: {} };
+  }
+  if (cron !== undefined) throw new TaskRejected('crontab: is given beside cron; keep one of the two');
+  const line = typeof crontab === 'string' ? readCrontabLine(crontab) : undefined;
+  if (line === undefined)
+    throw new TaskRejected('crontab: takes the five fields of a crontab line, without its command');
+  return line;
 }
 
 function rulesOf({ start, end, only, except, skippedTimes, repeatedTimes }: ScheduleOptions): TickRules {
@@ -244,7 +259,7 @@ function rulesOf({ start, end, only, except, skippedTimes, repeatedTimes }: Sche
   };
 }
 
-function timeMsOf(option: string, time: unknown): number {
+export function timeMsOf(option: string, time: unknown): number {
   if (time instanceof Date && Number.isFinite(time.getTime())) return time.getTime();
   throw new TaskRejected(`${option}: ${String(time)}; give a Date`);
 }

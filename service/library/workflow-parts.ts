@@ -5,6 +5,7 @@ import { LIMITS } from '../../scheduler/definitions/limits.js';
 import type { Step } from '../../scheduler/definitions/task.js';
 import { undoId } from '../../scheduler/store/keys.js';
 import { whyNotKept } from '../../scheduler/workflows/answers.js';
+import type { StepEnd } from '../../scheduler/workflows/steps.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
 import { TaskRejected } from './failures.js';
 import { taskContextOf } from './handler.js';
@@ -24,7 +25,7 @@ export interface Part {
   definition(owner: string, input: Plain): Step;
 }
 
-const OF_ALL_STEPS = 'all steps have that of their run; give it to submit';
+const OF_ALL_STEPS = 'all steps have that of their run; give it to Scheduler.workflow, or to submit';
 const NOT_OF_STEPS = {
   priority: OF_ALL_STEPS,
   limit: OF_ALL_STEPS,
@@ -101,6 +102,13 @@ export function workflowPart(
 /** What these steps have answered, by their ids. */
 export function answersOf(ids: readonly string[], context: FunctionContext): unknown {
   return Object.fromEntries(ids.map((id) => [id, answerOf(id, context)]));
+}
+
+/** How these steps have ended, by their ids. An answer that was too long to be kept does not hold back who deals with failures. */
+export function endsOf(ids: readonly string[], { steps }: FunctionContext): unknown {
+  const endOf = ({ state, result, reason }: StepEnd): unknown =>
+    state === 'SUCCEEDED' ? { state, result } : { state, reason };
+  return Object.fromEntries(Object.entries(steps).flatMap(([id, end]) => (ids.includes(id) ? [[id, endOf(end)]] : [])));
 }
 
 function answerOf(id: string, { steps }: FunctionContext): Plain {

@@ -1,6 +1,19 @@
 import type { TaskContext } from './handler.js';
 import type { TaskOptions } from './task-options.js';
 
+/** Priority, limit and route hold for all steps, unless a submission has its own. */
+export interface WorkflowOptions extends Pick<TaskOptions, 'priority' | 'limit' | 'route'> {
+  /** The deadline of a whole run. Milliseconds, default 24 hours. */
+  readonly timeoutMs?: number;
+}
+
+/** How each of these steps has ended: with its answer, or with the reason why it has none. */
+export type Ends<Answers> = {
+  readonly [Id in keyof Answers]:
+    | { readonly state: 'SUCCEEDED'; readonly result: Answers[Id] }
+    | { readonly state: 'FAILED' | 'CANCELLED' | 'SKIPPED' | 'UNREACHED'; readonly reason: string };
+};
+
 /** Does the work of a step: with the input of the workflow, and what the steps that it comes after have answered. */
 export type StepHandler<Input, Before, Answer> = (
   input: Input,

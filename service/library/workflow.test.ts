@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, expectTypeOf, test } from 'vitest';
-import { Scheduler, TaskRejected, type Run } from './index.js';
+import { declaredTasks } from './declared-tasks.js';
+import { PermanentFailure, Scheduler, TaskRejected, type Run } from './index.js';
 
 let folder: string;
 let scheduler: Scheduler;
@@ -107,4 +108,47 @@ test('a run whose undoing has failed is undone by one successor, however often i
   await (await undoing.retry()).result();
   expect((await first.retry()).id).toBe(undoing.id);
   expect(journal).toEqual(['book', 'unbook', 'book', 'pay']);
+});
+
+test.each([true, false])('steps for a failure, and for any end, are told how those before ended: %s', async (fails) => {
+  const told: Record<string, unknown> = {};
+  const count = (): number => {
+    if (fails) throw new PermanentFailure('no database');
+    return 7;
+  };
+  const report = scheduler
+    .workflow('report')
+    .step('count', [], count)
+    .step('send', ['count'], () => 'sent')
+    .onFailure(
+      'alert',
+      ['send'],
+      (_input, { send }) => void (told['alert'] = send.state === 'UNREACHED' && send.reason),
+    )
+    .always('tidy', ['count'], (_input, ends) => {
+      if (ends.count.state === 'SUCCEEDED') expectTypeOf(ends.count.result).toEqualTypeOf<number>();
+      told['tidy'] = ends;
+    });
+  await scheduler.start();
+  const [end] = await Promise.allSettled([(await report.submit(null)).result()]);
+  const reason = expect.stringContaining('no database') as string;
+  expect([end.status, told]).toEqual(
+    fails
+      ? ['rejected', { alert: reason, tidy: { count: { state: 'FAILED', reason } } }]
+      : ['fulfilled', { tidy: { count: { state: 'SUCCEEDED', result: 7 } } }],
+  );
+});
+
+test('priority, limit and route of a workflow hold for its schedules, and for submissions that have none', async () => {
+  const options = { priority: 8, limit: { key: 'db', atOnce: 1 }, route: { labels: ['eu'] } };
+  const tasks = await declaredTasks(async (declared) => {
+    const nightly = declared.workflow('nightly', options).step('a', [], () => null);
+    await nightly.schedule('acme:nightly', { cron: '@daily' }, null);
+    await nightly.submit(null, { priority: 2, route: { queue: 'slow' } });
+    expect(() => declared.workflow('outer').workflow('inner', [], nightly)).toThrow('take them off nightly');
+  });
+  expect(tasks).toMatchObject([
+    { ...options, limit: { key: 'acme:db' } },
+    { ...options, priority: 2, route: { labels: ['eu'], queue: 'slow' } },
+  ]);
 });

@@ -1,6 +1,7 @@
 import type { Plain } from '../../runtime/data.js';
 import { DEFAULT_ELEMENTS_AT_ONCE, DEFAULT_WORKFLOW_TIMEOUT_MS } from '../../scheduler/definitions/task.js';
 import type { Route, Schedule, TaskDefinition } from '../../scheduler/index.js';
+import { inNamespace } from '../../scheduler/namespaces/names.js';
 import type { Shard } from '../../scheduler/workflows/steps.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
@@ -20,16 +21,26 @@ import {
   type SubmitOptions,
   type TaskOptions,
 } from './task-options.js';
-import { answersOf, functionPart, requireKept, workflowPart, type Part, type Position } from './workflow-parts.js';
+import {
+  answersOf,
+  endsOf,
+  functionPart,
+  requireKept,
+  workflowPart,
+  type Part,
+  type Position,
+} from './workflow-parts.js';
 import type {
   EachOptions,
   ElementOf,
+  Ends,
   ListsIn,
   OfWholeRun,
   PlannedStep,
   Results,
   StepHandler,
   StepOptions,
+  WorkflowOptions,
 } from './workflow-types.js';
 
 /** The workflow with one step more, which is skipped where one of `Before` is. */
@@ -62,7 +73,7 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
   /** @internal */
   constructor(
     readonly name: string,
-    private readonly timeoutMs: number | undefined,
+    private readonly options: WorkflowOptions,
     private readonly register: (name: string, work: TaskFunction) => void,
     private readonly client: () => SchedulerClient,
     private readonly runs: Runs,
@@ -100,6 +111,30 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
     options: StepOptions<Input, Awaited<NoInfer<Answer>>> = {},
   ): With<Input, Answers, Skippable, Id, never, Awaited<Answer>> {
     return this.#addFunction({ id, after, when: 'not-failed' }, handler, options);
+  }
+
+  /**
+   * Adds a step that runs once all under `after` have ended, if one of them has failed, was cancelled, or was not reached
+   * because of such a one. It is told how each has ended; in place of an answer that was too long stands `{ notKept }`. The
+   * run has failed all the same.
+   */
+  onFailure<const Id extends string, Answer, Before extends keyof Answers & string>(
+    id: Id,
+    after: readonly Before[],
+    handler: StepHandler<Input, Ends<Pick<Answers, Before>>, Answer>,
+    options: StepOptions<Input, Awaited<NoInfer<Answer>>> = {},
+  ): With<Input, Answers, Skippable | Id, Id, never, Awaited<Answer>> {
+    return this.#addFunction({ id, after, when: 'failed' }, handler, options, endsOf);
+  }
+
+  /** As `onFailure`, however they have ended. */
+  always<const Id extends string, Answer, Before extends keyof Answers & string>(
+    id: Id,
+    after: readonly Before[],
+    handler: StepHandler<Input, Ends<Pick<Answers, Before>>, Answer>,
+    options: StepOptions<Input, Awaited<NoInfer<Answer>>> = {},
+  ): With<Input, Answers, Skippable, Id, never, Awaited<Answer>> {
+    return this.#addFunction({ id, after, when: 'always' }, handler, options, endsOf);
   }
 
   /**
@@ -211,19 +246,29 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
 
   /** As `Task.schedule`. */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
-    await submitTask(this.client, this.#definition(id, plainOf(input), cronOf(when)));
+    await submitTask(this.client, inNamespace(this.#definition(id, plainOf(input), cronOf(when))));
   }
 
   static #asPart(child: unknown, position: Position, inputFrom: string | undefined): Part {
     if (!(child instanceof Workflow)) throw new TaskRejected(`${position.id}: give what Scheduler.workflow has made`);
-    return workflowPart(position, [...child.#parts], child.timeoutMs, inputFrom);
+    const { timeoutMs, route, priority, limit } = child.options;
+    if ((priority ?? limit) !== undefined)
+      throw new TaskRejected(
+        `${position.id}: all steps have the priority and limit of their run; take them off ${child.name}`,
+      );
+    const routed = route === undefined ? position : { ...position, route: { ...route, ...position.route } };
+    return workflowPart(routed, [...child.#parts], timeoutMs, inputFrom);
   }
 
-  #addFunction(position: Position, handler: (...told: never[]) => unknown, options: StepOptions<never, never>): never {
+  #addFunction(
+    position: Position,
+    handler: (...told: never[]) => unknown,
+    options: StepOptions<never, never>,
+    toldOf = answersOf,
+  ): never {
     requireHandler(position.id, handler);
     const call = handler as StepHandler<unknown, unknown, unknown>;
-    const work: TaskFunction = (input, context) =>
-      call(input, answersOf(position.after, context), taskContextOf(context));
+    const work: TaskFunction = (input, context) => call(input, toldOf(position.after, context), taskContextOf(context));
     return this.#add(functionPart(position, work, options));
   }
 
@@ -236,8 +281,10 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
 
   #definition(id: string, input: Plain, schedule: Schedule, options: SubmitOptions = {}): TaskDefinition {
     const steps = this.#parts.map((part) => part.definition(this.name, input));
-    const { timeoutMs = DEFAULT_WORKFLOW_TIMEOUT_MS } = this;
-    const own = { ...options, timeoutMs, retry: { maxAttempts: 1 } };
+    const { timeoutMs = DEFAULT_WORKFLOW_TIMEOUT_MS } = this.options;
+    // That of a submission is laid over the route afterwards, field by field.
+    const { route: _route, ...ofSubmission } = options;
+    const own = { ...this.options, ...ofSubmission, timeoutMs, retry: { maxAttempts: 1 } };
     return { ...definitionOf(id, '', null, schedule, own, options.key), executor: { kind: 'workflow', steps } };
   }
 }

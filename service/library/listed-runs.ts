@@ -1,0 +1,58 @@
+import type { Plain } from '../../runtime/data.js';
+import type { PlaceInList } from '../../scheduler/api/messages.js';
+import { isTerminal, type Execution, type ExecutionState } from '../../scheduler/index.js';
+import type { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { answerOf } from './asking.js';
+import { TaskRejected } from './failures.js';
+import { whyFailed, type Run, type Runs } from './runs.js';
+import { requireKnown } from './task-options.js';
+
+/** Which runs are listed. */
+export interface RunFilter {
+  /** `FAILED` are the dead letters. */
+  readonly state: ExecutionState;
+  /** The name of a task or workflow, or the id of a schedule. */
+  readonly task?: string;
+  readonly namespace?: string;
+}
+
+/** A run, and how it stood when it was listed. */
+export interface ListedRun extends Run<unknown> {
+  readonly task: string;
+  /** Undefined for a workflow, and for work that is no function. */
+  readonly input: Plain | undefined;
+  /** Those that have begun. */
+  readonly attempts: number;
+  /** Of one that has failed. */
+  readonly reason: string | undefined;
+  readonly endedAt: Date | undefined;
+}
+
+const PAGE = 200;
+
+export async function* listRuns(
+  client: () => SchedulerClient,
+  runs: Runs,
+  filter: RunFilter,
+): AsyncGenerator<ListedRun, void> {
+  requireKnown(filter, { state: true, task: true, namespace: true });
+  if (!Object.hasOwn(filter, 'state')) throw new TaskRejected("state: is missing; give one such as 'FAILED'");
+  let before: PlaceInList | undefined;
+  do {
+    const request = { type: 'list', limit: PAGE, ...filter, ...(before && { before }) } as const;
+    const { open, done, next } = await answerOf(client(), request, 'listed');
+    for (const execution of [...open, ...done]) yield { ...runs.of(execution.executionId), ...standingOf(execution) };
+    before = next;
+  } while (before !== undefined);
+}
+
+function standingOf(execution: Execution): Omit<ListedRun, keyof Run<unknown>> {
+  const { task, state, attempt, finishedMs } = execution;
+  return {
+    task: task.id,
+    input: task.executor.kind === 'function' ? task.executor.input : undefined,
+    attempts: attempt,
+    reason: state === 'FAILED' ? whyFailed(execution) : undefined,
+    endedAt: isTerminal(state) ? new Date(finishedMs) : undefined,
+  };
+}

@@ -1,0 +1,88 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { declaredTasks } from './declared-tasks.js';
+import { PermanentFailure, Scheduler, TaskRejected, type ScheduleOptions } from './index.js';
+
+const WAIT_MS = 30_000;
+const NEW_YEAR = { cron: '0 0 1 1 *' };
+const folder = mkdtempSync(join(tmpdir(), 'orrery-schedules-'));
+const scheduler = new Scheduler({ folder, log: () => undefined });
+const { schedules } = scheduler;
+const dueYears: (number | undefined)[] = [];
+const greet = scheduler.handle('greet', (name: string, { dueAt }) => {
+  dueYears.push(dueAt?.getUTCFullYear());
+  return `hello ${name}`;
+});
+beforeAll(() => scheduler.start());
+afterAll(async () => {
+  await scheduler.close({ graceMs: 0 });
+  rmSync(folder, { recursive: true });
+});
+
+async function allOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+test('a schedule is paused, stays so when it is said again, is resumed and removed', async () => {
+  await greet.schedule('yearly', NEW_YEAR, 'you');
+  const nextAt = new Date(Date.UTC(new Date().getUTCFullYear() + 1, 0));
+  const standing = { id: 'yearly', ...NEW_YEAR, timeZone: 'UTC', isPaused: false, nextAt, lastRunId: undefined };
+  expect(await schedules.get('yearly')).toEqual(standing);
+  await schedules.pause('yearly');
+  await greet.schedule('yearly', NEW_YEAR, 'you');
+  expect(await schedules.get('yearly')).toEqual({ ...standing, isPaused: true, nextAt: undefined });
+  await schedules.resume('yearly');
+  expect(await schedules.get('yearly')).toEqual(standing);
+  await schedules.remove('yearly');
+  expect(await schedules.get('yearly')).toBeUndefined();
+});
+
+test('a schedule is run once now, and for each tick of a past span', async () => {
+  await greet.schedule('past', NEW_YEAR, 'past');
+  expect(await (await schedules.run('past')).result()).toBe('hello past');
+  expect(await schedules.backfill('past', { from: new Date('2020-01-01'), to: new Date('2022-01-01') })).toBe(3);
+  await vi.waitFor(() => expect(dueYears).toEqual([undefined, 2020, 2021, 2022]), WAIT_MS);
+});
+
+test.each(['pause', 'resume', 'run'] as const)('%s names the schedule that is not there', async (verb) => {
+  await expect(schedules[verb]('nothing')).rejects.toThrow(/there is no schedule nothing/);
+});
+
+test('more schedules than a page holds are listed, each once, and only those of the namespace', async () => {
+  const ids = Array.from({ length: 1_100 }, (_, n) => `acme:s${1_000 + n}`);
+  await Promise.all([...ids, 'other:s'].map((id) => greet.schedule(id, NEW_YEAR, '')));
+  expect((await allOf(schedules.list({ namespace: 'acme' }))).map(({ id }) => id)).toEqual(ids);
+});
+
+test('dead letters are looked through, mended and sent again', async () => {
+  const halve = scheduler.handle('halve', (n: number) => {
+    if (n % 2 === 1) throw new PermanentFailure(`${n} is odd`);
+    return n / 2;
+  });
+  const numbers = Array.from({ length: 500 }, (_, n) => n);
+  await Promise.allSettled((await halve.submitMany(numbers)).map((run) => run.result()));
+  const dead = await allOf(scheduler.runs({ state: 'FAILED', task: 'halve' }));
+  expect(dead.map(({ input }) => Number(input)).sort((a, b) => a - b)).toEqual(numbers.filter((n) => n % 2 === 1));
+  const seven = dead.find(({ input }) => input === 7)!;
+  expect(seven).toMatchObject({ task: 'halve', attempts: 1, endedAt: expect.any(Date) as Date });
+  expect(seven.reason).toContain('7 is odd');
+  expect(await (await seven.retry({ input: 8 })).result()).toBe(4);
+});
+
+test('a list of runs needs a state that there is', async () => {
+  await expect(allOf(scheduler.runs({} as never))).rejects.toThrow("state: is missing; give one such as 'FAILED'");
+  await expect(allOf(scheduler.runs({ state: 'failed' } as never))).rejects.toThrow(TaskRejected);
+});
+
+test('a crontab line has the meaning that cron gives it', async () => {
+  const declared = (when: ScheduleOptions) => declaredTasks((one) => one.task('t').schedule('s', when, null));
+  const [task] = await declared({ crontab: '*/5 2 */2 * 1' });
+  const rules = { skippedTimes: 'skip', repeatedTimes: 'both' };
+  expect(task?.schedule).toMatchObject({ expression: '*/5 2 */2 * +1', rules });
+  await expect(declared({ crontab: '0 4 * * 1 backup' })).rejects.toThrow('crontab: takes the five fields');
+  await expect(declared({ crontab: '0 4 * * 1', cron: '@daily' })).rejects.toThrow('keep one of the two');
+});

@@ -1,0 +1,93 @@
+import { LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/api/messages.js';
+import type { CronSchedule } from '../../scheduler/index.js';
+import type { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { answerOf } from './asking.js';
+import type { Run, Runs } from './runs.js';
+import { runSchedule } from './submitting.js';
+import { requireKnown, timeMsOf } from './task-options.js';
+
+/** A schedule as it stands in the cluster. */
+export interface ScheduleStanding {
+  readonly id: string;
+  /** Several expressions are joined by ` | `. */
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly isPaused: boolean;
+  /** Undefined where it is paused, or never occurs again. */
+  readonly nextAt: Date | undefined;
+  /** That of its last tick which ran, for `Scheduler.run`. */
+  readonly lastRunId: string | undefined;
+}
+
+/**
+ * The schedules of the whole cluster, whoever has made them. Each method rejects with `SchedulerUnavailable`, and those that
+ * change one with `TaskRejected` where there is none of that id.
+ */
+export class Schedules {
+  /** @internal */
+  constructor(
+    private readonly client: () => SchedulerClient,
+    private readonly runs: Runs,
+  ) {}
+
+  /** All, or those of a namespace, in the order of their ids. They are read page by page. */
+  async *list(filter: { readonly namespace?: string } = {}): AsyncGenerator<ScheduleStanding, void> {
+    requireKnown(filter, { namespace: true });
+    let after: string | undefined;
+    do {
+      const request = { type: 'schedules', limit: LIST_LIMIT, ...filter, ...(after && { after }) } as const;
+      const page = await answerOf(this.client(), request, 'schedules');
+      yield* page.schedules.map(standingOf);
+      after = page.next;
+    } while (after !== undefined);
+  }
+
+  async get(id: string): Promise<ScheduleStanding | undefined> {
+    const { schedules } = await answerOf(this.client(), { type: 'schedules', limit: 1, task: id }, 'schedules');
+    return schedules.map(standingOf)[0];
+  }
+
+  /** No tick takes place until `resume`, also where a program says the schedule again. What runs goes on. */
+  pause(id: string): Promise<void> {
+    return this.#change(id, 'pause');
+  }
+
+  /** Its ticks go on from now; those of the pause are not made up. */
+  resume(id: string): Promise<void> {
+    return this.#change(id, 'resume');
+  }
+
+  /** Ends it. What runs goes on. */
+  remove(id: string): Promise<void> {
+    return this.#change(id, 'remove');
+  }
+
+  /** Runs its work once, now, besides its ticks. */
+  async run<Result>(id: string): Promise<Run<Result>> {
+    return this.runs.of(await runSchedule(this.client, id));
+  }
+
+  /** Runs its work for each tick of a past span, both ends included, up to 10,000. Answers how many they are, once that is durable. */
+  async backfill(id: string, span: { readonly from: Date; readonly to: Date }): Promise<number> {
+    requireKnown(span, { from: true, to: true });
+    const [afterMs, endMs] = [timeMsOf('from', span.from) - 1, timeMsOf('to', span.to)];
+    const request = { type: 'backfill-schedule', taskId: id, afterMs, endMs } as const;
+    return (await answerOf(this.client(), request, 'backfill-begun')).ticks;
+  }
+
+  async #change(taskId: string, change: ScheduleChange): Promise<void> {
+    await answerOf(this.client(), { type: 'change-schedule', taskId, change }, 'schedule-changed');
+  }
+}
+
+function standingOf({ task, isPaused, nextMs, lastExecutionId }: KnownSchedule): ScheduleStanding {
+  const { expression, timeZone } = task.schedule as CronSchedule;
+  return {
+    id: task.id,
+    cron: expression,
+    timeZone,
+    isPaused,
+    nextAt: nextMs === null ? undefined : new Date(nextMs),
+    lastRunId: lastExecutionId === '' ? undefined : lastExecutionId,
+  };
+}
