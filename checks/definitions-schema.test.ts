@@ -12,7 +12,9 @@ it('the published schema is fresh; "npm run docs" writes it', () => {
 });
 
 it('it takes all definitions that the manual shows', () => {
-  const pages = readdirSync('docs/scheduler').map((page) => readFileSync(`docs/scheduler/${page}`, 'utf8'));
+  // That page shows mistakes.
+  const names = readdirSync('docs/scheduler').filter((name) => name !== 'definitions.md');
+  const pages = names.map((name) => readFileSync(`docs/scheduler/${name}`, 'utf8'));
   const blocks = pages.flatMap((page) => [...page.matchAll(/```yaml\n([^]*?)```/g)].map(([, text = '']) => text));
   const files = [readFileSync('examples/tasks.yaml', 'utf8'), ...blocks.filter((text) => /^tasks:$/m.test(text))];
   expect(files.length).toBeGreaterThan(10);

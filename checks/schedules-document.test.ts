@@ -1,22 +1,25 @@
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 
-const PAGE = 'docs/scheduler/schedules.md';
 const MAIN = resolve('dist/cli/main.js');
 /** Other zone data are shown by other Nodes. */
 const ZONE_DATA = /^zone data .*$/gm;
 
-it('shows what the commands print for the definitions above them', () => {
+it.each([
+  ['docs/scheduler/schedules.md', 5],
+  ['docs/scheduler/definitions.md', 1],
+])('%s shows what the commands print for the definitions above them', (path, commandCount) => {
   const folder = mkdtempSync(join(tmpdir(), 'orrery-schedules-'));
-  const page = readFileSync(PAGE, 'utf8');
+  const page = readFileSync(path, 'utf8');
   let shown = 0;
   const run = (command: string): string => {
     const args = command.replace(/^\$ orrery /, '').split(' ');
     shown++;
-    return `${command}\n${execFileSync(process.execPath, [MAIN, ...args], { cwd: folder, encoding: 'utf8' })}`;
+    const { stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args], { cwd: folder, encoding: 'utf8' });
+    return `${command}\n${stdout}${stderr}`;
   };
   const printed = page.replace(/```(yaml|text)\n([^]*?)```/g, (block, kind: string, text: string) => {
     if (kind === 'yaml') writeFileSync(join(folder, 'tasks.yaml'), text);
@@ -24,7 +27,7 @@ it('shows what the commands print for the definitions above them', () => {
     return kind === 'yaml' ? block : `\`\`\`text\n${commands.map(run).join('')}\`\`\``;
   });
   rmSync(folder, { recursive: true });
-  if (process.env['ORRERY_WRITE_PAGES'] === '1') writeFileSync(PAGE, printed);
+  if (process.env['ORRERY_WRITE_PAGES'] === '1') writeFileSync(path, printed);
   expect(printed.replace(ZONE_DATA, '')).toBe(page.replace(ZONE_DATA, ''));
-  expect(shown).toBeGreaterThan(4);
+  expect(shown).toBeGreaterThanOrEqual(commandCount);
 });

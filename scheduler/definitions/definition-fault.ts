@@ -1,5 +1,5 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
-import { findNotPlain } from '../../runtime/data.js';
+import { findNotPlain, type Plain } from '../../runtime/data.js';
 import type { Calendar, TickRules } from '../../runtime/ports.js';
 import { findForeignLimit, FULL_ID_FORM, isFullTaskId } from '../namespaces/names.js';
 import { findDedupeTimeFault } from './dedupe-time.js';
@@ -76,10 +76,14 @@ function findStepsFault(steps: readonly Step[], outer: Enclosing | undefined): s
   return undefined;
 }
 
+export function findInputFault(input: Plain): string | undefined {
+  if (plainSizeBytes(input) <= LIMITS.inputBytes) return undefined;
+  return `takes more than about ${LIMITS.inputBytes / 2} characters; keep large data elsewhere, and give its place`;
+}
+
 function findExecutorFault(executor: WorkExecutor): string | undefined {
-  if (executor.kind === 'function' && plainSizeBytes(executor.input) > LIMITS.inputBytes) {
-    return `input: takes more than about ${LIMITS.inputBytes / 2} characters; keep large data elsewhere, and give its place`;
-  }
+  const inputFault = executor.kind === 'function' ? findInputFault(executor.input) : undefined;
+  if (inputFault !== undefined) return `input: ${inputFault}`;
   if (executor.kind === 'http') {
     const fault = findRequestFault(executor);
     if (fault === undefined) return undefined;

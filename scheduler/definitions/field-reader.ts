@@ -126,14 +126,16 @@ export class FieldReader {
     return fallback;
   }
 
-  /** Any data, within limits of depth and size. */
+  /** Any data, within the limit of depth. How much it may be is for its field to say. */
   plain(field: Field | undefined): Plain {
     if (field === undefined) return null;
-    const budget = { values: LIMITS.inputValues };
-    const value = toPlain(field.node, LIMITS.inputDepth, budget);
+    const value = toPlain(field.node, LIMITS.inputDepth);
     if (value !== undefined) return value;
-    const limits = `${LIMITS.inputDepth} levels and ${LIMITS.inputValues} values`;
-    this.fault(field.node.at, field.path, `is not plain data within ${limits}; make it smaller, numbers finite`);
+    this.fault(
+      field.node.at,
+      field.path,
+      `is not plain data within ${LIMITS.inputDepth} levels; make it flatter, numbers finite`,
+    );
     return null;
   }
 }
@@ -150,13 +152,13 @@ function quoteHint(node: SourceNode): string {
   return node.kind === 'scalar' && node.value !== null ? '; put it in quotes' : '';
 }
 
-function toPlain(node: SourceNode, depthLeft: number, budget: { values: number }): Plain | undefined {
-  if (depthLeft === 0 || --budget.values < 0) return undefined;
+function toPlain(node: SourceNode, depthLeft: number): Plain | undefined {
+  if (depthLeft === 0) return undefined;
   if (node.kind === 'scalar') return scalarToPlain(node.value);
   if (node.kind === 'list') {
     const items: Plain[] = [];
     for (const item of node.items) {
-      const value = toPlain(item, depthLeft - 1, budget);
+      const value = toPlain(item, depthLeft - 1);
       if (value === undefined) return undefined;
       items.push(value);
     }
@@ -164,7 +166,7 @@ function toPlain(node: SourceNode, depthLeft: number, budget: { values: number }
   }
   const fields: [string, Plain][] = [];
   for (const entry of node.entries) {
-    const value = toPlain(entry.value, depthLeft - 1, budget);
+    const value = toPlain(entry.value, depthLeft - 1);
     if (value === undefined || !entry.key.isWellFormed()) return undefined;
     fields.push([entry.key, value]);
   }

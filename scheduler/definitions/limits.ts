@@ -31,7 +31,6 @@ export const LIMITS = Object.freeze({
   inputDepth: 16,
   /** Of a definition, a result or progress. Peers refuse a message of more than 64 levels, with all that is around these. */
   storedDepth: 44,
-  inputValues: 1_000,
   /** From 1 on. */
   priority: 9,
   atOnce: 100_000,

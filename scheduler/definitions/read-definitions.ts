@@ -1,5 +1,7 @@
+import type { Plain } from '../../runtime/data.js';
 import type { Calendar } from '../../runtime/ports.js';
 import { readDedupeTime } from './dedupe-time.js';
+import { findInputFault } from './definition-fault.js';
 import { isFullTaskId } from '../namespaces/names.js';
 import { readClasses, RETRY_TIMES } from './failure-classes.js';
 import { FAN_OUT_FIELDS } from './fan-out.js';
@@ -86,7 +88,8 @@ export function readDefinitions(
     reader.fault(list.node.at, list.path, 'has no task, so there is nothing to run; give at least one');
   }
   const tasks = list === undefined ? [] : readTasks(reader, list, calendar, named, namespace);
-  return { tasks: reader.faults.length > 0 ? [] : tasks, faults: reader.faults };
+  const faults = reader.faults.toSorted((left, right) => left.line - right.line);
+  return { tasks: faults.length > 0 ? [] : tasks, faults };
 }
 
 /** Days under a name, which schedules may then leave out or keep to: public holidays, say. */
@@ -251,7 +254,14 @@ function readExecutor(reader: FieldReader, run: Field): Work['executor'] {
   }
   assertField(named);
   const name = readNotEmpty(reader, named, LIMITS.functionNameLength, 'name a function that the nodes have');
-  return { kind: 'function', name, input: reader.plain(input) };
+  return { kind: 'function', name, input: readInput(reader, input) };
+}
+
+function readInput(reader: FieldReader, field: Field | undefined): Plain {
+  const input = reader.plain(field);
+  const fault = findInputFault(input);
+  if (field !== undefined && fault !== undefined) reader.fault(field.node.at, field.path, fault);
+  return input;
 }
 
 function findWaysFault(
