@@ -81,6 +81,13 @@ export function withHandlers(actor: ActorSpec, intercept: Interceptor): ActorSpe
   return { ...actor, definition: { ...definition, on: Object.fromEntries(handlers) as AnyActorDefinition['on'] } };
 }
 
+/** The same actor, to whose handlers of messages the wall clock is ahead. */
+export function withClockAhead(actor: ActorSpec, aheadMs: () => number): ActorSpec {
+  return withHandlers(actor, (handle, context) =>
+    handle(Object.assign(Object.create(context) as Context<Message>, { wallMs: () => context.wallMs() + aheadMs() })),
+  );
+}
+
 /** The same coordinator, which loses the messages for which `isLost` says so. */
 export function intercepted(
   coordinator: Coordinator,

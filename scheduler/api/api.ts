@@ -80,9 +80,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
         context.observe(observed.taskRejected(submissionId.slice(0, 128), reason));
         return context.reply({ type: 'rejected', submissionId, reason });
       }
-      if (state.epochMs === null || (state.options.assigns && !isVersionKnown(state.store))) {
-        return context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
-      }
+      if (state.epochMs === null || (state.options.assigns && !isVersionKnown(state.store))) return putOff(context);
       if (task.executor.kind === 'workflow' && !state.options.assigns) return refuseWorkflow(context, submissionId);
       if (awaitsVersion(context, state, submissionId, task)) return;
       if (task.schedule.kind === 'cron') register(context, state, submissionId, task);
@@ -99,27 +97,29 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'ask-for-slots': askForSlots,
     'read-back': readBack,
     'slots-reserved': slotsAnswered,
-    cancel: (context, state, { executionId }) => cancel(context, state, executionId),
+    cancel: onceTimeIsKnown((context, state, { executionId }) => cancel(context, state, executionId)),
     show: (context, state, { executionId }) => show(context, state, executionId),
     list: (context, state, { type: _type, ...wishes }) => list(context, state, wishes),
     schedules: (context, state, { type: _type, ...wishes }) => listSchedules(context, state, wishes),
-    'change-schedule': (context, state, { taskId, change }) => changeSchedule(context, state, taskId, change),
-    'backfill-schedule': backfill,
+    'change-schedule': onceTimeIsKnown((context, state, { taskId, change }) =>
+      changeSchedule(context, state, taskId, change),
+    ),
+    'backfill-schedule': onceTimeIsKnown(backfill),
     rollouts: forwardTo(JUDGE_ACTOR),
     'change-version': forwardTo(JUDGE_ACTOR),
     'register-instance': forwardTo(REGISTRY_ACTOR),
     'deregister-instance': forwardTo(REGISTRY_ACTOR),
     instances: forwardTo(REGISTRY_ACTOR),
     'choose-instance': forwardTo(REGISTRY_ACTOR),
-    'retry-run'(context, state, { type: _type, ...wishes }) {
+    'retry-run': onceTimeIsKnown((context, state, { type: _type, ...wishes }) => {
       const { submissionId, task } = wishes;
       if (!hasKey(context, submissionId)) return;
       if (context.nowMs() < state.store.fullUntilMs) return refuseMore(context, submissionId);
       if (task === undefined || !awaitsVersion(context, state, submissionId, task)) retryRun(context, state, wishes);
-    },
-    'run-schedule'(context, state, { taskId, submissionId }) {
+    }),
+    'run-schedule': onceTimeIsKnown((context, state, { taskId, submissionId }) => {
       if (hasKey(context, submissionId)) runSchedule(context, state, taskId, submissionId);
-    },
+    }),
   },
   signals: {
     askTimedOut(context, state, question) {
@@ -128,6 +128,18 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     },
   },
 });
+
+type Handler<Request> = (context: ApiContext, state: ApiState, request: Request) => void;
+
+/** What writes a time down is not served by the clock of a node that has just started, which may be days off. */
+function onceTimeIsKnown<Request>(handle: Handler<Request>): Handler<Request> {
+  return (context, state, request) => (state.epochMs === null ? putOff(context) : handle(context, state, request));
+}
+
+/** Clients ask again. */
+function putOff(context: ApiContext): void {
+  context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
+}
 
 /** Whether a submission can be known by this id; where it cannot, it is rejected. */
 function hasKey(context: ApiContext, submissionId: string): boolean {

@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Context } from '../../runtime/context.js';
-import type { Message } from '../../runtime/data.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Calendar } from '../../runtime/ports.js';
-import { taskOf, withHandlers } from '../lonely-node.fixture.js';
+import { taskOf, withClockAhead } from '../lonely-node.fixture.js';
 import { KEYS } from '../store/keys.js';
 import type { Tick } from '../store/records.js';
 import { WholeNode } from '../whole-node.fixture.js';
@@ -24,10 +22,8 @@ test.each(['replace', 'cancel-running', 'skip'] as const)(
   'with overlap %s a schedule goes on after a clock was ahead by less than its period',
   (overlap) => {
     let aheadMs = 0;
-    const withClockAhead = (context: Context<Message>): Context<Message> =>
-      Object.assign(Object.create(context) as Context<Message>, { wallMs: () => context.wallMs() + aheadMs });
     const node = new NodeWithCalendar(undefined, {}, (actor) =>
-      actor.name === 'clock' ? withHandlers(actor, (handle, context) => handle(withClockAhead(context))) : actor,
+      actor.name === 'clock' ? withClockAhead(actor, () => aheadMs) : actor,
     );
     const everyMinute = { kind: 'cron', expression: '0 * * * * *', timeZone: 'UTC', jitterMs: 30_000 } as const;
     const task = taskOf('a', { ...everyMinute, misfire: 'skip', misfireGraceMs: 10_000, overlap });

@@ -5,7 +5,6 @@ import { entriesOf, type Change } from '../../protocols/recipes/client/mirror.js
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
 import { renewed } from '../../runtime/short-lived-map.js';
-import { clusterMs } from '../clock/cluster-time-user.js';
 import { observed, type SchedulerObservation } from '../observations.js';
 import { beginVersion, tellJudge } from '../rollouts/attempts.js';
 import { attemptFailed, isSameEnd, isTerminal, lastOutcome, succeeded, withoutTexts } from '../store/execution.js';
@@ -19,6 +18,7 @@ import { executionIn } from '../store/stored-execution.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from '../worker/work-input.js';
 import { countDelays } from './figures.js';
 import { droppingProgress, noteProgress } from './progress.js';
+import { timeInAttemptMs } from './attempt-time.js';
 import { WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 
 export type ReportPurpose = {
@@ -143,7 +143,7 @@ export function workEnded(
     const outcome = result.outcome ?? failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
     return failed(context, state, attempt, outcome, result.error, result);
   }
-  finish(context, state, attempt, succeeded(execution, clusterMs(context, state), result.value));
+  finish(context, state, attempt, succeeded(execution, timeInAttemptMs(context, state, attempt), result.value));
 }
 
 /** The work takes longer than the task allows. */
@@ -185,7 +185,12 @@ function failed(
 ): void {
   const { execution } = attempt.given.value;
   const random = context.random('retry-jitter');
-  finish(context, state, attempt, attemptFailed(execution, outcome, clusterMs(context, state), detail, random, advice));
+  finish(
+    context,
+    state,
+    attempt,
+    attemptFailed(execution, outcome, timeInAttemptMs(context, state, attempt), detail, random, advice),
+  );
 }
 
 function finish(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, after: Execution): void {

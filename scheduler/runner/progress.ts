@@ -2,10 +2,10 @@ import type { Compare } from '../../protocols/coordinator/index.js';
 import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import type { Plain } from '../../runtime/data.js';
-import { clusterMs } from '../clock/cluster-time-user.js';
 import type { SchedulerObservation } from '../observations.js';
 import { openKey, progressKey } from '../store/keys.js';
 import { isUnchanged, put } from '../store/operations.js';
+import { timeInAttemptMs } from './attempt-time.js';
 import type { AssignedAttempt, RunnerContext, RunnerState } from './state.js';
 
 export type ProgressPurpose = {
@@ -22,7 +22,7 @@ const WRITE_AGAIN_MS = 1_000;
 export function noteProgress(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, value: Plain): void {
   const number = attempt.given.value.execution.attempt;
   const sequence = attempt.progress?.attempt === number ? attempt.progress.sequence + 1 : 1;
-  attempt.progress = { attempt: number, sequence, atMs: clusterMs(context, state), value };
+  attempt.progress = { attempt: number, sequence, atMs: timeInAttemptMs(context, state, attempt), value };
 }
 
 /** Each attempt has one write under way at most, so a slow store gets fewer of them. */

@@ -1,0 +1,39 @@
+import { assert, expect, test } from 'vitest';
+import type { SchedulerRequest } from '../api/messages.js';
+import { taskOf, withClockAhead, withHandlers } from '../lonely-node.fixture.js';
+import { WholeNode } from '../whole-node.fixture.js';
+
+const DAY_MS = 86_400_000;
+
+/** That actor has not been told the time of the cluster, as after a start, and its own clock is a day ahead. */
+function nodeWithYoung(name: string): WholeNode {
+  return new WholeNode(undefined, {}, (actor) => {
+    if (actor.name !== name) return actor;
+    const ahead = withClockAhead(actor, () => DAY_MS);
+    return withHandlers(ahead, (handle, context, { type }) => void (type !== 'cluster-time' && handle(context)));
+  });
+}
+
+test.each<SchedulerRequest>([
+  { type: 'submit', submissionId: '1', task: taskOf('a') },
+  { type: 'cancel', executionId: 'a=1' },
+  { type: 'retry-run', executionId: 'a=1', submissionId: '2' },
+  { type: 'change-schedule', taskId: 'a', change: 'pause' },
+  { type: 'run-schedule', taskId: 'a', submissionId: '2' },
+  { type: 'backfill-schedule', taskId: 'a', afterMs: 0, endMs: 1 },
+])('a door that does not know the time puts $type off', (request) => {
+  const answer = nodeWithYoung('scheduler').request(request);
+  expect(answer).toEqual({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
+});
+
+test('a worker that does not know the time counts from when it was given the attempt', () => {
+  const member = nodeWithYoung('runner');
+  member.request({ type: 'submit', submissionId: '1', task: { ...taskOf('a'), timeoutMs: 500 } });
+  member.passMs(5_000, 10);
+  const shown = member.request({ type: 'show', executionId: 'a=1' });
+  assert(shown?.type === 'shown');
+  const [first] = shown.execution?.history ?? [];
+  assert(first?.outcome === 'timed-out');
+  expect(first.endedMs - first.startedMs).toBeGreaterThanOrEqual(500);
+  expect(first.endedMs - first.startedMs).toBeLessThan(5_000);
+});
