@@ -28,6 +28,13 @@ class Registered extends LonelyMember {
     const about = { session: this.state.name, watchId: watch?.id ?? '' };
     this.store({ type: 'store-watch-batch', ...about, ...place, changes });
   }
+  /** Its watch ends, and it reads who is there by now. */
+  findsAfterCompaction(...nodes: string[]): void {
+    const watch = [...this.state.watches.values()].find(({ owner }) => owner.for === 'membership');
+    const about = { session: this.state.name, watchId: watch?.id ?? '' };
+    this.store({ type: 'store-watch-failed', ...about, error: 'compacted', detail: '' });
+    this.calledRoll(3_000, ...nodes);
+  }
   /** How often the member has asked to put its own key. */
   get registrations(): number {
     return new Set(
@@ -51,6 +58,14 @@ class Registered extends LonelyMember {
 }
 
 describe('the key of a member', () => {
+  it('is put again where its end was compacted away', () => {
+    const member = new Registered();
+    member.findsAfterCompaction('n1');
+    expect(member.registrations).toBe(1);
+    member.findsAfterCompaction('n2');
+    expect(member.registrations).toBe(2);
+  });
+
   it('that it finds of an earlier life ends that life’s lease, and no other', () => {
     expect(new Registered(keyOf('n1', 3, 'lease-0')).revoked()).toEqual(['lease-0']);
     expect(new Registered(keyOf('n1', 3, 'lease-1')).revoked()).toEqual([]);
@@ -120,6 +135,14 @@ describe('who watches the members', () => {
       return member.told().slice(1);
     });
     expect(after).toEqual([['n1,n2'], ['n1,n2'], ['n1,n2', 'n1'], ['n1,n2', 'n1']]);
+  });
+
+  it('is told of a change that was compacted away, and of none where there was none', () => {
+    const member = new Registered();
+    member.ask({ type: 'watch-members' });
+    member.findsAfterCompaction('n1');
+    member.findsAfterCompaction('n1', 'n2');
+    expect(member.told()).toEqual(['n1', 'n1,n2']);
   });
 
   it('waits for the first answer of the store', () => {

@@ -57,16 +57,23 @@ export function settleRollCall(
   revision: number,
   results: readonly OperationResult[],
 ): void {
+  const { membership, options } = member;
   const [found] = results;
-  const keys =
-    found?.kind === 'range' ? found.found.map((entry) => memberOfKey(member.options.namespace, entry.key)) : [];
-  member.membership.alive = new Set(keys);
-  startWatch(context, member, { prefix: membersPrefix(member.options.namespace) }, revision + 1, { for: 'membership' });
-  for (const reply of member.membership.asked.splice(0)) context.answer(reply, membersAnswer(member));
+  const entries = found?.kind === 'range' ? found.found : [];
+  const before = membership.alive;
+  const alive = new Set(entries.map(({ key }) => memberOfKey(options.namespace, key)));
+  membership.alive = alive;
+  startWatch(context, member, { prefix: membersPrefix(options.namespace) }, revision + 1, { for: 'membership' });
+  for (const reply of membership.asked.splice(0)) context.answer(reply, membersAnswer(member));
+  if (before === undefined) return;
+  // The last watch has ended, so only this reading tells what happened since.
+  const own = entries.find(({ key }) => key === memberKey(options.namespace, context.node));
+  mindOwnKey(context, member, own === undefined ? 'delete' : 'put', own?.leaseId ?? '', own?.modRevision ?? revision);
+  if (member.members.some((node) => before.has(node) !== alive.has(node))) tellListeners(context, member);
 }
 
 export function takeMemberEvents(context: MemberContext, member: Member, events: readonly WatchEvent[]): void {
-  const { alive, listeners } = member.membership;
+  const { alive } = member.membership;
   if (alive === undefined) return;
   let isChanged = false;
   for (const { kind, entry } of events) {
@@ -76,8 +83,11 @@ export function takeMemberEvents(context: MemberContext, member: Member, events:
     else alive.delete(node);
     if (node === context.node) mindOwnKey(context, member, kind, entry.leaseId, entry.modRevision);
   }
-  if (!isChanged) return;
-  for (const listener of listeners) context.send(listener, membersAnswer(member));
+  if (isChanged) tellListeners(context, member);
+}
+
+function tellListeners(context: MemberContext, member: Member): void {
+  for (const listener of member.membership.listeners) context.send(listener, membersAnswer(member));
 }
 
 /** A late request of an earlier session may have taken the own key over, or with it away; then it is put again. */
