@@ -1,6 +1,8 @@
 import type { Plain } from '../../runtime/data.js';
 import type { PlaceInList } from '../../scheduler/api/messages.js';
 import { isTerminal, type Execution, type ExecutionState } from '../../scheduler/index.js';
+import { runIdOf } from '../../scheduler/store/keys.js';
+import { EXECUTION_STATES } from '../../scheduler/store/records.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { answerOf } from './asking.js';
 import { TaskRejected } from './failures.js';
@@ -36,12 +38,14 @@ export async function* listRuns(
   filter: RunFilter,
 ): AsyncGenerator<ListedRun, void> {
   requireKnown(filter, { state: true, task: true, namespace: true });
-  if (!Object.hasOwn(filter, 'state')) throw new TaskRejected("state: is missing; give one such as 'FAILED'");
+  if (!EXECUTION_STATES.includes(filter.state))
+    throw new TaskRejected(`state: give one of ${EXECUTION_STATES.join(', ')}`);
   let before: PlaceInList | undefined;
   do {
     const request = { type: 'list', limit: PAGE, ...filter, ...(before && { before }) } as const;
     const { open, done, next } = await answerOf(client(), request, 'listed');
-    for (const execution of [...open, ...done]) yield { ...runs.of(execution.executionId), ...standingOf(execution) };
+    const whole = [...open, ...done].filter(({ executionId }) => runIdOf(executionId) === executionId);
+    for (const execution of whole) yield { ...runs.of(execution.executionId), ...standingOf(execution) };
     before = next;
   } while (before !== undefined);
 }

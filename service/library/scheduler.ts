@@ -161,7 +161,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   /**
    * The runs of the cluster that are in one state, read page by page: those that wait as they are due, others the newest
-   * first. Steps of workflows are among them. Rejects with `TaskRejected` for a wrong filter, and with `SchedulerUnavailable`.
+   * first. A workflow is one run, without its steps. Rejects with `TaskRejected` for a wrong filter, and with `SchedulerUnavailable`.
    */
   runs(filter: RunFilter): AsyncGenerator<ListedRun, void> {
     return listRuns(() => this.#connected(), this.#runs, filter);

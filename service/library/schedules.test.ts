@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { declaredTasks } from './declared-tasks.js';
-import { PermanentFailure, Scheduler, TaskRejected, type ScheduleOptions } from './index.js';
+import { PermanentFailure, Scheduler, type ScheduleOptions } from './index.js';
 
 const WAIT_MS = 30_000;
 const NEW_YEAR = { cron: '0 0 1 1 *' };
@@ -73,9 +73,18 @@ test('dead letters are looked through, mended and sent again', async () => {
   expect(await (await seven.retry({ input: 8 })).result()).toBe(4);
 });
 
-test('a list of runs needs a state that there is', async () => {
-  await expect(allOf(scheduler.runs({} as never))).rejects.toThrow("state: is missing; give one such as 'FAILED'");
-  await expect(allOf(scheduler.runs({ state: 'failed' } as never))).rejects.toThrow(TaskRejected);
+test('a workflow that has failed is one dead letter, with the reason', async () => {
+  const broken = scheduler
+    .workflow('acme-import')
+    .step('fetch', [], () => Promise.reject(new PermanentFailure('no file')));
+  const run = await broken.submit(null, { namespace: 'imports' });
+  await expect(run.result()).rejects.toThrow('no file');
+  const dead = await allOf(scheduler.runs({ state: 'FAILED', namespace: 'imports' }));
+  expect(dead).toMatchObject([{ id: run.id, reason: expect.stringContaining('no file') as string }]);
+});
+
+test.each([undefined, 'failed'])('a list of runs in the state %s is refused', async (state) => {
+  await expect(allOf(scheduler.runs({ state } as never))).rejects.toThrow('state: give one of PENDING, RUNNING');
 });
 
 test('a crontab line has the meaning that cron gives it', async () => {

@@ -2,6 +2,7 @@ import { LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../sched
 import type { CronSchedule } from '../../scheduler/index.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { answerOf } from './asking.js';
+import { TaskRejected } from './failures.js';
 import type { Run, Runs } from './runs.js';
 import { runSchedule } from './submitting.js';
 import { requireKnown, timeMsOf } from './task-options.js';
@@ -43,6 +44,7 @@ export class Schedules {
   }
 
   async get(id: string): Promise<ScheduleStanding | undefined> {
+    if (typeof id !== 'string') throw new TaskRejected(`${String(id)} is no id of a schedule`);
     const { schedules } = await answerOf(this.client(), { type: 'schedules', limit: 1, task: id }, 'schedules');
     return schedules.map(standingOf)[0];
   }

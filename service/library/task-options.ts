@@ -198,6 +198,17 @@ export function definitionOf(
   };
 }
 
+/** Those of a task, with what one submission says in their place. */
+export function optionsOfSubmission(ofTask: TaskOptions, submission: SubmitOptions): TaskOptions {
+  const { attributes, priority = ofTask.priority, limit = ofTask.limit } = submission;
+  return {
+    ...ofTask,
+    ...(attributes && { attributes: { ...ofTask.attributes, ...attributes } }),
+    ...(priority === undefined ? {} : { priority }),
+    ...(limit === undefined ? {} : { limit }),
+  };
+}
+
 /** A task with the route and in the namespace of one submission. */
 export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptions): TaskDefinition {
   if (namespace !== undefined && !(typeof namespace === 'string' && isNamespace(namespace)))

@@ -10,6 +10,7 @@ import { plainOf, submitTask } from './submitting.js';
 import {
   cronOf,
   definitionOf,
+  optionsOfSubmission,
   requireKnown,
   routedAs,
   scheduleOfSubmission,
@@ -58,13 +59,8 @@ export class Task<Input, Result> {
    * `TaskRejected` where the input or an option cannot be taken, and with `SchedulerUnavailable`.
    */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result>> {
-    const { key = '', priority = this.options.priority, limit = this.options.limit } = options;
-    const ownOptions = {
-      ...this.options,
-      ...(options.attributes && { attributes: { ...this.options.attributes, ...options.attributes } }),
-      ...(priority === undefined ? {} : { priority }),
-      ...(limit === undefined ? {} : { limit }),
-    };
+    const { key = '' } = options;
+    const ownOptions = optionsOfSubmission(this.options, options);
     const schedule = scheduleOfSubmission(options, Date.now());
     const executionId = await this.#submit(
       routedAs(definitionOf(this.name, this.name, plainOf(input), schedule, ownOptions, key), options),

@@ -144,7 +144,7 @@ test('priority, limit and route of a workflow hold for its schedules, and for su
   const tasks = await declaredTasks(async (declared) => {
     const nightly = declared.workflow('nightly', options).step('a', [], () => null);
     await nightly.schedule('acme:nightly', { cron: '@daily' }, null);
-    await nightly.submit(null, { priority: 2, route: { queue: 'slow' } });
+    await nightly.submit(null, { priority: 2, limit: undefined as never, route: { queue: 'slow' } });
     expect(() => declared.workflow('outer').workflow('inner', [], nightly)).toThrow('take them off nightly');
   });
   expect(tasks).toMatchObject([

@@ -14,6 +14,7 @@ import { plainOf, submitTask } from './submitting.js';
 import {
   cronOf,
   definitionOf,
+  optionsOfSubmission,
   requireKnown,
   routedAs,
   scheduleOfSubmission,
@@ -282,9 +283,7 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
   #definition(id: string, input: Plain, schedule: Schedule, options: SubmitOptions = {}): TaskDefinition {
     const steps = this.#parts.map((part) => part.definition(this.name, input));
     const { timeoutMs = DEFAULT_WORKFLOW_TIMEOUT_MS } = this.options;
-    // That of a submission is laid over the route afterwards, field by field.
-    const { route: _route, ...ofSubmission } = options;
-    const own = { ...this.options, ...ofSubmission, timeoutMs, retry: { maxAttempts: 1 } };
+    const own = { ...optionsOfSubmission(this.options, options), timeoutMs, retry: { maxAttempts: 1 } };
     return { ...definitionOf(id, '', null, schedule, own, options.key), executor: { kind: 'workflow', steps } };
   }
 }
