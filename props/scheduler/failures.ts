@@ -41,10 +41,12 @@ function betweenMs(earlier: Moment, later: Moment): number {
 /**
  * While a breaker is open, attempts are given out a pause apart. That binds the dispatcher that opened it and, once the
  * store knows, all later ones. What a deposed dispatcher still sends the store refuses, so it is not judged.
+ * One whose disk stalls may close a breaker in the store and die before it has told, so a success frees its successor too.
  */
 function openBreakersHold(setup: Setup): Monitor {
   const taskOf = taskFinder(setup);
-  const open = new Map<string, { since: Moment; isStored: boolean }>();
+  const open = new Map<string, { since: Moment; isStored: boolean; hasSucceeded?: true }>();
+  const succeeded = new Set<string>();
   const tokens = new Map<string, number>();
   let newest = 0;
   const types = [
@@ -53,15 +55,24 @@ function openBreakersHold(setup: Setup): Monitor {
     'breaker-closed',
     'breakers-stored',
     'paced-start-sent',
+    'execution-changed',
   ] as const;
+  const noteSuccess = (executionId: string): undefined => {
+    if (succeeded.has(executionId)) return;
+    succeeded.add(executionId);
+    const breaker = open.get(taskOf(executionId)?.limit?.key ?? '');
+    if (breaker !== undefined) breaker.hasSucceeded = true;
+  };
   return watching(types, (fact, { node, incarnation, atUs }) => {
+    if (fact.type === 'execution-changed')
+      return fact.state === 'SUCCEEDED' ? noteSuccess(fact.executionId) : undefined;
     const at = (ownMs: number): Moment => ({ life: `${node} ${incarnation}`, ownMs, toldMs: atUs / 1000 });
     if (fact.type === 'dispatcher-active') tokens.set(node, fact.token);
     if (fact.type === 'breaker-closed') open.delete(fact.limitKey);
     if ((tokens.get(node) ?? 0) < newest) return undefined;
     if (fact.type === 'dispatcher-active') {
       newest = fact.token;
-      for (const [key, { isStored }] of open) if (!isStored) open.delete(key);
+      for (const [key, { isStored, hasSucceeded }] of open) if (!isStored || hasSucceeded === true) open.delete(key);
     }
     if (fact.type === 'breaker-opened') open.set(fact.limitKey, { since: at(fact.openedMs), isStored: false });
     if (fact.type === 'breakers-stored') for (const [key, breaker] of open) breaker.isStored = fact.open.includes(key);
