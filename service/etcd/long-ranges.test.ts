@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { applyCommand, emptyStore, readStore } from '../../protocols/store/index.js';
-import { LongRanges, type CountedReading } from './long-ranges.js';
+import { LONG_KEYS, LongRanges, type CountedReading } from './long-ranges.js';
 
 /** A store that counts as etcd does. */
 class CountingStore {
@@ -82,4 +82,13 @@ test('a walk through a backlog does not have all the rest counted for each page'
   const countedWithoutEnds = (pages * BACKLOG) / 2;
   expect(store.keysCounted).toBeLessThan(countedWithoutEnds / 10);
   expect(store.questions).toBeLessThan(2 * pages);
+});
+
+test('after a look such as a scout takes, the first page has little counted', async () => {
+  const store = backlog();
+  const ranges = new LongRanges(store.ask);
+  await ranges.read([{ ...FIRST_PAGE, limit: LONG_KEYS, keysOnly: true }]);
+  store.keysCounted = 0;
+  expect(keysOf(await ranges.read([FIRST_PAGE]))).toHaveLength(FIRST_PAGE.limit);
+  expect(store.keysCounted).toBeLessThan(BACKLOG / 10);
 });

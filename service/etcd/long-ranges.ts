@@ -24,7 +24,7 @@ interface Landmark {
 }
 
 /** To count fewer keys takes etcd no longer than another question would. */
-const LONG_KEYS = 2_000;
+export const LONG_KEYS = 2_000;
 const LANDMARKS_MAX = 4_096;
 /** The characters that each try takes off the depth. */
 const WIDENINGS = Object.freeze([0, 1, 2, 3, 4, 6, 8, 12, 16, 20, 24, 28, 32]);

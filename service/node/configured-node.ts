@@ -3,6 +3,7 @@ import type { ObservedRecord } from '../../runtime/observation.js';
 import { CertificateFiles } from '../certificates/certificate-files.js';
 import { peerCertificatesPart } from '../certificates/peer-certificates-part.js';
 import { etcdPart } from '../etcd/etcd-part.js';
+import { scoutingPart } from '../etcd/scouting-part.js';
 import { HealingPart } from '../healing/healing-part.js';
 import { configuredPages } from '../http/configured-pages.js';
 import { recordingOptionsOf } from '../recording/recording-options.js';
@@ -133,6 +134,7 @@ async function clusterPartsOf(
   if (config.etcd !== undefined) parts.push(etcdPart(config, config.etcd, log));
   if (isMember(config)) {
     parts.push(memberPart(config, log), definitionsPart(config, log), await schedulerPart(config, functions, log));
+    if (config.etcd !== undefined) parts.push(scoutingPart());
   }
   return parts;
 }
