@@ -88,19 +88,22 @@ export function withClockAhead(actor: ActorSpec, aheadMs: () => number): ActorSp
   );
 }
 
-/** The same coordinator, which loses the messages for which `isLost` says so. */
-export function intercepted(
-  coordinator: Coordinator,
-  isLost: (message: Message, nowMs: number) => boolean,
-): Coordinator {
-  const losing: Interceptor = (handle, context, message) => {
-    if (!isLost(message, context.nowMs())) handle(context);
-  };
+export function withCoordinatorHandlers(coordinator: Coordinator, intercept: Interceptor): Coordinator {
   return {
     ...coordinator,
     memberActors: (...given) =>
       coordinator
         .memberActors(...given)
-        .map((spec) => (spec.name === 'coordinator' ? withHandlers(spec, losing) : spec)),
+        .map((spec) => (spec.name === 'coordinator' ? withHandlers(spec, intercept) : spec)),
   };
+}
+
+/** The same coordinator, which loses the messages for which `isLost` says so. */
+export function intercepted(
+  coordinator: Coordinator,
+  isLost: (message: Message, nowMs: number) => boolean,
+): Coordinator {
+  return withCoordinatorHandlers(coordinator, (handle, context, message) => {
+    if (!isLost(message, context.nowMs())) handle(context);
+  });
 }

@@ -1,7 +1,7 @@
 import type { Coordinator, KeyValue, OperationResult } from '../protocols/coordinator/index.js';
-import type { AnyActorDefinition } from '../runtime/actor.js';
 import type { Context, ReplyTo } from '../runtime/context.js';
 import type { Message } from '../runtime/data.js';
+import { withCoordinatorHandlers } from './lonely-node.fixture.js';
 
 type Answer = readonly [ReplyTo, Message];
 
@@ -14,13 +14,10 @@ export class SlowReadings {
 
   /** The same coordinator, with such answers. */
   of(coordinator: Coordinator): Coordinator {
-    return {
-      ...coordinator,
-      memberActors: (...given) =>
-        coordinator
-          .memberActors(...given)
-          .map((spec) => (spec.name === 'coordinator' ? { ...spec, definition: this.#slow(spec.definition) } : spec)),
-    };
+    return withCoordinatorHandlers(coordinator, (handle, context) => {
+      for (const answer of this.#released.splice(0)) context.answer(...answer);
+      handle(this.#keepingBack(context));
+    });
   }
 
   /** Loses those answers, counted from 1, that find keys under the prefix. */
@@ -33,17 +30,6 @@ export class SlowReadings {
   release(index?: number): void {
     const kept = this.#keptBack;
     this.#released.push(...(index === undefined ? kept.splice(0) : kept.splice(index % Math.max(1, kept.length), 1)));
-  }
-
-  #slow(definition: AnyActorDefinition): AnyActorDefinition {
-    const handlers = Object.entries(definition.on).map(([type, handler]) => [
-      type,
-      (context: Context<Message>, state: unknown, message: Message): void => {
-        for (const answer of this.#released.splice(0)) context.answer(...answer);
-        handler?.(this.#keepingBack(context), state, message);
-      },
-    ]);
-    return { ...definition, on: Object.fromEntries(handlers) as AnyActorDefinition['on'] };
   }
 
   #keepingBack(context: Context<Message>): Context<Message> {

@@ -35,10 +35,9 @@ class NewNodes implements Observer {
 function ofNewPlanners(property: Property): Property {
   return (setup, shared) => {
     const { nodes } = shared.the(NewNodes);
-    const monitor = property(setup, shared);
     const isOldPlanner = ({ node, observation }: ObservedRecord): boolean =>
       observation.type === 'planner-active' && !nodes.has(node);
-    return { ...monitor, observe: (record) => (isOldPlanner(record) ? undefined : monitor.observe?.(record)) };
+    return blindTo(isOldPlanner, property(setup, shared));
   };
 }
 
@@ -77,9 +76,12 @@ function tickOf({ taskId, nominalMs, generation }: ObservedRecord['observation']
 function withoutFalseAlarms(property: Property): Property {
   return (setup, shared) => {
     const [{ nodes }, { ticks }] = [shared.the(NewNodes), shared.the(RecordedTicks)];
-    const monitor = property(setup, shared);
     const isFalse = ({ node, observation }: ObservedRecord): boolean =>
       !nodes.has(node) && ticks.has(tickOf(observation));
-    return { ...monitor, observe: (record) => (isFalse(record) ? undefined : monitor.observe?.(record)) };
+    return blindTo(isFalse, property(setup, shared));
   };
+}
+
+function blindTo(isHidden: (record: ObservedRecord) => boolean, monitor: Monitor): Monitor {
+  return { ...monitor, observe: (record) => (isHidden(record) ? undefined : monitor.observe?.(record)) };
 }
