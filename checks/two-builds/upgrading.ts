@@ -8,6 +8,8 @@ import { exceptFaultsOfRelease } from './faults-of-release.js';
 import { CHANGED_PROGRAMS, ofThisBuild, OTHER_FAULTS } from './mixing.js';
 
 const BACKLOG_MAX = 200;
+/** An old member leaves a definition that it cannot read without an answer, and an old planner bounds history by age alone. */
+const OF_NEW_CLUSTERS = Object.freeze(['submissions-end', 'history-keeps-to-its-bounds']);
 
 /**
  * A scheduler of two builds as an operator upgrades it: a member tries this build and goes back, then all get it, one by
@@ -24,11 +26,12 @@ export function upgrading(mixed: Scenario): Scenario {
     faults: { ...swarm, faults: OTHER_FAULTS, scripted: drawUpgrade },
     properties: {
       always: exceptFaultsOfRelease(always),
-      eventually: {
-        ...eventually,
-        // An old member leaves a definition that it cannot read without an answer.
-        'submissions-end': (setup, shared) => onceUpgraded(setup, eventually['submissions-end']!(setup, shared)),
-      },
+      eventually: Object.fromEntries(
+        Object.entries(eventually).map(([name, property]): [string, typeof property] => [
+          name,
+          OF_NEW_CLUSTERS.includes(name) ? (setup, shared) => onceUpgraded(setup, property(setup, shared)) : property,
+        ]),
+      ),
       sometimes: { 'goes-up': goesUp, 'waits-for-old-node': () => watching(['version-waits'], () => true) },
     },
   };
