@@ -94,6 +94,17 @@ test.each(['n2', 'n3'])('a node that starts does not take the time of %s, whose 
   );
 });
 
+test('a node that starts while the store is away does not go by its own clock', () => {
+  const scenario = { ...schedulerLeaseScenario, properties: timeStays(HOUR_MS / 2) };
+  const faults = [
+    onNode('store', 'crash', 5_000, { forMs: 20_000 }),
+    onNode('n2', 'clock-jump', 5_500, { params: { offsetMs: HOUR_MS } }),
+    onNode('n2', 'crash', 6_000, { forMs: 500 }),
+  ];
+  const spec = { seed: 1, plan: { faults }, phases: { faultMs: 30_000, healMs: 5_000 }, params: ONE_TASK };
+  expect(runInline(scenario, spec, { calendar }).violations).toEqual([]);
+});
+
 describe.each([schedulerRaftScenario, schedulerLeaseScenario, schedulerGossipScenario])('in $name', (world) => {
   test.each(['pause', 'crash'])('what was published during its %s does not take a node back in time', (fault) => {
     const faults = [onNode('n1', fault, 6_000, { forMs: 12_000 })];

@@ -48,8 +48,10 @@ export interface ClockState {
   readonly time: ClusterTime;
   /** Members that the coordinator knows of; 0 until it has told. */
   memberCount: number;
-  /** Monotonic time of the start. */
+  /** Monotonic time of the start, put off by as long as the store did not serve while there was no time. */
   sinceMs: number;
+  /** Monotonic time of the last publication, until the store has taken it. */
+  untakenSinceMs: number | null;
 }
 
 const MIRROR = 'clocks';
@@ -66,6 +68,7 @@ export const clock: Actor<ClockState, ClockMessage, SchedulerOptions & Plain> = 
     time: newClusterTime(),
     memberCount: 0,
     sinceMs: 0,
+    untakenSinceMs: null,
   }),
   start(context, state) {
     state.sinceMs = context.nowMs();
@@ -90,6 +93,9 @@ export const clock: Actor<ClockState, ClockMessage, SchedulerOptions & Plain> = 
 function publish(context: ClockContext, state: ClockState): void {
   const { options, memberCount } = state;
   if (memberCount === 0) askCoordinator(context, { type: 'watch-members' }, options.store.askTimeoutMs, null);
+  // Nobody can be heard without the store, so that silence is no reason to go by the own clock.
+  if (state.time.epochMs === null) state.sinceMs += context.nowMs() - (state.untakenSinceMs ?? context.nowMs());
+  state.untakenSinceMs = context.nowMs();
   const wallMs = Math.floor(context.wallMs());
   hearClock(state.time, context.node, wallMs, context.nowMs());
   forgetClocks(state.time, memberCount, context.nowMs());
@@ -103,6 +109,7 @@ function publish(context: ClockContext, state: ClockState): void {
 }
 
 function onStore(context: ClockContext, state: ClockState, event: StoreEvent): void {
+  if (event.kind === 'settled' && event.settled.kind === 'done') state.untakenSinceMs = null;
   if (event.kind !== 'changed') return;
   for (const { key, before, after } of event.changes) {
     const node = lastPartOf(key);
@@ -116,7 +123,8 @@ function onStore(context: ClockContext, state: ClockState, event: StoreEvent): v
 
 function settle(context: ClockContext, state: ClockState): void {
   const { time, memberCount, options, sinceMs } = state;
-  const isPatient = context.nowMs() - sinceMs < options.clockPatienceMs;
+  const untilMs = time.epochMs === null ? (state.untakenSinceMs ?? context.nowMs()) : context.nowMs();
+  const isPatient = untilMs - sinceMs < options.clockPatienceMs;
   if (isPatient && (memberCount === 0 || (time.epochMs === null && !isMedianSure(time, memberCount)))) return;
   const quorum = isPatient ? Math.floor(memberCount / 2) + 1 : 1;
   if (!settleTime(time, quorum) || time.epochMs === null) return;
