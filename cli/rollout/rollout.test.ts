@@ -102,6 +102,8 @@ describe('versions', () => {
       retry: { initialMs: 20, maxAttempts: 20 },
       rollout: { versions: [{ name: 'v2', run: broken, weight: 100 }], rollBack: { failures: 2 } },
     });
+    // A worker that has yet to hear of the new handler runs the stable one; a routed task waits until it has.
+    await (await scheduler.task('mail').submit(null)).result();
     const run = await task.submit(null, { namespace: 'acme' });
     expect(await run.result()).toBe('sent');
     expect((await orrery(`task show ${run.id}`)).stdout).toMatch(/version of each attempt: (v2, ){2,}stable\n/);
