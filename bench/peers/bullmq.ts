@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../../examples/cluster/free-port.js';
-import { untilDone, type Peer, type PeerKind, type Place } from './peer.js';
+import { priorityOf, untilDone, type Peer, type PeerKind, type Place, type Running } from './peer.js';
 
 /** What is used of BullMQ, which the project itself does not depend on. */
 interface BullMq {
@@ -13,6 +13,7 @@ interface BullMq {
 interface Queue {
   add(name: string, data: number, options: object): Promise<unknown>;
   waitUntilReady(): Promise<unknown>;
+  setGlobalConcurrency(atOnce: number): Promise<unknown>;
   on(event: 'error', listener: () => void): unknown;
   close(): Promise<void>;
 }
@@ -26,8 +27,8 @@ export function loadBullMq(): BullMq {
 }
 
 /** A queue on a Redis that writes each command to the disk before it answers, and a worker in a process of its own. */
-export function bullMq(slots: number): PeerKind {
-  return { name: 'BullMQ on Redis', findMissing, start: (place) => start(place, slots) };
+export function bullMq(running: Running): PeerKind {
+  return { name: 'BullMQ on Redis', findMissing, start: (place) => start(place, running) };
 }
 
 function findMissing(): string | undefined {
@@ -42,7 +43,7 @@ function findMissing(): string | undefined {
   }
 }
 
-async function start(place: Place, slots: number): Promise<Peer> {
+async function start(place: Place, { slots, isQueued }: Running): Promise<Peer> {
   const port = await freePort();
   const durable = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
   const address = ['--bind', '127.0.0.1', '--port', String(port), '--dir', place.directory];
@@ -50,10 +51,13 @@ async function start(place: Place, slots: number): Promise<Peer> {
   const queue = new (loadBullMq().Queue)(QUEUE, { connection: { host: '127.0.0.1', port } });
   queue.on('error', () => undefined);
   await untilDone('Redis serves', () => queue.waitUntilReady());
+  // Limits by key are not in BullMQ's open edition, so it counts one for the whole queue.
+  if (isQueued) await queue.setGlobalConcurrency(slots);
   place.run(process.execPath, WORKER, String(port), String(slots));
   return {
     async submit(number, delay) {
-      await queue.add('ran', number, { delay, removeOnComplete: { count: 10_000 } });
+      const priority = isQueued ? priorityOf(number) : 0;
+      await queue.add('ran', number, { delay, priority, removeOnComplete: { count: 10_000 } });
     },
     close: () => queue.close(),
   };

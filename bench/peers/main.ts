@@ -12,6 +12,7 @@ const HELP = `Compares the scheduler with its peers, end to end: tasks that do n
   --seconds N        how long each figure is measured (4)
   --warm-up N        seconds of full load before the first figure, in which programs compile their code (10)
   --pending N,N,...  delayed tasks that wait meanwhile (1000,10000)
+  --queued           tasks have three priorities, and limits of how many run at once
   --only TEXT        only peers whose names have this in them
   --json             print one JSON document`;
 
@@ -21,15 +22,15 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '4' },
     'warm-up': { type: 'string', default: '10' },
     pending: { type: 'string', default: '1000,10000' },
+    queued: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
     json: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
 
-/** Tasks that each peer runs at once, in all. */
-const SLOTS = 48;
-const PEERS = [orrery(1, SLOTS), orrery(3, SLOTS / 3), bullMq(SLOTS)];
+const RUNNING = { slots: 48, isQueued: values.queued };
+const PEERS = [orrery(1, RUNNING), orrery(3, RUNNING), bullMq(RUNNING)];
 
 function median(values: readonly number[]): number {
   return [...values].sort((left, right) => left - right)[Math.floor(values.length / 2)] ?? NaN;
@@ -82,7 +83,8 @@ async function main(): Promise<void> {
   });
   const plan = { warmUpSeconds, seconds, inFlight: [50, 200], pending, steadyPerSecond: 300 };
   const medians = await measureInTurns(peers, rounds, plan);
-  if (values.json) console.log(JSON.stringify({ rounds, ...plan, medians: Object.fromEntries(medians) }, null, 2));
+  if (values.json)
+    console.log(JSON.stringify({ rounds, ...RUNNING, ...plan, medians: Object.fromEntries(medians) }, null, 2));
   else print(medians);
 }
 

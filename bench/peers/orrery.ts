@@ -10,21 +10,23 @@ import {
   type TaskDefinition,
 } from '../../scheduler/index.js';
 import { ControlClient } from '../../service/scheduler/control/control-client.js';
-import { untilDone, type Peer, type PeerKind, type Place } from './peer.js';
+import { priorityOf, untilDone, type Peer, type PeerKind, type Place, type Running } from './peer.js';
 
 const MAIN = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
 const FUNCTIONS = fileURLToPath(new URL('./ran.js', import.meta.url));
 const CONNECTIONS = 8;
+const LIMIT_KEYS = 10;
 /** A node takes no more requests of one connection at a time. */
 const REQUESTS_AT_ONCE = 64;
 
 /** Nodes on raft, each a process of its own, and a client that speaks with them as `orrery task` does. */
-export function orrery(nodes: number, slots: number): PeerKind {
+export function orrery(nodes: number, running: Running): PeerKind {
   const name = `Orrery, ${nodes === 1 ? 'one node' : `${nodes} nodes`}`;
-  return { name, findMissing: () => undefined, start: (place) => start(place, nodes, slots) };
+  return { name, findMissing: () => undefined, start: (place) => start(place, nodes, running) };
 }
 
-async function start(place: Place, count: number, slots: number): Promise<Peer> {
+async function start(place: Place, count: number, running: Running): Promise<Peer> {
+  const slots = running.slots / count;
   const ids = Array.from({ length: count }, (_, n) => `n${n + 1}`);
   const addresses = new Map<string, string>();
   for (const id of ids) addresses.set(id, `127.0.0.1:${await freePort()}`);
@@ -47,7 +49,8 @@ async function start(place: Place, count: number, slots: number): Promise<Peer> 
     async submit(number, delayMs) {
       const turn = await turns.take();
       const client = clients[turn % clients.length] as ControlClient;
-      const request = { verb: 'submit', submissionId: `s${number}`, task: taskOf(number, delayMs) } as const;
+      const task = { ...taskOf(number, delayMs), ...queueOf(number, running) };
+      const request = { verb: 'submit', submissionId: `s${number}`, task } as const;
       // Repeated as it is, a submission counts once: so a client does that had no answer in time.
       const answer = await untilDone('the submission is taken', () => client.ask(request));
       turns.giveBack(turn);
@@ -92,4 +95,9 @@ function taskOf(number: number, delayMs: number): TaskDefinition {
     dedupeKey: '',
     simulate: DEFAULT_SIMULATE,
   };
+}
+
+function queueOf(number: number, { isQueued, slots }: Running): Pick<TaskDefinition, 'priority' | 'limit'> {
+  if (!isQueued) return {};
+  return { priority: priorityOf(number), limit: { key: `customer-${number % LIMIT_KEYS}`, atOnce: slots } };
 }

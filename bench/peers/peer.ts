@@ -34,6 +34,19 @@ export class Place {
   }
 }
 
+/** How a peer runs its tasks. */
+export interface Running {
+  /** Tasks that run at once, on all its nodes together. */
+  readonly slots: number;
+  /** Whether tasks have priorities and limits. The limits are counted, and so wide that they hold nothing back. */
+  readonly isQueued: boolean;
+}
+
+/** One of three, in turn. */
+export function priorityOf(number: number): number {
+  return 4 + (number % 3);
+}
+
 export interface PeerKind {
   readonly name: string;
   /** What is missing here, with the remedy. */
