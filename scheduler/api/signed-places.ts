@@ -1,5 +1,5 @@
 import type { Operation, OperationResult } from '../../protocols/coordinator/index.js';
-import { KEYS } from '../store/keys.js';
+import { WAITING_PLACES } from '../store/keys.js';
 import type { Reading } from '../store/pages.js';
 import { placeIn } from '../store/places.js';
 
@@ -10,10 +10,9 @@ import { placeIn } from '../store/places.js';
 
 /** Each place takes a reading of its own. Of a task with more, a walk through all that waits soon finds enough. */
 const SIGNS_MAX = 256;
-const WAITING = Object.freeze([KEYS.due, KEYS.queued, KEYS.dueRuns]);
 
 export function isOfWaiting(key: string): boolean {
-  return WAITING.some((prefix) => key.startsWith(prefix));
+  return WAITING_PLACES.some((prefix) => key.startsWith(prefix));
 }
 
 export function readSigns(prefixes: readonly string[]): readonly Operation[] {

@@ -62,8 +62,11 @@ export const KEYS = Object.freeze({
   conductorElection: 'scheduler-conductor',
 });
 
+/** An execution or run that has not begun lies under one of these, in the order of time. */
+export const WAITING_PLACES = Object.freeze([KEYS.due, KEYS.queued, KEYS.dueRuns]);
+
 /** An open execution or run lies under one of these, where there is a dispatcher. */
-const PLACES = Object.freeze([KEYS.due, KEYS.queued, KEYS.work, KEYS.dueRuns, KEYS.runs]);
+const PLACES = Object.freeze([...WAITING_PLACES, KEYS.work, KEYS.runs]);
 
 export function isPlace(key: string): boolean {
   return PLACES.some((place) => key.startsWith(place));

@@ -1,25 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunningNode } from '../../runtime/node/index.js';
-import { KEYS } from '../../scheduler/store/keys.js';
+import { WAITING_PLACES } from '../../scheduler/store/keys.js';
 import type { NodePart } from '../node/part.js';
 import { readCoordinator } from '../scheduler/read-coordinator.js';
 import { LONG_KEYS } from './long-ranges.js';
 
-/** Whoever takes an office begins with the first page of these. */
-const WAITING = Object.freeze([KEYS.due, KEYS.queued, KEYS.dueRuns]);
 const WHILE_SHORT_MS = 10_000;
 /** A look at a long range whose beginning has moved may make etcd count it, so that is seldom risked. */
 const WHILE_LONG_MS = 600_000;
 
 /**
- * Looks now and then at the beginning of what waits, so that `LongRanges` knows where that page ends. Otherwise etcd would
- * count a million keys just when this node takes over, and everybody waits for it.
+ * Whoever takes an office begins with the first page of what waits. This looks at it now and then, so that `LongRanges`
+ * knows where it ends. Otherwise etcd would count a million keys just when this node takes over, and everybody waits.
  */
 export function scoutingPart(): NodePart {
   const closed = new AbortController();
   return {
     started(node) {
-      for (const prefix of WAITING) void scout(node, prefix, closed.signal);
+      for (const prefix of WAITING_PLACES) void scout(node, prefix, closed.signal);
     },
     close: () => Promise.resolve(closed.abort()),
   };

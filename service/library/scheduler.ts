@@ -12,13 +12,13 @@ import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { answerOf } from './asking.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
 import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
 import { Schedules } from './schedules.js';
 import { Services } from './services.js';
-import { taken } from './submitting.js';
 import { requireKnown, requireTaskOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
 import type { WorkflowOptions } from './workflow-types.js';
@@ -121,8 +121,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   async setQuota(namespace: string, quota: Quota): Promise<void> {
     const fault = quotaType.check(quota, 'quota');
     if (fault !== undefined) throw new TaskRejected(fault);
-    const answer = taken(await this.#connected().ask({ type: 'set-quota', namespace, quota: { ...quota } }));
-    if (answer.type === 'rejected') throw new TaskRejected(answer.reason);
+    await answerOf(this.#connected(), { type: 'set-quota', namespace, quota: { ...quota } }, 'quota-set');
   }
 
   /** Names a task of several steps, which are added with `step`. */
