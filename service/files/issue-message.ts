@@ -1,11 +1,14 @@
 import type { z } from 'zod';
 import { nearest } from '../../runtime/nearest.js';
+import { quoted } from './secrets.js';
 
 /** What an issue is told with: the value that was found (`undefined`: none), and what the field may hold, where that is known. */
 export interface IssueContext {
   readonly found: unknown;
   /** Such as `HOST:PORT, such as 127.0.0.1:7101`. */
   readonly form?: string | undefined;
+  /** A value of the wrong type is then not repeated. */
+  readonly isSecret?: boolean;
 }
 
 const KINDS: Readonly<Record<string, string>> = {
@@ -18,10 +21,9 @@ const KINDS: Readonly<Record<string, string>> = {
   object: 'a map of fields',
   record: 'a map of fields',
 };
-const FOUND_LENGTH_MAX = 60;
 
 /** An issue of zod as a sentence for people: what was found, what is allowed, and so what to do. */
-export function issueMessage(issue: z.core.$ZodIssue, { found, form }: IssueContext): string {
+export function issueMessage(issue: z.core.$ZodIssue, { found, form, isSecret }: IssueContext): string {
   const isMissing = found === undefined;
   switch (issue.code) {
     case 'custom':
@@ -33,7 +35,7 @@ export function issueMessage(issue: z.core.$ZodIssue, { found, form }: IssueCont
       if (isMissing) return `is missing; give ${form ?? expected}`;
       const allowed = form === undefined ? expected : `${expected}: ${form}`;
       const isUnquoted = issue.expected === 'string' && (typeof found === 'number' || typeof found === 'boolean');
-      return `expected ${allowed}, found ${describeFound(found)}${isUnquoted ? '; put it in quotes' : ''}`;
+      return `expected ${allowed}, found ${describeFound(found, isSecret)}${isUnquoted ? '; put it in quotes' : ''}`;
     }
     case 'invalid_value': {
       const allowed = issue.values.map(String);
@@ -68,10 +70,9 @@ export function unknownFieldMessage(field: string, known: readonly string[]): st
   return `unknown field "${field}"; ${meant === undefined ? `use one of ${known.join(', ')}` : `did you mean "${meant}"?`}`;
 }
 
-function describeFound(found: unknown): string {
+function describeFound(found: unknown, isSecret = false): string {
   if (found === null || found === undefined) return 'nothing';
   if (Array.isArray(found)) return 'a list';
   if (typeof found === 'object') return 'a map of fields';
-  const text = JSON.stringify(found);
-  return text.length > FOUND_LENGTH_MAX ? `${text.slice(0, FOUND_LENGTH_MAX - 3)}...` : text;
+  return isSecret ? `a value of the type ${typeof found}` : quoted(found);
 }

@@ -11,6 +11,7 @@ import {
 } from 'yaml';
 import { findLostDigits } from '../../runtime/number-text.js';
 import type { DefinitionFault, Position, SourceEntry, SourceNode } from '../../scheduler/definitions/source.js';
+import { mayHoldSecret } from './secrets.js';
 
 /** A parsed YAML text that knows where everything stands. */
 export interface YamlText {
@@ -51,6 +52,8 @@ const SENTENCES: Readonly<Record<string, (message: string) => string>> = {
 const STANDARD_TAG = 'tag:yaml.org,2002:';
 /** Tags that say of a list or a map what it is anyway. */
 const PLAIN_TAGS: ReadonlySet<string | undefined> = new Set([undefined, `${STANDARD_TAG}map`, `${STANDARD_TAG}seq`]);
+
+const NO_EXACT_NUMBER = 'this would be read as a number, and not as it is written; put it in quotes';
 
 const ERRORS_TOLD_MAX = 10;
 
@@ -112,7 +115,7 @@ function convert(yaml: YamlText, node: unknown, path: string): SourceNode {
     const { value, source = '' } = node;
     if (typeof value === 'number') {
       const fault = findNumberFault(value, source);
-      if (fault !== undefined) throw refused(fault);
+      if (fault !== undefined) throw refused(mayHoldSecret(path) ? NO_EXACT_NUMBER : fault);
     }
     if (value === null || typeof value === 'boolean' || typeof value === 'number' || typeof value === 'string') {
       return { kind: 'scalar', value, at };

@@ -209,6 +209,25 @@ describe('the configuration of a node', () => {
     expect(faultsOf(text)).toContain(expected);
   });
 
+  const PEM = '"-----BEGIN PRIVATE KEY-----\\n4711\\n-----END PRIVATE KEY-----"';
+  it.each([
+    [SOUND.replace('blue', '4711'), 'COLOUR: expected a text, found a value of the type number; put it in quotes'],
+    [SOUND.replace('blue', '04711'), 'COLOUR: this would be read as a number, and not as it is written'],
+    [SOUND.replace('{ COLOUR: blue }', 'PIN=4711'), 'expected a map of fields, found a value of the type string'],
+    [`${SOUND}etcd: { endpoints: ["https://root:4711@db:2379"] }`, 'found "https://***@db:2379"'],
+    [`${SOUND}etcd: { endpoints: "root:47@11?4711@db:2379" }`, 'found "***"'],
+    [`${SOUND}sink: ftp://me:4711@db/effects?token=4711`, '"ftp://***@db/effects?***" cannot be used here'],
+    [`${SOUND}  http: { allow: ["https://me:4711@db"] }`, '"https://***@db" is no origin; write it as https://db,'],
+    [`${SOUND}  grpc: { allow: ["me:4711@db"], protos: [a] }`, '"***@db" is no target'],
+    [`${SOUND}  grpc: { allow: ["*"], protos: [a], tls: { cert: a, key: ${PEM} } }`, 'key: holds the key itself'],
+    [`${SOUND}tls: { ca: a, cert: a, key: ${PEM} }`, 'tls.key: holds the key itself'],
+    [`${SOUND}http: { listen: "127.0.0.1:1", tls: { cert: a, key: ${PEM} } }`, 'key: holds the key itself'],
+    [`${SOUND}etcd: { endpoints: ["db:1"], tls: { ca: a, key: ${PEM} } }`, 'key: holds the key itself'],
+  ])('is refused without repeating the secret in the faulty place (%#)', (text, expected) => {
+    expect(faultsOf(text)).toContain(expected);
+    expect(faultsOf(text)).not.toContain('4711');
+  });
+
   it('may be JSON, and is then read as that', () => {
     const file = join(directory, 'n1.json');
     const sound = { node: 'n1', cluster: 'c', coordinator: 'raft', listen: '127.0.0.1:1', dataDirectory: 'd' };

@@ -6,6 +6,7 @@ import { isNodeId } from '../../runtime/address.js';
 import { findInsecurity } from '../../runtime/node/index.js';
 import type { SourceNode } from '../../scheduler/definitions/source.js';
 import { issueMessage, unknownFieldMessage } from '../files/issue-message.js';
+import { keyFile, mayHoldSecret, quoted } from '../files/secrets.js';
 import { positionOf, readSource, valueOf, type Path } from '../files/source-text.js';
 import { FileFaultsError } from '../files/yaml-text.js';
 import { healingSchema, RULE_FIELDS } from '../healing/rules.js';
@@ -69,7 +70,7 @@ const limitsSchema = z.strictObject({
   maxBackoffMs: milliseconds.optional(),
 });
 
-const tlsSchema = z.strictObject({ ca: z.string(), cert: z.string(), key: z.string() });
+const tlsSchema = z.strictObject({ ca: z.string(), cert: z.string(), key: keyFile });
 
 const etcdSchema = z.strictObject({
   /** Members of one etcd; any that serves is asked. */
@@ -79,7 +80,7 @@ const etcdSchema = z.strictObject({
   user: z.string().min(1).max(200).optional(),
   /** The first line of this file is the user's password. */
   passwordFile: z.string().optional(),
-  tls: z.strictObject({ ca: z.string(), cert: z.string().optional(), key: z.string().optional() }).optional(),
+  tls: z.strictObject({ ca: z.string(), cert: z.string().optional(), key: keyFile.optional() }).optional(),
 });
 
 /** What was meant: the origin of an address that says more, or lacks its scheme. */
@@ -91,7 +92,7 @@ function originIn(text: string): string {
 
 /** `https://api.example.org`, where requests of tasks may go; `*` is everywhere. */
 const origin = z.string().refine((text) => text === '*' || /^https?:\/\/[^\s/?#@]+$/.test(text), {
-  error: ({ input }) => `${JSON.stringify(input)} is no origin; write it as ${originIn(String(input))}, or "*" for all`,
+  error: ({ input }) => `${quoted(input)} is no origin; write it as ${originIn(String(input))}, or "*" for all`,
 });
 
 const httpSchema = z.strictObject({
@@ -249,7 +250,7 @@ function faultsOf(source: Source, issue: z.core.$ZodIssue): ReturnType<typeof fa
     return issue.keys.map((key) => faultAt(source, [...path, key], unknownFieldMessage(key, FIELDS[field] ?? [])));
   }
   const form = FORMS[field] ?? (path.length === 2 && path[0] === 'peers' ? ENDPOINT_FORM : undefined);
-  return [faultAt(source, path, issueMessage(issue, { found: issue.input, form }))];
+  return [faultAt(source, path, issueMessage(issue, { found: issue.input, form, isSecret: mayHoldSecret(field) }))];
 }
 
 function faultAt({ file, root }: Source, path: Path, message: string): FileFaultsError['faults'][number] {

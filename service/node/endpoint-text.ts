@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { quoted } from '../files/secrets.js';
 
 export const ENDPOINT_FORM = 'HOST:PORT with a port up to 65535, such as 127.0.0.1:7101';
 
@@ -8,7 +9,7 @@ export const endpoint = z.string().transform((text, context) => {
   if (parts === null || port > 65_535) {
     context.addIssue({
       code: 'custom',
-      message: `expected ${ENDPOINT_FORM}, found ${JSON.stringify(text)}`,
+      message: `expected ${ENDPOINT_FORM}, found ${quoted(text)}`,
     });
     return z.NEVER;
   }

@@ -1,7 +1,8 @@
 import { z } from 'zod';
+import { keyFile } from '../files/secrets.js';
 import { endpoint } from './endpoint-text.js';
 
-const pagesTlsSchema = z.strictObject({ cert: z.string().min(1), key: z.string().min(1) });
+const pagesTlsSchema = z.strictObject({ cert: z.string().min(1), key: keyFile.min(1) });
 
 /** Pages and the API. Without tokens only this machine is served. */
 export const pagesSchema = z.preprocess(

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { isGrpcTarget, TARGET_FORM } from '../../../scheduler/definitions/grpc-call.js';
 import { ID_FORM, isTaskId } from '../../../scheduler/definitions/limits.js';
+import { keyFile, quoted } from '../../files/secrets.js';
 
 const path = z.string().min(1);
 
@@ -22,10 +23,10 @@ const threadsSchema = z.strictObject({
 });
 
 const target = z.string().refine((text) => text === '*' || isGrpcTarget(text), {
-  error: ({ input }) => `${JSON.stringify(input)} is no target; write ${TARGET_FORM}, or "*" for all`,
+  error: ({ input }) => `${quoted(input)} is no target; write ${TARGET_FORM}, or "*" for all`,
 });
 
-const tlsSchema = z.strictObject({ ca: path.optional(), cert: path.optional(), key: path.optional() });
+const tlsSchema = z.strictObject({ ca: path.optional(), cert: path.optional(), key: keyFile.min(1).optional() });
 
 const grpcSchema = z.strictObject({
   allow: z.array(target).min(1).max(1000),
