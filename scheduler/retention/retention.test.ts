@@ -47,9 +47,9 @@ class Archive extends LonelyNode {
       ),
     );
   }
-  removeOld(guard: Compare = isAbsent('nothing'), nowMs = NOW_MS): void {
+  removeOld(guard: Compare = isAbsent('nothing'), nowMs = NOW_MS, forMs = 2_000): void {
     this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard, nowMs } as Message);
-    this.passMs(2_000);
+    this.passMs(forMs);
   }
   /** How many minutes ago the executions ended that are left, the newest first. */
   get left(): readonly number[] {
@@ -142,6 +142,21 @@ describe.each([
     archive.removeOld();
     expect(archive.left).toHaveLength(11);
   });
+});
+
+it('executions do not wait for the end of a long ledger, and that is reached however often they are seen to', () => {
+  const archive = new Archive(raftCoordinator, 1000 * MINUTE_MS, 50);
+  const young = Array<number>(40_000).fill(0);
+  archive.tick([...young, 2000]);
+  archive.end(upTo(300));
+  // One way through this ledger takes more than a second.
+  const askEvery100Ms = (times: number): void => upTo(times).forEach(() => archive.removeOld(undefined, NOW_MS, 100));
+  askEvery100Ms(8);
+  expect(archive.left).toEqual(upTo(50));
+  const last = tickKey('a', young.length, 1);
+  expect(archive.read(last)).toHaveLength(1);
+  askEvery100Ms(12);
+  expect(archive.read(last)).toEqual([]);
 });
 
 it('the start of the newest is exact for few, and close to it for many', () => {

@@ -52,13 +52,22 @@ type RetentionContext = Context<RetentionMessage>;
 /** Executions that ended earlier go, and of those that went already the keys that are remembered. */
 type Bounds = { readonly executionsMs: number; readonly keysMs: number };
 
-/** One way through all records that have ended. */
+/**
+ * One way through the executions that have ended, and then through the ledger: ticks, expiring keys and schedules. The
+ * ledger may hold millions, so a round breaks off there when the next is asked for, and that one goes on from the same
+ * place once it has seen to the executions.
+ */
 type Round = {
   guard: Compare;
   readonly nowMs: number;
   readonly from: Bounds;
   /** Undefined when all has been read. */
   reading: Reading | undefined;
+  /** Where the ledger is to be read on, if not at its beginning. */
+  ledger: Reading | undefined;
+  ledgerRecordsRead: number;
+  /** The time of the round that is to follow at once, if any. */
+  nextRoundMs: number | null;
   /** What is still to be done about that which was read. */
   changes: Operation[];
   readonly kept: { readonly [K in keyof Bounds]: Times };
@@ -78,6 +87,8 @@ const CHANGED_AT_ONCE = 100;
 const PAUSE_MS = 5;
 /** After a long page the pause is longer, so that no more records than these are looked at in a millisecond. */
 const READ_PER_MS = 32;
+/** A round reads so much of the ledger before it makes way, so that the ledger comes to an end however long executions take. */
+const LEDGER_RECORDS_MIN = 10_000;
 /** The share of a history that may wait for the next round, where the last minute alone has more than is kept. */
 const SURPLUS_UNDER_LOAD = 1 / 4;
 
@@ -95,8 +106,10 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
   on: {
     ...storeHandlers<RetentionState, RetentionContext>(onStore),
     'remove-old'(context, state, { guard, nowMs }) {
-      if (state.round !== null) state.round.guard = guard;
-      else beginRound(context, state, guard, nowMs, 0);
+      const { round } = state;
+      if (round === null) return beginRound(context, state, { guard, nowMs, ledger: undefined }, 0);
+      round.guard = guard;
+      if (round.ledgerRecordsRead >= LEDGER_RECORDS_MIN) round.nextRoundMs = nowMs;
     },
     'read-on': goOn,
   },
@@ -108,15 +121,15 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
 function beginRound(
   context: RetentionContext,
   state: RetentionState,
-  guard: Compare,
-  nowMs: number,
+  { guard, nowMs, ledger }: Pick<Round, 'guard' | 'nowMs' | 'ledger'>,
   keysMs: number,
 ): void {
   const reading = beginReading([KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules]);
   const { retentionMs, retentionLeastMs } = state.options;
   const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
   const kept = { executionsMs: newTimes(), keysMs: newTimes() };
-  state.round = { guard, nowMs, from: { executionsMs, keysMs }, reading, changes: [], kept };
+  const from = { executionsMs, keysMs };
+  state.round = { guard, nowMs, from, reading, ledger, ledgerRecordsRead: 0, nextRoundMs: null, changes: [], kept };
   goOn(context, state);
 }
 
@@ -144,7 +157,8 @@ function goOn(context: RetentionContext, state: RetentionState): void {
  * What grew beyond the numbers that are kept goes at once. But where the last minute alone has more, all of that would be
  * read again for the sake of a few: they go with the next round.
  */
-function endRound(context: RetentionContext, state: RetentionState, { guard, nowMs, kept }: Round): void {
+function endRound(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { guard, nowMs, ledger, nextRoundMs, kept } = round;
   const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
   const { executionsMs: executions, keysMs: keys } = kept;
   state.round = null;
@@ -153,7 +167,9 @@ function endRound(context: RetentionContext, state: RetentionState, { guard, now
   const oldFromMs = nowMs - retentionLeastMs;
   const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
   const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
-  if (isTooMuch || shareBefore(keys, keysFromMs) > 0) beginRound(context, state, guard, nowMs, keysFromMs);
+  if (ledger !== undefined || isTooMuch || shareBefore(keys, keysFromMs) > 0) {
+    beginRound(context, state, { guard, nowMs: nextRoundMs ?? nowMs, ledger }, keysFromMs);
+  }
 }
 
 function onStore(context: RetentionContext, state: RetentionState, event: StoreEvent): void {
@@ -178,9 +194,21 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   const { entries, rest } = turnPage(round.reading, settled.results);
   const changes = entries.flatMap((entry) => changeOf(state, round, entry) ?? []);
   round.changes.push(...changes);
-  round.reading = rest;
-  if (changes.length > 0 || rest === undefined) goOn(context, state);
+  readOn(round, entries.length, rest);
+  if (changes.length > 0 || round.reading === undefined) goOn(context, state);
   else context.setTimer('read-on', Math.max(PAUSE_MS, entries.length / READ_PER_MS), { type: 'read-on' });
+}
+
+/** Chooses what follows a page of so many records: `rest`, the ledger where it was left, or the end of the round. */
+function readOn(round: Round, records: number, rest: Reading | undefined): void {
+  if (!isOfExecutions(round.reading)) round.ledgerRecordsRead += records;
+  if (round.nextRoundMs !== null) [round.reading, round.ledger] = [undefined, rest];
+  else if (isOfExecutions(rest)) round.reading = rest;
+  else [round.reading, round.ledger] = [round.ledger ?? rest, undefined];
+}
+
+function isOfExecutions(reading: Reading | undefined): boolean {
+  return reading?.prefixes[0] === KEYS.doneExecutions;
 }
 
 /** What is to be done about a record; one that cannot be read stays. */
