@@ -34,9 +34,10 @@ it('a member that has lost its disk says so and takes no part, and another takes
   expect([status.code, status.stderr]).toEqual([1, expect.stringContaining('orrery member replace n3 NEW')]);
   const asked = await runHere(nodes.folder, 'task', 'list', '--config', 'n3.json');
   expect([asked.code, asked.stderr]).toEqual([1, expect.stringContaining('has lost what was on its disk')]);
-  expect((await runHere(nodes.folder, 'status', '--config', 'n4.json')).stderr).toContain(
-    'n4 is no member of its cluster',
-  );
+  // The newcomer may start more slowly than n3 did.
+  const statusOfNewcomer = async (): Promise<string> =>
+    (await runHere(nodes.folder, 'status', '--config', 'n4.json')).stderr;
+  await expect.poll(statusOfNewcomer, { timeout: 60_000 }).toContain('n4 is no member of its cluster');
   await nodes.end('n3');
 
   let isOver = false;
