@@ -1,6 +1,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Scheduler, type SchedulerSettings } from '../../service/library/index.js';
+import { queueOf } from '../queued.js';
 import type { Answer, Order } from './orders.js';
 
 // One member of a cluster with a backlog: does what its parent orders, one thing after the other, and ends with it.
@@ -39,8 +40,7 @@ async function tasksPerSecond({ inFlight, seconds, isQueued }: Extract<Order, { 
   let done = 0;
   const submitOn = async (): Promise<void> => {
     while (performance.now() < untilMs) {
-      const queue = { priority: 4 + (done % 3), limit: { key: `customer-${done % 10}`, atOnce: inFlight } };
-      await (await now.submit(null, isQueued ? queue : {})).result();
+      await (await now.submit(null, isQueued ? queueOf(done, inFlight) : {})).result();
       done += 1;
     }
   };

@@ -2,7 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { freePort } from '../../examples/cluster/free-port.js';
-import { priorityOf, untilDone, type Peer, type PeerKind, type Place, type Running } from './peer.js';
+import { priorityOf } from '../queued.js';
+import { untilDone, type Peer, type PeerKind, type Place, type Running } from './peer.js';
 
 /** What is used of BullMQ, which the project itself does not depend on. */
 interface BullMq {

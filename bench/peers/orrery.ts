@@ -10,12 +10,12 @@ import {
   type TaskDefinition,
 } from '../../scheduler/index.js';
 import { ControlClient } from '../../service/scheduler/control/control-client.js';
-import { priorityOf, untilDone, type Peer, type PeerKind, type Place, type Running } from './peer.js';
+import { queueOf } from '../queued.js';
+import { untilDone, type Peer, type PeerKind, type Place, type Running } from './peer.js';
 
 const MAIN = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
 const FUNCTIONS = fileURLToPath(new URL('./ran.js', import.meta.url));
 const CONNECTIONS = 8;
-const LIMIT_KEYS = 10;
 /** A node takes no more requests of one connection at a time. */
 const REQUESTS_AT_ONCE = 64;
 
@@ -49,7 +49,7 @@ async function start(place: Place, count: number, running: Running): Promise<Pee
     async submit(number, delayMs) {
       const turn = await turns.take();
       const client = clients[turn % clients.length] as ControlClient;
-      const task = { ...taskOf(number, delayMs), ...queueOf(number, running) };
+      const task = { ...taskOf(number, delayMs), ...(running.isQueued && queueOf(number, running.slots)) };
       const request = { verb: 'submit', submissionId: `s${number}`, task } as const;
       // Repeated as it is, a submission counts once: so a client does that had no answer in time.
       const answer = await untilDone('the submission is taken', () => client.ask(request));
@@ -95,9 +95,4 @@ function taskOf(number: number, delayMs: number): TaskDefinition {
     dedupeKey: '',
     simulate: DEFAULT_SIMULATE,
   };
-}
-
-function queueOf(number: number, { isQueued, slots }: Running): Pick<TaskDefinition, 'priority' | 'limit'> {
-  if (!isQueued) return {};
-  return { priority: priorityOf(number), limit: { key: `customer-${number % LIMIT_KEYS}`, atOnce: slots } };
 }

@@ -42,11 +42,6 @@ export interface Running {
   readonly isQueued: boolean;
 }
 
-/** One of three, in turn. */
-export function priorityOf(number: number): number {
-  return 4 + (number % 3);
-}
-
 export interface PeerKind {
   readonly name: string;
   /** What is missing here, with the remedy. */
