@@ -3,7 +3,16 @@ import { expect, test } from 'vitest';
 import type { Plain } from '../../../runtime/data.js';
 import { newStoreClient, type Mirror, type StoreClient, type StoreContext } from './client.js';
 import { contextOfTest, historyOf } from './history.fixture.js';
-import { closeMirror, entriesOf, isFilled, mirrorEvents, mirrorRead, openMirror } from './mirror.js';
+import {
+  closeMirror,
+  entriesOf,
+  isFilled,
+  mirrorEvents,
+  mirrorRead,
+  openMirror,
+  readMirror,
+  watchEnded,
+} from './mirror.js';
 import { storeHandlers } from './routing.js';
 
 /** Writes to a few keys; null deletes. */
@@ -51,6 +60,25 @@ test('a mirror begins with a reading and then watches', () => {
   mirrorRead(context, client, mirror, 7, []);
   expect(asked).toEqual(['read', 'watch']);
   expect(mirror.watchId).not.toBe('');
+});
+
+test('a reading that is begun anew lets no event carry the copy over what a lost watch has missed', () => {
+  const { context } = contextOfTest();
+  const client = newStoreClient();
+  const history = historyOf([
+    ['a', 1],
+    ['b', 2],
+    ['c', 3],
+  ]);
+  openMirror(context, client, 'm', '');
+  const mirror = client.mirrors.get('m') as Mirror;
+  mirrorRead(context, client, mirror, 0, []);
+  watchEnded(context, client, mirror);
+  readMirror(context, client, mirror);
+  mirrorRead(context, client, mirror, history[2]!.revision, [history[2]!.entries.get('a')!], true);
+  readMirror(context, client, mirror);
+  mirrorEvents(mirror, history[3]!.revision, history[3]!.events);
+  expect(mirror.revision).toBe(0);
 });
 
 test('a mirror that is opened again takes no answer to what was asked before', () => {

@@ -86,7 +86,7 @@ export function entriesOf(client: StoreClient, name: string): ReadonlyMap<string
 
 /** Reads anew, page by page. Each answer carries the tag `{ store: 'mirror', mirror, epoch }`. */
 export function readMirror(context: StoreContext, client: StoreClient, mirror: Mirror): void {
-  mirror.reading = undefined;
+  mirror.reading = beginReading(mirror);
   readOn(context, client, mirror);
 }
 

@@ -6,8 +6,10 @@ import type { Mirror, MirrorReading, ReadPage } from './client.js';
  * on from the first, keeps those up to date that are there; what a page has seen already it passes over.
  */
 
-export function beginReading({ watchId }: Mirror): MirrorReading {
-  return { found: new Map(), pages: [], revision: 0, bytes: 0, isCatchingUp: watchId === '' };
+/** One that takes the place of another has the same gaps to fill, though that may have begun a watch. */
+export function beginReading({ watchId, reading }: Mirror): MirrorReading {
+  const isCatchingUp = watchId === '' || reading?.isCatchingUp === true;
+  return { found: new Map(), pages: [], revision: 0, bytes: 0, isCatchingUp };
 }
 
 export function addPage(
