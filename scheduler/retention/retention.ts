@@ -41,9 +41,20 @@ export const retentionRequests = messages('retention-request', {
   'remove-old': { guard: compareType, nowMs: t.int },
 });
 
+/**
+ * What a round goes through: the executions that have ended, or all that schedules and dedupe keys leave. The latter may
+ * be millions, so each has rounds of its own, and neither waits for the other.
+ */
+const PREFIXES = Object.freeze({
+  executions: Object.freeze([KEYS.doneExecutions]),
+  others: Object.freeze([KEYS.ticks, KEYS.expiringKeys, KEYS.schedules]),
+});
+type Records = keyof typeof PREFIXES;
+const RECORDS = Object.freeze(['executions', 'others'] as const);
+
 const retentionMessages = combineMessages(
   'retention',
-  combineMessages('retention', retentionRequests, messages('retention', { 'read-on': {} })),
+  combineMessages('retention', retentionRequests, messages('retention', { 'read-on': { of: t.oneOf(...RECORDS) } })),
   combineMessages('retention', coordinatorAnswers, storeTimers),
 );
 type RetentionMessage = MessageOf<typeof retentionMessages>;
@@ -52,31 +63,25 @@ type RetentionContext = Context<RetentionMessage>;
 /** Executions that ended earlier go, and of those that went already the keys that are remembered. */
 type Bounds = { readonly executionsMs: number; readonly keysMs: number };
 
-/**
- * One way through the executions that have ended, and then through the ledger: ticks, expiring keys and schedules. The
- * ledger may hold millions, so a round breaks off there when the next is asked for, and that one goes on from the same
- * place once it has seen to the executions.
- */
+/** One way through its records. */
 type Round = {
+  readonly of: Records;
   guard: Compare;
   readonly nowMs: number;
   readonly from: Bounds;
   /** Undefined when all has been read. */
   reading: Reading | undefined;
-  /** Where the ledger is to be read on, if not at its beginning. */
-  ledger: Reading | undefined;
-  ledgerRecordsRead: number;
-  /** The time of the round that is to follow at once, if any. */
-  nextRoundMs: number | null;
   /** What is still to be done about that which was read. */
   changes: Operation[];
   readonly kept: { readonly [K in keyof Bounds]: Times };
 };
 
+type Purpose = { readonly kind: 'page' | 'change' | 'removal'; readonly of: Records };
+
 interface RetentionState {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
-  round: Round | null;
+  readonly rounds: Map<Records, Round>;
   /** When the oldest execution had ended that the last round had room for. Later rounds have no more room. */
   roomFromMs: number;
 }
@@ -87,8 +92,6 @@ const CHANGED_AT_ONCE = 100;
 const PAUSE_MS = 5;
 /** After a long page the pause is longer, so that no more records than these are looked at in a millisecond. */
 const READ_PER_MS = 32;
-/** A round reads so much of the ledger before it makes way, so that the ledger comes to an end however long executions take. */
-const LEDGER_RECORDS_MIN = 10_000;
 /** The share of a history that may wait for the next round, where the last minute alone has more than is kept. */
 const SURPLUS_UNDER_LOAD = 1 / 4;
 
@@ -100,18 +103,22 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
   init: (options: SchedulerOptions & Plain): RetentionState => ({
     options,
     store: newStoreClient(options.store),
-    round: null,
+    rounds: new Map(),
     roomFromMs: 0,
   }),
   on: {
     ...storeHandlers<RetentionState, RetentionContext>(onStore),
     'remove-old'(context, state, { guard, nowMs }) {
-      const { round } = state;
-      if (round === null) return beginRound(context, state, { guard, nowMs, ledger: undefined }, 0);
-      round.guard = guard;
-      if (round.ledgerRecordsRead >= LEDGER_RECORDS_MIN) round.nextRoundMs = nowMs;
+      for (const of of RECORDS) {
+        const round = state.rounds.get(of);
+        if (round === undefined) beginRound(context, state, { of, guard, nowMs }, 0);
+        else round.guard = guard;
+      }
     },
-    'read-on': goOn,
+    'read-on'(context, state, { of }) {
+      const round = state.rounds.get(of);
+      if (round !== undefined) goOn(context, state, round);
+    },
   },
   signals: {
     askTimedOut: (context, state, question) => storeTimedOut(context, state, question, onStore),
@@ -121,25 +128,24 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
 function beginRound(
   context: RetentionContext,
   state: RetentionState,
-  { guard, nowMs, ledger }: Pick<Round, 'guard' | 'nowMs' | 'ledger'>,
+  { of, guard, nowMs }: Pick<Round, 'of' | 'guard' | 'nowMs'>,
   keysMs: number,
 ): void {
-  const reading = beginReading([KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules]);
+  const reading = beginReading(PREFIXES[of]);
   const { retentionMs, retentionLeastMs } = state.options;
   const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
   const kept = { executionsMs: newTimes(), keysMs: newTimes() };
   const from = { executionsMs, keysMs };
-  state.round = { guard, nowMs, from, reading, ledger, ledgerRecordsRead: 0, nextRoundMs: null, changes: [], kept };
-  goOn(context, state);
+  const round: Round = { of, guard, nowMs, from, reading, changes: [], kept };
+  state.rounds.set(of, round);
+  goOn(context, state, round);
 }
 
 /** Changes a batch where one is full or the last, else reads a page. */
-function goOn(context: RetentionContext, state: RetentionState): void {
-  const { round } = state;
-  if (round === null) return;
-  const { guard, changes, reading } = round;
+function goOn(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { of, guard, changes, reading } = round;
   if (reading !== undefined && changes.length < CHANGED_AT_ONCE) {
-    return readStore(context, state.store, nextPage(reading), { kind: 'page' });
+    return readStore(context, state.store, nextPage(reading), { kind: 'page', of });
   }
   if (changes.length === 0) return endRound(context, state, round);
   // Gossip knows no transaction within another one.
@@ -148,9 +154,9 @@ function goOn(context: RetentionContext, state: RetentionState): void {
   const [inner] = then;
   if (flatUpTo === 0 && inner?.kind === 'txn') {
     const removal = { compare: [guard, ...inner.compare], then: inner.then, else: [] };
-    return transact(context, state.store, removal, { kind: 'removal' });
+    return transact(context, state.store, removal, { kind: 'removal', of });
   }
-  transact(context, state.store, { compare: [guard], then, else: [] }, { kind: 'change' });
+  transact(context, state.store, { compare: [guard], then, else: [] }, { kind: 'change', of });
 }
 
 /**
@@ -158,57 +164,44 @@ function goOn(context: RetentionContext, state: RetentionState): void {
  * read again for the sake of a few: they go with the next round.
  */
 function endRound(context: RetentionContext, state: RetentionState, round: Round): void {
-  const { guard, nowMs, ledger, nextRoundMs, kept } = round;
+  const { of, nowMs, kept } = round;
+  state.rounds.delete(of);
+  if (of !== 'executions') return;
   const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
   const { executionsMs: executions, keysMs: keys } = kept;
-  state.round = null;
   state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
   const keysFromMs = startOfNewest(keys, dedupeKeyCount);
   const oldFromMs = nowMs - retentionLeastMs;
   const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
   const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
-  if (ledger !== undefined || isTooMuch || shareBefore(keys, keysFromMs) > 0) {
-    beginRound(context, state, { guard, nowMs: nextRoundMs ?? nowMs, ledger }, keysFromMs);
-  }
+  if (isTooMuch || shareBefore(keys, keysFromMs) > 0) beginRound(context, state, round, keysFromMs);
 }
 
 function onStore(context: RetentionContext, state: RetentionState, event: StoreEvent): void {
-  const { round } = state;
-  if (event.kind !== 'settled' || round === null) return;
+  if (event.kind !== 'settled') return;
   const { settled } = event;
-  const { kind } = settled.purpose as { readonly kind: 'page' | 'change' | 'removal' };
+  const { kind, of } = settled.purpose as Purpose;
+  const round = state.rounds.get(of);
+  if (round === undefined) return;
   if (kind === 'page') return pageSettled(context, state, round, settled);
   // Another planner is in office, or the store does not serve: the next request begins anew.
-  if (settled.kind === 'done' || (kind === 'removal' && settled.kind === 'lost')) goOn(context, state);
-  else state.round = null;
+  if (settled.kind === 'done' || (kind === 'removal' && settled.kind === 'lost')) goOn(context, state, round);
+  else state.rounds.delete(of);
 }
 
 function pageSettled(context: RetentionContext, state: RetentionState, round: Round, settled: Settled): void {
-  if (round.reading === undefined) return;
+  const { of, reading } = round;
+  if (reading === undefined) return;
   if (settled.kind === 'failed') {
-    const reading = settled.error === 'invalid' ? withoutPages(round.reading) : undefined;
-    if (reading === undefined) return void (state.round = null);
-    round.reading = reading;
-    return goOn(context, state);
+    round.reading = settled.error === 'invalid' ? withoutPages(reading) : undefined;
+    return round.reading === undefined ? void state.rounds.delete(of) : goOn(context, state, round);
   }
-  const { entries, rest } = turnPage(round.reading, settled.results);
+  const { entries, rest } = turnPage(reading, settled.results);
   const changes = entries.flatMap((entry) => changeOf(state, round, entry) ?? []);
   round.changes.push(...changes);
-  readOn(round, entries.length, rest);
-  if (changes.length > 0 || round.reading === undefined) goOn(context, state);
-  else context.setTimer('read-on', Math.max(PAUSE_MS, entries.length / READ_PER_MS), { type: 'read-on' });
-}
-
-/** Chooses what follows a page of so many records: `rest`, the ledger where it was left, or the end of the round. */
-function readOn(round: Round, records: number, rest: Reading | undefined): void {
-  if (!isOfExecutions(round.reading)) round.ledgerRecordsRead += records;
-  if (round.nextRoundMs !== null) [round.reading, round.ledger] = [undefined, rest];
-  else if (isOfExecutions(rest)) round.reading = rest;
-  else [round.reading, round.ledger] = [round.ledger ?? rest, undefined];
-}
-
-function isOfExecutions(reading: Reading | undefined): boolean {
-  return reading?.prefixes[0] === KEYS.doneExecutions;
+  round.reading = rest;
+  if (changes.length > 0 || rest === undefined) goOn(context, state, round);
+  else context.setTimer(`read-on/${of}`, Math.max(PAUSE_MS, entries.length / READ_PER_MS), { type: 'read-on', of });
 }
 
 /** What is to be done about a record; one that cannot be read stays. */
