@@ -29,6 +29,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-services': { module: 'scheduler-rollouts', export: 'schedulerServicesScenario' },
   'scheduler-schedules': { module: 'scheduler-schedules', export: 'schedulerSchedulesScenario' },
   'scheduler-takeovers': { module: 'scheduler-takeovers', export: 'schedulerTakeoversScenario' },
+  'scheduler-limits': { module: 'scheduler-limits', export: 'schedulerLimitsScenario' },
   'scheduler-features': { module: 'scheduler-features', export: 'schedulerFeaturesScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };

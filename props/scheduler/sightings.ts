@@ -6,6 +6,12 @@ export const dispatcherChanged = (): Lookout => {
   return watching(['dispatcher-active'], (_fact, { node }) => dispatchers.add(node).size > 1);
 };
 
+/** A dispatcher announces itself again in one office only to revoke the slots that doors have under limits. */
+export const slotsRevoked = (): Lookout => {
+  const offices = new Set<number>();
+  return watching(['dispatcher-announced'], ({ token }) => offices.size === offices.add(token).size);
+};
+
 export const executionsAssigned = (): Lookout => watching(['executions-assigned'], ({ count }) => count > 1);
 
 export const plannerChanged = (): Lookout => {

@@ -57,7 +57,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     store: newStoreClient(options.store),
     epochMs: null,
     startedMs: 0,
-    slots: { wanted: [], askedNode: null, noneUntilMs: 0 },
+    slotLines: new Map(),
     admissions: new Map(),
     position: 0,
     given: { count: 0, token: 0 },

@@ -1,47 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { PACKING_VERSION } from '../../protocols/coordinator/index.js';
-import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/data.js';
-import { DEFAULT_LEASE_MS } from '../definitions/task.js';
-import { LonelyNode, taskOf } from '../lonely-node.fixture.js';
-import { schedulerActors } from '../program.js';
 import { KEYS } from '../store/keys.js';
-import { put } from '../store/operations.js';
-
-const SLOTS = 2;
-/** With a shorter lease its worker would announce itself anew, and slots that were given meanwhile would lapse. */
-const MAIL = { ...taskOf('mail'), leaseMs: DEFAULT_LEASE_MS };
-
-/** A member that has a dispatcher, and a worker. */
-class Member extends LonelyNode {
-  constructor(slots = SLOTS, version = PACKING_VERSION) {
-    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots }));
-    this.write([put(KEYS.clusterVersion, { version })]);
-    this.passMs(5_000, 20);
-  }
-  submit(submissionId: string): Message | undefined {
-    return this.ask('n1/scheduler', { type: 'submit', submissionId, task: MAIL } as Message);
-  }
-  /** Does not wait for the answer. */
-  send(submissionId: string, fields: object = {}): void {
-    this.node.tell('n1/scheduler', { type: 'submit', submissionId, task: { ...MAIL, ...fields } } as Message);
-    this.passMs(10);
-  }
-  endOldestWork(): void {
-    this.node.node.workDone(this.node.works.shift()!.workId, { ok: true, value: null });
-    this.passMs(10);
-  }
-  /** The state of each execution when it was first seen. */
-  get firstStates(): readonly string[] {
-    const states = new Map<string, string>();
-    for (const { observation } of this.node.observed) {
-      if (observation.type !== 'execution-changed') continue;
-      const { executionId, state } = observation as unknown as { readonly executionId: string; readonly state: string };
-      if (!states.has(executionId)) states.set(executionId, state);
-    }
-    return [...states.values()];
-  }
-}
+import { MAIL, Member, SLOTS } from './member.fixture.js';
 
 describe('what is to run now', () => {
   it('is made with its worker where that has a slot free, and waits otherwise', () => {
@@ -112,9 +73,44 @@ describe('where all slots are taken, and one has just changed hands', () => {
     expect(member.firstStates).toEqual(['RUNNING', 'PENDING', 'PENDING', 'PENDING', 'RUNNING']);
   });
 
-  it('what is urgent does not wait, and has the next slot', () => {
+  it('they stay in line behind a few that are due in queues', () => {
+    const member = new Member(1);
+    for (const id of ['running', 'due-1', 'due-2', 'due-3']) member.send(id, { priority: 3 });
+    member.passMs(100);
+    member.endOldestWork();
+    member.endOldestWork();
+    member.send('in-line');
+    member.endOldestWork();
+    member.endOldestWork();
+    expect(member.firstStates).toEqual(['RUNNING', 'PENDING', 'PENDING', 'PENDING', 'RUNNING']);
+  });
+
+  it('the most urgent has the next slot, and each is made with its worker', () => {
     const member = busyMember();
-    member.send('usual');
+    for (const priority of [5, 6, 9]) member.send(`p${priority}`, { priority });
+    for (const priority of [9, 6, 5]) {
+      member.endOldestWork();
+      expect(member.node.works).toMatchObject([{ input: { executionId: `mail=p${priority}` } }]);
+    }
+    expect(member.firstStates).toEqual(Array(5).fill('RUNNING'));
+  });
+
+  it('urgent ones that come while the first of them waits lose no slot to others', () => {
+    const member = new Member(3);
+    member.send('ended');
+    member.endOldestWork();
+    for (const id of 'abc') member.send(id);
+    for (const id of ['usual-1', 'usual-2']) member.send(id);
+    for (const id of 'xyz') member.send(id, { priority: 9 });
+    member.passMs(10);
+    for (const { workId } of member.node.works.splice(0)) member.node.node.workDone(workId, { ok: true, value: null });
+    member.passMs(10);
+    expect(member.running).toEqual(['mail=x', 'mail=y', 'mail=z']);
+  });
+
+  it.each([3, 5])('what is urgent does not stay in line behind one of priority %i that is due', (priority) => {
+    const member = busyMember();
+    member.send('due', { priority, schedule: { kind: 'delay', delayMs: 1 } });
     member.send('urgent', { priority: 9 });
     member.endOldestWork();
     expect(member.node.works).toMatchObject([{ input: { executionId: 'mail=urgent' } }]);

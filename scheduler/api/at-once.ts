@@ -1,14 +1,18 @@
-import { PACKING_VERSION } from '../../protocols/coordinator/index.js';
+import { PACKING_VERSION, type Compare } from '../../protocols/coordinator/index.js';
 import type { Question } from '../../runtime/actor.js';
 import { addressOf, type Address, type NodeId } from '../../runtime/address.js';
+import { assert } from '../../runtime/assert.js';
+import type { Plain } from '../../runtime/data.js';
 import type { Settled } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { DEFAULT_PRIORITY } from '../definitions/task.js';
+import { DEFAULT_PRIORITY, type TaskDefinition } from '../definitions/task.js';
 import {
   ASK_AGAIN,
   DISPATCHER_ACTOR,
+  reservableLimit,
   SLOT_WAIT_MS,
+  type SlotAnswer,
   type SlotRequest,
   type Slots,
 } from '../dispatcher/slot-messages.js';
@@ -20,13 +24,14 @@ import { scheduleKey } from '../store/keys.js';
 import { isAbsent } from '../store/operations.js';
 import { claimOf, placeClaimed, POSITIONS } from '../store/places.js';
 import { hasReached } from '../upgrade/cluster-version.js';
-import { ROUTING_VERSION } from '../upgrade/versions.js';
-import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
+import { RESERVING_VERSION, ROUTING_VERSION } from '../upgrade/versions.js';
+import type { ApiContext, ApiState, SlotLine, SubmissionPurpose } from './messages.js';
 import { create, readingsFor } from './creating.js';
 
 /*
  * What is to run now is made where a worker finds it, if the dispatcher has a slot free: it reaches the disk once before
- * it begins, not twice.
+ * it begins, not twice. Each priority above the usual one has a line of its own, so that nothing urgent stands behind a
+ * question that waits.
  */
 
 /** A dispatcher that answers so much too late is not there, or has too much to do. */
@@ -38,103 +43,135 @@ const SILENCE_MS = 1_000;
  * in the store costs a third transaction.
  */
 const IN_LINE_MS = 300;
+/** The question of an urgent line is asked anew so often: who has come since would lose slots to the less urgent. */
+const URGENT_WAIT_MS = 10;
 /** Slots that one question asks for. */
 const ASKED_MAX = 256;
-const SLOTS_TAG = 'slots';
 
 /** Creates an execution, with a worker if there is one for it. */
 export function createNow(context: ApiContext, state: ApiState, purpose: SubmissionPurpose): void {
-  const { execution } = purpose;
-  // A workflow needs no worker: its steps do.
-  const needsWorker = execution.task.executor.kind !== 'workflow';
-  // How many run under a limit, and where a route leads, only the dispatcher can say, who gives out what waits.
-  // It also gives each attempt its version.
-  const isFree = (execution.task.limit ?? execution.task.rollout) === undefined && !isRouted(execution.task);
-  const mayAsk = needsWorker && isFree && state.options.assigns && hasReached(state.store, PACKING_VERSION);
-  if (!mayAsk || context.nowMs() < state.slots.noneUntilMs) return create(context, state, purpose);
-  const { slots } = state;
-  // The question under way may wait, and what is urgent does not queue behind it.
-  if (slots.askedNode !== null && isUrgent(purpose)) return create(context, state, purpose);
-  const count = slots.wanted.push({ purpose, untilMs: context.nowMs() + (isUrgent(purpose) ? 0 : IN_LINE_MS) });
+  const { task } = purpose.execution;
+  const line = mayAskFor(state, task) ? lineOf(state, task) : undefined;
+  if (line === undefined || context.nowMs() < line.noneUntilMs) return create(context, state, purpose);
+  const count = line.wanted.push({ purpose, untilMs: context.nowMs() + IN_LINE_MS });
   if (count === 1) context.setTimer('slots', 0, { type: 'ask-for-slots' });
 }
 
-function isUrgent({ execution }: SubmissionPurpose): boolean {
-  return (execution.task.priority ?? DEFAULT_PRIORITY) > DEFAULT_PRIORITY;
+function mayAskFor({ options, store }: ApiState, task: TaskDefinition): boolean {
+  const { executor, rollout, limit, priority = DEFAULT_PRIORITY } = task;
+  // A workflow needs no worker: its steps do. Routes and versions are chosen when an execution is given out.
+  if (!options.assigns || executor.kind === 'workflow' || rollout !== undefined || isRouted(task)) return false;
+  if (limit !== undefined && reservableLimit(limit) === null) return false;
+  return hasReached(store, limit !== undefined || priority > DEFAULT_PRIORITY ? RESERVING_VERSION : PACKING_VERSION);
 }
 
-/** Asks once for all that has come since the last question. */
-export function askForSlots(context: ApiContext, { slots, store }: ApiState): void {
-  if (slots.wanted.length === 0 || slots.askedNode !== null) return;
-  const first = slots.wanted.slice(0, ASKED_MAX);
-  const executionIds = first.map(({ purpose }) => purpose.execution.executionId);
-  const nowMs = context.nowMs();
-  const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, ...first.map(({ untilMs }) => untilMs - nowMs)));
-  slots.askedNode = dispatcherNode(store) ?? context.node;
-  const options = { timeoutMs: waitMs + ANSWER_MS, tag: SLOTS_TAG };
-  const request = { type: 'reserve-slots', executionIds, waitMs } as const;
-  const types = [...new Set(first.map(({ purpose }) => workTypeOf(purpose.execution.task.executor)))];
-  context.ask(
-    dispatcherOf(slots.askedNode),
-    hasReached(store, ROUTING_VERSION) ? { ...request, types } : request,
-    options,
-  );
+function lineOf({ slotLines }: ApiState, task: TaskDefinition): SlotLine {
+  const priority = Math.max(task.priority ?? DEFAULT_PRIORITY, DEFAULT_PRIORITY);
+  const line = slotLines.get(priority) ?? { priority, wanted: [], askedNode: null, noneUntilMs: 0 };
+  slotLines.set(priority, line);
+  return line;
+}
+
+/** Asks once in each line for all that has come since its last question, for the most urgent first. */
+export function askForSlots(context: ApiContext, state: ApiState): void {
+  const lines = [...state.slotLines.values()].sort((left, right) => right.priority - left.priority);
+  for (const line of lines) askInLine(context, state, line);
+}
+
+function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): void {
+  const { priority, wanted } = line;
+  if (wanted[0] === undefined || line.askedNode !== null) return;
+  const executions = wanted.slice(0, ASKED_MAX).map(({ purpose }) => purpose.execution);
+  const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, wanted[0].untilMs - context.nowMs()));
+  const types = [...new Set(executions.map(({ task }) => workTypeOf(task.executor)))];
+  const limits = executions.map(({ task }) => reservableLimit(task.limit));
+  const request: SlotRequest = {
+    type: 'reserve-slots',
+    executionIds: executions.map(({ executionId }) => executionId),
+    waitMs: priority > DEFAULT_PRIORITY ? Math.min(waitMs, URGENT_WAIT_MS) : waitMs,
+    ...(hasReached(store, ROUTING_VERSION) && { types }),
+    ...(priority > DEFAULT_PRIORITY && { priority }),
+    ...(limits.some((limit) => limit !== null) && { limits }),
+  };
+  line.askedNode = dispatcherNode(store) ?? context.node;
+  context.ask(dispatcherOf(line.askedNode), request, { timeoutMs: waitMs + ANSWER_MS, tag: priority });
 }
 
 function dispatcherOf(node: NodeId): Address<SlotRequest> {
   return addressOf<SlotRequest>(node, DISPATCHER_ACTOR);
 }
 
+/** The line whose question had that tag, where it was one for slots. */
+function lineAsking({ slotLines }: ApiState, tag: Plain | undefined): SlotLine | undefined {
+  return typeof tag === 'number' ? slotLines.get(tag) : undefined;
+}
+
 /** The dispatcher has answered. Where it had some slots or expects some, it is asked for more; else all wait in the store. */
-export function slotsAnswered(
-  context: ApiContext,
-  state: ApiState,
-  { reserved, pauseMs }: { readonly reserved: readonly Slots[]; readonly pauseMs: number },
-): void {
-  const { wanted, askedNode } = state.slots;
-  if (context.answerTag !== SLOTS_TAG || askedNode === null) return;
-  if (reserved.length === 0 && pauseMs !== ASK_AGAIN) return doWithoutSlots(context, state, pauseMs);
+export function slotsAnswered(context: ApiContext, state: ApiState, answer: SlotAnswer): void {
+  const { reserved, pauseMs, heldBack = [], limitGuard } = answer;
+  const line = lineAsking(state, context.answerTag);
+  if (line === undefined || line.askedNode === null) return;
+  const { wanted, askedNode: node } = line;
+  if (reserved.length === 0 && pauseMs !== ASK_AGAIN) return doWithoutSlots(context, state, line, pauseMs);
+  const places = new Set(heldBack);
+  const answered = wanted.splice(0, places.size + reserved.reduce((sum, { count }) => sum + count, 0));
+  const given = answered.filter((_, place) => !places.has(place));
   for (const slots of reserved) {
-    for (const { purpose } of wanted.splice(0, slots.count)) createWith(context, state, purpose, slots, askedNode);
+    for (const { purpose } of given.splice(0, slots.count)) {
+      createWith(context, state, purpose, { slots, node, limitGuard });
+    }
   }
-  state.slots.askedNode = null;
+  for (const { purpose } of answered.filter((_, place) => places.has(place))) create(context, state, purpose);
+  line.askedNode = null;
   const isOverdue = wanted[0] !== undefined && wanted[0].untilMs <= context.nowMs();
-  if (isOverdue) doWithoutSlots(context, state, 0);
-  else askForSlots(context, state);
+  if (isOverdue) doWithoutSlots(context, state, line, 0);
+  else askInLine(context, state, line);
 }
 
 /** Goes on without an answer, where the question was one for slots. They may have been given all the same. */
 export function slotsTimedOut(context: ApiContext, state: ApiState, { tag, questionId }: Question): void {
-  const { wanted, askedNode } = state.slots;
-  if (tag !== SLOTS_TAG || askedNode === null) return;
-  const executionIds = wanted.slice(0, ASKED_MAX).map(({ purpose }) => purpose.execution.executionId);
-  const { incarnation } = context;
-  context.send(dispatcherOf(askedNode), { type: 'slots-unwanted', incarnation, questionId, executionIds });
-  doWithoutSlots(context, state, SILENCE_MS);
+  const line = lineAsking(state, tag);
+  if (line === undefined || line.askedNode === null) return;
+  const { priority, wanted, askedNode } = line;
+  context.send(dispatcherOf(askedNode), {
+    type: 'slots-unwanted',
+    incarnation: context.incarnation,
+    questionId,
+    executionIds: wanted.slice(0, ASKED_MAX).map(({ purpose }) => purpose.execution.executionId),
+    ...(priority > DEFAULT_PRIORITY && { priority }),
+  });
+  doWithoutSlots(context, state, line, SILENCE_MS);
 }
 
-function doWithoutSlots(context: ApiContext, state: ApiState, pauseMs: number): void {
-  const { slots } = state;
-  slots.askedNode = null;
-  slots.noneUntilMs = context.nowMs() + pauseMs;
-  for (const { purpose } of slots.wanted.splice(0)) create(context, state, purpose);
+function doWithoutSlots(context: ApiContext, state: ApiState, line: SlotLine, pauseMs: number): void {
+  line.askedNode = null;
+  line.noneUntilMs = context.nowMs() + pauseMs;
+  for (const { purpose } of line.wanted.splice(0)) create(context, state, purpose);
 }
 
 function createWith(
   context: ApiContext,
   state: ApiState,
   purpose: SubmissionPurpose,
-  slots: Slots,
-  node: NodeId,
+  {
+    slots,
+    node,
+    limitGuard,
+  }: { readonly slots: Slots; readonly node: NodeId; readonly limitGuard: Compare | undefined },
 ): void {
-  const { token, guards } = slots;
-  const claim = claimOf(slots, clusterMs(context, state));
+  const { execution } = purpose;
+  const { id, limit } = execution.task;
+  const guards = [...slots.guards, isAbsent(scheduleKey(id))];
+  if (limit !== undefined) {
+    assert(limitGuard !== undefined, 'a slot under a limit comes with its guard');
+    guards.push(limitGuard);
+  }
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
-  const { compare, then } = placeClaimed(purpose.execution, claim, state.position, guards);
-  const key = scheduleKey(purpose.execution.task.id);
-  const transaction = { compare: [...compare, isAbsent(key)], then, else: readingsFor(purpose.execution) };
-  transactTogether(context, state.store, 'submissions', transaction, { ...purpose, slotFrom: { node, token } });
+  const { compare, then } = placeClaimed(execution, claimOf(slots, clusterMs(context, state)), state.position, guards);
+  const transaction = { compare, then, else: readingsFor(execution) };
+  const slotFrom = { node, token: slots.token };
+  transactTogether(context, state.store, 'submissions', transaction, { ...purpose, slotFrom });
 }
 
 /**

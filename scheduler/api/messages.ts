@@ -195,8 +195,10 @@ export interface AdmissionLine {
   losses: number;
 }
 
-/** What a door wants of the dispatcher. Times are monotonic. */
-interface SlotWishes {
+/** What a door wants of the dispatcher for one priority. Times are monotonic. */
+export interface SlotLine {
+  /** The usual one stands for all up to it. */
+  readonly priority: number;
   /** Submissions that wait for a slot, in the order of their coming. */
   readonly wanted: { readonly purpose: SubmissionPurpose; readonly untilMs: number }[];
   /** Where the one question has gone that is under way, for the first of them; null where there is none. */
@@ -210,7 +212,8 @@ export interface ApiState extends KnowsTime {
   readonly store: StoreClient;
   /** Monotonic. */
   startedMs: number;
-  readonly slots: SlotWishes;
+  /** By priority. */
+  readonly slotLines: Map<number, SlotLine>;
   /** By namespace. */
   readonly admissions: Map<string, AdmissionLine>;
   /** That of the last execution that was made with its worker; see `Placed.position`. */

@@ -81,7 +81,7 @@ export function findFreeWorkers(state: DispatcherState): FreeWorker[] {
   return free;
 }
 
-function hasSlot({ slotsFree }: FreeWorker): boolean {
+export function hasSlot({ slotsFree }: FreeWorker): boolean {
   return slotsFree > 0;
 }
 

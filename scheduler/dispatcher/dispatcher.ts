@@ -22,9 +22,11 @@ import {
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
 import { releaseQueues } from './heads.js';
 import { countShown } from './limits.js';
+import { countFreed } from './outlook.js';
+import { fenceMoved, forgetShownStarts } from './reserved-starts.js';
 import { QUOTAS_MIRROR, quotasChanged } from './quotas.js';
 import { updateRoster, releaseGates } from './roster.js';
-import { answerSlotQuestions, askedForSlots, countFreed, giveBackSlot, withdrawQuestion } from './reserving.js';
+import { answerSlotQuestions, askedForSlots, giveBackSlot, withdrawQuestion } from './reserving.js';
 import {
   forgetQueues,
   queuesChanged,
@@ -40,6 +42,7 @@ import {
   MIRRORS,
   newDispatcherState,
   noBreakers,
+  noFence,
   noRoster,
   noStarts,
   newSearch,
@@ -123,7 +126,7 @@ function queueHandlers(): Pick<typeof store, 'watch-started' | 'watch-events' | 
     'watch-events'(context, state, message) {
       if (message.watchId !== state.queues.watchId) return store['watch-events'](context, state, message);
       queuesChanged(context, state, message.events);
-      dispatch(context, state);
+      fillSlots(context, state);
     },
     'watch-ended'(context, state, message) {
       if (message.watchId !== state.queues.watchId) return store['watch-ended'](context, state, message);
@@ -164,6 +167,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   for (const timer of ['dispatch', 'take-back', 'place', 'whereabouts']) context.cancelTimer(timer);
   state.assignments = noAssignments();
   state.reserved.clear();
+  state.fence = noFence();
   answerSlotQuestions(context, state);
   state.assigned = 0;
   state.held.clear();
@@ -189,6 +193,7 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
     countFreed(context, state, event.changes);
     readOutcomes(context, state, event.changes);
     releaseGates(state, countShown(state, event.changes));
+    releaseGates(state, forgetShownStarts(state, event.changes));
   }
   forgetShown(context, state);
   fillSlots(context, state);
@@ -236,11 +241,21 @@ function onSettled(context: DispatcherContext, state: DispatcherState, settled: 
     case 'search':
       return placeFound(context, state, office, settled);
     case 'tell-whereabouts':
-      if (settled.kind === 'done') context.observe(observed.dispatcherAnnounced(office.token, settled.revision));
-      if (settled.kind === 'failed') context.setTimer('whereabouts', TELL_AGAIN_MS, { type: 'tell-whereabouts' });
-      return;
+      return whereaboutsTold(context, state, office, settled);
     case 'place':
     case 'end-search':
       return searchSettled(state, purpose, settled);
   }
+}
+
+function whereaboutsTold(
+  context: DispatcherContext,
+  state: DispatcherState,
+  { token }: Office,
+  settled: Settled,
+): void {
+  if (settled.kind === 'failed') context.setTimer('whereabouts', TELL_AGAIN_MS, { type: 'tell-whereabouts' });
+  if (settled.kind !== 'done') return;
+  context.observe(observed.dispatcherAnnounced(token, settled.revision));
+  fenceMoved(context, state, settled.revision);
 }

@@ -70,15 +70,37 @@ export function firstQueue({ heads }: Queues, priority: number, afterMs = -1): Q
   return { prefix: head.slice(PREFIX_START), dueMs: Number(head.slice(TIME_START, TIME_START + TIME_DIGITS)) };
 }
 
+/** How many are due in queues that nothing holds back; where that comes to `most`, no more are looked for. */
+export function countDueInQueues({ heads, byPrefix }: Queues, timeMs: number, most: number): number {
+  const notDueFrom = inKey(timeMs + 1);
+  let count = 0;
+  for (let priority = 1; priority <= LIMITS.priority && count < most; priority++) {
+    for (const head of keysWithin(heads, { prefix: `${priority}/` }, most - count)) {
+      if (count >= most || head.slice(TIME_START) >= notDueFrom) break;
+      const prefix = head.slice(PREFIX_START);
+      const { entries = [], endKey = '' } = byPrefix.get(prefix) ?? {};
+      const due = entries.findLastIndex(({ key }) => key < prefix + notDueFrom) + 1;
+      // Nobody knows how many follow those that are held.
+      count += due === entries.length && endKey !== '' ? most : due;
+    }
+  }
+  return count;
+}
+
 /** The first of a queue cannot begin until `releaseQueues` opens this gate. */
 export function holdBack(queues: Queues, queue: Queue, gate: string): void {
   stand(queues, queue, queue.head, gate);
 }
 
+/** Whether a queue waits at this gate. */
+export function isAwaited({ held }: Queues, gate: string): boolean {
+  return held.blocks.length > 0 && keysWithin(held, { prefix: atGate(gate, '') }, 1).length > 0;
+}
+
 /** What waits at these gates may be able to begin now. */
 export function releaseQueues(queues: Queues, gates: readonly string[]): void {
   for (const gate of gates) {
-    if (keysWithin(queues.held, { prefix: atGate(gate, '') }, 1).length === 0) continue;
+    if (!isAwaited(queues, gate)) continue;
     for (let priority = 1; priority <= LIMITS.priority; priority++) releaseFirst(queues, gate, String(priority));
   }
 }

@@ -20,8 +20,8 @@ import { shardKeys } from './shards.js';
 import { MIRRORS, type DispatcherContext, type DispatcherState, type StartCounts } from './state.js';
 
 /*
- * How many executions run under each limit. All that count lie with their workers in the store, and only the dispatcher
- * puts them there: so whoever takes over counts what he finds, and from then on what he gives out himself. What he is
+ * How many executions run under each limit. All that count lie with their workers in the store, and come there only by
+ * the dispatcher's leave: so whoever takes over counts what he finds, and from then on what he gives out himself. What he is
  * giving out counts from before it is sent until the copy of the store shows what became of it.
  */
 
@@ -100,7 +100,7 @@ export function countStart(
   const keys = keysOf(task, worker);
   countRunning(starts, keys, executionId);
   // Its last attempt may have ended before the copy has shown it.
-  forget(starts, starts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
+  forgetRunning(starts, starts.starting.get(executionId)?.keys ?? NO_KEYS, executionId);
   starts.starting.set(executionId, { keys, pacedKeys, shownFrom: 0, part });
   if (limit?.breaker !== undefined) countProbe(breakers.circuits, limit.key, nowMs);
   if (limit?.retryBudget !== undefined && awaitsRetry(execution)) {
@@ -109,7 +109,7 @@ export function countStart(
   return pacedKeys.length > 0 || (limit?.breaker ?? limit?.retryBudget) !== undefined;
 }
 
-function countRunning({ running }: StartCounts, keys: readonly string[], executionId: string): void {
+export function countRunning({ running }: StartCounts, keys: readonly string[], executionId: string): void {
   for (const key of keys) {
     const ofKey = running.get(key) ?? new Map<string, number>();
     running.set(key, ofKey.set(executionId, (ofKey.get(executionId) ?? 0) + 1));
@@ -150,10 +150,14 @@ function workingSince({ results }: Extract<Settled, { kind: 'lost' }>): number {
 export function countShown(state: DispatcherState, changes: readonly Change[]): readonly string[] {
   const { starts } = state;
   const freed: string[] = [];
-  for (const { key, before, after } of changes) {
+  for (const { key, after } of changes) {
+    const keys = keysIn(after);
+    const before = starts.shown.get(key) ?? NO_KEYS;
+    if (keys.length > 0) starts.shown.set(key, keys);
+    else if (!starts.shown.delete(key)) continue;
     const executionId = lastPartOf(key);
-    countRunning(starts, keysIn(after), executionId);
-    freed.push(...forget(starts, keysIn(before), executionId));
+    countRunning(starts, keys, executionId);
+    freed.push(...forgetRunning(starts, before, executionId));
   }
   return [...freed, ...startsShown(state)];
 }
@@ -165,13 +169,17 @@ function startsShown({ starts, store }: DispatcherState): readonly string[] {
   for (const [executionId, { keys, shownFrom }] of starts.starting) {
     if (shownFrom === 0 || shownFrom > shown) continue;
     starts.starting.delete(executionId);
-    freed.push(...forget(starts, keys, executionId));
+    freed.push(...forgetRunning(starts, keys, executionId));
   }
   return freed;
 }
 
 /** Counts an execution once less. Answers the keys under which it counts no more. */
-function forget({ running }: StartCounts, keys: readonly string[], executionId: string): readonly string[] {
+export function forgetRunning(
+  { running }: StartCounts,
+  keys: readonly string[],
+  executionId: string,
+): readonly string[] {
   const freed: string[] = [];
   for (const key of keys) {
     const ofKey = running.get(key);

@@ -87,8 +87,9 @@ export function queuesRead(
   };
   if (purpose.kind === 'read-queue') return takeOwnPage(context, state, pageOf(prefixOf(purpose.from), found));
   for (const [prefix, entries] of byQueue(found)) takePageOfPass(context, state, pageOf(prefix, entries));
-  if (last === undefined) context.setTimer('queues', AGAIN_MS, { type: 'watch-queues' });
-  else readQueues(context, state, { ...purpose, from: endOfQueue(queueOf(last.key)) });
+  if (last !== undefined) return readQueues(context, state, { ...purpose, from: endOfQueue(queueOf(last.key)) });
+  state.queues.areKnown = true;
+  context.setTimer('queues', AGAIN_MS, { type: 'watch-queues' });
 }
 
 function byQueue(found: readonly KeyValue[]): ReadonlyMap<string, readonly KeyValue[]> {

@@ -1,5 +1,6 @@
 import { compareType } from '../../protocols/coordinator/index.js';
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema.js';
+import type { StartLimit } from '../definitions/start-limit.js';
 
 /** The actor path of a node's dispatcher. */
 export const DISPATCHER_ACTOR = 'dispatcher';
@@ -23,21 +24,56 @@ const slotsType = t.object({
 });
 export type Slots = Infer<typeof slotsType>;
 
+const reservableLimitType = t.object({ key: t.string, atOnce: t.int });
+export type ReservableLimit = Infer<typeof reservableLimitType>;
+
+/**
+ * The limit as a door names it, or null where none is reserved under it: a rate, a breaker and a budget go by when each
+ * has begun, and with `atOnce: 1` people count on the order of the queue.
+ */
+export function reservableLimit(limit: StartLimit | undefined): ReservableLimit | null {
+  if (limit === undefined || (limit.starts ?? limit.breaker ?? limit.retryBudget) !== undefined) return null;
+  const { key, atOnce = 1 } = limit;
+  return atOnce > 1 ? { key, atOnce } : null;
+}
+
 /** What the door of any node may ask of the dispatcher. */
 export const slotRequests = messages('slot-request', {
   /**
-   * Asks for slots of workers that can do all these `types` of work, which are named from version 8 on. Answer:
+   * Asks for slots of workers that can do all these `types` of work, which are named from version 8 on. From 9
+   * on it may be for a `priority` above the usual one, and name the `limits` of the executions, in their order. Answer:
    * `slots-reserved`; within `waitMs` where no slot is free yet and some are about to be.
    */
-  'reserve-slots': { executionIds: t.array(t.string), waitMs: t.number, types: t.optional(t.array(t.string)) },
+  'reserve-slots': {
+    executionIds: t.array(t.string),
+    waitMs: t.number,
+    types: t.optional(t.array(t.string)),
+    priority: t.optional(t.int),
+    limits: t.optional(t.array(t.nullable(reservableLimitType))),
+  },
   /** The door has stopped waiting for the answer to that question, which may have been given, or not have arrived yet. */
-  'slots-unwanted': { incarnation: t.int, questionId: t.int, executionIds: t.array(t.string) },
+  'slots-unwanted': {
+    incarnation: t.int,
+    questionId: t.int,
+    executionIds: t.array(t.string),
+    priority: t.optional(t.int),
+  },
   /** The execution was not made with the slot that it had. */
   'slot-unused': { executionId: t.string },
 });
 export type SlotRequest = MessageOf<typeof slotRequests>;
 
 export const slotAnswers = messages('slot-answer', {
-  /** Slots for the first of the executions, in their order. For `pauseMs` there is no use in asking for more. */
-  'slots-reserved': { reserved: t.array(slotsType), pauseMs: t.number },
+  /**
+   * Slots for the first of the executions, in their order. For `pauseMs` there is no use in asking for more. Where the
+   * question named limits, `heldBack` has the places of those among the first that have to wait in their queues, and
+   * `limitGuard` what must hold as well when one with a limit is made.
+   */
+  'slots-reserved': {
+    reserved: t.array(slotsType),
+    pauseMs: t.number,
+    heldBack: t.optional(t.array(t.int)),
+    limitGuard: t.optional(compareType),
+  },
 });
+export type SlotAnswer = MessageOf<typeof slotAnswers>;

@@ -16,7 +16,7 @@ import type { Announcement } from '../store/records.js';
 import { noAssignments, type Assignments } from './assignments.js';
 import { noBudgets, type Budgets } from './breakers/budgets.js';
 import type { Circuits } from './breakers/circuits.js';
-import { slotRequests } from './slot-messages.js';
+import { slotRequests, type ReservableLimit } from './slot-messages.js';
 
 const dispatcherTimers = messages('dispatcher', {
   'dispatch-now': {},
@@ -67,6 +67,8 @@ export interface Queue {
 
 export interface Queues {
   watchId: string;
+  /** Whether a pass has come to its end in this office. */
+  areKnown: boolean;
   /** By the prefix of their keys. Only those in which something waits. */
   readonly byPrefix: Map<string, Queue>;
   /** Their prefixes by priority and by when their first entry is due. */
@@ -109,6 +111,10 @@ export interface Reservation {
 export interface SlotQuestion {
   readonly replyTo: ReplyTo;
   readonly executionIds: readonly string[];
+  /** Theirs, in the same order; empty where none has one. */
+  readonly limits: readonly (ReservableLimit | null)[];
+  /** Of its line: the usual one stands for all up to it. */
+  readonly priority: number;
   /** The types of work among them; null where the door does not say. */
   readonly types: readonly string[] | null;
   /** Monotonic. */
@@ -119,11 +125,15 @@ export interface SlotQuestion {
 export interface StartCounts {
   /**
    * Executions that run or may do so, by the key of their limit, namespace or shard. Each counts once while it is being
-   * given out, and once while the copy of the store shows it.
+   * given out, once while a door has a slot for it, and once while the copy of the store shows it.
    */
   readonly running: Map<string, Map<string, number>>;
   /** Those whose way to their worker the copy of the store may not show yet, by id. */
   readonly starting: Map<string, Starting>;
+  /** Those that doors are about to make, by id. */
+  readonly atDoors: Map<string, ReservedStart>;
+  /** What those count under that the copy shows, by their keys in the store; it saves unpacking them again. */
+  readonly shown: Map<string, readonly string[]>;
   /** When the last ones began, by the key of a limit with a rate (monotonic; Infinity: it is being given out). */
   readonly begun: Map<string, { readonly times: number[]; readonly most: number; readonly longestMs: number }>;
   /** With more of them, old ones are forgotten. */
@@ -142,6 +152,26 @@ export interface Starting {
   shownFrom: number;
   /** What gives it out, to be sent again as long as nobody knows whether it has taken effect. */
   readonly part: Part;
+}
+
+/** A slot that a door has under a limit. */
+export interface ReservedStart {
+  /** That of the limit. */
+  readonly key: string;
+  /** That of the fence when it was given. */
+  readonly fenceRevision: number;
+  /** Monotonic. */
+  readonly untilMs: number;
+}
+
+/** What lets the dispatcher revoke the slots that it has given under limits. Times are monotonic. */
+export interface Fence {
+  /** That of its whereabouts in the store; null while they are being written. */
+  revision: number | null;
+  /** When the first slot was given at that revision; Infinity where none was. */
+  usedSinceMs: number;
+  /** Until then no slot is given under a limit. */
+  pausedUntilMs: number;
 }
 
 export interface Breakers {
@@ -163,9 +193,10 @@ export interface DispatcherState extends KnowsTime {
   assignments: Assignments;
   /** Slots of executions that are about to be made, by the id of the execution. */
   readonly reserved: Map<string, Reservation>;
-  /** In the order of their coming. */
+  fence: Fence;
+  /** The more urgent first, then in the order of their coming. */
   readonly slotQuestions: SlotQuestion[];
-  /** The last question for slots that each door has asked or withdrawn, by its address. */
+  /** The last question for slots that each door has asked or withdrawn in each line, by its address and the priority. */
   readonly lastQuestions: Map<string, ReplyTo>;
   /** How many slots became free of late, and when (monotonic). */
   readonly freed: { readonly atMs: number; readonly count: number }[];
@@ -208,7 +239,7 @@ export function newSearch(): Search {
 }
 
 export function noQueues(): Queues {
-  return { watchId: '', byPrefix: new Map(), heads: emptyKeys(), held: emptyKeys() };
+  return { watchId: '', areKnown: false, byPrefix: new Map(), heads: emptyKeys(), held: emptyKeys() };
 }
 
 export function noRoster(): Roster {
@@ -219,11 +250,17 @@ export function noStarts(sinceMs: number): StartCounts {
   return {
     running: new Map(),
     starting: new Map(),
+    atDoors: new Map(),
+    shown: new Map(),
     begun: new Map(),
     begunMost: 0,
     sinceMs,
     budgets: noBudgets(sinceMs),
   };
+}
+
+export function noFence(): Fence {
+  return { revision: null, usedSinceMs: Infinity, pausedUntilMs: 0 };
 }
 
 export function noBreakers(): Breakers {
@@ -245,6 +282,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     office: null,
     assignments: noAssignments(),
     reserved: new Map(),
+    fence: noFence(),
     slotQuestions: [],
     lastQuestions: new Map(),
     freed: [],

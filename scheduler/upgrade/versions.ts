@@ -16,8 +16,9 @@
  *   belong to a trace.
  * - 8: tasks may be routed to some workers, sharded, belong to a namespace and have versions; work may be a script or a
  *   call by gRPC, and tell its progress; workflows may hold workflows; a lease store says when it is full.
+ * - 9: a door asks the dispatcher for slots also for what is urgent, and under limits.
  */
-export const NEWEST_VERSION = 8;
+export const NEWEST_VERSION = 9;
 /** From these on. */
 export const ASSIGNING_VERSION = 3;
 export const DEFINITIONS_VERSION = 4;
@@ -30,3 +31,4 @@ export const ROUTING_VERSION = 8;
 export const EXECUTORS_VERSION = 8;
 export const NESTING_VERSION = 8;
 export const ROLLOUTS_VERSION = 8;
+export const RESERVING_VERSION = 9;
