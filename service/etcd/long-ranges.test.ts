@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { applyCommand, emptyStore, readStore } from '../../protocols/store/index.js';
+import { endOfQueue, queueOf } from '../../scheduler/store/keys.js';
 import { LONG_KEYS, LongRanges, type CountedReading } from './long-ranges.js';
 
 /** A store that counts as etcd does. */
@@ -9,6 +10,8 @@ class CountingStore {
   readonly #store = emptyStore();
   keysCounted = 0;
   questions = 0;
+  /** In one question. */
+  mostCounted = 0;
 
   change(key: string, isThere = true): void {
     const operation: Operation = isThere ? { kind: 'put', key, value: 0, leaseId: '' } : { kind: 'delete', key };
@@ -19,6 +22,7 @@ class CountingStore {
     const counting = operations.map((operation) => ({ ...operation, countOnly: true }));
     const counts = readStore(this.#store, counting).map((result) => ('count' in result ? result.count! : 0));
     this.keysCounted += counts.reduce((sum, count) => sum + count, 0);
+    this.mostCounted = Math.max(this.mostCounted, ...counts);
     this.questions++;
     return { revision: this.#store.revision, results: readStore(this.#store, operations), counts };
   };
@@ -56,9 +60,9 @@ test('pages are those of the whole range, whatever has changed since the last', 
 const BACKLOG = 100_000;
 const FIRST_PAGE = { kind: 'range', prefix: 'due/', limit: 256 } as const;
 
-function backlog(): CountingStore {
+function backlog(prefix = 'due/'): CountingStore {
   const store = new CountingStore();
-  for (let n = 0; n < BACKLOG; n++) store.change(`due/00${1_790_000_012_345 + (n >> 2)}/mail=${n.toString(36)}`);
+  for (let n = 0; n < BACKLOG; n++) store.change(`${prefix}00${1_790_000_012_345 + (n >> 2)}/mail=${n.toString(36)}`);
   return store;
 }
 
@@ -92,3 +96,30 @@ test('after a look such as a scout takes, the first page has little counted', as
   expect(keysOf(await ranges.read([FIRST_PAGE]))).toHaveLength(FIRST_PAGE.limit);
   expect(store.keysCounted).toBeLessThan(BACKLOG / 10);
 });
+
+test.each(['mail', 'customer-7'])(
+  'short queues that come and go do not have the long one of %s counted',
+  async (long) => {
+    const store = backlog(`queued/${long}/5/`);
+    const ranges = new LongRanges(store.ask);
+    const read = async (prefix: string, from: string, limit = 64): Promise<string | undefined> => {
+      const reading = await ranges.read([{ kind: 'range', prefix, from, limit }]);
+      return keysOf(reading).length === limit ? keysOf(reading).at(-1) : undefined;
+    };
+    await read('queued/', '', LONG_KEYS);
+    store.mostCounted = 0;
+    for (let pass = 0; pass < 20; pass++) {
+      const keyOf = (n: number): string =>
+        `queued/customer-${n % 7}/${4 + (n % 3)}/00${1_790_000_100_000 + 60_000 * pass + n}/a=${n}`;
+      const short = Array.from({ length: (37 * pass) % 250 }, (_, n) => keyOf(n));
+      for (const key of short) store.change(key);
+      // As a dispatcher reads: on in the queue with which a page ends, and on behind that queue.
+      for (let last = await read('queued/', 'queued/'); last !== undefined;) {
+        await read(queueOf(last), `${last}\0`);
+        last = await read('queued/', endOfQueue(queueOf(last)));
+      }
+      for (const key of short) store.change(key, false);
+    }
+    expect(store.mostCounted).toBeLessThan(BACKLOG / 10);
+  },
+);

@@ -59,8 +59,8 @@ export class LongRanges {
     const guesses = operations.map((operation) => (isPage(operation) ? this.#guessesFor(operation) : []));
     for (;;) {
       const reading = await this.ask(operations.map((operation, at) => endingAt(operation, guesses[at]![0])));
-      const tooNear = guesses.filter((left, at) => left.length > 0 && !hasMore(reading.results[at]!));
-      for (const left of tooNear) left.shift();
+      const tooNear = [...guesses.keys()].filter((at) => guesses[at]!.length > 0 && !hasMore(reading.results[at]!));
+      for (const at of tooNear) this.#forgetUpTo(operations[at] as Range, guesses[at]!.shift()!);
       if (tooNear.length > 0) continue;
       operations.forEach((operation, at) => {
         if (isPage(operation)) this.#learn(operation, reading.results[at]!, reading.counts[at]!, guesses[at]![0]);
@@ -69,12 +69,24 @@ export class LongRanges {
     }
   }
 
-  /** The nearest first. */
+  /**
+   * The nearest first. Besides its own landmark a page tries some of those that lie ahead of it, at growing distances:
+   * where short queues come and go before a long one, hardly two pages begin at the same key.
+   */
   #guessesFor(page: Range): Landmark[] {
     const known = this.#landmarks.get(startOf(page));
-    if (known === undefined) return [];
-    const all = WIDENINGS.map((widening) => ({ key: known.key, depth: known.depth - widening }));
-    return all.filter(({ depth }) => depth > page.prefix.length);
+    const own = known === undefined ? [] : WIDENINGS.map((widening) => ({ ...known, depth: known.depth - widening }));
+    const nearestEnd = known === undefined ? '' : endOf(known);
+    const ahead = inOrder([...this.#landmarks.values()].filter((one) => isIn(page, one) && endOf(one) > nearestEnd));
+    const some = ahead.filter((_, at) => Number.isInteger(Math.log2(at + 1)) || at === ahead.length - 1);
+    return inOrder([...own, ...some].filter(({ depth }) => depth > page.prefix.length));
+  }
+
+  /** Not even a page lies before this guess, so the landmarks up to there are out of date. */
+  #forgetUpTo(page: Range, guess: Landmark): void {
+    for (const [start, landmark] of this.#landmarks) {
+      if (isIn(page, landmark) && endOf(landmark) <= endOf(guess)) this.#landmarks.delete(start);
+    }
   }
 
   /** The end of a page tells where the same page will end the next time, and where the next page will. */
@@ -110,7 +122,21 @@ function startOf({ prefix, from = '' }: Range): string {
 
 function endingAt(operation: Operation, landmark: Landmark | undefined): Operation {
   if (landmark === undefined || operation.kind !== 'range') return operation;
-  return { ...operation, end: landmark.key.slice(0, landmark.depth) + LAST_CHARACTER };
+  return { ...operation, end: endOf(landmark) };
+}
+
+function endOf({ key, depth }: Landmark): string {
+  return key.slice(0, depth) + LAST_CHARACTER;
+}
+
+function isIn({ prefix, from = '' }: Range, { key }: Landmark): boolean {
+  return key.startsWith(prefix) && key >= from;
+}
+
+/** By their ends, and one for each. */
+function inOrder(landmarks: readonly Landmark[]): Landmark[] {
+  const byEnd = new Map(landmarks.map((landmark) => [endOf(landmark), landmark]));
+  return [...byEnd.keys()].sort().map((end) => byEnd.get(end)!);
 }
 
 function hasMore(result: OperationResult): result is Extract<OperationResult, { kind: 'range' }> {
