@@ -69,6 +69,7 @@ test('a reading that is begun anew lets no event carry the copy over what a lost
     ['a', 1],
     ['b', 2],
     ['c', 3],
+    ['d', 4],
   ]);
   openMirror(context, client, 'm', '');
   const mirror = client.mirrors.get('m') as Mirror;
@@ -78,6 +79,9 @@ test('a reading that is begun anew lets no event carry the copy over what a lost
   mirrorRead(context, client, mirror, history[2]!.revision, [history[2]!.entries.get('a')!], true);
   readMirror(context, client, mirror);
   mirrorEvents(mirror, history[3]!.revision, history[3]!.events);
+  // That event has overtaken the first page of the new reading.
+  mirrorRead(context, client, mirror, history[2]!.revision, [history[2]!.entries.get('a')!], true);
+  mirrorEvents(mirror, history[4]!.revision, history[4]!.events);
   expect(mirror.revision).toBe(0);
 });
 

@@ -123,7 +123,8 @@ export function mirrorRead(
   const { reading = beginReading(mirror) } = mirror;
   // A watch may have brought the copy beyond what this page saw.
   if (revision < newestSeen(mirror, reading)) {
-    if (reading.pages.length > 0) readOn(context, client, mirror);
+    const hasGapBehindWatch = reading.isCatchingUp && mirror.watchId !== '';
+    if (reading.pages.length > 0 || hasGapBehindWatch) readOn(context, client, mirror);
     else mirror.reading = undefined;
     return [];
   }
