@@ -62,8 +62,12 @@ const FIRST_PAGE = { kind: 'range', prefix: 'due/', limit: 256 } as const;
 
 function backlog(prefix = 'due/'): CountingStore {
   const store = new CountingStore();
-  for (let n = 0; n < BACKLOG; n++) store.change(`${prefix}00${1_790_000_012_345 + (n >> 2)}/mail=${n.toString(36)}`);
+  for (let n = 0; n < BACKLOG; n++) store.change(prefix + waitingKey(n));
   return store;
+}
+
+function waitingKey(n: number): string {
+  return `00${1_790_000_012_345 + (n >> 2)}/mail=${n.toString(36)}`;
 }
 
 test('a backlog is counted once, however many ask for its first page', async () => {
@@ -123,3 +127,19 @@ test.each(['mail', 'customer-7'])(
     expect(store.mostCounted).toBeLessThan(BACKLOG / 10);
   },
 );
+
+test('a scout and a dispatcher that look in turn at a backlog which drains do not have it counted', async () => {
+  const store = backlog();
+  const ranges = new LongRanges(store.ask);
+  const pages = [
+    { ...FIRST_PAGE, limit: LONG_KEYS },
+    { ...FIRST_PAGE, from: FIRST_PAGE.prefix },
+  ];
+  await ranges.read(pages.slice(0, 1));
+  store.mostCounted = 0;
+  for (let look = 1; look <= 6; look++) {
+    for (let n = 0; n < 3_000; n++) store.change(`due/${waitingKey(3_000 * (look - 1) + n)}`, false);
+    await ranges.read([pages[look % 2]!]);
+  }
+  expect(store.mostCounted).toBeLessThan(BACKLOG / 2);
+});

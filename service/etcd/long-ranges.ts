@@ -75,14 +75,13 @@ export class LongRanges {
    */
   #guessesFor(page: Range): Landmark[] {
     const known = this.#landmarks.get(startOf(page));
-    const own = known === undefined ? [] : WIDENINGS.map((widening) => ({ ...known, depth: known.depth - widening }));
     const nearestEnd = known === undefined ? '' : endOf(known);
     const ahead = inOrder([...this.#landmarks.values()].filter((one) => isIn(page, one) && endOf(one) > nearestEnd));
-    const some = ahead.filter((_, at) => Number.isInteger(Math.log2(at + 1)) || at === ahead.length - 1);
-    return inOrder([...own, ...some].filter(({ depth }) => depth > page.prefix.length));
+    const all = [...widened(known), ...ahead.filter((_, at) => isPowerOfTwo(at + 1)), ...widened(ahead.at(-1))];
+    return inOrder(all.filter(({ depth }) => depth > page.prefix.length));
   }
 
-  /** Not even a page lies before this guess, so the landmarks up to there are out of date. */
+  /** No page has ended before this guess. Whoever had a landmark up to there makes do with those behind it. */
   #forgetUpTo(page: Range, guess: Landmark): void {
     for (const [start, landmark] of this.#landmarks) {
       if (isIn(page, landmark) && endOf(landmark) <= endOf(guess)) this.#landmarks.delete(start);
@@ -127,6 +126,14 @@ function endingAt(operation: Operation, landmark: Landmark | undefined): Operati
 
 function endOf({ key, depth }: Landmark): string {
   return key.slice(0, depth) + LAST_CHARACTER;
+}
+
+function widened(landmark: Landmark | undefined): Landmark[] {
+  return landmark === undefined ? [] : WIDENINGS.map((widening) => ({ ...landmark, depth: landmark.depth - widening }));
+}
+
+function isPowerOfTwo(count: number): boolean {
+  return (count & (count - 1)) === 0;
 }
 
 function isIn({ prefix, from = '' }: Range, { key }: Landmark): boolean {
