@@ -16,7 +16,8 @@
  *   belong to a trace.
  * - 8: tasks may be routed to some workers, sharded, belong to a namespace and have versions; work may be a script or a
  *   call by gRPC, and tell its progress; workflows may hold workflows; a lease store says when it is full.
- * - 9: a door asks the dispatcher for slots also for what is urgent, and under limits.
+ * - 9: a door asks the dispatcher for slots under limits too, and for each urgent priority in a line of its own; until
+ *   then such tasks wait in their queues.
  */
 export const NEWEST_VERSION = 9;
 /** From these on. */
