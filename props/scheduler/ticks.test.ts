@@ -24,6 +24,13 @@ function edition(generation: number, fromS: number, toS: number, missingS?: numb
   return [...told, ['n1', 0, 'schedule-changed', { ...ofSchedule, ...planned }]];
 }
 
+/** An edition that was planned through second 9 and superseded through 20, and the next one from 10 on. */
+function endedAhead(clusterS: number): readonly Told[] {
+  const superseded = edition(1, 10, 20).filter(([, , type]) => type === 'tick-recorded');
+  const time: Told = ['n1', 0, 'cluster-time', { clusterMs: clusterS * SECOND_MS }];
+  return [time, ...edition(1, 1, 9), ...superseded, ...edition(2, 10, 30).toReversed()];
+}
+
 function missedBy(node: string): readonly Told[] {
   return [
     [node, 0, 'tick-unaccounted', tick],
@@ -51,6 +58,12 @@ const cases: readonly PropertyCase[] = [
     ticksFallToOneEdition,
     [...edition(1, 401, 430), ...edition(2, 31, 60)],
     [...edition(1, 401, 430), ...edition(2, 31, 60, 41)],
+  ],
+  [
+    'ticks-fall-to-one-edition, where one was ended by a time that was ahead, and not where no time was',
+    ticksFallToOneEdition,
+    endedAhead(20),
+    endedAhead(9),
   ],
   [
     'tick-has-one-outcome',

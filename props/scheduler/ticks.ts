@@ -46,6 +46,8 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
   const spans: { readonly taskId: string; readonly afterMs: number; readonly endMs: number }[] = [];
   /** Ticks in the span of a backfill, of a generation that is not known for an edition yet. */
   const doubtful: TickRecorded[] = [];
+  /** The most that the time of the cluster has been ahead of that of the run, at any node. */
+  let mostAheadMs = -Infinity;
   const take = ({ taskId, nominalMs, generation }: TickRecorded): string | undefined => {
     const ofTask = ticks.get(taskId) ?? new Map<number, number>();
     ticks.set(taskId, ofTask);
@@ -55,9 +57,11 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
     return `tick ${nominalMs} of ${taskId} is in the editions ${other} and ${generation}`;
   };
   return {
-    ...watching(['tick-recorded', 'schedule-changed', 'backfill-asked'], (fact) => {
+    ...watching(['tick-recorded', 'schedule-changed', 'backfill-asked', 'cluster-time'], (fact, { atUs }) => {
+      if (fact.type === 'cluster-time') return void (mostAheadMs = Math.max(mostAheadMs, fact.clusterMs - atUs / 1000));
       if (fact.type === 'schedule-changed') return editions.observe(fact);
       if (fact.type === 'backfill-asked') return void spans.push(fact);
+      if (fact.nominalMs <= mostAheadMs + atUs / 1000) editions.observeTick(fact);
       const isInSpan = spans.some(
         ({ taskId, afterMs, endMs }) => taskId === fact.taskId && fact.nominalMs > afterMs && fact.nominalMs <= endMs,
       );
@@ -86,6 +90,7 @@ interface Edition {
   readonly startMs: number;
   keptFromMs: number;
   throughMs: number;
+  lastTickMs: number;
 }
 
 /** Where the editions of schedules begin, and how far they were planned. */
@@ -96,7 +101,7 @@ class Editions {
   observe({ taskId, generation, startMs, throughMs }: ScheduleChanged): undefined {
     const ofTask = this.known.get(taskId) ?? new Map<number, Edition>();
     this.known.set(taskId, ofTask);
-    const edition = ofTask.get(generation) ?? { startMs, keptFromMs: startMs, throughMs };
+    const edition = ofTask.get(generation) ?? { startMs, keptFromMs: startMs, throughMs, lastTickMs: 0 };
     ofTask.set(generation, edition);
     if (startMs > edition.keptFromMs) {
       const range = { fromMs: edition.throughMs, toMs: startMs };
@@ -104,6 +109,12 @@ class Editions {
       edition.keptFromMs = startMs;
     }
     edition.throughMs = Math.max(edition.throughMs, throughMs);
+  }
+
+  /** What an edition still owed when it ended is in the ledger alone. Only for ticks whose time some node has seen. */
+  observeTick({ taskId, generation, nominalMs }: TickRecorded): void {
+    const edition = this.known.get(taskId)?.get(generation);
+    if (edition !== undefined) edition.lastTickMs = Math.max(edition.lastTickMs, nominalMs);
   }
 
   has({ taskId, generation }: TickRecorded): boolean {
@@ -116,10 +127,10 @@ class Editions {
    */
   isPutBack(taskId: string, latest: number): boolean {
     let endMs = 0;
-    for (const [generation, { startMs, throughMs }] of this.known.get(taskId) ?? []) {
+    for (const [generation, { startMs, throughMs, lastTickMs }] of this.known.get(taskId) ?? []) {
       if (startMs >= NEVER_MS) continue;
       if (generation <= latest && endMs - startMs > PUT_BACK_MS) return true;
-      endMs = Math.max(endMs, throughMs);
+      endMs = Math.max(endMs, throughMs, lastTickMs);
     }
     return false;
   }
