@@ -8,9 +8,11 @@ import { observed } from '../observations.js';
 import {
   forgetClocks,
   hearClock,
+  hearOwn,
   hearPublished,
   isMedianSure,
   newClusterTime,
+  notePublished,
   settleTime,
   type ClusterTime,
 } from './cluster-time.js';
@@ -104,6 +106,7 @@ function publish(context: ClockContext, state: ClockState): void {
   forgetRequests(context, state.store);
   const transaction = { compare: [], then: [put(clockKey(context.node), { wallMs })], else: [] };
   transact(context, state.store, transaction, { kind: 'publish' });
+  notePublished(state.time, wallMs, context.nowMs());
   const jitterMs = context.random('publish').between(0, Math.floor(options.clockEveryMs / 10));
   context.setTimer('publish', options.clockEveryMs + jitterMs, { type: 'publish-now' });
 }
@@ -114,9 +117,10 @@ function onStore(context: ClockContext, state: ClockState, event: StoreEvent): v
   for (const { key, before, after } of event.changes) {
     const node = lastPartOf(key);
     const published = after === undefined ? undefined : decode(clockType, after);
+    if (published === undefined) continue;
+    if (node === context.node) hearOwn(state.time, published.value.wallMs);
     // How old the first reading of a clock is, nobody knows; the next one is fresh.
-    if (before === undefined || published === undefined || node === context.node) continue;
-    hearPublished(state.time, node, published.value.wallMs, context.nowMs());
+    else if (before !== undefined) hearPublished(state.time, node, published.value.wallMs, context.nowMs());
   }
   settle(context, state);
 }

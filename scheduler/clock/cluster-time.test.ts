@@ -5,8 +5,10 @@ import {
   DOUBT_MS,
   forgetClocks,
   hearClock,
+  hearOwn,
   hearPublished,
   newClusterTime,
+  notePublished,
   settleTime,
   SILENT_MS,
 } from './cluster-time.js';
@@ -93,6 +95,21 @@ describe('readings that are behind', () => {
       return time.epochMs;
     });
   }
+
+  test.each([
+    ['move nothing where the own come as late', 6_000, 0],
+    ['are believed where the own come in time', 0, -6_000],
+  ])('%s', (_, ownLateMs, epochMs) => {
+    const time = newClusterTime();
+    hearPublished(time, 'n2', 0, 0);
+    for (let nowMs = 2_000; nowMs <= 20_000; nowMs += 2_000) {
+      notePublished(time, nowMs, nowMs);
+      hearOwn(time, nowMs - ownLateMs);
+      hearPublished(time, 'n2', nowMs - 6_000, nowMs);
+    }
+    settleTime(time, 1);
+    expect(time.epochMs).toBe(epochMs);
+  });
 
   test('move nothing where they were only held up, however often they were published', () => {
     const [everyMs, heldMs] = [fc.integer({ min: 100, max: 5_000 }), fc.integer({ min: 0, max: 60_000 })];

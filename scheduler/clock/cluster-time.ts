@@ -7,6 +7,8 @@ export interface ClusterTime {
   readonly clocks: Map<string, HeardClock>;
   /** By member, a reading that is behind, and waits for another one to confirm it. */
   readonly doubted: Map<string, HeardClock>;
+  /** This node's last reading while that has not come back from the store, and since when (monotonic) none has in time. */
+  unheard: { readonly wallMs: number; readonly sinceMs: number } | null;
   /** What everybody here adds to the monotonic clock; null as long as too few members were heard. */
   epochMs: number | null;
 }
@@ -26,7 +28,7 @@ export const CLOCK_TOLERANCE_MS = 250;
 export const DOUBT_MS = 1_000;
 
 export function newClusterTime(): ClusterTime {
-  return { clocks: new Map(), doubted: new Map(), epochMs: null };
+  return { clocks: new Map(), doubted: new Map(), unheard: null, epochMs: null };
 }
 
 /** Notes a member's wall clock as heard at `nowMs` of the own monotonic clock. */
@@ -34,18 +36,28 @@ export function hearClock(time: ClusterTime, member: string, wallMs: number, now
   time.clocks.set(member, { epochMs: wallMs - nowMs, heardMs: nowMs });
 }
 
+/** This node publishes that reading of its own clock. */
+export function notePublished(time: ClusterTime, wallMs: number, nowMs: number): void {
+  time.unheard = { wallMs, sinceMs: time.unheard?.sinceMs ?? nowMs };
+}
+
+/** One of this node's own readings has come back. */
+export function hearOwn(time: ClusterTime, wallMs: number): void {
+  if (time.unheard?.wallMs === wallMs) time.unheard = null;
+}
+
 /**
  * As `hearClock`, for a reading that has travelled. One that was held up, by a pause of this node or a partition, looks
  * like a clock that was put back. But old readings come all at once, each less behind than the last, whereas a clock
- * stays behind.
+ * stays behind. Where they keep coming late, so does this node's own, and then none confirms another.
  */
 export function hearPublished(time: ClusterTime, member: string, wallMs: number, nowMs: number): void {
-  const { clocks, doubted } = time;
+  const { clocks, doubted, unheard } = time;
   const heard = { epochMs: wallMs - nowMs, heardMs: nowMs };
   const [known, first] = [clocks.get(member), doubted.get(member)];
   if (known === undefined || known.epochMs - heard.epochMs <= DOUBT_MS) clocks.set(member, heard);
   else if (first === undefined || heard.epochMs - first.epochMs > DOUBT_MS) return void doubted.set(member, heard);
-  else if (nowMs - first.heardMs < DOUBT_MS) return;
+  else if (nowMs - first.heardMs < DOUBT_MS || nowMs - (unheard?.sinceMs ?? nowMs) > DOUBT_MS) return;
   else clocks.set(member, { ...heard, epochMs: Math.max(first.epochMs, heard.epochMs) });
   doubted.delete(member);
 }
