@@ -13,6 +13,7 @@ const HELP = `Compares the scheduler with its peers, end to end: tasks that do n
   --warm-up N        seconds of full load before the first figure, in which programs compile their code (10)
   --pending N,N,...  delayed tasks that wait meanwhile (1000,10000)
   --queued           tasks have three priorities, and limits of how many run at once
+  --control          with --queued: Orrery takes further turns without them
   --only TEXT        only peers whose names have this in them
   --json             print one JSON document`;
 
@@ -23,6 +24,7 @@ const { values } = parseArgs({
     'warm-up': { type: 'string', default: '10' },
     pending: { type: 'string', default: '1000,10000' },
     queued: { type: 'boolean', default: false },
+    control: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
     json: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
@@ -30,7 +32,13 @@ const { values } = parseArgs({
 });
 
 const RUNNING = { slots: 48, isQueued: values.queued };
-const PEERS = [orrery(1, RUNNING), orrery(3, RUNNING), bullMq(RUNNING)];
+const PEERS = [...[1, 3].flatMap(withControl), bullMq(RUNNING)];
+
+function withControl(nodes: number): readonly PeerKind[] {
+  const peer = orrery(nodes, RUNNING);
+  if (!values.queued || !values.control) return [peer];
+  return [peer, { ...orrery(nodes, { ...RUNNING, isQueued: false }), name: `${peer.name}, plain` }];
+}
 
 function median(values: readonly number[]): number {
   return [...values].sort((left, right) => left - right)[Math.floor(values.length / 2)] ?? NaN;
