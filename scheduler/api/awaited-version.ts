@@ -16,6 +16,14 @@ export function reachedVersion(context: ApiContext, { store }: ApiState): number
   return isVersionKnown(store) ? knownVersion(store) : undefined;
 }
 
+/** Whether the cluster is at that version, may be in a moment, or will not be until somebody upgrades its nodes. */
+export function standingTo(context: ApiContext, state: ApiState, needed: number): 'reached' | 'awaited' | 'lacking' {
+  const reached = reachedVersion(context, state);
+  if (reached === undefined) return 'awaited';
+  if (reached >= needed) return 'reached';
+  return isYoung(context, state) ? 'awaited' : 'lacking';
+}
+
 /**
  * Whether a definition has to wait until all nodes can read it; then whoever submits it has his answer: to try again in a
  * moment or, where the cluster does not go up so soon, the reason.
@@ -50,20 +58,20 @@ export function awaitsVersion(
   return awaitsClusterAt(context, state, submissionId, Math.max(needed, isWorthWaiting ? NESTING_VERSION : 0));
 }
 
-export function isYoung(context: ApiContext, { startedMs }: ApiState): boolean {
+function isYoung(context: ApiContext, { startedMs }: ApiState): boolean {
   return context.nowMs() - startedMs < PATIENCE_MS;
 }
 
 /** The same of whatever needs that version. */
 export function awaitsClusterAt(context: ApiContext, state: ApiState, submissionId: string, needed: number): boolean {
-  const reached = reachedVersion(context, state);
-  if (reached !== undefined && reached >= needed) return false;
-  if (isYoung(context, state) || reached === undefined) {
+  const standing = standingTo(context, state, needed);
+  if (standing === 'reached') return false;
+  if (standing === 'awaited') {
     context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
     return true;
   }
   const reason =
-    `this definition needs version ${needed} of the cluster, which is at ${reached}: ` +
+    `this definition needs version ${needed} of the cluster, which is at ${knownVersion(state.store)}: ` +
     'some of its nodes could not read it; submit it again when all of them are up and run this release, ' +
     'without stayAtVersion ("version-waits" in the log names those that are not)';
   context.observe(observed.taskRejected(submissionId, reason));

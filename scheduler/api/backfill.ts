@@ -6,7 +6,7 @@ import { foundIn, isUnchanged, put } from '../store/operations.js';
 import { decodeCursor, type Cursor } from '../store/records.js';
 import { backfilledSchedule, cronOf, findForeign, isEnded, isPaused, nextTickOf } from '../store/schedule.js';
 import { answer, answerFailure, type Asked } from './answers.js';
-import { reachedVersion } from './awaited-version.js';
+import { standingTo } from './awaited-version.js';
 import { DEFINITIONS_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState } from './messages.js';
 
@@ -28,9 +28,9 @@ export function backfill(context: ApiContext, state: ApiState, { taskId, afterMs
   const replyTo = context.replyTo();
   const purpose: BackfillPurpose = { kind: 'backfill-read', taskId, afterMs, endMs, ticks: 0, generation: 0, replyTo };
   // The records of a schedule that does so cannot be read by older nodes.
-  const reached = reachedVersion(context, state);
-  if (reached === undefined) return answerFailure(context, purpose, 'unavailable', false);
-  if (reached < DEFINITIONS_VERSION) return refuse(context, purpose, 'some nodes of the cluster run an older release');
+  const standing = standingTo(context, state, DEFINITIONS_VERSION);
+  if (standing === 'awaited') return answerFailure(context, purpose, 'unavailable', false);
+  if (standing === 'lacking') return refuse(context, purpose, 'some nodes of the cluster run an older release');
   readStore(context, state.store, [{ kind: 'get', key: scheduleKey(taskId) }], purpose);
 }
 
@@ -56,8 +56,8 @@ export function backfillSettled(
   }
   if (isPaused(found.value)) return refuse(context, purpose, 'it is paused, so nothing would run; resume it first');
   const after = backfilledSchedule(found.value, afterMs, endMs);
-  if (after === undefined)
-    return refuse(context, purpose, 'its last change is still being worked off; try again later');
+  // The last change is being worked off: whoever asked tries again in a moment.
+  if (after === undefined) return answerFailure(context, purpose, 'unavailable', false);
   const key = scheduleKey(taskId);
   const transaction = { compare: [isUnchanged(key, found.revision)], then: [put(key, after)], else: [] };
   const begun: BackfillPurpose = { ...purpose, kind: 'backfill', ticks: counted, generation: after.generation - 1 };

@@ -1,7 +1,8 @@
 import { addressOf } from '../../runtime/address.js';
 import { NEEDS_ORDER } from '../definitions/ordered-fields.js';
+import { knownVersion } from '../upgrade/cluster-version.js';
 import { ROLLOUTS_VERSION } from '../upgrade/versions.js';
-import { isYoung, reachedVersion } from './awaited-version.js';
+import { standingTo } from './awaited-version.js';
 import { fail, refuse, TRY_AGAIN } from './forwarded.js';
 import type { ApiContext, ApiState, SchedulerRequest } from './messages.js';
 
@@ -10,14 +11,10 @@ export function forwardTo(actor: string): (context: ApiContext, state: ApiState,
   return (context, state, request) => {
     const replyTo = context.replyTo();
     if (!state.options.assigns) return refuse(context, replyTo, `this ${NEEDS_ORDER}`);
-    const reached = reachedVersion(context, state) ?? 0;
-    if (reached >= ROLLOUTS_VERSION) return context.send(addressOf(context.node, actor), { ...request, replyTo });
-    if (reached === 0 || isYoung(context, state)) return fail(context, replyTo, TRY_AGAIN);
-    const remedy = 'ask again when all its nodes run this release';
-    refuse(
-      context,
-      replyTo,
-      `this needs version ${ROLLOUTS_VERSION} of the cluster, which is at ${reached}; ${remedy}`,
-    );
+    const standing = standingTo(context, state, ROLLOUTS_VERSION);
+    if (standing === 'reached') return context.send(addressOf(context.node, actor), { ...request, replyTo });
+    if (standing === 'awaited') return fail(context, replyTo, TRY_AGAIN);
+    const lack = `this needs version ${ROLLOUTS_VERSION} of the cluster, which is at ${knownVersion(state.store)}`;
+    refuse(context, replyTo, `${lack}; ask again when all its nodes run this release`);
   };
 }

@@ -21,10 +21,10 @@ const params = DEFAULT_SCHEDULER_OPTIONS;
 
 /** A member that plans, and its door. */
 class Cluster extends LonelyNode {
-  constructor() {
+  constructor({ plans } = { plans: true }) {
     const clockActor = { name: CLOCK_ACTOR, definition: clock, params };
-    const plannerActor = { name: 'planner', definition: planner, params };
-    super(raftCoordinator, clockActor, plannerActor, { name: 'scheduler', definition: api, params });
+    const planners = plans ? [{ name: 'planner', definition: planner, params }] : [];
+    super(raftCoordinator, clockActor, ...planners, { name: 'scheduler', definition: api, params });
   }
 
   protected override calendar(): Calendar {
@@ -44,6 +44,14 @@ class Cluster extends LonelyNode {
     const answer = this.ask('n1/scheduler', request as unknown as Message) as unknown as SchedulerAnswer;
     this.passMs(500, 20);
     return answer;
+  }
+
+  /** Asks again, for ten seconds, while the request is put off. */
+  insist(request: SchedulerRequest): SchedulerAnswer {
+    for (let tries = 0; ; tries++) {
+      const answer = this.manage(request);
+      if (answer.type !== 'scheduler-failed' || tries > 20) return answer;
+    }
   }
 
   schedule(id: string): Cursor {
@@ -144,13 +152,8 @@ test('a past span is made up for beside the ticks to come, once the whole cluste
   cluster.passMs(5_000, 20);
   cluster.submit('one', taskOf('hourly', { ...everyHour('hourly', 0).schedule, overlap: 'allow' } as never));
   const nowMs = Math.floor(cluster.node.nowUs / 1000);
-  const backfill = (hours: number, endMs = nowMs): SchedulerAnswer => {
-    const span = { taskId: 'hourly', afterMs: endMs - hours * 3_600_000, endMs };
-    for (let tries = 0; ; tries++) {
-      const answer = cluster.manage({ type: 'backfill-schedule', ...span });
-      if (answer.type !== 'scheduler-failed' || tries > 20) return answer;
-    }
-  };
+  const backfill = (hours: number, endMs = nowMs): SchedulerAnswer =>
+    cluster.insist({ type: 'backfill-schedule', taskId: 'hourly', afterMs: endMs - hours * 3_600_000, endMs });
   expect(backfill(5)).toMatchObject({ type: 'rejected', reason: expect.stringContaining('older release') });
   cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
   cluster.passMs(1_000, 20);
@@ -162,6 +165,35 @@ test('a past span is made up for beside the ticks to come, once the whole cluste
   expect(cluster.ticks().map(({ outcome, generation }) => `${outcome} ${generation}`)).toEqual(Array(5).fill('ran 2'));
   expect(cluster.read(KEYS.openExecutions)).toHaveLength(5);
   expect(cluster.schedule('hourly')).not.toHaveProperty('backfill');
+});
+
+const PUT_OFF = { type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false };
+const LAST_SECOND = { type: 'backfill-schedule', taskId: 'beat', afterMs: 0, endMs: 1_000 } as const;
+const BEAT = taskOf('beat', { ...everyHour('beat', 0).schedule, expression: '* * * * * *' } as never);
+
+test.each<[string, SchedulerRequest]>([
+  ['backfill-begun', LAST_SECOND],
+  ['schedule-changed', { type: 'change-schedule', taskId: 'beat', change: 'pause' }],
+  ['schedule-changed', { type: 'change-schedule', taskId: 'beat', change: 'remove' }],
+  ['accepted', { type: 'submit', submissionId: 'three', task: everyHour('beat', 1) }],
+])('%s comes for %j once the last change of the schedule has been worked off', (type, request) => {
+  const cluster = new Cluster({ plans: false });
+  cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
+  cluster.submit('one', everyHour('beat', 0));
+  cluster.submit('two', BEAT);
+  expect(cluster.schedule('beat').replaced).not.toBeNull();
+  expect(cluster.insist(request)).toEqual(PUT_OFF);
+  cluster.write([put(scheduleKey('beat'), { ...cluster.schedule('beat'), replaced: null })]);
+  expect(cluster.manage(request)).toMatchObject({ type });
+});
+
+test('a backfill waits for a cluster that has just started to go up', () => {
+  const cluster = new Cluster();
+  cluster.submit('one', BEAT);
+  cluster.passMs(2_000, 20);
+  expect([cluster.manage(LAST_SECOND), cluster.manage(LAST_SECOND)]).toEqual([PUT_OFF, PUT_OFF]);
+  cluster.write([put(KEYS.clusterVersion, { version: 4 })]);
+  expect(cluster.insist(LAST_SECOND)).toMatchObject({ type: 'backfill-begun', ticks: 1 });
 });
 
 test('schedules are listed in pages', () => {
