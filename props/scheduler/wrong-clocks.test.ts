@@ -112,3 +112,15 @@ describe.each([schedulerRaftScenario, schedulerLeaseScenario, schedulerGossipSce
     expect(runInline({ ...world, properties: timeStays(2_000) }, spec, { calendar }).violations).toEqual([]);
   });
 });
+
+test.each([
+  ['lease', schedulerLeaseScenario, ['store']],
+  ['raft', schedulerRaftScenario, ['n2', 'n3']],
+])('on %s a node that hears everything later and later does not go back in time with it', (_, world, from) => {
+  const faults = Array.from({ length: 10 }, (_, n): PlannedFault => {
+    const target = { kind: 'links', from, to: ['n1'] } as const;
+    return { name: `slower-${n}`, fault: 'slow-link', at: { ms: 6_000 + 2_200 * n }, target, params: { extraMs: 800 } };
+  });
+  const spec = { seed: 3, plan: { faults }, phases: { faultMs: 40_000, healMs: 2_000 }, params: ONE_TASK };
+  expect(runInline({ ...world, properties: timeStays(3_000) }, spec, { calendar }).violations).toEqual([]);
+});

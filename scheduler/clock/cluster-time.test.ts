@@ -96,19 +96,36 @@ describe('readings that are behind', () => {
     });
   }
 
-  test.each([
-    ['move nothing where the own come as late', 6_000, 0],
-    ['are believed where the own come in time', 0, -6_000],
-  ])('%s', (_, ownLateMs, epochMs) => {
+  /** The epoch after a minute in which all that is published comes `lagMs` later, and the other clock is behind. */
+  function epochWith(everyMs: number, lagMs: (publishedMs: number) => number, behindMs: number): number {
     const time = newClusterTime();
     hearPublished(time, 'n2', 0, 0);
-    for (let nowMs = 2_000; nowMs <= 20_000; nowMs += 2_000) {
-      notePublished(time, nowMs, nowMs);
-      hearOwn(time, nowMs - ownLateMs);
-      hearPublished(time, 'n2', nowMs - 6_000, nowMs);
+    const underWay: number[] = [];
+    for (let nowMs = 1; nowMs <= 60_000; nowMs++) {
+      if (nowMs % everyMs === 0) {
+        notePublished(time, nowMs, nowMs);
+        underWay.push(nowMs);
+      }
+      const [publishedMs = Infinity] = underWay;
+      if (publishedMs + lagMs(publishedMs) > nowMs) continue;
+      hearOwn(time, underWay.shift()!);
+      hearPublished(time, 'n2', publishedMs - behindMs, nowMs);
     }
     settleTime(time, 1);
-    expect(time.epochMs).toBe(epochMs);
+    return time.epochMs ?? NaN;
+  }
+
+  test.each([
+    ['from the start', () => 6_000],
+    ['little by little', (publishedMs: number) => 0.45 * publishedMs],
+  ])('do not take the time along where the own come as late, %s', (_, lagMs) => {
+    for (const everyMs of [100, 300, 2_000]) {
+      expect(epochWith(everyMs, lagMs, 0)).toBeGreaterThanOrEqual(-everyMs - DOUBT_MS);
+    }
+  });
+
+  test.each([0, 400, 900])('are believed where the own come after %i ms, however often they are published', (lagMs) => {
+    for (const everyMs of [100, 300, 2_000]) expect(epochWith(everyMs, () => lagMs, 6_000)).toBe(-6_000 - lagMs);
   });
 
   test('move nothing where they were only held up, however often they were published', () => {

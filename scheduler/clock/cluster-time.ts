@@ -7,8 +7,8 @@ export interface ClusterTime {
   readonly clocks: Map<string, HeardClock>;
   /** By member, a reading that is behind, and waits for another one to confirm it. */
   readonly doubted: Map<string, HeardClock>;
-  /** This node's last reading while that has not come back from the store, and since when (monotonic) none has in time. */
-  unheard: { readonly wallMs: number; readonly sinceMs: number } | null;
+  /** This node's readings that have not come back from the store, oldest first, with when (monotonic) they were sent. */
+  readonly unheard: { readonly wallMs: number; readonly sentMs: number }[];
   /** What everybody here adds to the monotonic clock; null as long as too few members were heard. */
   epochMs: number | null;
 }
@@ -26,9 +26,11 @@ export const SILENT_MS = 30_000;
 export const CLOCK_TOLERANCE_MS = 250;
 /** A reading that is behind by more is believed only when another one confirms it, at least as much later. */
 export const DOUBT_MS = 1_000;
+/** Of more readings that have not come back the first and the latest are kept. */
+const UNHEARD_MAX = 32;
 
 export function newClusterTime(): ClusterTime {
-  return { clocks: new Map(), doubted: new Map(), unheard: null, epochMs: null };
+  return { clocks: new Map(), doubted: new Map(), unheard: [], epochMs: null };
 }
 
 /** Notes a member's wall clock as heard at `nowMs` of the own monotonic clock. */
@@ -37,27 +39,29 @@ export function hearClock(time: ClusterTime, member: string, wallMs: number, now
 }
 
 /** This node publishes that reading of its own clock. */
-export function notePublished(time: ClusterTime, wallMs: number, nowMs: number): void {
-  time.unheard = { wallMs, sinceMs: time.unheard?.sinceMs ?? nowMs };
+export function notePublished({ unheard }: ClusterTime, wallMs: number, nowMs: number): void {
+  if (unheard.push({ wallMs, sentMs: nowMs }) > UNHEARD_MAX) unheard.splice(1, 1);
 }
 
-/** One of this node's own readings has come back. */
-export function hearOwn(time: ClusterTime, wallMs: number): void {
-  if (time.unheard?.wallMs === wallMs) time.unheard = null;
+/** One of this node's own readings has come back, so those before it will not. */
+export function hearOwn({ unheard }: ClusterTime, wallMs: number): void {
+  unheard.splice(0, unheard.findIndex((reading) => reading.wallMs === wallMs) + 1);
 }
 
 /**
  * As `hearClock`, for a reading that has travelled. One that was held up, by a pause of this node or a partition, looks
  * like a clock that was put back. But old readings come all at once, each less behind than the last, whereas a clock
- * stays behind. Where they keep coming late, so does this node's own, and then none confirms another.
+ * stays behind. Where they keep coming late, so does this node's own, and then none takes a clock back.
  */
 export function hearPublished(time: ClusterTime, member: string, wallMs: number, nowMs: number): void {
   const { clocks, doubted, unheard } = time;
   const heard = { epochMs: wallMs - nowMs, heardMs: nowMs };
   const [known, first] = [clocks.get(member), doubted.get(member)];
+  const isLate = nowMs - (unheard[0]?.sentMs ?? nowMs) > DOUBT_MS;
+  if (isLate && known !== undefined && heard.epochMs < known.epochMs) return;
   if (known === undefined || known.epochMs - heard.epochMs <= DOUBT_MS) clocks.set(member, heard);
   else if (first === undefined || heard.epochMs - first.epochMs > DOUBT_MS) return void doubted.set(member, heard);
-  else if (nowMs - first.heardMs < DOUBT_MS || nowMs - (unheard?.sinceMs ?? nowMs) > DOUBT_MS) return;
+  else if (nowMs - first.heardMs < DOUBT_MS) return;
   else clocks.set(member, { ...heard, epochMs: Math.max(first.epochMs, heard.epochMs) });
   doubted.delete(member);
 }
