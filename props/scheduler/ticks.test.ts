@@ -25,10 +25,10 @@ function edition(generation: number, fromS: number, toS: number, missingS?: numb
 }
 
 /** An edition that was planned through second 9 and superseded through 20, and the next one from 10 on. */
-function endedAhead(clusterS: number): readonly Told[] {
+function endedAhead(...clusterTimesS: readonly number[]): readonly Told[] {
   const superseded = edition(1, 10, 20).filter(([, , type]) => type === 'tick-recorded');
-  const time: Told = ['n1', 0, 'cluster-time', { clusterMs: clusterS * SECOND_MS }];
-  return [time, ...edition(1, 1, 9), ...superseded, ...edition(2, 10, 30).toReversed()];
+  const times = clusterTimesS.map((timeS): Told => ['n1', 0, 'cluster-time', { clusterMs: timeS * SECOND_MS }]);
+  return [...times, ...edition(1, 1, 9), ...superseded, ...edition(2, 10, 30).toReversed()];
 }
 
 function missedBy(node: string): readonly Told[] {
@@ -62,8 +62,14 @@ const cases: readonly PropertyCase[] = [
   [
     'ticks-fall-to-one-edition, where one was ended by a time that was ahead, and not where no time was',
     ticksFallToOneEdition,
+    endedAhead(20, 9),
+    endedAhead(9, 0),
+  ],
+  [
+    'ticks-fall-to-one-edition, where the time was put back, and not where it has only passed',
+    ticksFallToOneEdition,
+    endedAhead(20, 9),
     endedAhead(20),
-    endedAhead(9),
   ],
   [
     'tick-has-one-outcome',

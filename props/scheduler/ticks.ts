@@ -46,8 +46,6 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
   const spans: { readonly taskId: string; readonly afterMs: number; readonly endMs: number }[] = [];
   /** Ticks in the span of a backfill, of a generation that is not known for an edition yet. */
   const doubtful: TickRecorded[] = [];
-  /** The most that the time of the cluster has been ahead of that of the run, at any node. */
-  let mostAheadMs = -Infinity;
   const take = ({ taskId, nominalMs, generation }: TickRecorded): string | undefined => {
     const ofTask = ticks.get(taskId) ?? new Map<number, number>();
     ticks.set(taskId, ofTask);
@@ -58,10 +56,10 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
   };
   return {
     ...watching(['tick-recorded', 'schedule-changed', 'backfill-asked', 'cluster-time'], (fact, { atUs }) => {
-      if (fact.type === 'cluster-time') return void (mostAheadMs = Math.max(mostAheadMs, fact.clusterMs - atUs / 1000));
+      if (fact.type === 'cluster-time') return editions.observeEpoch(fact.clusterMs - atUs / 1000);
       if (fact.type === 'schedule-changed') return editions.observe(fact);
       if (fact.type === 'backfill-asked') return void spans.push(fact);
-      if (fact.nominalMs <= mostAheadMs + atUs / 1000) editions.observeTick(fact);
+      editions.observeTick(fact, atUs / 1000);
       const isInSpan = spans.some(
         ({ taskId, afterMs, endMs }) => taskId === fact.taskId && fact.nominalMs > afterMs && fact.nominalMs <= endMs,
       );
@@ -97,6 +95,8 @@ interface Edition {
 class Editions {
   private readonly known = new Map<string, Map<number, Edition>>();
   private readonly passedOver = new Map<string, { readonly fromMs: number; readonly toMs: number }[]>();
+  /** The least and the most that the time of the cluster has been ahead of that of the run, at any node. */
+  private readonly epochMs = { least: Infinity, most: -Infinity };
 
   observe({ taskId, generation, startMs, throughMs }: ScheduleChanged): undefined {
     const ofTask = this.known.get(taskId) ?? new Map<number, Edition>();
@@ -111,8 +111,14 @@ class Editions {
     edition.throughMs = Math.max(edition.throughMs, throughMs);
   }
 
+  observeEpoch(epochMs: number): undefined {
+    this.epochMs.least = Math.min(this.epochMs.least, epochMs);
+    this.epochMs.most = Math.max(this.epochMs.most, epochMs);
+  }
+
   /** What an edition still owed when it ended is in the ledger alone. Only for ticks whose time some node has seen. */
-  observeTick({ taskId, generation, nominalMs }: TickRecorded): void {
+  observeTick({ taskId, generation, nominalMs }: TickRecorded, runMs: number): void {
+    if (nominalMs > this.epochMs.most + runMs) return;
     const edition = this.known.get(taskId)?.get(generation);
     if (edition !== undefined) edition.lastTickMs = Math.max(edition.lastTickMs, nominalMs);
   }
@@ -126,11 +132,12 @@ class Editions {
    * back.
    */
   isPutBack(taskId: string, latest: number): boolean {
+    const hasTimeMoved = this.epochMs.most - this.epochMs.least > PUT_BACK_MS;
     let endMs = 0;
     for (const [generation, { startMs, throughMs, lastTickMs }] of this.known.get(taskId) ?? []) {
       if (startMs >= NEVER_MS) continue;
       if (generation <= latest && endMs - startMs > PUT_BACK_MS) return true;
-      endMs = Math.max(endMs, throughMs, lastTickMs);
+      endMs = Math.max(endMs, throughMs, hasTimeMoved ? lastTickMs : 0);
     }
     return false;
   }
