@@ -84,14 +84,14 @@ function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): vo
   const executions = wanted.slice(0, ASKED_MAX).map(({ purpose }) => purpose.execution);
   const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, wanted[0].untilMs - context.nowMs()));
   const types = [...new Set(executions.map(({ task }) => workTypeOf(task.executor)))];
-  const limits = executions.map(({ task }) => reservableLimit(task.limit));
+  const isLimited = executions.some(({ task }) => task.limit !== undefined);
   const request: SlotRequest = {
     type: 'reserve-slots',
     executionIds: executions.map(({ executionId }) => executionId),
     waitMs: priority > DEFAULT_PRIORITY ? Math.min(waitMs, URGENT_WAIT_MS) : waitMs,
     ...(hasReached(store, ROUTING_VERSION) && { types }),
     ...(priority > DEFAULT_PRIORITY && { priority }),
-    ...(limits.some((limit) => limit !== null) && { limits }),
+    ...(isLimited && { limits: executions.map(({ task }) => reservableLimit(task.limit)) }),
   };
   line.askedNode = dispatcherNode(store) ?? context.node;
   context.ask(dispatcherOf(line.askedNode), request, { timeoutMs: waitMs + ANSWER_MS, tag: priority });
@@ -121,7 +121,7 @@ export function slotsAnswered(context: ApiContext, state: ApiState, answer: Slot
       createWith(context, state, purpose, { slots, node, limitGuard });
     }
   }
-  for (const { purpose } of answered.filter((_, place) => places.has(place))) create(context, state, purpose);
+  for (const place of places) create(context, state, answered[place]!.purpose);
   line.askedNode = null;
   const isOverdue = wanted[0] !== undefined && wanted[0].untilMs <= context.nowMs();
   if (isOverdue) doWithoutSlots(context, state, line, 0);
