@@ -17,7 +17,7 @@ import { listWorkers, workersRead, type WorkersPurpose } from './workers.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
 import { askForSlots, countGiven, slotsAnswered, slotsTimedOut } from './at-once.js';
-import { awaitsVersion } from './awaited-version.js';
+import { awaitsVersion, noteVersion } from './awaited-version.js';
 import { backfill, backfillSettled, type BackfillPurpose } from './backfill.js';
 import { cancel, executionSettled, show, type ExecutionPurpose } from './executions.js';
 import { keySettled, type KeyPurpose } from './expiring-keys.js';
@@ -56,14 +56,14 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     options,
     store: newStoreClient(options.store),
     epochMs: null,
-    startedMs: 0,
+    version: { seen: 0, sinceMs: 0 },
     slotLines: new Map(),
     admissions: new Map(),
     position: 0,
     given: { count: 0, token: 0 },
   }),
   start(context, state) {
-    state.startedMs = context.nowMs();
+    state.version.sinceMs = context.nowMs();
     askForTime(context);
     if (!state.options.assigns) return;
     followVersion(context, state.store);
@@ -149,7 +149,7 @@ function hasKey(context: ApiContext, submissionId: string): boolean {
 }
 
 function onStore(context: ApiContext, state: ApiState, event: StoreEvent): void {
-  if (event.kind !== 'settled') return;
+  if (event.kind !== 'settled') return noteVersion(context, state);
   const { settled } = event;
   const purpose = settled.purpose as ApiPurpose;
   if (!state.options.assigns && settled.kind === 'done' && readsBack(context, purpose)) return;

@@ -64,6 +64,17 @@ test('what the first release cannot read waits until the whole cluster can', () 
   for (const task of newer) expect(cluster.submit('three', task)).toMatchObject({ type: 'accepted' });
 });
 
+test('a cluster that is going up puts off what needs more, however long ago its node has started', () => {
+  const cluster = new Cluster();
+  const urgent = { ...taskOf('urgent'), priority: 9 };
+  cluster.passMs(60_000, 20);
+  cluster.write([put(KEYS.clusterVersion, { version: 2 })]);
+  cluster.passMs(1_000, 20);
+  expect(cluster.submit('one', urgent)).toMatchObject({ type: 'scheduler-failed', error: 'unavailable' });
+  cluster.passMs(16_000, 20);
+  expect(cluster.submit('one', urgent)).toMatchObject({ type: 'rejected', awaitsVersion: 5 });
+});
+
 test('a priority waits until all nodes know queues, and is refused where there is no dispatcher', () => {
   const cluster = new Cluster();
   cluster.write([put(KEYS.clusterVersion, { version: 4 })]);

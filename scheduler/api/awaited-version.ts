@@ -8,7 +8,7 @@ import { NESTING_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState } from './messages.js';
 
 /** A cluster that has just started goes up within seconds: so long whoever submits is told to try again. */
-export const PATIENCE_MS = 15_000;
+const PATIENCE_MS = 15_000;
 
 /** The version of the cluster, or undefined as long as that has not been read. */
 export function reachedVersion(context: ApiContext, { store }: ApiState): number | undefined {
@@ -58,8 +58,16 @@ export function awaitsVersion(
   return awaitsClusterAt(context, state, submissionId, Math.max(needed, isWorthWaiting ? NESTING_VERSION : 0));
 }
 
-function isYoung(context: ApiContext, { startedMs }: ApiState): boolean {
-  return context.nowMs() - startedMs < PATIENCE_MS;
+/** Whether the cluster may still be going up. */
+export function isYoung(context: ApiContext, { version }: ApiState, patienceMs = PATIENCE_MS): boolean {
+  return context.nowMs() - version.sinceMs < patienceMs;
+}
+
+/** Patience begins anew with each version that is seen: a node may have waited for the others long before the first. */
+export function noteVersion(context: ApiContext, { store, version }: ApiState): void {
+  if (!isVersionKnown(store) || knownVersion(store) === version.seen) return;
+  version.seen = knownVersion(store);
+  version.sinceMs = context.nowMs();
 }
 
 /** The same of whatever needs that version. */

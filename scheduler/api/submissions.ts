@@ -10,7 +10,7 @@ import { TRACING_VERSION } from '../upgrade/versions.js';
 import { accept, endingOfSchedule } from './accepting.js';
 import { answerFailure } from './answers.js';
 import { createNow } from './at-once.js';
-import { reachedVersion } from './awaited-version.js';
+import { isYoung, reachedVersion } from './awaited-version.js';
 import { create } from './creating.js';
 import { createUnlessHeld } from './expiring-keys.js';
 import type { ApiContext, ApiState, SchedulerRequest, SubmissionPurpose } from './messages.js';
@@ -47,8 +47,7 @@ const TRACE_PATIENCE_MS = 5_000;
 export function createTraced(context: ApiContext, state: ApiState, submission: Submission, trace: TraceHeaders): void {
   const reached = reachedVersion(context, state);
   const isUnderstood = reached !== undefined && reached >= TRACING_VERSION;
-  const isYoung = context.nowMs() - state.startedMs < TRACE_PATIENCE_MS;
-  if (reached === undefined || (isYoung && !isUnderstood)) {
+  if (reached === undefined || (!isUnderstood && isYoung(context, state, TRACE_PATIENCE_MS))) {
     return context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
   }
   createOne(context, state, submission, isUnderstood ? traceIn(trace) : undefined);
