@@ -39,6 +39,16 @@ describe('the connection to etcd', () => {
     expect(told.filter((what) => what !== 'moved')).toEqual([expect.stringContaining('No connection established')]);
   });
 
+  it('asks again at once where a watch has been answered since', async () => {
+    const refused = connection.execute(() => Promise.reject(new Error('14 UNAVAILABLE: No connection established')));
+    await Promise.all([
+      expect(refused).rejects.toMatchObject({ error: 'unavailable' }),
+      vi.advanceTimersByTimeAsync(0),
+    ]);
+    connection.noteAnswer();
+    expect(await connection.execute(async () => 'an answer')).toBe('an answer');
+  });
+
   it('stays with a member that answers others, though one question gets no answer', async () => {
     const lost = connection.execute(
       (_, { deadline }) =>

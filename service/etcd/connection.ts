@@ -154,6 +154,7 @@ export class EtcdConnection {
     this.answeredAtMs = Date.now();
     if (this.isReachable || this.isClosed) return;
     this.isReachable = true;
+    this.rest = undefined;
     this.events.reachable();
   }
 
