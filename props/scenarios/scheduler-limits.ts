@@ -1,6 +1,7 @@
 import type { Random } from '../../runtime/ports.js';
 import type { TaskDefinition } from '../../scheduler/definitions/task.js';
 import type { PlannedFault, Scenario, Setup } from '../../sim/index.js';
+import { lateRequests } from '../scheduler/late-requests.js';
 import { slotsRevoked } from '../scheduler/sightings.js';
 import { task } from '../scheduler/users/default-tasks.js';
 import { schedulerLeaseScenario } from './scheduler.js';
@@ -19,12 +20,9 @@ function drawTasks(random: Random): readonly TaskDefinition[] {
   }));
 }
 
-function drawLateRequests({ nodes }: Setup, random: Random): readonly PlannedFault[] {
-  const from = nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
-  const to = nodes.filter(({ role }) => role === 'store').map(({ id }) => id);
+function drawLateRequests(setup: Setup, random: Random): readonly PlannedFault[] {
   const params = { ppm: random.between(10_000, 80_000), extraMs: random.between(500, 4_000) };
-  const at = { ms: EARLIEST_MS };
-  return [{ name: 'late-requests', fault: 'reorder', at, target: { kind: 'links', from, to }, params }];
+  return [lateRequests(setup, EARLIEST_MS, params)];
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Random } from '../../runtime/ports.js';
 import type { Step, TaskDefinition } from '../../scheduler/definitions/task.js';
 import type { PlannedFault, Scenario, Setup } from '../../sim/index.js';
+import { lateRequests } from '../scheduler/late-requests.js';
 import { pacedByTwoDispatchers } from '../scheduler/rates.js';
 import { sagaUndone } from '../scheduler/sagas.js';
 import { DEFAULT_TASKS, task } from '../scheduler/users/default-tasks.js';
@@ -34,9 +35,8 @@ function stepOf(id: string, after: readonly string[]): Step {
   return { ...undo, id, after, when: 'succeeded', retry: { ...retry, maxAttempts: 1 }, undo };
 }
 
-function drawTakeovers({ nodes }: Setup, random: Random): readonly PlannedFault[] {
-  const from = nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
-  const to = nodes.filter(({ role }) => role === 'store').map(({ id }) => id);
+function drawTakeovers(setup: Setup, random: Random): readonly PlannedFault[] {
+  const crashing = ['server', 'store'].flatMap((role) => setup.nodes.filter((node) => node.role === role));
   const at = { ms: EARLIEST_MS };
   const firing = (point: string, ppm: number): PlannedFault => ({
     name: point,
@@ -46,7 +46,7 @@ function drawTakeovers({ nodes }: Setup, random: Random): readonly PlannedFault[
     params: { point, ppm },
   });
   const late = { ppm: random.between(50_000, 250_000), extraMs: random.between(100, 600) };
-  const crashes = [...from, ...to].map((node): PlannedFault => ({
+  const crashes = crashing.map(({ id: node }): PlannedFault => ({
     name: `crash-of-${node}`,
     fault: 'crash',
     at: { on: 'effect-applied', occurrence: random.between(1, 30) },
@@ -58,7 +58,7 @@ function drawTakeovers({ nodes }: Setup, random: Random): readonly PlannedFault[
     firing('dispatcher.resign-early', 500_000),
     firing('planner.resign-early', 300_000),
     firing('lease.snapshot-early', 50_000),
-    { name: 'late-requests', fault: 'reorder', at, target: { kind: 'links', from, to }, params: late },
+    lateRequests(setup, EARLIEST_MS, late),
     ...crashes,
   ];
 }

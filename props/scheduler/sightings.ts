@@ -1,3 +1,4 @@
+import { DEFAULT_SCHEDULER_OPTIONS } from '../../scheduler/options.js';
 import type { Lookout } from '../../sim/properties/property.js';
 import { watching } from '../watching.js';
 
@@ -6,10 +7,15 @@ export const dispatcherChanged = (): Lookout => {
   return watching(['dispatcher-active'], (_fact, { node }) => dispatchers.add(node).size > 1);
 };
 
-/** A dispatcher announces itself again in one office only to revoke the slots that doors have under limits. */
+/** A dispatcher announces itself again sooner than it does by routine: a slot that a door had under a limit has lapsed. */
 export const slotsRevoked = (): Lookout => {
-  const offices = new Set<number>();
-  return watching(['dispatcher-announced'], ({ token }) => offices.size === offices.add(token).size);
+  const routineUs = (1_000 * DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs) / 2;
+  const announcedUs = new Map<number, number>();
+  return watching(['dispatcher-announced'], ({ token }, { atUs }) => {
+    const sinceUs = atUs - (announcedUs.get(token) ?? -Infinity);
+    announcedUs.set(token, atUs);
+    return sinceUs < routineUs;
+  });
 };
 
 export const executionsAssigned = (): Lookout => watching(['executions-assigned'], ({ count }) => count > 1);
