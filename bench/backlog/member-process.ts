@@ -1,7 +1,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Scheduler, type SchedulerSettings } from '../../service/library/index.js';
-import { queueOf } from '../queued.js';
+import { priorityAndLimitOf } from '../queued.js';
 import type { Answer, Order } from './orders.js';
 
 // One member of a cluster with a backlog: does what its parent orders, one thing after the other, and ends with it.
@@ -40,7 +40,7 @@ async function tasksPerSecond({ inFlight, seconds, isQueued }: Extract<Order, { 
   let done = 0;
   const submitOn = async (): Promise<void> => {
     while (performance.now() < untilMs) {
-      await (await now.submit(null, isQueued ? queueOf(done, inFlight) : {})).result();
+      await (await now.submit(null, isQueued ? priorityAndLimitOf(done, inFlight) : {})).result();
       done += 1;
     }
   };

@@ -10,7 +10,7 @@ import {
   type TaskDefinition,
 } from '../../scheduler/index.js';
 import { ControlClient } from '../../service/scheduler/control/control-client.js';
-import { queueOf } from '../queued.js';
+import { priorityAndLimitOf } from '../queued.js';
 import { untilDone, type Peer, type PeerKind, type Place, type Running } from './peer.js';
 
 const MAIN = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
@@ -49,7 +49,7 @@ async function start(place: Place, count: number, running: Running): Promise<Pee
     async submit(number, delayMs) {
       const turn = await turns.take();
       const client = clients[turn % clients.length] as ControlClient;
-      const task = { ...taskOf(number, delayMs), ...(running.isQueued && queueOf(number, running.slots)) };
+      const task = { ...taskOf(number, delayMs), ...(running.isQueued && priorityAndLimitOf(number, running.slots)) };
       const request = { verb: 'submit', submissionId: `s${number}`, task } as const;
       // Repeated as it is, a submission counts once: so a client does that had no answer in time.
       const answer = await untilDone('the submission is taken', () => client.ask(request));

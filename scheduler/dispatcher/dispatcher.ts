@@ -22,7 +22,7 @@ import {
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
 import { releaseQueues } from './heads.js';
 import { countShown } from './limits.js';
-import { countFreed } from './outlook.js';
+import { countFreed } from './slot-outlook.js';
 import { fenceMoved, forgetShownStarts } from './reserved-starts.js';
 import { QUOTAS_MIRROR, quotasChanged } from './quotas.js';
 import { updateRoster, releaseGates } from './roster.js';

@@ -4,7 +4,7 @@ import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import type { Office } from '../store/offices.js';
 import { isUnchanged } from '../store/operations.js';
 import { findFreeWorkers, hasSlot, takeSlot } from './assigning.js';
-import { isPassedOver, isSlotNear } from './outlook.js';
+import { isPassedOver, isSlotNear } from './slot-outlook.js';
 import { limitGuardOf, reserveStart, revokeOverdueStarts, startLapsed } from './reserved-starts.js';
 import { takesPlain } from './roster.js';
 import { ASK_AGAIN, type SlotRequest, type Slots } from './slot-messages.js';
