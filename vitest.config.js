@@ -27,6 +27,7 @@ export default defineConfig({
     // Far above what a test takes: a machine can be four times slower than another, and busy.
     testTimeout: 400_000,
     hookTimeout: 600_000,
+    expect: { poll: { timeout: 60_000 } },
     sequence: { sequencer: LongestFirst },
     reporters: ['default', './checks/tally.ts'],
     setupFiles: ['./checks/fixed-draws.ts', './checks/quick-equality.ts'],

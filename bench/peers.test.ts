@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { measurePeer, type Plan } from './peers/measure.js';
 import { Place, type PeerKind } from './peers/peer.js';
 
-const PLAN: Plan = { warmUpSeconds: 0, seconds: 0.1, inFlight: [2, 5], pending: [10, 30], steadyPerSecond: 100 };
+const PLAN: Plan = { warmUpSeconds: 0, seconds: 0.5, inFlight: [2, 5], pending: [10, 30], steadyPerSecond: 100 };
 
 /** Runs the tasks that are due. */
 function pretended(submitted: number[]): PeerKind {

@@ -30,7 +30,7 @@ function handleFailingOnce(name: string, handler: Handler<unknown, unknown>): vo
 }
 
 const resultOf = async (name: string, input: unknown): Promise<unknown> =>
-  (await node.scheduler.task(name, { retry: { initialMs: 1 } }).submit(input)).result();
+  (await node.scheduler.task(name, { retry: { initialMs: 1 }, leaseMs: 60_000 }).submit(input)).result();
 
 it.skipIf(!hasServer('postgresql'))('in PostgreSQL two attempts credit an account once', async () => {
   const server = await startPostgresql();

@@ -47,6 +47,7 @@ beforeAll(async () => {
   writeFileSync(join(folder, 'n1.yaml'), [...lines, 'tasks: { file: tasks.yaml, prune: true }', ''].join('\n'));
   defines(['report', 9], ['backup', 3]);
   await start();
+  await scheduleUntil((stdout) => stdout.includes('backup'), 'list');
 });
 
 afterAll(async () => {
@@ -102,8 +103,9 @@ it('manages the schedules of a node, whose file says which there are', async () 
   const known = await scheduleUntil((stdout) => stdout.includes('@every'), 'show', 'report');
   expect(known).toContain('report  @every 12h (UTC)');
   const span = ['--from', '2026-01-01T10:00Z', '--to', '2026-01-02T22:00Z'];
-  expect(await schedule('backfill', 'report', ...span)).toMatchObject({
+  expect(await schedule('backfill', 'report', ...span)).toEqual({
     code: 0,
+    stderr: '',
     stdout: '4 ticks of report will run, from 2026-01-01T10:00:00.000Z to 2026-01-02T22:00:00.000Z\n',
   });
   const noon = await schedule('backfill', 'report', '--from', 'noon', '--to', '2026-01-01');

@@ -146,18 +146,12 @@ describe('orrery task', () => {
     write('limited.yaml', `version: 1\ntasks: [${limited}]\n`);
     const ids = ['s1', 's2'];
     for (const id of ids) {
-      const submit = () => orrery('task', 'submit', 'limited.yaml', '--submission-id', id, '--config', 'n1.yaml');
-      // A cluster takes limits some seconds after it was begun.
-      for (let tries = 0; tries < 100 && (await submit()).code !== 0; tries++);
+      const submitted = await orrery('task', 'submit', 'limited.yaml', '--submission-id', id, '--config', 'n1.yaml');
+      expect(submitted).toMatchObject({ code: 0 });
     }
     const reason = 'held back by limit customer-7: 1 of 1 run';
-    const told = async (...args: readonly string[]): Promise<string> => {
-      let { stdout } = await orrery('task', ...args, '--config', 'n1.yaml');
-      for (let tries = 0; tries < 100 && !stdout.includes(reason); tries++) {
-        ({ stdout } = await orrery('task', ...args, '--config', 'n1.yaml'));
-      }
-      return stdout;
-    };
+    const told = async (...args: readonly string[]): Promise<string> =>
+      (await orreryUntil(({ stdout }) => stdout.includes(reason), 'task', ...args, '--config', 'n1.yaml')).stdout;
     expect(await told('show', 'slow=s2')).toContain(`slow=s2  PENDING\n  task slow: shell sleep 60\n  ${reason}`);
     expect(await told('list')).toMatch(new RegExp(`slow=s2\tPENDING\t.*\t${reason}`));
     for (const id of ids.toReversed()) await orrery('task', 'cancel', `slow=${id}`, '--config', 'n1.yaml');

@@ -33,7 +33,9 @@ for (const n of [1, 2, 3]) outside.ask('client', { type: 'count', id: `request-$
 
 const totals = () => (caller.stateOf('client') as { totals: Map<string, number> }).totals;
 for (let waited = 0; totals().size < 3 && waited < 1_000; waited++) await new Promise((done) => setTimeout(done, 10));
-console.log(`n1 listens on ${n1.host}:${n1.port}; it answered c1: ${JSON.stringify(Object.fromEntries(totals()))}`);
+console.log(
+  `n1 listens on ${n1.host}:${n1.port}; it answered c1: ${JSON.stringify(Object.fromEntries([...totals()].sort()))}`,
+);
 
 await caller.stop();
 await server.stop();

@@ -15,7 +15,7 @@ const TASKS = `tasks:
   - { id: quick, schedule: now, run: { shell: 'true' } }
   - { id: later, schedule: { delay: 1h }, run: { shell: 'true' } }
   - { id: report, schedule: { cron: '0 3 * * *' }, run: { shell: 'true' } }
-  - { id: long, schedule: now, run: { shell: 'test -e short || sleep 60' } }
+  - { id: long, schedule: now, lease: 10s, timeout: 5m, run: { shell: 'test -e short || sleep 200' } }
 `;
 
 const OLD = ['n1', 'n2', 'n3'];
@@ -56,6 +56,8 @@ it('a backup that is taken under load has all that was acknowledged before, and 
   nodes.start(...OLD);
   await nodes.ask('n1', { verb: 'submit', submissionId: 's', task: report! });
   await nodes.ask('n1', { verb: 'submit', submissionId: 's', task: long! });
+  const showLong = { verb: 'show', executionId: 'long=s' } as const;
+  await expect.poll(() => nodes.ask('n1', showLong)).toMatchObject({ execution: { state: 'RUNNING', attempt: 1 } });
   const loads = [load('n1', quick!), load('n2', later!)];
   await expect.poll(() => loads.every(({ acknowledged }) => acknowledged.length > 100), { timeout: 60_000 }).toBe(true);
   const before = loads.flatMap(({ acknowledged }) => [...acknowledged]);
@@ -80,10 +82,9 @@ it('a backup that is taken under load has all that was acknowledged before, and 
   }
   expect(await client.ask({ verb: 'schedules', limit: 10 })).toMatchObject({ schedules: [{ task: { id: 'report' } }] });
   // What ran is tried again.
-  const show = () => client.ask({ verb: 'show', executionId: 'long=s' });
-  await expect.poll(show, { timeout: 60_000 }).toMatchObject({ execution: { state: 'SUCCEEDED', attempt: 2 } });
+  await expect.poll(() => client.ask(showLong)).toMatchObject({ execution: { state: 'SUCCEEDED', attempt: 2 } });
   client.close();
-}, 200_000);
+});
 
 it('a backup that is damaged, cut off or none is refused, and so is a directory with data', async () => {
   const whole = readFileSync(join(nodes.folder, 'a.backup'));

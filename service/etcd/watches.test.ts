@@ -1,6 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, it } from 'vitest';
 import type { Operation } from '../../protocols/coordinator/index.js';
-import type { Outcome } from '../../protocols/store/index.js';
 import { AskedStore, WatchingMember } from './asked-store.fixture.js';
 import { hasPrograms, startEtcd, type EtcdCluster } from './etcd-cluster.fixture.js';
 import { WATCHED_BACK_REVISIONS_MAX } from './watch-stream.js';
@@ -20,7 +19,8 @@ describe.skipIf(!hasPrograms('watches of a store in etcd', 'etcd'))('a watch in 
   });
 
   async function change(...operations: Operation[]): Promise<number> {
-    const outcome = (await asked.change(...operations)) as Extract<Outcome, { kind: 'txn-done' }>;
+    const outcome = await asked.change(...operations);
+    assert(outcome.kind === 'txn-done', JSON.stringify(outcome));
     return outcome.revision;
   }
 
@@ -145,7 +145,10 @@ describe.skipIf(!hasPrograms('watches of a store in etcd', 'etcd'))('a watch in 
   it('goes back so far, and has etcd read no history for one that stands before that', async () => {
     const first = await change(put('far/a'));
     const second = await change(put('far/b'));
-    await Promise.all(Array.from({ length: WATCHED_BACK_REVISIONS_MAX - 1 }, () => change(put('busy/a'))));
+    // All at once, the last ones would be given up on a slow machine.
+    for (let left = WATCHED_BACK_REVISIONS_MAX - 1; left > 0; left -= 100) {
+      await Promise.all(Array.from({ length: Math.min(left, 100) }, () => change(put('busy/a'))));
+    }
     const [tooFar, within] = [first, second].map(
       (from) => new WatchingMember(asked, `far-${from}`, { prefix: 'far/' }, from),
     );

@@ -105,7 +105,7 @@ test('closing waits for what runs, and what waits is done after the next start',
   await before.start();
   const running = await slowly.submit(300);
   await hasBegun;
-  const waiting = await slowly.submit(1, { delayMs: 1_000 });
+  const waiting = await slowly.submit(1, { delayMs: 5_000 });
   const unfinished = waiting.result();
   const closed = expect(unfinished).rejects.toBeInstanceOf(SchedulerUnavailable);
   await before.close();

@@ -67,8 +67,10 @@ it('a node tells Prometheus what it has done, and how many tasks wait in the clu
         orrery_worker_lease_left_seconds: isPositive,
         orrery_raft_apply_duration_seconds_sum: isPositive,
       });
-    const samples = await read();
-    expect(samples.get('orrery_raft_commit_index')).toBe(samples.get('orrery_raft_last_index'));
+    // The node keeps writing, its clock at least, so an entry may be on its way.
+    const uncommitted = (samples: ReadonlyMap<string, number>): number =>
+      samples.get('orrery_raft_last_index')! - samples.get('orrery_raft_commit_index')!;
+    await expect.poll(() => read().then(uncommitted)).toBe(0);
   } finally {
     client.close();
     await node.stop();

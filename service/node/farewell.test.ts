@@ -97,64 +97,52 @@ async function cluster(...given: Parameters<Cluster['start']>): Promise<Cluster>
 }
 
 describe('a node that is told to end', () => {
-  it(
-    'hands its leadership over before it stops, so that nobody has to miss it',
-    async () => {
-      // Whoever would wait for a time-out would wait for longer than the test does.
-      const timing = { electionTimeoutMs: { min: 1000, max: 1500 }, heartbeatMs: 50 };
-      const group = await cluster('raft', { ...timing, priorities: { n3: 1 } });
-      await group.until('n3 leads, and both have what it committed', () => followersOfN3(group) === 2);
-      const before = group.observed.length;
-      expect(await group.terminate()).toBe(0);
-      await group.until('another leads', () =>
-        group.observed.slice(before).some(({ observation }) => observation.type === 'raft-became-leader'),
-      );
-      const after = group.observed.slice(before).map(({ observation }) => observation.type);
-      // Who hears no leader asks for pre-votes first; who is told to stand does not.
-      expect(after).toContain('raft-became-candidate');
-      expect(after).not.toContain('raft-became-pre-candidate');
-      expect(group.output).toContain('leadership-transferred');
-    },
-    WAIT_MS,
-  );
+  it('hands its leadership over before it stops, so that nobody has to miss it', async () => {
+    // Whoever would wait for a time-out would wait for longer than the test does.
+    const timing = { electionTimeoutMs: { min: 1000, max: 1500 }, heartbeatMs: 50 };
+    const group = await cluster('raft', { ...timing, priorities: { n3: 1 } });
+    await group.until('n3 leads, and both have what it committed', () => followersOfN3(group) === 2);
+    const before = group.observed.length;
+    expect(await group.terminate()).toBe(0);
+    await group.until('another leads', () =>
+      group.observed.slice(before).some(({ observation }) => observation.type === 'raft-became-leader'),
+    );
+    const after = group.observed.slice(before).map(({ observation }) => observation.type);
+    // Who hears no leader asks for pre-votes first; who is told to stand does not.
+    expect(after).toContain('raft-became-candidate');
+    expect(after).not.toContain('raft-became-pre-candidate');
+    expect(group.output).toContain('leadership-transferred');
+  });
 
-  it(
-    'leaves the group, so that nobody has to suspect it',
-    async () => {
-      const group = await cluster('gossip', { probeIntervalMs: 200, probeTimeoutMs: 100, gossipIntervalMs: 50 });
-      await group.until('all know n3', () => group.saw('member-alive', { member: 'n3' }) !== undefined);
-      expect(await group.terminate()).toBe(0);
-      for (const node of ['n1', 'n2']) {
-        await group.until(`${node} knows that n3 left`, () =>
-          group.observed.some(
-            ({ node: by, observation: { type, member } }) => by === node && type === 'member-left' && member === 'n3',
-          ),
-        );
-      }
-      // Until its process is up it can be taken for dead: of a life before the first, 0.
-      const deaths = group.observed.filter(
-        ({ observation: { type, member, incarnation } }) =>
-          type === 'member-dead' && member === 'n3' && incarnation !== 0,
+  it('leaves the group, so that nobody has to suspect it', async () => {
+    const group = await cluster('gossip', { probeIntervalMs: 200, probeTimeoutMs: 100, gossipIntervalMs: 50 });
+    await group.until('all know n3', () => group.saw('member-alive', { member: 'n3' }) !== undefined);
+    expect(await group.terminate()).toBe(0);
+    for (const node of ['n1', 'n2']) {
+      await group.until(`${node} knows that n3 left`, () =>
+        group.observed.some(
+          ({ node: by, observation: { type, member } }) => by === node && type === 'member-left' && member === 'n3',
+        ),
       );
-      expect(deaths).toEqual([]);
-      expect(group.output).toContain('has-left');
-    },
-    WAIT_MS,
-  );
+    }
+    // Until its process is up it can be taken for dead: of a life before the first, 0.
+    const deaths = group.observed.filter(
+      ({ observation: { type, member, incarnation } }) =>
+        type === 'member-dead' && member === 'n3' && incarnation !== 0,
+    );
+    expect(deaths).toEqual([]);
+    expect(group.output).toContain('has-left');
+  });
 
-  it(
-    'revokes its session, so that nobody has to wait until its lease runs out',
-    async () => {
-      const group = await cluster('lease', { member: { sessionTtlMs: 20_000 } }, ['n1']);
-      const leaseOf = (): string | undefined => memberLease(group, 'n3');
-      await group.until('n3 has a session', () => leaseOf() !== undefined);
-      const leaseId = leaseOf();
-      expect(await group.terminate()).toBe(0);
-      await group.until('its lease was revoked', () => group.saw('lease-revoked', { leaseId }) !== undefined);
-      expect(group.saw('lease-expired', { leaseId })).toBeUndefined();
-    },
-    WAIT_MS,
-  );
+  it('revokes its session, so that nobody has to wait until its lease runs out', async () => {
+    const group = await cluster('lease', { member: { sessionTtlMs: 20_000 } }, ['n1']);
+    const leaseOf = (): string | undefined => memberLease(group, 'n3');
+    await group.until('n3 has a session', () => leaseOf() !== undefined);
+    const leaseId = leaseOf();
+    expect(await group.terminate()).toBe(0);
+    await group.until('its lease was revoked', () => group.saw('lease-revoked', { leaseId }) !== undefined);
+    expect(group.saw('lease-expired', { leaseId })).toBeUndefined();
+  });
 });
 
 /** How many members here have committed something in the latest term, if it is one for which they voted for n3. */

@@ -57,8 +57,9 @@ it('a member that has lost its disk says so and takes no part, and another takes
   expect(await nodes.ask('n4', { verb: 'submit', submissionId: 'after', task: quick })).toMatchObject({
     type: 'accepted',
   });
-  const shown = await nodes.ask('n4', { verb: 'show', executionId: 'quick=before' });
-  expect(shown).toMatchObject({ execution: { state: 'SUCCEEDED' } });
+  await expect
+    .poll(() => nodes.ask('n4', { verb: 'show', executionId: 'quick=before' }))
+    .toMatchObject({ execution: { state: 'SUCCEEDED' } });
   nodes.start('n1');
   await nodes.ask('n1', { verb: 'list', limit: 1 });
   expect((await runHere(nodes.folder, 'status', '--config', 'n1.json')).stdout).toMatch(/n3\t\S+\tno member\n/);

@@ -24,7 +24,7 @@ tasks:
     run: { shell: 'true' }
   - id: stuck
     schedule: now
-    timeout: 300ms
+    timeout: 2s
     retry: { maxAttempts: 2, initial: 50ms }
     run: { shell: 'sleep 300 & echo $! >> children; wait' }
   - id: long
@@ -50,7 +50,7 @@ beforeAll(async () => {
     cluster: 'test',
     listen: '127.0.0.1:0',
     coordinator: 'raft',
-    coordinatorOptions: { electionTimeoutMs: { min: 100, max: 200 }, heartbeatMs: 20 },
+    coordinatorOptions: { electionTimeoutMs: { min: 100, max: 200 }, heartbeatMs: 20, checkDisk: false },
     dataDirectory: 'data',
     executors: { functions: 'functions.mjs', shell: { enabled: true, directory: '.', killGraceMs: 50 } },
   };

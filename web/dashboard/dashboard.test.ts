@@ -15,7 +15,7 @@ const BAD = 'tasks: [{ id: bad, schedule: now, run: { function: failing }, retry
 const DEFINITIONS = `
 tasks:
   - { id: worse, schedule: now, run: { function: failing }, retry: { maxAttempts: 1 } }
-  - { id: later, schedule: { delay: 1h }, run: { function: failing } }
+  - { id: later, schedule: { delay: 3h }, run: { function: failing } }
   - { id: report, schedule: { cron: '0 3 * * *' }, run: { function: failing } }
 `;
 
@@ -108,7 +108,7 @@ describe.skipIf(program === undefined)('the page of a node', () => {
 
   it('shows the tasks that are asked for', async () => {
     await type('later');
-    await shown('#tasks').toMatch(/^pending\s+later\s+in 60 min\.$/);
+    await shown('#tasks').toMatch(/^pending\s+later\s+in 3 hr\.$/);
     await type('no such');
     expect(await browser.value("document.querySelector('input').validity.patternMismatch")).toBe(true);
     await type('nothing');

@@ -155,7 +155,8 @@ function countGaps(numbers: readonly number[]): number {
   return numbers.filter((number, i) => number !== (numbers[i - 1] ?? 0) + 1).length;
 }
 
-const SENT_ALONG = 400;
+/** They last well beyond a disturbance, also where the second node starts a second after the first. */
+const SENT_ALONG = 1_000;
 
 const reset: WorldCase = {
   name: 'loses what was on its way when connections are reset, all of it and nothing else, and goes on by itself',

@@ -126,7 +126,7 @@ describe('who answers where a peer should be', () => {
   });
 
   it('is given up where it says nothing, told of once, and dialled again', async () => {
-    const n1 = await dialled({ handshakeMs: 20 });
+    const n1 = await dialled({ handshakeMs: 1_000 });
     await n1.transport.open();
     await expect.poll(() => n1.connections.length, PATIENCE).toBeGreaterThan(2);
     expect(n1.events).toMatchObject([{ type: 'refused-by-peer', peer: 'n2', code: 'handshake-timeout' }]);

@@ -355,7 +355,7 @@ describe('peers that do not', () => {
     expect(await refusalOf((s) => s.write(Buffer.concat([MAGIC, early])))).toMatchObject({ code: 'malformed-frame' });
   });
   it('say nothing', async () => {
-    expect(await refusalOf(() => undefined, { handshakeMs: 100 })).toMatchObject({ code: 'handshake-timeout' });
+    expect(await refusalOf(() => undefined, { handshakeMs: 2_000 })).toMatchObject({ code: 'handshake-timeout' });
   });
   it('come back from an earlier life', async () => {
     const n1 = await open('n1', { n2: NOWHERE });

@@ -65,7 +65,9 @@ it('shows schedules, and pauses, resumes, runs and removes them', async () => {
   expect((await change('schedules/report/pause')).status).toBe(200);
   expect(await read('schedules?limit=2')).toMatchObject({ schedules: [{ isPaused: true, nextMs: null }] });
   expect((await change('schedules/report/resume')).status).toBe(200);
-  expect(JSON.parse((await change('schedules/report/run')).text)).toMatchObject({ taskId: 'report' });
+  const run = JSON.parse((await change('schedules/report/run')).text) as { executionId: string };
+  expect(run).toMatchObject({ taskId: 'report' });
+  await expect.poll(() => read(`tasks/${run.executionId}`)).toMatchObject({ state: 'SUCCEEDED' });
   expect((await change('schedules/report/remove')).status).toBe(200);
   expect(await change('schedules/report/run')).toEqual({ status: 404, text: 'there is no schedule report\n' });
 });

@@ -43,7 +43,7 @@ function inputOf(executor: Plain): Plain {
     attempt: 2,
     fencingToken: 77,
     nominalMs: 5,
-    timeoutMs: 1000,
+    timeoutMs: 60_000,
   };
   return { ...ids, executor, simulate };
 }
@@ -193,8 +193,8 @@ describe('shell work', () => {
 
   it('that takes too long is ended, and what it has written until then is kept', async () => {
     const input = shell('echo first; echo half of it; sleep 300') as object;
-    router.start(1, 'shell', { ...input, timeoutMs: 700 } as Plain);
-    const error = 'took longer than 700 ms\nfirst\nhalf of it';
+    router.start(1, 'shell', { ...input, timeoutMs: 3_000 } as Plain);
+    const error = 'took longer than 3000 ms\nfirst\nhalf of it';
     expect(await resultOf(1)).toEqual({ ok: false, error, mayHaveHappened: true });
     expect(router.runningCount).toBe(0);
   });

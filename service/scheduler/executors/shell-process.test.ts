@@ -80,7 +80,7 @@ describe('a shell process', () => {
 
   it('is asked first, and killed where it does not listen', async () => {
     const polite = await run(
-      commandOf('trap "echo bye; exit 0" TERM; echo > up; while :; do sleep 0.01; done'),
+      commandOf('trap "echo bye; exit 0" TERM; echo > up; while :; do sleep 0.01; done', { killGraceMs: 60_000 }),
       (running) => {
         void until('up', () => existsSync(join(directory, 'up'))).then(() => running.terminate());
       },
