@@ -33,6 +33,12 @@ it.each(['EPIPE', 'EIO', 'ENOSPC', 'EAGAIN'])('a log outlives %s', async (code) 
   expect(lines).toMatchObject([{ message: 'log-lines-lost', count: 3 }, { message: 'read' }]);
 });
 
+it('any number of logs leave one listener on their stream', () => {
+  const stream = new Writable();
+  for (let node = 0; node < 20; node++) lineLog(`n${node}`, stream as NodeJS.WriteStream);
+  expect(stream.listenerCount('error')).toBe(1);
+});
+
 it('a line on a terminal stays one, whatever the text of a user holds', () => {
   const lines: string[] = [];
   const write = (line: string): boolean => lines.push(line) > 0;

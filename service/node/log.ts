@@ -16,13 +16,16 @@ const WAITING_BYTES_MAX = 1024 * 1024;
 /** Of one kind. Warnings are what others can cause by the thousand. */
 const WARNINGS_IN_10_S = 50;
 
+const ignore = (): void => undefined;
+
 /**
  * One line each: plain words on a terminal, JSON otherwise. A reader that went away, or a full disk, costs lines and never the node;
  * the next line that can be written is preceded by one that says how many were lost.
  */
 export function lineLog(node: string, stream: NodeJS.WriteStream = process.stderr): Log {
   let lostLines = 0;
-  stream.on('error', () => undefined);
+  // All the nodes that a process ever starts share its stream.
+  if (!stream.listeners('error').includes(ignore)) stream.on('error', ignore);
   const write = (level: LogLevel, message: string, fields: LogFields, lines = 1): void => {
     const time = new Date().toISOString();
     const line = stream.isTTY
