@@ -51,7 +51,7 @@ it('counts warnings that come by the thousand, and lets all else pass', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const lines: unknown[] = [];
-  const stream = { on: () => undefined, write: (line: string) => lines.push(JSON.parse(line)) };
+  const stream = { listeners: () => [], on: () => undefined, write: (line: string) => lines.push(JSON.parse(line)) };
   const log = lineLog('n1', stream as unknown as NodeJS.WriteStream);
   for (let line = 0; line < 1_000; line++) log('warn', 'hot');
   log('warn', 'rare');
