@@ -56,6 +56,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     options,
     store: newStoreClient(options.store),
     epochMs: null,
+    startedMs: 0,
     version: { seen: 0, sinceMs: 0 },
     slotLines: new Map(),
     admissions: new Map(),
@@ -63,7 +64,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     given: { count: 0, token: 0 },
   }),
   start(context, state) {
-    state.version.sinceMs = context.nowMs();
+    state.startedMs = context.nowMs();
     askForTime(context);
     if (!state.options.assigns) return;
     followVersion(context, state.store);

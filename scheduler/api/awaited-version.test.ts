@@ -71,7 +71,7 @@ test('a cluster that is going up puts off what needs more, however long ago its 
   cluster.write([put(KEYS.clusterVersion, { version: 2 })]);
   cluster.passMs(1_000, 20);
   expect(cluster.submit('one', urgent)).toMatchObject({ type: 'scheduler-failed', error: 'unavailable' });
-  cluster.passMs(16_000, 20);
+  cluster.passMs(5_000, 20);
   expect(cluster.submit('one', urgent)).toMatchObject({ type: 'rejected', awaitsVersion: 5 });
 });
 

@@ -9,6 +9,8 @@ import type { ApiContext, ApiState } from './messages.js';
 
 /** A cluster that has just started goes up within seconds: so long whoever submits is told to try again. */
 const PATIENCE_MS = 15_000;
+/** The next version is awaited so long after the last: a node may have waited for the others long before the first. */
+const STEP_MS = 5_000;
 
 /** The version of the cluster, or undefined as long as that has not been read. */
 export function reachedVersion(context: ApiContext, { store }: ApiState): number | undefined {
@@ -59,11 +61,10 @@ export function awaitsVersion(
 }
 
 /** Whether the cluster may still be going up. */
-export function isYoung(context: ApiContext, { version }: ApiState, patienceMs = PATIENCE_MS): boolean {
-  return context.nowMs() - version.sinceMs < patienceMs;
+export function isYoung(context: ApiContext, { startedMs, version }: ApiState, patienceMs = PATIENCE_MS): boolean {
+  return context.nowMs() < Math.max(startedMs + patienceMs, version.sinceMs + STEP_MS);
 }
 
-/** Patience begins anew with each version that is seen: a node may have waited for the others long before the first. */
 export function noteVersion(context: ApiContext, { store, version }: ApiState): void {
   if (!isVersionKnown(store) || knownVersion(store) === version.seen) return;
   version.seen = knownVersion(store);

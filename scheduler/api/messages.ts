@@ -210,6 +210,8 @@ export interface SlotLine {
 export interface ApiState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
+  /** Monotonic. */
+  startedMs: number;
   /** The cluster's version as last seen, 0 for none, and since when (monotonic). */
   readonly version: { seen: number; sinceMs: number };
   /** By priority. */
