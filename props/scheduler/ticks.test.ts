@@ -72,6 +72,12 @@ const cases: readonly PropertyCase[] = [
     endedAhead(20),
   ],
   [
+    'ticks-fall-to-one-edition, where the ticks around a gap were told too late to be kept, and not where in time',
+    ticksFallToOneEdition,
+    [['n1', 0, 'cluster-time', { clusterMs: (86_400 + 20) * SECOND_MS }], ...edition(1, 1, 60, 11)],
+    [['n1', 0, 'cluster-time', { clusterMs: (86_400 + 10) * SECOND_MS }], ...edition(1, 1, 60, 11)],
+  ],
+  [
     'tick-has-one-outcome',
     tickHasOneOutcome,
     [

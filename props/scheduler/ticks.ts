@@ -1,3 +1,4 @@
+import { optionsOf } from './drawn-options.js';
 import { NEVER_MS } from '../../scheduler/store/schedule.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import type { Setup, WorkItem } from '../../sim/setup.js';
@@ -46,6 +47,11 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
   const spans: { readonly taskId: string; readonly afterMs: number; readonly endMs: number }[] = [];
   /** Ticks in the span of a backfill, of a generation that is not known for an edition yet. */
   const doubtful: TickRecorded[] = [];
+  const { retentionMs } = optionsOf(setup);
+  /** By node, how far its time of the cluster is ahead of that of the run. */
+  const epochsMs = new Map<string, number>();
+  /** Ticks that were too old to be kept when an auditor came to them. Those before may have been removed unseen. */
+  const outdated = new Set<string>();
   const take = ({ taskId, nominalMs, generation }: TickRecorded): string | undefined => {
     const ofTask = ticks.get(taskId) ?? new Map<number, number>();
     ticks.set(taskId, ofTask);
@@ -55,11 +61,18 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
     return `tick ${nominalMs} of ${taskId} is in the editions ${other} and ${generation}`;
   };
   return {
-    ...watching(['tick-recorded', 'schedule-changed', 'backfill-asked', 'cluster-time'], (fact, { atUs }) => {
-      if (fact.type === 'cluster-time') return editions.observeEpoch(fact.clusterMs - atUs / 1000);
+    ...watching(['tick-recorded', 'schedule-changed', 'backfill-asked', 'cluster-time'], (fact, { node, atUs }) => {
+      if (fact.type === 'cluster-time') {
+        const epochMs = fact.clusterMs - atUs / 1000;
+        epochsMs.set(node, epochMs);
+        return editions.observeEpoch(epochMs);
+      }
       if (fact.type === 'schedule-changed') return editions.observe(fact);
       if (fact.type === 'backfill-asked') return void spans.push(fact);
       editions.observeTick(fact, atUs / 1000);
+      const isOutdated = fact.nominalMs < (epochsMs.get(node) ?? -Infinity) + atUs / 1000 - retentionMs;
+      const isNew = ticks.get(fact.taskId)?.has(fact.nominalMs) !== true;
+      if (isOutdated && isNew) outdated.add(`${fact.taskId} ${fact.nominalMs}`);
       const isInSpan = spans.some(
         ({ taskId, afterMs, endMs }) => taskId === fact.taskId && fact.nominalMs > afterMs && fact.nominalMs <= endMs,
       );
@@ -75,7 +88,10 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
         const nominals = [...ofTask.keys()].sort((a, b) => a - b);
         const last = Math.min(nominals.at(-1) ?? 0, editions.plannedThroughMs(taskId)) - TOLD_WITHIN_MS;
         const isGap = (ms: number, beforeMs: number): boolean =>
-          ms < last && ms - beforeMs > periodMs && !editions.isPassedOver(taskId, beforeMs, ms);
+          ms < last &&
+          ms - beforeMs > periodMs &&
+          !outdated.has(`${taskId} ${ms}`) &&
+          !editions.isPassedOver(taskId, beforeMs, ms);
         const gap = nominals.findIndex((ms, n) => isGap(ms, nominals[n - 1] ?? ms));
         if (gap > 0) return `no edition of ${taskId} has the tick between ${nominals[gap - 1]} and ${nominals[gap]}`;
       }
