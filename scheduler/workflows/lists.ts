@@ -2,7 +2,7 @@ import type { Plain } from '../../runtime/data.js';
 import { LIMITS } from '../definitions/limits.js';
 import type { Step } from '../definitions/task.js';
 import { stepExecutionId } from '../store/keys.js';
-import { isObject, LEFT_OUT, whyNotKept, WROTE_TOO_MUCH } from './answers.js';
+import { answerIn, isObject, LEFT_OUT, whyNotKept, WROTE_TOO_MUCH } from './answers.js';
 import { toldOfElement, type Scope } from './scope.js';
 import type { StepRun, Told } from './steps.js';
 
@@ -38,9 +38,10 @@ export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | st
   return `${forEach.step} answered ${found.length} elements; at most ${LIMITS.elements} are taken`;
 }
 
-/** A list as it is; of a command or a request the lines of what it wrote or answered. */
+/** A list as it is; of a command or a request the list of JSON that it wrote or answered, or else the lines of that. */
 function listIn(result: Plain): readonly Plain[] | string {
-  if (Array.isArray(result)) return result as readonly Plain[];
+  const answer = answerIn(result);
+  if (typeof answer !== 'string' && Array.isArray(answer.value)) return answer.value as readonly Plain[];
   const notKept = whyNotKept(result);
   if (notKept !== undefined) return `has no list to hand on: ${notKept}`;
   const text = isObject(result) ? result.output : result;

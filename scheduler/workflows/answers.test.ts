@@ -1,0 +1,70 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { wrote } from '../../service/scheduler/driven-run.fixture.js';
+import { isPlain, type Plain } from '../../runtime/data.js';
+import type { Comparison } from '../definitions/condition.js';
+import type { Step } from '../definitions/task.js';
+import { answerIn, WROTE_TOO_MUCH } from './answers.js';
+import { judgeCondition } from './conditions.js';
+import { elementsOf } from './lists.js';
+import type { StepEnd, Told } from './steps.js';
+
+const data = fc
+  .json({ maxDepth: 3 })
+  .map((text): unknown => JSON.parse(text))
+  .filter((value): value is Plain => isPlain(value));
+const written = (value: Plain, indent = 0): StepEnd => wrote(`${JSON.stringify(value, null, indent)}\n`);
+const toldOf = (end: StepEnd): Told => new Map([['a', end]]);
+const elementsIn = (end: StepEnd): readonly Plain[] | string =>
+  elementsOf({ forEach: { step: 'a', list: [], atOnce: 1 } } as unknown as Step, toldOf(end));
+const holds = (end: StepEnd, comparison: Omit<Comparison, 'step'>): boolean | string =>
+  judgeCondition({ needs: 'all', of: [{ step: 'a', ...comparison }] }, toldOf(end));
+
+test('JSON that a command wrote is its answer, however it is indented', () => {
+  fc.assert(
+    fc.property(data, fc.nat(4), (value, indent) => {
+      expect(answerIn(written(value, indent).result)).toMatchObject({ text: JSON.stringify(value, null, indent) });
+      expect(answerIn(written(value, indent).result)).toHaveProperty('value', value);
+    }),
+  );
+});
+
+test('a list of JSON that a command wrote has its elements, however it is indented', () => {
+  fc.assert(
+    fc.property(fc.array(data), fc.nat(4), (list, indent) => {
+      expect(elementsIn(written(list, indent))).toEqual(list);
+    }),
+  );
+});
+
+test('anything else that it wrote has an element for each line that is not empty', () => {
+  const line = fc.stringMatching(/^\w[ -~]*$/);
+  fc.assert(
+    fc.property(fc.array(line), fc.constantFrom('\n', '\r\n', '\n\n'), (lines, end) => {
+      expect(elementsIn(wrote(lines.map((one) => one + end).join('')))).toEqual(lines);
+    }),
+  );
+});
+
+test('a path finds what was put there, and nothing beside it', () => {
+  const names = fc.array(fc.stringMatching(/^[a-z]{1,6}$/), { minLength: 1, maxLength: 4 });
+  fc.assert(
+    fc.property(names, fc.integer(), (path, value) => {
+      const end = written(path.reduceRight<Plain>((inner, name) => ({ [name]: inner }), value));
+      expect(holds(end, { path: path.join('.'), operator: 'equals', value })).toBe(true);
+      expect(holds(end, { path: path.join('.'), operator: 'above', value })).toBe(false);
+      expect(holds(end, { path: `${path.join('.')}X`, operator: 'exists', value: true })).toBe(false);
+    }),
+  );
+});
+
+test('whatever a command wrote, nothing is concluded where its beginning was left out', () => {
+  fc.assert(
+    fc.property(fc.oneof(fc.string({ unit: 'binary' }), fc.json()), (text) => {
+      expect(elementsIn(wrote(text))).toBeInstanceOf(Array);
+      const cut = wrote(`[7 bytes left out]\n${text}`);
+      expect(elementsIn(cut)).toBe(`a ${WROTE_TOO_MUCH}`);
+      expect(holds(cut, { path: '', operator: 'exists', value: true })).toBe(`a ${WROTE_TOO_MUCH}`);
+    }),
+  );
+});
