@@ -46,7 +46,11 @@ export class FieldReader {
     if (!known.includes(entry.key)) {
       const meant = nearest(entry.key, known);
       const remedy = meant === undefined ? `use one of ${known.join(', ')}` : `did you mean "${meant}"?`;
-      return this.fault(entry.keyAt, entryPath, `unknown field "${entry.key}"; ${remedy}`);
+      return this.fault(
+        entry.keyAt,
+        entryPath,
+        `unknown field "${entry.key}"; ${isBare(entry) ? CUT_BY_COMMA : remedy}`,
+      );
     }
     if (found.has(entry.key)) return this.fault(entry.keyAt, entryPath, 'stands here twice; keep one of the two');
     found.set(entry.key, { node: entry.value, path: entryPath });
@@ -177,4 +181,12 @@ function scalarToPlain(value: null | boolean | number | string): Plain | undefin
   if (typeof value === 'number') return Number.isFinite(value) ? (value === 0 ? 0 : value) : undefined;
   if (typeof value === 'string') return value.isWellFormed() ? value : undefined;
   return value;
+}
+
+const CUT_BY_COMMA = 'a comma ends a value between braces, so put a value that has one in quotes';
+
+/** A key without colon and value, which stands where its value would. */
+function isBare({ keyAt, value }: SourceEntry): boolean {
+  const { line, column } = value.at;
+  return value.kind === 'scalar' && value.value === null && line === keyAt.line && column === keyAt.column;
 }

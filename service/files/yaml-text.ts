@@ -55,6 +55,10 @@ const PLAIN_TAGS: ReadonlySet<string | undefined> = new Set([undefined, `${STAND
 
 const NO_EXACT_NUMBER = 'this would be read as a number, and not as it is written; put it in quotes';
 
+const STARRED = `a value that begins with * needs quotes in YAML, as in '*/5 * * * *'`;
+/** So much of a line is searched for such a value. */
+const LINE_READ_MAX = 500;
+
 const ERRORS_TOLD_MAX = 10;
 
 function formatPlace({ file, line, column, field, message }: DefinitionFault): string {
@@ -72,8 +76,22 @@ export function parseYamlText(file: string, text: string): YamlText {
   };
   // What the parser only warns of, it has read as something else than what was written.
   const told = [...document.errors, ...document.warnings];
+  const starred = told
+    .slice(0, ERRORS_TOLD_MAX)
+    .map(({ pos }) => starBefore(text, pos[0]))
+    .find((offset) => offset !== undefined);
+  if (starred !== undefined) throw new FileFaultsError([{ file, ...positionAt(starred), field: '', message: STARRED }]);
   if (told.length > 0) throw new FileFaultsError(faultsOf(file, told, positionAt));
   return { file, document, positionAt };
+}
+
+/** Where a value begins with a star on the line of an error, and no later than that: YAML takes it for an alias. */
+function starBefore(text: string, offset: number): number | undefined {
+  const lineStart = text.lastIndexOf('\n', offset - 1) + 1;
+  const before = /^[^'"#]*?(?:: +|- +|\[ *)(?=\*)/.exec(
+    text.slice(lineStart, Math.min(offset + 1, lineStart + LINE_READ_MAX)),
+  );
+  return before === null ? undefined : lineStart + before[0].length;
 }
 
 /** The first error of each place: those that follow there are made by it. */

@@ -37,6 +37,21 @@ describe('a definitions file', () => {
     ['broken JSON', '{"version": 1, "tasks": [}', /^tasks\.yaml:1:\d+: /],
     ['what is nested without end', '['.repeat(20_000), /^tasks\.yaml:1:\d+: is nested too deeply; make it flatter$/],
     ['bytes that are no text', Buffer.from([0x74, 0xff, 0xfe]), /^tasks\.yaml: this is no text in UTF-8/],
+    [
+      'a bare star',
+      'tasks:\n  - schedule:\n      crontab: */5 * * * *\n',
+      /^tasks\.yaml:3:16: a value that begins with \* needs quotes[^\n]*$/,
+    ],
+    [
+      'a bare star in braces',
+      'tasks: [{ schedule: { cron: * * * * * } }]',
+      /^tasks\.yaml:1:29: a value that begins with \* needs quotes/,
+    ],
+    [
+      'a bare comma',
+      'tasks: [{ schedule: { crontab: 0 8,20 * * * } }]',
+      /unknown field "20 \* \* \*"; a comma ends a value between braces/,
+    ],
     ['an alias', 'version: 1\ntasks: &t []\nmore: *t\n', /^tasks\.yaml:3:7: more: an alias cannot be used/],
     ['a key that is no string', 'version: 1\n7: x\n', /^tasks\.yaml:2:1: a key must be a string/],
     ['a key twice', 'version: 1\nversion: 1\n', /^tasks\.yaml:2:1: .*unique; remove one/],
