@@ -121,6 +121,7 @@ it('the token of a tenant reaches nothing of others', async () => {
     'task show settle=s',
     'task retry zeta:report=s',
     'schedule pause zeta:nightly',
+    'schedule ticks zeta:nightly',
     'task list --namespace zeta',
   ]) {
     expect(await asTenant(command)).toContain('confined');

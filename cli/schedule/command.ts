@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../option-values.js';
 import { namespaceValue, speaksWithNode, takesRemoteNode, type NamespaceFlags, type TaskFlags } from '../task/flags.js';
 import type { BackfillFlags } from './backfill-schedule.js';
+import type { TicksFlags } from './list-ticks.js';
 import type { PreviewFlags } from './preview-schedules.js';
 import { registerWhatIfCommand } from './what-if/command.js';
 
@@ -23,7 +24,7 @@ const VERBS = {
   remove: ['remove a schedule', 'It has no more ticks until its task is submitted again. What runs goes on.'],
 } as const;
 
-/** `orrery schedule list|show|preview|what-if|pause|resume|remove|run|backfill|diff`. */
+/** `orrery schedule list|show|ticks|preview|what-if|pause|resume|remove|run|backfill|diff`. */
 export function registerScheduleCommands(program: Command): void {
   const schedule = program
     .command('schedule')
@@ -44,6 +45,7 @@ export function registerScheduleCommands(program: Command): void {
     .action(async (taskId: string, flags: TaskFlags) => {
       process.exitCode = await (await import('./list-schedules.js')).showSchedule(taskId, flags);
     });
+  registerTicks(schedule);
   takesRemoteNode(schedule.command('preview'))
     .summary('show the next ticks, and what a change moves')
     .description(
@@ -61,6 +63,17 @@ export function registerScheduleCommands(program: Command): void {
     });
   registerWhatIfCommand(schedule);
   registerChanges(schedule);
+}
+
+function registerTicks(schedule: Command): void {
+  speaksWithNode(schedule.command('ticks'))
+    .summary('show what has come of the last ticks')
+    .description('Shows the last ticks of a schedule, the newest first: whether each ran, or why not.')
+    .argument('<task>', 'id of its task')
+    .option('-n, --count <number>', 'so many ticks', wholeNumber(1, 100), 10)
+    .action(async (taskId: string, flags: TicksFlags) => {
+      process.exitCode = await (await import('./list-ticks.js')).listTicks(taskId, flags);
+    });
 }
 
 /** The commands that change schedules, and the one that tells what a file would. */

@@ -143,3 +143,17 @@ it('says what would surprise whoever submits by hand, and prunes nothing of that
   node.kill('SIGHUP');
   expect(await scheduleUntil((stdout) => !stdout.includes('report'), 'list')).toContain('past');
 });
+
+it('shows what has come of the last ticks', async () => {
+  writeFileSync(join(folder, 'often.yaml'), "tasks: [{ id: often, schedule: { every: 1s }, run: { shell: 'true' } }]");
+  await runHere(folder, 'task', 'submit', 'often.yaml', '--config', 'n1.yaml');
+  const ticks = await scheduleUntil((stdout) => /\tran\t[^]*\n20/.test(stdout), 'ticks', 'often');
+  expect(ticks).toMatch(/^TICK\tOUTCOME\tEXECUTION\n[^]*Z\tran\toften@\d+\.1\n/);
+  expect(JSON.parse((await schedule('ticks', 'often', '-n', '1', '--json')).stdout)).toHaveLength(1);
+  expect(await schedule('ticks', 'past')).toEqual({
+    code: 0,
+    stdout: '',
+    stderr: 'no tick of past is in the ledger\n',
+  });
+  expect(await schedule('ticks', 'nothing')).toMatchObject({ code: 1, stderr: expect.stringContaining('no schedule') });
+});

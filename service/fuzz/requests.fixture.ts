@@ -39,6 +39,7 @@ const QUESTIONS: readonly (readonly [verb: string, fields: object])[] = [
   ['show', { executionId: 'once=s' }],
   ['list', { limit: 5, state: 'FAILED', task: 'once', before: { atMs: 1, executionId: 'once=s' } }],
   ['schedules', { limit: 5, after: 'a' }],
+  ['ticks', { taskId: 'yearly', limit: 5 }],
   ['change-schedule', { taskId: 'yearly', change: 'resume' }],
   ['backfill-schedule', { taskId: 'yearly', afterMs: 1.7e12, endMs: 1.71e12 }],
   ['run-schedule', { taskId: 'yearly', submissionId: 's' }],

@@ -48,7 +48,7 @@ export function confineQuestion(question: ControlQuestion, namespace: string): C
   if (isOneOf(question, 'rollouts', 'change-version')) {
     return namespaceOf(question.name ?? '') === namespace ? question : undefined;
   }
-  const isOfSchedule = isOneOf(question, 'change-schedule', 'backfill-schedule', 'run-schedule');
+  const isOfSchedule = isOneOf(question, 'ticks', 'change-schedule', 'backfill-schedule', 'run-schedule');
   return isOfSchedule && namespaceOf(question.taskId) === namespace ? question : undefined;
 }
 

@@ -1,14 +1,12 @@
 import { z } from 'zod';
-import { createCalendar, type RunningNode } from '../../../runtime/node/index.js';
+import { createCalendar } from '../../../runtime/node/index.js';
 import { ID_FORM, type SchedulerAnswer } from '../../../scheduler/index.js';
 import { findOtherNamespace } from '../../../scheduler/namespaces/names.js';
-import { ticksPrefix } from '../../../scheduler/store/keys.js';
-import { decode, tickType, type Tick } from '../../../scheduler/store/records.js';
 import { namespaceName, taskId } from '../../scheduler/control/control-protocol.js';
 import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
 import { readChanges } from '../../scheduler/declared-changes.js';
 import { resultOf } from '../../scheduler/declared-schedules.js';
-import { readCoordinator } from '../../scheduler/read-coordinator.js';
+import { LAST_TICKS_MAX, lastTicks } from '../../scheduler/last-ticks.js';
 import { upcomingTicks } from '../../scheduler/upcoming-ticks.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonPage, plainText, type Asked, type Page } from '../route.js';
@@ -26,7 +24,13 @@ const schedulesQuery = z.strictObject({
   namespace: namespaceName.exactOptional(),
 });
 const scheduleQuery = z.strictObject({
-  count: z.coerce.number<string>().int().min(1).max(100).default(10).describe('of past ticks, and of those to come'),
+  count: z.coerce
+    .number<string>()
+    .int()
+    .min(1)
+    .max(LAST_TICKS_MAX)
+    .default(10)
+    .describe('of past ticks, and of those to come'),
 });
 
 /** What can be learnt of schedules without changing them. */
@@ -92,15 +96,8 @@ async function showSchedule({ scheduler, node }: ControlVerbs, task: string, cou
     definition: known.task,
     backfill: known.backfill ?? null,
     upcomingMs: nextMs === null ? [] : upcomingTicks(createCalendar(), known.task.schedule, nextMs - 1, count),
-    ticks: ticks?.map(({ nominalMs, outcome, executionId }) => ({ nominalMs, outcome, executionId })) ?? null,
+    ticks: ticks ?? null,
   });
-}
-
-/** Undefined where the coordinator does not answer, or cannot read backwards. */
-async function lastTicks(node: RunningNode, task: string, limit: number): Promise<readonly Tick[] | undefined> {
-  const sort = { by: 'key', order: 'descending' } as const;
-  const [read] = await readCoordinator(node, [{ kind: 'range', prefix: ticksPrefix(task), limit, sort }]);
-  return read?.kind === 'range' ? read.found.flatMap((entry) => decode(tickType, entry)?.value ?? []) : undefined;
 }
 
 async function diffSchedules(

@@ -11,6 +11,7 @@ import { issueMessage } from '../../files/issue-message.js';
 import type { Role } from '../../http/access/roles.js';
 import type { Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
+import { LAST_TICKS_MAX, type PastTick } from '../last-ticks.js';
 import type { RequestFailure } from '../scheduler-client.js';
 import { ROLLOUT_VERBS } from './rollout-verbs.js';
 import { SERVICE_VERBS } from './service-verbs.js';
@@ -73,6 +74,7 @@ export const controlRequest = z.discriminatedUnion('verb', [
     task: taskId.optional(),
     namespace: namespaceName.optional(),
   }),
+  z.strictObject({ id, verb: z.literal('ticks'), taskId, limit: z.int().min(1).max(LAST_TICKS_MAX) }),
   z.strictObject({ id, ...ROLLOUT_VERBS.list }),
   z.strictObject({ id, ...ROLLOUT_VERBS.change }),
   z.strictObject({ id, ...SERVICE_VERBS.register }),
@@ -128,6 +130,7 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>>
   workers: 'reader',
   quotas: 'reader',
   schedules: 'reader',
+  ticks: 'reader',
   submit: 'operator',
   cancel: 'operator',
   rollouts: 'reader',
@@ -157,6 +160,7 @@ export type ControlResult =
   | SchedulerAnswer
   | ({ readonly type: 'status'; readonly confinedTo?: string } & NodeStatus)
   | ({ readonly type: 'diagnosis' } & Diagnosis)
+  | { readonly type: 'ticks'; readonly ticks: readonly PastTick[] }
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
   | { readonly type: 'handed-over'; readonly leader: string }
   | { readonly type: 'backed-up'; readonly file: string };
