@@ -4,7 +4,13 @@
  *
  * @module orrery/tasks
  */
-export { Scheduler, type AttemptEnd, type SchedulerEvents, type SchedulerSettings } from './scheduler.js';
+export {
+  Scheduler,
+  type AttemptEnd,
+  type QuotaStanding,
+  type SchedulerEvents,
+  type SchedulerSettings,
+} from './scheduler.js';
 export { Task } from './task.js';
 export { Workflow } from './workflow.js';
 export type { EachOptions, Ends, PlannedStep, StepHandler, StepOptions, WorkflowOptions } from './workflow-types.js';
@@ -13,7 +19,7 @@ export type { BroadcastOptions, Shards } from './fan-out.js';
 export type { Shard } from '../../scheduler/workflows/steps.js';
 export type { Run, RunProgress } from './runs.js';
 export type { ListedRun, RunFilter } from './listed-runs.js';
-export { Schedules, type ScheduleStanding } from './schedules.js';
+export { Schedules, type ScheduleStanding, type TickStanding } from './schedules.js';
 export { inThread, type ThreadOptions } from './in-thread.js';
 export type { ProgressContext } from '../scheduler/executors/progress.js';
 export type { ScalingSettings } from '../scaling/scaling-config.js';

@@ -55,6 +55,13 @@ export interface AttemptEnd {
   readonly outcome: AttemptOutcome;
 }
 
+/** The quota of a namespace, and how many of its runs have not ended. */
+export interface QuotaStanding {
+  readonly namespace: string;
+  readonly quota: Quota;
+  readonly openNow: number;
+}
+
 export interface SchedulerEvents {
   /** A task, or a step of a workflow, has its result. */
   completed: [end: AttemptEnd];
@@ -80,7 +87,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs = new Runs(() => this.#connected());
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
-  readonly schedules = new Schedules(() => this.#connected(), this.#runs);
+  readonly schedules = new Schedules(
+    () => this.#connected(),
+    this.#runs,
+    () => this.#running()?.node,
+  );
   #node: ConfiguredNode | undefined;
   #client: SchedulerClient | undefined;
   #starting: Promise<void> | undefined;
@@ -124,9 +135,31 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     await answerOf(this.#connected(), { type: 'set-quota', namespace, quota: { ...quota } }, 'quota-set');
   }
 
+  /** The namespaces that have a quota, in the order of their names, read page by page. Rejects with `SchedulerUnavailable`. */
+  async *quotas(): AsyncGenerator<QuotaStanding, void> {
+    let after: string | undefined;
+    do {
+      const page = await answerOf(this.#connected(), { type: 'quotas', ...(after && { after }) }, 'quotas');
+      yield* page.quotas;
+      after = page.next;
+    } while (after !== undefined);
+  }
+
+  /**
+   * Takes up its `config` and the files that this names anew, as `orrery node` does on SIGHUP. Answers the fields that have
+   * changed and count now, and those that need a restart. Where it throws, nothing has changed.
+   */
+  reload(): { readonly taken: readonly string[]; readonly needRestart: readonly string[] } {
+    const node = this.#running();
+    if (node === undefined || !('config' in this.settings)) {
+      throw new TypeError('reload: only a scheduler with a config has files to read');
+    }
+    return node.reload(configOf(this.settings));
+  }
+
   /** Names a task of several steps, which are added with `step`. */
   workflow<Input = null>(name: string, options: WorkflowOptions = {}): Workflow<Input, Record<never, never>> {
-    requireKnown(options, { timeoutMs: true, priority: true, limit: true, route: true });
+    requireKnown(options, { timeoutMs: true, priority: true, limit: true, route: true, dedupeForMs: true });
     const register = (step: string, work: TaskFunction): void => this.#register(step, work);
     return new Workflow(name, options, register, () => this.#connected(), this.#runs);
   }
@@ -187,29 +220,18 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   async #start(): Promise<void> {
     const { settings } = this;
     if ('folder' in settings) requireNoFile(settings.folder);
-    const config =
-      'config' in settings
-        ? readConfig(settings.config)
-        : singleNodeConfig(settings.folder, settings.slots ?? DEFAULT_SLOTS);
+    const config = configOf(settings);
     const log = settings.log ?? warningsOf(lineLog(config.node));
-    this.#node = await startConfiguredNode(
-      {
-        ...config,
-        ...routingOf(settings, config),
-        slots: settings.slots ?? config.slots,
-        ...scalingOf(settings.scaling),
+    this.#node = await startConfiguredNode(config, {
+      log,
+      functions: this.#functions,
+      isControlled: 'config' in settings,
+      observed: (record) => this.#observed(record),
+      halted: (reason) => {
+        log('error', 'halted', { reason });
+        void this.close({ graceMs: 0 });
       },
-      {
-        log,
-        functions: this.#functions,
-        isControlled: 'config' in settings,
-        observed: (record) => this.#observed(record),
-        halted: (reason) => {
-          log('error', 'halted', { reason });
-          void this.close({ graceMs: 0 });
-        },
-      },
-    );
+    });
     // Those that were added while it started.
     this.#node.functionsAdded();
     this.#client = new SchedulerClient(this.#node.node);
@@ -243,6 +265,12 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     throw new SchedulerUnavailable('the scheduler has not been started; call start() and wait for it', false);
   }
 
+  /** Throws as `#connected` does. */
+  #running(): ConfiguredNode | undefined {
+    this.#connected();
+    return this.#node;
+  }
+
   #observed(record: ObservedRecord): void {
     this.#runs.observed(record);
     const report = schedulerObservation(record, 'attempt-reported');
@@ -260,6 +288,15 @@ function requireSettings(settings: object): void {
   throw new TypeError(
     "Scheduler: give a folder, as in { folder: 'data' }, or else a config, as in { config: 'n1.yaml' }",
   );
+}
+
+function configOf(settings: SchedulerSettings): NodeConfig {
+  const config =
+    'config' in settings
+      ? readConfig(settings.config)
+      : singleNodeConfig(settings.folder, settings.slots ?? DEFAULT_SLOTS);
+  const slots = settings.slots ?? config.slots;
+  return { ...config, ...routingOf(settings, config), slots, ...scalingOf(settings.scaling) };
 }
 
 function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'labels' | 'queues'> {

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { declaredTasks } from './declared-tasks.js';
 import { PermanentFailure, Scheduler, type ScheduleOptions } from './index.js';
 
@@ -46,6 +46,42 @@ test('a schedule is run once now, and for each tick of a past span', async () =>
   expect(await (await schedules.run('past')).result()).toBe('hello past');
   expect(await schedules.backfill('past', { from: new Date('2020-01-01'), to: new Date('2022-01-01') })).toBe(3);
   await vi.waitFor(() => expect(dueYears).toEqual([undefined, 2020, 2021, 2022]), WAIT_MS);
+});
+
+test('the ticks of a schedule tell what has come of them, the newest first', async () => {
+  await scheduler.handle('beat', () => 'done').schedule('beats', { cron: '* * * * * *', overlap: 'allow' }, null);
+  const ran = async () => (await schedules.ticks('beats')).filter(({ outcome }) => outcome === 'ran');
+  await expect.poll(async () => (await ran()).length).toBeGreaterThan(1);
+  await schedules.remove('beats');
+  const [last, before] = await ran();
+  expect(last!.dueAt.getTime()).toBeGreaterThan(before!.dueAt.getTime());
+  expect(await scheduler.run(before!.runId!).result()).toBe('done');
+  expect(await schedules.ticks('beats', 1)).toHaveLength(1);
+  await expect(schedules.ticks('beats', 101)).rejects.toThrow('count: give a whole number from 1 to 100');
+});
+
+test('more quotas than a page holds are listed, each once', async () => {
+  const namespaces = Array.from({ length: 120 }, (_, n) => `tenant-${100 + n}`);
+  await Promise.all(namespaces.map((namespace) => scheduler.setQuota(namespace, { atOnce: 3 })));
+  const standings = namespaces.map((namespace) => ({ namespace, quota: { atOnce: 3 }, openNow: 0 }));
+  expect(await allOf(scheduler.quotas())).toEqual(standings);
+});
+
+test('a member takes up its changed files when it is told to, and nothing of a wrong one', async () => {
+  const config = join(folder, 'member.yaml');
+  const usual = 'node: n1\ncluster: test\nlisten: 127.0.0.1:0\ncoordinator: raft\ndataDirectory: member\n';
+  const defined = "tasks: [{ id: filed, schedule: { cron: '0 0 1 1 *' }, run: { function: greet } }]";
+  writeFileSync(config, `${usual}tasks: tasks.yaml`);
+  writeFileSync(join(folder, 'tasks.yaml'), 'tasks: []');
+  const member = new Scheduler({ config, slots: 2, log: () => undefined });
+  onTestFinished(() => member.close({ graceMs: 0 }));
+  await member.start();
+  writeFileSync(join(folder, 'tasks.yaml'), 'tasks: 5');
+  expect(() => member.reload()).toThrow('tasks.yaml:1:8');
+  writeFileSync(join(folder, 'tasks.yaml'), defined);
+  expect(member.reload().needRestart).toEqual([]);
+  await expect.poll(() => member.schedules.get('filed')).toMatchObject({ id: 'filed' });
+  expect(() => scheduler.reload()).toThrow('only a scheduler with a config');
 });
 
 test.each(['pause', 'resume', 'run'] as const)('%s names the schedule that is not there', async (verb) => {

@@ -1,8 +1,11 @@
+import type { RunningNode } from '../../runtime/node/index.js';
 import { LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/api/messages.js';
 import type { CronSchedule } from '../../scheduler/index.js';
+import { isFullTaskId } from '../../scheduler/namespaces/names.js';
+import { LAST_TICKS_MAX, lastTicks, TICKS_UNREAD } from '../scheduler/last-ticks.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { answerOf } from './asking.js';
-import { TaskRejected } from './failures.js';
+import { SchedulerUnavailable, TaskRejected } from './failures.js';
 import type { Run, Runs } from './runs.js';
 import { runSchedule } from './submitting.js';
 import { requireKnown, timeMsOf } from './task-options.js';
@@ -20,6 +23,14 @@ export interface ScheduleStanding {
   readonly lastRunId: string | undefined;
 }
 
+/** What has come of one tick of a schedule. */
+export interface TickStanding {
+  readonly dueAt: Date;
+  readonly outcome: 'ran' | 'skipped-overlap' | 'skipped-misfire' | 'coalesced' | 'superseded';
+  /** Where it ran, for `Scheduler.run`. */
+  readonly runId: string | undefined;
+}
+
 /**
  * The schedules of the whole cluster, whoever has made them. Each method rejects with `SchedulerUnavailable`, and those that
  * change one with `TaskRejected` where there is none of that id.
@@ -29,6 +40,7 @@ export class Schedules {
   constructor(
     private readonly client: () => SchedulerClient,
     private readonly runs: Runs,
+    private readonly node: () => RunningNode | undefined,
   ) {}
 
   /** All, or those of a namespace, in the order of their ids. They are read page by page. */
@@ -47,6 +59,22 @@ export class Schedules {
     if (typeof id !== 'string') throw new TaskRejected(`${String(id)} is no id of a schedule`);
     const { schedules } = await answerOf(this.client(), { type: 'schedules', limit: 1, task: id }, 'schedules');
     return schedules.map(standingOf)[0];
+  }
+
+  /** What has come of its last `count` ticks that are kept, up to 100, the newest first. A cluster on `gossip` cannot tell. */
+  async ticks(id: string, count = 10): Promise<readonly TickStanding[]> {
+    if (typeof id !== 'string' || !isFullTaskId(id)) throw new TaskRejected(`${String(id)} is no id of a schedule`);
+    if (!Number.isInteger(count) || count < 1 || count > LAST_TICKS_MAX) {
+      throw new TaskRejected(`count: give a whole number from 1 to ${LAST_TICKS_MAX}`);
+    }
+    const node = this.node();
+    const ticks = node && (await lastTicks(node, id, count));
+    if (ticks === undefined) throw new SchedulerUnavailable(TICKS_UNREAD, false);
+    return ticks.map(({ nominalMs, outcome, executionId }) => ({
+      dueAt: new Date(nominalMs),
+      outcome,
+      runId: outcome === 'ran' ? executionId : undefined,
+    }));
   }
 
   /** No tick takes place until `resume`, also where a program says the schedule again. What runs goes on. */

@@ -33,7 +33,7 @@ export class Task<Input, Result> {
 
   /** Shows, rolls back and resumes the versions of its `rollout`. */
   get versions(): Versions {
-    return new Versions(this.name, this.client);
+    return new Versions(this.options.rollout?.name ?? this.name, this.client);
   }
 
   /** The same work once for each shard, which the handler finds in `context.shard`. The result is a list by their indexes. */

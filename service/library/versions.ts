@@ -22,6 +22,8 @@ export interface VersionOptions {
 
 /** Versions that run beside the handler of a task, which is the stable one. */
 export interface RolloutOptions {
+  /** Tasks whose rollouts have one name are counted and rolled back together. Default: the name of the handler. */
+  readonly name?: string;
   /** The name of the stable version. Default `stable`. */
   readonly stable?: string;
   /** 1 to 8. The first that takes a run has it. */

@@ -9,7 +9,7 @@ import type { StepEnd } from '../../scheduler/workflows/steps.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
 import { TaskRejected } from './failures.js';
 import { taskContextOf } from './handler.js';
-import { definitionOf, requireTaskOptions, type TaskOptions } from './task-options.js';
+import { definitionOf, requireKnown, requireTaskOptions, type TaskOptions } from './task-options.js';
 import type { OfWholeRun, StepOptions } from './workflow-types.js';
 
 /** Where a step stands in its workflow, and how it fans out. */
@@ -43,7 +43,9 @@ function requireOfStep(options: TaskOptions): void {
 
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
-  const { undo, ...taskOptions } = options;
+  const { undo, undoOptions = {}, ...taskOptions } = options;
+  requireKnown(undoOptions, { retry: true, timeoutMs: true, leaseMs: true });
+  requireTaskOptions(undoOptions);
   requireTaskOptions(taskOptions);
   requireOfStep(taskOptions);
   const undoWork: TaskFunction = (input, context) => {
@@ -58,24 +60,28 @@ export function functionPart(position: Position, work: TaskFunction, options: St
     ],
     definition(owner, input) {
       const name = `${owner}+${id}`;
-      const { retry, timeoutMs, leaseMs, simulate, route } = definitionOf(id, name, null, { kind: 'now' }, taskOptions);
-      const own = {
-        executor: { kind: 'function', name, input },
-        retry,
-        timeoutMs,
-        leaseMs,
-        simulate,
-        ...heartbeatOf(taskOptions),
-      } as const;
+      const { route, ...own } = workOf(id, name, input, taskOptions);
+      const { route: _route, ...undoing } = workOf(id, undoId(name), input, { ...taskOptions, ...undoOptions });
       return {
         when: 'succeeded',
         ...position,
         ...own,
         ...(route === undefined ? {} : { route }),
-        ...(undo === undefined ? {} : { undo: { ...own, executor: { ...own.executor, name: undoId(name) } } }),
+        ...(undo === undefined ? {} : { undo: undoing }),
       };
     },
   };
+}
+
+function workOf(
+  id: string,
+  name: string,
+  input: Plain,
+  options: TaskOptions,
+): NonNullable<Step['undo']> & { readonly route: Step['route'] } {
+  const { retry, timeoutMs, leaseMs, simulate, route } = definitionOf(id, name, null, { kind: 'now' }, options);
+  const executor = { kind: 'function', name, input } as const;
+  return { executor, retry, timeoutMs, leaseMs, simulate, ...heartbeatOf(options), route };
 }
 
 /** `inputFrom`: the name under which its steps are told their input; undefined where it is that of the workflow above. */

@@ -2,7 +2,7 @@ import type { TaskContext } from './handler.js';
 import type { TaskOptions } from './task-options.js';
 
 /** Priority, limit and route hold for all steps, unless a submission has its own. */
-export interface WorkflowOptions extends Pick<TaskOptions, 'priority' | 'limit' | 'route'> {
+export interface WorkflowOptions extends Pick<TaskOptions, 'priority' | 'limit' | 'route' | 'dedupeForMs'> {
   /** The deadline of a whole run. Milliseconds, default 24 hours. */
   readonly timeoutMs?: number;
 }
@@ -40,10 +40,12 @@ export interface EachOptions extends Omit<TaskOptions, OfWholeRun> {
 export interface StepOptions<Input, Answer> extends Omit<TaskOptions, OfWholeRun> {
   /**
    * Undoes the step where its run does not succeed, after all that came after it was undone. `answer` is that of the
-   * step, or undefined where nobody knows whether it had its effect, or that was too long to be kept. Tried again as the step is, it must bear being
+   * step, or undefined where nobody knows whether it had its effect, or that was too long to be kept. It is tried again, so it must bear being
    * called twice.
    */
   readonly undo?: (input: Input, answer: Answer | undefined, context: TaskContext) => unknown;
+  /** Each of these holds for `undo` in place of that of the step. */
+  readonly undoOptions?: Pick<TaskOptions, 'retry' | 'timeoutMs' | 'leaseMs'>;
 }
 
 /** One step of a plan: `use` names the workflow that it runs, and `element` is the input of that one. */

@@ -77,6 +77,32 @@ test('what a step has done is undone where a later one fails, by what it answere
   expect(undone).toEqual(['12A to Wien, not Wien']);
 });
 
+test('an undo has attempts of its own where it says so', async () => {
+  let refunds = 0;
+  const refund = (): void => {
+    if (++refunds < 3) throw new Error('the bank is closed');
+  };
+  const retry = { maxAttempts: 1 };
+  const trip = scheduler
+    .workflow('trip')
+    .step('pay', [], () => 1, { retry, undo: refund, undoOptions: { retry: { maxAttempts: 3, initialMs: 1 } } })
+    .step('book', ['pay'], () => Promise.reject(new Error('sold out')), { retry });
+  await scheduler.start();
+  await expect((await trip.submit(null)).result()).rejects.toThrow('step book: sold out; what it had done is undone');
+  expect(refunds).toBe(3);
+});
+
+test('the key of a workflow holds for its time, and no longer', async () => {
+  const [brief, lasting] = [1_000, 3_600_000].map((dedupeForMs) =>
+    scheduler.workflow(`for-${dedupeForMs}`, { dedupeForMs }).step('only', [], () => 1),
+  );
+  await scheduler.start();
+  const [first, kept] = [await brief!.submit(null, { key: 'a' }), await lasting!.submit(null, { key: 'a' })];
+  await Promise.all([first.result(), kept.result()]);
+  await expect.poll(async () => (await brief!.submit(null, { key: 'a' })).id).not.toBe(first.id);
+  expect((await lasting!.submit(null, { key: 'a' })).id).toBe(kept.id);
+});
+
 test('a workflow that cannot be one is refused', async () => {
   const empty = scheduler.workflow('empty');
   const first = scheduler.workflow('first').step('a', [], () => 1);
