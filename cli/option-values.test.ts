@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatDuration } from '../runtime/duration.js';
+import { execution } from '../scheduler/lonely-node.fixture.js';
 import { parseShard } from '../sim/hunt/shard.js';
 import { parseInitial } from './check/choose-model.js';
 import { calendarTimeMs, durationMs, wholeNumber } from './option-values.js';
@@ -11,6 +12,9 @@ import { isUserMistake } from './user-mistake.js';
 
 const between = (min: number, max: number): fc.Arbitrary<number> => fc.integer({ min, max });
 const name = fc.stringMatching(/^[a-z][\w.-]{0,20}$/);
+const ended = fc
+  .tuple(name, between(0, 2e12), between(0, 1e6))
+  .map(([id, atMs, tookMs]) => execution(`${id}=1`, 'SUCCEEDED', atMs, atMs + tookMs));
 const twoDigits = (value: number): string => String(value).padStart(2, '0');
 
 /** A parser, and texts with the values that they stand for. */
@@ -58,7 +62,9 @@ const CASES: readonly Case[] = [
   [
     'histories',
     (text) => parseHistory('list.json', text),
-    fc.jsonValue().map((open) => [JSON.stringify({ done: [], open }), []]),
+    fc
+      .tuple(fc.array(ended, { maxLength: 3 }), fc.jsonValue())
+      .map(([done, open]) => [JSON.stringify({ done, open }), done]),
   ],
 ];
 

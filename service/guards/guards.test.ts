@@ -125,6 +125,18 @@ it('a request names its attempt, or none', () => {
   }
 });
 
+it('any headers name an attempt that a guard takes, or none', () => {
+  const token = fc.oneof(fc.maxSafeNat().map(String), fc.bigInt().map(String), fc.string());
+  fc.assert(
+    fc.property(fc.string({ maxLength: 1_100, size: 'max' }), token, (key, text) => {
+      const isRight = key.length > 0 && key.length <= 1_024 && /^\d+$/.test(text) && BigInt(text) < 2n ** 53n;
+      expect(attemptOfRequest({ 'idempotency-key': key, 'orrery-fencing-token': text })).toEqual(
+        isRight ? { idempotencyKey: key, fencingToken: Number(text) } : undefined,
+      );
+    }),
+  );
+});
+
 it('a guard that is used wrongly says so, and drops no effect', async () => {
   const guard = new SqlGuard('postgresql', () => ({ rows: [1] }) as never);
   await expect(guard.isFirst({ idempotencyKey: 'a' })).rejects.toThrow('must answer the list of rows');

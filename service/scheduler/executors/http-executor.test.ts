@@ -17,6 +17,8 @@ beforeAll(async () => {
       heard.push({ request, body });
       const status = Number(/\/(\d{3})/.exec(request.url ?? '')?.[1] ?? 200);
       if (request.url === '/silent') return;
+      if (request.url === '/long')
+        return void response.end(Buffer.alloc(65 * 1024 * 1024, 'x').fill('y', 64.5 * 1024 * 1024));
       if (request.url === '/cut') return void request.socket.destroy();
       if (request.url?.endsWith('/half') === true) {
         return void response.writeHead(status, { 'content-length': 9 }).write('half', () => request.socket.destroy());
@@ -147,4 +149,9 @@ describe('the request of a task', () => {
 it('a failure keeps its status where its body breaks off, and a success is in doubt', async () => {
   expect(await asked({ url: `${origin}/429/half` }).result).toMatchObject({ classes: ['429', '4xx'] });
   expect(await asked({ url: `${origin}/200/half` }).result).toMatchObject({ error: 'no answer: aborted' });
+});
+
+it('breaks an answer off after 64 MiB, and goes by its status', async () => {
+  const output = expect.stringMatching(/^\[67\d{6} bytes left out\]\nx{100}$/);
+  expect(await asked({ url: `${origin}/long` }).result).toMatchObject({ ok: true, value: { status: 200, output } });
 });
