@@ -37,6 +37,12 @@ test('a list of JSON that a command wrote has its elements, however it is indent
   );
 });
 
+test.each([18, 40, 62, 64])('a list of %i levels is too deep for its elements to be stored', (levels) => {
+  const nested = (depth: number): StepEnd => wrote('['.repeat(depth) + ']'.repeat(depth));
+  expect(elementsIn(nested(17))).toHaveLength(1);
+  expect(elementsIn(nested(levels))).toBe('a wrote an element of more than 16 levels; make it flatter');
+});
+
 test('anything else that it wrote has an element for each line that is not empty', () => {
   const line = fc.stringMatching(/^\w[ -~]*$/);
   fc.assert(

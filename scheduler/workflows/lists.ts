@@ -1,4 +1,4 @@
-import type { Plain } from '../../runtime/data.js';
+import { isPlain, type Plain } from '../../runtime/data.js';
 import { LIMITS } from '../definitions/limits.js';
 import type { Step } from '../definitions/task.js';
 import { stepExecutionId } from '../store/keys.js';
@@ -40,8 +40,13 @@ export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | st
 
 /** A list as it is; of a command or a request the list of JSON that it wrote or answered, or else the lines of that. */
 function listIn(result: Plain): readonly Plain[] | string {
+  if (Array.isArray(result)) return result as readonly Plain[];
   const answer = answerIn(result);
-  if (typeof answer !== 'string' && Array.isArray(answer.value)) return answer.value as readonly Plain[];
+  if (typeof answer !== 'string' && Array.isArray(answer.value)) {
+    // As a text it has met no limit of depth yet.
+    if (isPlain(answer.value, LIMITS.inputDepth + 1)) return answer.value as readonly Plain[];
+    return `wrote an element of more than ${LIMITS.inputDepth} levels; make it flatter`;
+  }
   const notKept = whyNotKept(result);
   if (notKept !== undefined) return `has no list to hand on: ${notKept}`;
   const text = isObject(result) ? result.output : result;

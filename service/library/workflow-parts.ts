@@ -44,6 +44,7 @@ function requireOfStep(options: TaskOptions): void {
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
   const { undo, undoOptions = {}, ...taskOptions } = options;
+  if (undo === undefined && options.undoOptions !== undefined) throw new TaskRejected('undoOptions: give an undo too');
   requireKnown(undoOptions, { retry: true, timeoutMs: true, leaseMs: true });
   requireTaskOptions(undoOptions);
   requireTaskOptions(taskOptions);

@@ -1,7 +1,7 @@
 import type { TaskContext } from './handler.js';
 import type { TaskOptions } from './task-options.js';
 
-/** Priority, limit and route hold for all steps, unless a submission has its own. */
+/** Priority, limit and route hold for all steps, unless a submission has its own. `dedupeForMs` is for the keys of its submissions. */
 export interface WorkflowOptions extends Pick<TaskOptions, 'priority' | 'limit' | 'route' | 'dedupeForMs'> {
   /** The deadline of a whole run. Milliseconds, default 24 hours. */
   readonly timeoutMs?: number;

@@ -90,6 +90,7 @@ test('an undo has attempts of its own where it says so', async () => {
   await scheduler.start();
   await expect((await trip.submit(null)).result()).rejects.toThrow('step book: sold out; what it had done is undone');
   expect(refunds).toBe(3);
+  expect(() => trip.step('mail', [], () => 1, { undoOptions: { retry } })).toThrow('undoOptions: give an undo too');
 });
 
 test('the key of a workflow holds for its time, and no longer', async () => {
