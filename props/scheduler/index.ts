@@ -27,6 +27,7 @@ import {
 } from './progress.js';
 import { pacedByTwoDispatchers, ratesKept } from './rates.js';
 import { sagasEndWhole, sagaUndone } from './sagas.js';
+import { ticksFallToOneEdition } from './editions.js';
 import * as sightings from './sightings.js';
 import {
   endedSchedulesRest,
@@ -34,7 +35,6 @@ import {
   tickHasOneOutcome,
   ticksAccounted,
   ticksAccountedAtLast,
-  ticksFallToOneEdition,
   ticksKnown,
   ticksMakeExecutions,
 } from './ticks.js';

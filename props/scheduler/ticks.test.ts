@@ -1,12 +1,6 @@
 import { expect, test } from 'vitest';
-import {
-  tickHasOneOutcome,
-  ticksAccounted,
-  ticksAccountedAtLast,
-  ticksFallToOneEdition,
-  ticksKnown,
-  ticksMakeExecutions,
-} from './ticks.js';
+import { ticksFallToOneEdition } from './editions.js';
+import { tickHasOneOutcome, ticksAccounted, ticksAccountedAtLast, ticksKnown, ticksMakeExecutions } from './ticks.js';
 import { changed, complaint, PENDING, setup, tick, type PropertyCase, type Told } from './told.fixture.js';
 
 const SECOND_MS = 1000;
@@ -29,6 +23,18 @@ function endedAhead(...clusterTimesS: readonly number[]): readonly Told[] {
   const superseded = edition(1, 10, 20).filter(([, , type]) => type === 'tick-recorded');
   const times = clusterTimesS.map((timeS): Told => ['n1', 0, 'cluster-time', { clusterMs: timeS * SECOND_MS }]);
   return [...times, ...edition(1, 1, 9), ...superseded, ...edition(2, 10, 30).toReversed()];
+}
+
+/** An edition has the tick of second 34 by a clock that is so many seconds ahead, and the next one has it in time. */
+function hadEarly(earlyS: number): readonly Told[] {
+  const at = (runS: number, told: readonly Told[]): Told[] =>
+    told.map(([node, , type, fields]) => [node, runS * SECOND_MS, type, fields]);
+  return [
+    ['n1', 0, 'cluster-time', { clusterMs: earlyS * SECOND_MS }],
+    ...at(34 - earlyS, edition(1, 34, 34)),
+    ['n1', 33 * SECOND_MS, 'cluster-time', { clusterMs: 33 * SECOND_MS }],
+    ...at(34, edition(2, 34, 34)),
+  ];
 }
 
 function missedBy(node: string): readonly Told[] {
@@ -70,6 +76,12 @@ const cases: readonly PropertyCase[] = [
     ticksFallToOneEdition,
     endedAhead(20, 9),
     endedAhead(20),
+  ],
+  [
+    'ticks-fall-to-one-edition, where a tick came far too early, and not where by a correction of some seconds',
+    ticksFallToOneEdition,
+    hadEarly(10),
+    hadEarly(3),
   ],
   [
     'ticks-fall-to-one-edition, where the ticks around a gap were told too late to be kept, and not where in time',
