@@ -56,7 +56,7 @@ const PLAIN_TAGS: ReadonlySet<string | undefined> = new Set([undefined, `${STAND
 const NO_EXACT_NUMBER = 'this would be read as a number, and not as it is written; put it in quotes';
 
 const STARRED = `a value that begins with * needs quotes in YAML, as in '*/5 * * * *'`;
-/** So much of a line is searched for such a value. */
+/** So much of a line before an error is searched for such a value. */
 const LINE_READ_MAX = 500;
 
 const ERRORS_TOLD_MAX = 10;
@@ -76,27 +76,22 @@ export function parseYamlText(file: string, text: string): YamlText {
   };
   // What the parser only warns of, it has read as something else than what was written.
   const told = [...document.errors, ...document.warnings];
-  const starred = told
-    .slice(0, ERRORS_TOLD_MAX)
-    .map(({ pos }) => starBefore(text, pos[0]))
-    .find((offset) => offset !== undefined);
-  if (starred !== undefined) throw new FileFaultsError([{ file, ...positionAt(starred), field: '', message: STARRED }]);
-  if (told.length > 0) throw new FileFaultsError(faultsOf(file, told, positionAt));
+  if (told.length > 0) throw new FileFaultsError(faultsOf(file, text, told, positionAt));
   return { file, document, positionAt };
 }
 
 /** Where a value begins with a star on the line of an error, and no later than that: YAML takes it for an alias. */
 function starBefore(text: string, offset: number): number | undefined {
-  const lineStart = text.lastIndexOf('\n', offset - 1) + 1;
-  const before = /^[^'"#]*?(?:: +|- +|\[ *)(?=\*)/.exec(
-    text.slice(lineStart, Math.min(offset + 1, lineStart + LINE_READ_MAX)),
-  );
+  const from = Math.max(0, offset - LINE_READ_MAX);
+  const lineStart = from + text.slice(from, offset).lastIndexOf('\n') + 1;
+  const before = /^[^'"#]*?(?:: +|- +|\[ *)(?=\*)/.exec(text.slice(lineStart, offset + 1));
   return before === null ? undefined : lineStart + before[0].length;
 }
 
 /** The first error of each place: those that follow there are made by it. */
 function faultsOf(
   file: string,
+  text: string,
   errors: readonly YAMLError[],
   positionAt: (offset: number) => Position,
 ): DefinitionFault[] {
@@ -104,13 +99,19 @@ function faultsOf(
   if (deep !== undefined) {
     return [{ file, ...positionAt(deep.pos[0]), field: '', message: 'is nested too deeply; make it flatter' }];
   }
-  const byOffset = new Map<number, YAMLError>();
-  for (const error of errors) if (!byOffset.has(error.pos[0])) byOffset.set(error.pos[0], error);
-  return [...byOffset.values()].slice(0, ERRORS_TOLD_MAX).map(({ code, message, pos }) => {
-    const remedy = REMEDIES[code];
-    const told = SENTENCES[code]?.(message) ?? (remedy === undefined ? message.trim() : `${message.trim()}; ${remedy}`);
-    return { file, ...positionAt(pos[0]), field: '', message: told };
-  });
+  const byOffset = new Map<number, string>();
+  for (const error of errors) {
+    if (byOffset.size === ERRORS_TOLD_MAX) break;
+    const star = starBefore(text, error.pos[0]);
+    const offset = star ?? error.pos[0];
+    if (!byOffset.has(offset)) byOffset.set(offset, star === undefined ? sentenceOf(error) : STARRED);
+  }
+  return [...byOffset].map(([offset, message]) => ({ file, ...positionAt(offset), field: '', message }));
+}
+
+function sentenceOf({ code, message }: YAMLError): string {
+  const remedy = REMEDIES[code];
+  return SENTENCES[code]?.(message) ?? (remedy === undefined ? message.trim() : `${message.trim()}; ${remedy}`);
 }
 
 /** The document as nodes with places. Throws FileFaultsError for what data cannot be made of: aliases, odd keys, odd scalars. */

@@ -48,6 +48,11 @@ describe('a definitions file', () => {
       /^tasks\.yaml:1:29: a value that begins with \* needs quotes/,
     ],
     [
+      'bare stars among other errors',
+      'tasks:\n  - id: a\n    id: b\n    cron: */5 * * * *\n  - cron: * * * * *\n',
+      /^tasks\.yaml:3:5: [^\n]*\ntasks\.yaml:4:11: a value that begins[^\n]*\ntasks\.yaml:5:11: a value that begins[^\n]*$/,
+    ],
+    [
       'a bare comma',
       'tasks: [{ schedule: { crontab: 0 8,20 * * * } }]',
       /unknown field "20 \* \* \*"; a comma ends a value between braces/,
