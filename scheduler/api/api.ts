@@ -22,6 +22,7 @@ import { backfill, backfillSettled, type BackfillPurpose } from './backfill.js';
 import { cancel, executionSettled, show, type ExecutionPurpose } from './executions.js';
 import { keySettled, type KeyPurpose } from './expiring-keys.js';
 import { forwardTo } from './forwarding.js';
+import { listTicks, ticksSettled, type TicksPurpose } from './last-ticks.js';
 import { list, listingSettled, type ListingPurpose } from './listing.js';
 import { apiMessages, type ApiContext, type ApiMessage, type ApiState, type SubmissionPurpose } from './messages.js';
 import { listSchedules, schedulesSettled, type SchedulesPurpose } from './known-schedules.js';
@@ -38,6 +39,7 @@ export type ApiPurpose =
   | ExecutionPurpose
   | ListingPurpose
   | SchedulesPurpose
+  | TicksPurpose
   | ChangePurpose
   | AdmissionPurpose
   | QuotaPurpose
@@ -102,6 +104,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     show: (context, state, { executionId }) => show(context, state, executionId),
     list: (context, state, { type: _type, ...wishes }) => list(context, state, wishes),
     schedules: (context, state, { type: _type, ...wishes }) => listSchedules(context, state, wishes),
+    ticks: listTicks,
     'change-schedule': onceTimeIsKnown((context, state, { taskId, change }) =>
       changeSchedule(context, state, taskId, change),
     ),
@@ -166,6 +169,7 @@ function onSettled(context: ApiContext, state: ApiState, settled: Settled): void
   if (purpose.kind === 'create') countGiven(context, state, purpose, settled);
   if (purpose.kind === 'list') return listingSettled(context, state, purpose, settled);
   if (purpose.kind === 'schedules') return schedulesSettled(context, state, purpose, settled);
+  if (purpose.kind === 'ticks') return ticksSettled(context, state, purpose, settled);
   if (settled.kind === 'failed') return answerFailure(context, purpose, settled.error, settled.mayHaveHappened);
   const isDone = settled.kind === 'done';
   switch (purpose.kind) {

@@ -13,17 +13,22 @@ const PATIENCE_MS = 15_000;
 const STEP_MS = 5_000;
 
 /** The version of the cluster, or undefined as long as that has not been read. */
-export function reachedVersion(context: ApiContext, { store }: ApiState): number | undefined {
+function reachedVersion(context: ApiContext, { store }: ApiState): number | undefined {
   if (!store.mirrors.has(VERSION_MIRROR)) followVersion(context, store);
   return isVersionKnown(store) ? knownVersion(store) : undefined;
 }
 
 /** Whether the cluster is at that version, may be in a moment, or will not be until somebody upgrades its nodes. */
-export function standingTo(context: ApiContext, state: ApiState, needed: number): 'reached' | 'awaited' | 'lacking' {
+export function standingTo(
+  context: ApiContext,
+  state: ApiState,
+  needed: number,
+  patienceMs?: number,
+): 'reached' | 'awaited' | 'lacking' {
   const reached = reachedVersion(context, state);
   if (reached === undefined) return 'awaited';
   if (reached >= needed) return 'reached';
-  return isYoung(context, state) ? 'awaited' : 'lacking';
+  return isYoung(context, state, patienceMs) ? 'awaited' : 'lacking';
 }
 
 /**
@@ -61,7 +66,7 @@ export function awaitsVersion(
 }
 
 /** Whether the cluster may still be going up. */
-export function isYoung(context: ApiContext, { startedMs, version }: ApiState, patienceMs = PATIENCE_MS): boolean {
+function isYoung(context: ApiContext, { startedMs, version }: ApiState, patienceMs = PATIENCE_MS): boolean {
   return context.nowMs() < Math.max(startedMs + patienceMs, version.sinceMs + STEP_MS);
 }
 

@@ -11,7 +11,7 @@ import { offerType } from '../routing/offer.js';
 import type { SchedulerOptions } from '../options.js';
 import { rolloutAnswers, rolloutRequests } from '../rollouts/messages.js';
 import { serviceAnswers, serviceRequests } from '../services/messages.js';
-import { cursorType, executionStateType, executionType, type Execution } from '../store/records.js';
+import { cursorType, executionStateType, executionType, tickOutcomeType, type Execution } from '../store/records.js';
 import { traceHeadersType } from '../store/trace.js';
 
 /** The actor path at which a node's scheduler takes the requests of `schedulerRequests`. */
@@ -40,6 +40,9 @@ const knownScheduleType = t.object({
   backfill: t.optional(t.object({ throughMs: t.int, endMs: t.int })),
 });
 export type KnownSchedule = Infer<typeof knownScheduleType>;
+
+/** So many ticks are told at once at most. */
+export const LAST_TICKS_MAX = 100;
 
 /** What may be asked of a node's scheduler, at the actor path `scheduler`. Each is a question. */
 export const schedulerRequests = messages('scheduler-request', {
@@ -81,6 +84,8 @@ export const schedulerRequests = messages('scheduler-request', {
    * `task` alone. Answer: `schedules` or `scheduler-failed`.
    */
   schedules: { limit: t.int, after: t.optional(t.string), task: t.optional(t.string), namespace: t.optional(t.string) },
+  /** The last `limit` ticks of a task that are kept (and never more than 100). Answer: `ticks` or `scheduler-failed`. */
+  ticks: { taskId: t.string, limit: t.int },
   /** Replaces the quota of a namespace; `{}` lifts it. Answer: `quota-set`, `rejected` or `scheduler-failed`. */
   'set-quota': { namespace: t.string, quota: quotaType },
   /** Up to 100 quotas after that of `after`, or that of `namespace` alone. Answer: `quotas` or `scheduler-failed`. */
@@ -139,6 +144,8 @@ export const schedulerAnswers = messages('scheduler-answer', {
   },
   /** `next` is there where more are left: `after` for the next page. */
   schedules: { schedules: t.array(knownScheduleType), next: t.optional(t.string) },
+  /** The newest first. `executionId` is '' where a tick made none. */
+  ticks: { ticks: t.array(t.object({ nominalMs: t.int, outcome: tickOutcomeType, executionId: t.string })) },
   'quota-set': { namespace: t.string, quota: quotaType },
   /** `openNow`: so many executions of the namespace wait or run. `next` is `after` for the next page. */
   quotas: {

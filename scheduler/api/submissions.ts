@@ -10,7 +10,7 @@ import { TRACING_VERSION } from '../upgrade/versions.js';
 import { accept, endingOfSchedule } from './accepting.js';
 import { answerFailure } from './answers.js';
 import { createNow } from './at-once.js';
-import { isYoung, reachedVersion } from './awaited-version.js';
+import { standingTo } from './awaited-version.js';
 import { create } from './creating.js';
 import { createUnlessHeld } from './expiring-keys.js';
 import type { ApiContext, ApiState, SchedulerRequest, SubmissionPurpose } from './messages.js';
@@ -45,12 +45,11 @@ const TRACE_PATIENCE_MS = 5_000;
 
 /** The same with a trace. That is left out where older nodes could not read it. */
 export function createTraced(context: ApiContext, state: ApiState, submission: Submission, trace: TraceHeaders): void {
-  const reached = reachedVersion(context, state);
-  const isUnderstood = reached !== undefined && reached >= TRACING_VERSION;
-  if (reached === undefined || (!isUnderstood && isYoung(context, state, TRACE_PATIENCE_MS))) {
+  const standing = standingTo(context, state, TRACING_VERSION, TRACE_PATIENCE_MS);
+  if (standing === 'awaited') {
     return context.reply({ type: 'scheduler-failed', error: 'unavailable', mayHaveHappened: false });
   }
-  createOne(context, state, submission, isUnderstood ? traceIn(trace) : undefined);
+  createOne(context, state, submission, standing === 'reached' ? traceIn(trace) : undefined);
 }
 
 /** The cluster goes on with what it has: only what is new waits until something has ended. */

@@ -15,3 +15,16 @@ export async function answerOf<Type extends SchedulerAnswer['type']>(
   if (answer.type === type) return answer as Extract<SchedulerAnswer, { type: Type }>;
   throw new TaskRejected(refusalIn(answer));
 }
+
+/** The answers to a request that is answered in pages, from the first to the last. Rejects as `answerOf` does. */
+export async function* pagesOf<Type extends 'schedules' | 'quotas'>(
+  client: () => SchedulerClient,
+  request: Extract<SchedulerRequest, { type: 'schedules' | 'quotas' }> & { readonly type: Type },
+): AsyncGenerator<Extract<SchedulerAnswer, { type: Type }>, void> {
+  let after: string | undefined;
+  do {
+    const page = await answerOf<Type>(client(), { ...request, ...(after && { after }) }, request.type);
+    yield page;
+    after = (page as { readonly next?: string }).next;
+  } while (after !== undefined);
+}

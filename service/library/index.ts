@@ -28,5 +28,5 @@ export type { ServiceInstance } from '../../scheduler/services/instance.js';
 export { Versions, type RolloutOptions, type VersionOptions } from './versions.js';
 export type { Handler, TaskContext } from './handler.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
-export type { Quota, Route, StartLimit } from '../../scheduler/index.js';
+export type { Quota, Route, StartLimit, TickOutcome } from '../../scheduler/index.js';
 export { PermanentFailure, RetryLater, SchedulerUnavailable, TaskFailed, TaskRejected } from './failures.js';

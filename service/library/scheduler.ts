@@ -12,7 +12,7 @@ import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
-import { answerOf } from './asking.js';
+import { answerOf, pagesOf } from './asking.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
 import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
@@ -87,11 +87,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs = new Runs(() => this.#connected());
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
-  readonly schedules = new Schedules(
-    () => this.#connected(),
-    this.#runs,
-    () => this.#running()?.node,
-  );
+  readonly schedules = new Schedules(() => this.#connected(), this.#runs);
   #node: ConfiguredNode | undefined;
   #client: SchedulerClient | undefined;
   #starting: Promise<void> | undefined;
@@ -137,12 +133,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   /** The namespaces that have a quota, in the order of their names, read page by page. Rejects with `SchedulerUnavailable`. */
   async *quotas(): AsyncGenerator<QuotaStanding, void> {
-    let after: string | undefined;
-    do {
-      const page = await answerOf(this.#connected(), { type: 'quotas', ...(after && { after }) }, 'quotas');
-      yield* page.quotas;
-      after = page.next;
-    } while (after !== undefined);
+    for await (const page of pagesOf(() => this.#connected(), { type: 'quotas' })) yield* page.quotas;
   }
 
   /**
@@ -150,11 +141,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * changed and count now, and those that need a restart. Where it throws, nothing has changed.
    */
   reload(): { readonly taken: readonly string[]; readonly needRestart: readonly string[] } {
-    const node = this.#running();
-    if (node === undefined || !('config' in this.settings)) {
+    this.#connected();
+    if (this.#node === undefined || !('config' in this.settings)) {
       throw new TypeError('reload: only a scheduler with a config has files to read');
     }
-    return node.reload(configOf(this.settings));
+    return this.#node.reload(configOf(this.settings));
   }
 
   /** Names a task of several steps, which are added with `step`. */
@@ -263,12 +254,6 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     if (isClosed) throw new SchedulerUnavailable(CLOSED, false);
     if (this.#client !== undefined) return this.#client;
     throw new SchedulerUnavailable('the scheduler has not been started; call start() and wait for it', false);
-  }
-
-  /** Throws as `#connected` does. */
-  #running(): ConfiguredNode | undefined {
-    this.#connected();
-    return this.#node;
   }
 
   #observed(record: ObservedRecord): void {

@@ -1,11 +1,10 @@
-import type { RunningNode } from '../../runtime/node/index.js';
-import { LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/api/messages.js';
+import { LAST_TICKS_MAX, LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/api/messages.js';
 import type { CronSchedule } from '../../scheduler/index.js';
 import { isFullTaskId } from '../../scheduler/namespaces/names.js';
-import { LAST_TICKS_MAX, lastTicks, TICKS_UNREAD } from '../scheduler/last-ticks.js';
+import type { TickOutcome } from '../../scheduler/store/records.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
-import { answerOf } from './asking.js';
-import { SchedulerUnavailable, TaskRejected } from './failures.js';
+import { answerOf, pagesOf } from './asking.js';
+import { TaskRejected } from './failures.js';
 import type { Run, Runs } from './runs.js';
 import { runSchedule } from './submitting.js';
 import { requireKnown, timeMsOf } from './task-options.js';
@@ -26,7 +25,7 @@ export interface ScheduleStanding {
 /** What has come of one tick of a schedule. */
 export interface TickStanding {
   readonly dueAt: Date;
-  readonly outcome: 'ran' | 'skipped-overlap' | 'skipped-misfire' | 'coalesced' | 'superseded';
+  readonly outcome: TickOutcome;
   /** Where it ran, for `Scheduler.run`. */
   readonly runId: string | undefined;
 }
@@ -40,19 +39,13 @@ export class Schedules {
   constructor(
     private readonly client: () => SchedulerClient,
     private readonly runs: Runs,
-    private readonly node: () => RunningNode | undefined,
   ) {}
 
   /** All, or those of a namespace, in the order of their ids. They are read page by page. */
   async *list(filter: { readonly namespace?: string } = {}): AsyncGenerator<ScheduleStanding, void> {
     requireKnown(filter, { namespace: true });
-    let after: string | undefined;
-    do {
-      const request = { type: 'schedules', limit: LIST_LIMIT, ...filter, ...(after && { after }) } as const;
-      const page = await answerOf(this.client(), request, 'schedules');
-      yield* page.schedules.map(standingOf);
-      after = page.next;
-    } while (after !== undefined);
+    const request = { type: 'schedules', limit: LIST_LIMIT, ...filter } as const;
+    for await (const page of pagesOf(this.client, request)) yield* page.schedules.map(standingOf);
   }
 
   async get(id: string): Promise<ScheduleStanding | undefined> {
@@ -61,15 +54,13 @@ export class Schedules {
     return schedules.map(standingOf)[0];
   }
 
-  /** What has come of its last `count` ticks that are kept, up to 100, the newest first. A cluster on `gossip` cannot tell. */
+  /** What has come of its last `count` ticks that are kept, up to 100, the newest first. */
   async ticks(id: string, count = 10): Promise<readonly TickStanding[]> {
     if (typeof id !== 'string' || !isFullTaskId(id)) throw new TaskRejected(`${String(id)} is no id of a schedule`);
     if (!Number.isInteger(count) || count < 1 || count > LAST_TICKS_MAX) {
       throw new TaskRejected(`count: give a whole number from 1 to ${LAST_TICKS_MAX}`);
     }
-    const node = this.node();
-    const ticks = node && (await lastTicks(node, id, count));
-    if (ticks === undefined) throw new SchedulerUnavailable(TICKS_UNREAD, false);
+    const { ticks } = await answerOf(this.client(), { type: 'ticks', taskId: id, limit: count }, 'ticks');
     return ticks.map(({ nominalMs, outcome, executionId }) => ({
       dueAt: new Date(nominalMs),
       outcome,

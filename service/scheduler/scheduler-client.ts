@@ -145,6 +145,7 @@ export class SchedulerClient {
       'show',
       'list',
       'schedules',
+      'ticks',
       'quotas',
       'workers',
       'rollouts',

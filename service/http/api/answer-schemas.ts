@@ -53,7 +53,7 @@ export const scheduleAnswer = scheduleRow.extend({
   ticks: z
     .array(z.strictObject({ nominalMs: ms, outcome: z.string(), executionId: z.string() }))
     .nullable()
-    .describe('what became of its last ticks, the newest first; null where the coordinator cannot tell'),
+    .describe('what became of its last ticks, the newest first; null where the cluster did not answer in time'),
   backfill: z.strictObject({ throughMs: ms, endMs: ms }).nullable().describe('what is left of one under way'),
 });
 export const scheduleDiffAnswer = z.strictObject({

@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import { createCalendar } from '../../../runtime/node/index.js';
 import { ID_FORM, type SchedulerAnswer } from '../../../scheduler/index.js';
+import { LAST_TICKS_MAX } from '../../../scheduler/api/messages.js';
 import { findOtherNamespace } from '../../../scheduler/namespaces/names.js';
 import { namespaceName, taskId } from '../../scheduler/control/control-protocol.js';
 import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
 import { readChanges } from '../../scheduler/declared-changes.js';
 import { resultOf } from '../../scheduler/declared-schedules.js';
-import { LAST_TICKS_MAX, lastTicks } from '../../scheduler/last-ticks.js';
 import { upcomingTicks } from '../../scheduler/upcoming-ticks.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonPage, plainText, type Asked, type Page } from '../route.js';
@@ -83,20 +83,20 @@ export function scheduleReadingRoutes(
   return [sharedAnswers(list), sharedAnswers(show), diff];
 }
 
-async function showSchedule({ scheduler, node }: ControlVerbs, task: string, count: number): Promise<Page> {
+async function showSchedule({ scheduler }: ControlVerbs, task: string, count: number): Promise<Page> {
   if (!isFullTaskId(task)) return plainText(400, `task: ${ID_FORM}`);
   const reply = await scheduler.ask({ type: 'schedules', limit: 1, task });
   if (!reply.ok) return failurePage(reply);
   const known = resultOf(reply, 'schedules')?.schedules[0];
   if (known?.task.schedule.kind !== 'cron') return plainText(404, `there is no schedule ${task}`);
   const { nextMs } = known;
-  const ticks = await lastTicks(node, task, count);
+  const past = await scheduler.ask({ type: 'ticks', taskId: task, limit: count });
   return jsonPage({
     ...scheduleRow(known),
     definition: known.task,
     backfill: known.backfill ?? null,
     upcomingMs: nextMs === null ? [] : upcomingTicks(createCalendar(), known.task.schedule, nextMs - 1, count),
-    ticks: ticks ?? null,
+    ticks: resultOf(past, 'ticks')?.ticks ?? null,
   });
 }
 

@@ -3,7 +3,7 @@ import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { isNodeId } from '../../../runtime/address.js';
 import { findNotPlain, type Plain } from '../../../runtime/data.js';
-import { SCHEDULE_CHANGES, type SchedulerAnswer } from '../../../scheduler/api/messages.js';
+import { LAST_TICKS_MAX, SCHEDULE_CHANGES, type SchedulerAnswer } from '../../../scheduler/api/messages.js';
 import { taskDefinitionType, type TaskDefinition } from '../../../scheduler/index.js';
 import { EXECUTION_STATES } from '../../../scheduler/store/records.js';
 import { traceIn, type TraceHeaders } from '../../../scheduler/store/trace.js';
@@ -11,7 +11,6 @@ import { issueMessage } from '../../files/issue-message.js';
 import type { Role } from '../../http/access/roles.js';
 import type { Diagnosis } from '../../node/diagnosis.js';
 import type { NodeStatus } from '../../node/node-status.js';
-import { LAST_TICKS_MAX, type PastTick } from '../last-ticks.js';
 import type { RequestFailure } from '../scheduler-client.js';
 import { ROLLOUT_VERBS } from './rollout-verbs.js';
 import { SERVICE_VERBS } from './service-verbs.js';
@@ -160,7 +159,6 @@ export type ControlResult =
   | SchedulerAnswer
   | ({ readonly type: 'status'; readonly confinedTo?: string } & NodeStatus)
   | ({ readonly type: 'diagnosis' } & Diagnosis)
-  | { readonly type: 'ticks'; readonly ticks: readonly PastTick[] }
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
   | { readonly type: 'handed-over'; readonly leader: string }
   | { readonly type: 'backed-up'; readonly file: string };

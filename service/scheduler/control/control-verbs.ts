@@ -6,7 +6,6 @@ import { takeBackup } from '../../backup/take-backup.js';
 import { diagnose } from '../../node/diagnosis.js';
 import { changeMembers, handOverLeadership, UnsettledChange } from '../../node/member-changes.js';
 import type { NodeStatus } from '../../node/node-status.js';
-import { lastTicks, TICKS_UNREAD } from '../last-ticks.js';
 import { SchedulerClient } from '../scheduler-client.js';
 import type { ControlQuestion, ControlReply, ControlResult } from './control-protocol.js';
 
@@ -30,7 +29,6 @@ export class ControlVerbs {
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
     if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(question);
     if (question.verb === 'submit') return this.#submit(question);
-    if (question.verb === 'ticks') return this.#readTicks(question);
     return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
   }
 
@@ -50,12 +48,6 @@ export class ControlVerbs {
     const id = fields.task.schedule.kind === 'cron' && isDeclared(submissionId) ? randomUUID() : submissionId;
     const reply = await this.scheduler.ask({ type, submissionId: id, ...fields } as SchedulerRequest);
     return reply.ok && 'submissionId' in reply.result ? { ok: true, result: { ...reply.result, submissionId } } : reply;
-  }
-
-  async #readTicks({ taskId, limit }: Extract<ControlQuestion, { verb: 'ticks' }>): Promise<ControlReply> {
-    const ticks = await lastTicks(this.node, taskId, limit);
-    if (ticks !== undefined) return { ok: true, result: { type: 'ticks', ticks } };
-    return { ok: false, error: this.findOutage() ?? TICKS_UNREAD, mayHaveHappened: false };
   }
 
   async #describe(verb: 'status' | 'diagnose'): Promise<ControlReply> {
