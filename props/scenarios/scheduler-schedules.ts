@@ -2,7 +2,7 @@ import { leaseCoordinator } from '../../protocols/lease/index.js';
 import type { Scenario } from '../../sim/index.js';
 import { schedulerProperties } from '../scheduler/index.js';
 import { withScheduleProperties } from '../scheduler/managed-schedules.js';
-import { drawManagedSchedules } from '../scheduler/users/managed-schedules.js';
+import { drawManagedSchedules, drawShortRests } from '../scheduler/users/managed-schedules.js';
 import { withItems, withOperator } from '../scheduler/users/operator.js';
 import { schedulerLeaseScenario } from './scheduler.js';
 
@@ -16,7 +16,7 @@ export const schedulerSchedulesScenario: Scenario = Object.freeze<Scenario>({
   setup: (random) =>
     withItems(
       schedulerLeaseScenario.setup(random, { tasks: [] }),
-      drawManagedSchedules(random, MEMBERS, schedulerLeaseScenario.faultMs),
+      [drawManagedSchedules, drawShortRests].flatMap((draw) => draw(random, MEMBERS, schedulerLeaseScenario.faultMs)),
     ),
   properties: withScheduleProperties(schedulerProperties(leaseCoordinator.guarantees)),
 });

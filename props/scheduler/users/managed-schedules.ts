@@ -12,6 +12,7 @@ export const MANAGED_PERIOD_MS = 2_000;
 const OVERLAPS = Object.freeze(['allow', 'skip', 'queue-one', 'replace', 'cancel-running'] as const);
 const MISFIRES = Object.freeze(['skip', 'run-once'] as const);
 const FIRST_COMMAND_MS = 3_000;
+const SHORT_REST_MS = 100;
 const WEEK_MS = 7 * 24 * 3_600_000;
 
 /** Two schedules, and what an operator does to them. Needs the actor `operator` at the first client. */
@@ -41,6 +42,22 @@ export function drawManagedSchedules(random: Random, members: number, faultMs: n
     items.push(...commands[random.between(0, commands.length - 1)]!(atMs, soonMs));
   }
   return [...items, change(faultMs + 3_000, 'resume')];
+}
+
+/**
+ * In half of the runs the schedule is paused and resumed again and again for one period, so that a rest begins right after a
+ * tick and is ended by a member whose time has not come to that tick yet.
+ */
+export function drawShortRests(random: Random, members: number, faultMs: number): readonly WorkItem[] {
+  if (random.between(0, 1) === 0) return [];
+  const fromMs = random.between(FIRST_COMMAND_MS, faultMs - MANAGED_PERIOD_MS);
+  return Array.from({ length: MANAGED_PERIOD_MS / SHORT_REST_MS }, (_, n) =>
+    operation(fromMs + n * SHORT_REST_MS, random.between(1, members), {
+      type: 'change-schedule',
+      taskId: MANAGED,
+      change: n % 2 === 0 ? 'pause' : 'resume',
+    }),
+  );
 }
 
 function drawSchedule(random: Random, id: string): TaskDefinition {
