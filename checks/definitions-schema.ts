@@ -172,11 +172,12 @@ const fanOut = {
     .union([z.boolean(), fields({ atOnce, grace: duration('A worker that is gone for so long is left out.') })])
     .describe('Runs once on each worker that fits.'),
 };
+const resultPath = text(LIMITS.expressionLength).describe('A part of its result, such as rows.0.price.');
 const comparisons = oneOrMore(
   fields<typeof COMPARISON_FIELDS>(
     {
       step: id,
-      path: text(LIMITS.expressionLength).describe('A part of its result, such as rows.0.price.'),
+      path: resultPath,
       equals: z.unknown(),
       notEquals: z.unknown(),
       in: z.array(z.unknown()),
@@ -194,7 +195,7 @@ const step: z.ZodType = fields<typeof STEP_FIELDS>(
     after: oneOrMore(id).describe('The steps that must have ended before.'),
     when: z.enum(STEP_CONDITIONS).describe('How they must have ended.'),
     forEach: z
-      .union([elements, fields({ of: elements, atOnce: count(1, LIMITS.elementsAtOnce) }, 'of')])
+      .union([elements, fields({ of: elements, path: resultPath, atOnce: count(1, LIMITS.elementsAtOnce) }, 'of')])
       .describe('A list, or a step that answers one.'),
     if: z.union([comparisons, fields({ any: comparisons }, 'any')]).describe('What must hold of their results.'),
     ...fanOut,

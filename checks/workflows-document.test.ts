@@ -93,6 +93,7 @@ it('the step that the page shows runs for each line, and hands on what all wrote
 
 it.each([
   ['take-order', 'shipped', 'review: SKIPPED\n'],
+  ['invoices', 'invoiced', '17\n1234567890123456789\n'],
   ['import-shops', 'Wien.prices', 'prices of Wien\n'],
   ['migrate', 'migrated', 'copied users\ncopied orders\nchecked\n'],
 ])('%s does what the page says', async (id, file, text) => {

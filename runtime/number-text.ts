@@ -49,3 +49,25 @@ function decimalOf(text: string): Decimal {
   while (end > first && all[end - 1] === '0') end--;
   return { digits: all.slice(first, end), exponent: Number(power) - fraction.length + all.length - end };
 }
+
+const JSON_TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[-+.\deE]*/g;
+
+/**
+ * As `JSON.parse`, for what other programs have written: a number that would lose digits, such as an id of 64 bits, is
+ * the text of its digits, and -0.0, which is no plain data, is 0. Throws SyntaxError.
+ */
+export function parseKeepingDigits(json: string): unknown {
+  const value: unknown = JSON.parse(json);
+  const kept = json.replace(JSON_TEXT_OR_NUMBER, (token) => {
+    if (token.startsWith('"')) return token;
+    if (!isHeld(token, Number(token))) return `"${token}"`;
+    return Object.is(Number(token), -0) ? '0' : token;
+  });
+  return kept === json ? value : JSON.parse(kept);
+}
+
+/** The nearest number to what `parseKeepingDigits` has kept as a text; undefined for any other text. */
+export function nearestNumberTo(text: string): number | undefined {
+  const isNumber = /^-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?$/.test(text);
+  return isNumber && !isHeld(text, Number(text)) ? Number(text) : undefined;
+}

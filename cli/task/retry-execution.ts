@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Plain } from '../../runtime/data.js';
+import { readJson } from '../../scheduler/definitions/json-text.js';
 import { createCalendar } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { taskIdOf } from '../../scheduler/store/keys.js';
@@ -40,11 +41,9 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
 }
 
 function inputOf(text: string): Plain {
-  try {
-    return JSON.parse(text) as Plain;
-  } catch (error) {
-    throw new UsageError(`--input: ${(error as Error).message}; give JSON, such as '{"order": 18}' or '"a text"'`);
-  }
+  const read = readJson('--input', text);
+  if (read.ok) return JSON.parse(text) as Plain;
+  throw new UsageError(`--input: ${read.fault.message}; give JSON, such as '{"order": 18}' or '"a text"'`);
 }
 
 /** The task that the run is one of, as the file has it. */

@@ -97,6 +97,9 @@ it.each([
     slots: 3,
     texts: [
       `id: map, ${at('0')}, steps: [{ id: list, ${takes(1_200)} }, { id: each, after: list, forEach: list, ${takes(4_000)} }]`,
+      `id: parts, ${at('40')}, steps: [{ id: all, ${takes(700)} },
+        { id: new, after: all, forEach: { of: all, path: data.new }, ${takes(1_300)} },
+        { id: old, after: [all, new], forEach: { of: all, path: data.old }, ${takes(1_300)} }]`,
       `id: saga, ${at('3/30')}, timeout: 9s, steps: [{ id: a, ${takes(2_000)}, undo: { ${takes(1_500)} } },
         { id: b, after: a, ${takes(20_000)}, undo: { ${takes(1_000)} } }]`,
       `id: nested, ${at('4')}, steps: [{ id: inner, timeout: 6s, steps: [{ id: a, ${takes(30_000)} }] },

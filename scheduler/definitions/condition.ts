@@ -50,11 +50,15 @@ export function findConditionFault({ of }: Condition, told: readonly string[]): 
 function findComparisonFault({ step, path, operator, value }: Comparison, told: readonly string[]): string | undefined {
   if (step === '') return '"step" is missing; name the one whose result is compared';
   if (!told.includes(step)) return `the result of "${step}" must be there before; name it under "after" as well`;
-  if (path.length > LIMITS.expressionLength || (path !== '' && path.split('.').includes(''))) {
-    return `path: write up to ${LIMITS.expressionLength} characters of names and indexes, such as rows.0.price`;
-  }
+  const pathFault = findPathFault(path);
+  if (pathFault !== undefined) return pathFault;
   if (operator === 'in' && !Array.isArray(value)) return 'in: give a list';
   if (operator === 'exists' && typeof value !== 'boolean') return 'exists: write true or false';
   const isOrder = operator === 'above' || operator === 'below';
   return isOrder && typeof value !== 'number' ? `${operator}: give a number` : undefined;
+}
+
+export function findPathFault(path: string): string | undefined {
+  if (path.length <= LIMITS.expressionLength && (path === '' || !path.split('.').includes(''))) return undefined;
+  return `path: write up to ${LIMITS.expressionLength} characters of names and indexes, such as rows.0.price`;
 }

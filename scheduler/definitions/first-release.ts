@@ -6,6 +6,7 @@ import {
   DEFINITIONS_VERSION,
   EXECUTORS_VERSION,
   FAILURES_VERSION,
+  LIST_PATHS_VERSION,
   NESTING_VERSION,
   QUEUES_VERSION,
   ROLLOUTS_VERSION,
@@ -14,7 +15,7 @@ import {
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
 import { findOrderedField } from './ordered-fields.js';
-import { needsNesting } from './sub-workflows.js';
+import { allSteps, needsNesting, stepsIn } from './sub-workflows.js';
 import type { Retry, TaskDefinition } from './task.js';
 
 /** A definition as the first release reads it. Whatever else one holds, that release takes its record for damaged. */
@@ -54,6 +55,7 @@ const firstReleaseType = t.object({
 
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
+  if (allSteps(stepsIn(task)).some(({ forEach }) => forEach?.path !== undefined)) return LIST_PATHS_VERSION;
   if (findOrderedField(task) !== undefined) return ROLLOUTS_VERSION;
   if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;

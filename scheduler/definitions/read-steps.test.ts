@@ -130,6 +130,17 @@ test('a step may run for each element of a list, or of what a step before it ans
   expect(findDefinitionFault(tasks[0]!, calendar)).toBeUndefined();
 });
 
+test('a list may be a part of a result, once all nodes know of that', () => {
+  const steps = (forEach: string): string =>
+    `      - { id: a, ${RUN} }\n      - { id: b, after: a, forEach: ${forEach}, ${RUN} }\n`;
+  const [task] = read(steps('{ of: a, path: data.items }')).tasks;
+  expect(task?.executor).toMatchObject({ steps: [{}, { forEach: { step: 'a', path: 'data.items' } }] });
+  expect(neededVersion(task!)).toBe(9);
+  expect(faultsOf(steps('a.data.items')).join()).toContain('write { of: a, path: data.items }');
+  expect(faultsOf(steps('{ of: a, path: data..items }')).join()).toContain('path: write up to');
+  expect(faultsOf(steps('{ of: [1], path: items }')).join()).toContain('path: leads into the result of a step');
+});
+
 test.each([
   [
     'not there before',

@@ -126,18 +126,20 @@ function readStep(level: Level, item: Field, fields: Fields): Step {
   };
 }
 
-/** `shops`, `[Berlin, Wien]`, or either as `of` beside `atOnce`. */
+/** `shops`, `[Berlin, Wien]`, or either as `of` beside `path` and `atOnce`. */
 function readForEach(reader: FieldReader, field: Field): NonNullable<Step['forEach']> {
-  const fields = field.node.kind === 'map' ? reader.map(field, ['of', 'atOnce']) : undefined;
+  const fields = field.node.kind === 'map' ? reader.map(field, ['of', 'path', 'atOnce']) : undefined;
   const remedy = 'name a step whose result is a list, or write the list';
   const of = fields === undefined ? field : reader.required(field, fields, 'of', remedy);
   const range = { min: 1, max: LIMITS.elementsAtOnce };
   const atOnce = reader.integer(fields?.get('atOnce'), DEFAULT_ELEMENTS_AT_ONCE, range);
+  const path = reader.text(fields?.get('path'), '', LIMITS.expressionLength);
+  const part = path === '' ? {} : { path };
   if (of?.node.kind === 'list') {
     const list = reader.plain(of);
-    return { step: '', list: Array.isArray(list) ? (list as readonly Plain[]) : [], atOnce };
+    return { step: '', ...part, list: Array.isArray(list) ? (list as readonly Plain[]) : [], atOnce };
   }
   const step = reader.text(of, '', LIMITS.idLength);
   if (of?.node.kind === 'scalar' && of.node.value === '') reader.fault(of.node.at, of.path, `is empty; ${remedy}`);
-  return { step, list: [], atOnce };
+  return { step, ...part, list: [], atOnce };
 }

@@ -1,5 +1,5 @@
 import { plainSizeBytes } from '../../protocols/store/index.js';
-import { findConditionFault } from './condition.js';
+import { findConditionFault, findPathFault } from './condition.js';
 import { ID_FORM, isTaskId, LIMITS } from './limits.js';
 import { findRangeFault } from './range-fault.js';
 import { hasUndo, stepsIn } from './sub-workflows.js';
@@ -123,12 +123,17 @@ function findFieldFaults(step: Step, told: readonly string[]): Partial<Record<ke
 
 function findListFault({ forEach }: Step, told: readonly string[]): string | undefined {
   if (forEach === undefined) return undefined;
-  const { step: source, list, atOnce } = forEach;
+  const { step: source, path = '', list, atOnce } = forEach;
   if (source !== '' && !told.includes(source)) {
+    const whole = told.find((id) => source.startsWith(`${id}.`));
+    if (whole !== undefined)
+      return `for a part of a result write { of: ${whole}, path: ${source.slice(whole.length + 1)} }`;
     return `the elements of "${source}" must be there before; name it under "after" as well`;
   }
+  if (source === '' && path !== '')
+    return 'path: leads into the result of a step; name one under "of", or leave it out';
   if (list.length > LIMITS.elements) return `${list.length} elements; at most ${LIMITS.elements} are allowed`;
-  return findRangeFault('atOnce', atOnce, 1, LIMITS.elementsAtOnce);
+  return findPathFault(path) ?? findRangeFault('atOnce', atOnce, 1, LIMITS.elementsAtOnce);
 }
 
 const ONE_FAN_OUT = 'only one of "forEach", "shards" and "broadcast" can stand here; put the other under "steps"';

@@ -113,8 +113,8 @@ const stepFields = {
   after: t.array(t.string),
   when: t.oneOf(...STEP_CONDITIONS),
   ...workOfStep,
-  /** The step runs once for each element of `list` or, where `step` names one, of what that has answered. */
-  forEach: t.optional(t.object({ step: t.string, list: t.array(t.plain), atOnce: t.int })),
+  /** The step runs once for each element of `list` or, where `step` names one, of what that has answered, or of the part of it at `path`. */
+  forEach: t.optional(t.object({ step: t.string, path: t.optional(t.string), list: t.array(t.plain), atOnce: t.int })),
   /** What undoes the step, where its run does not succeed. */
   undo: t.optional(t.object(workOfStep)),
   if: t.optional(conditionType),

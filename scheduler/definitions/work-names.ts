@@ -33,7 +33,16 @@ function sampleResultOf({ id }: Step, siblings: readonly Step[]): Plain {
   const readers = allSteps(siblings);
   const planned = readers.find(({ plannedBy }) => plannedBy === id);
   if (planned !== undefined) return stepsIn(planned).map((template) => ({ id: template.id, use: template.id }));
-  return readers.some(({ forEach }) => forEach?.step === id) ? ['first', 'second', 'third'] : null;
+  const paths = readers.flatMap(({ forEach }) => (forEach?.step === id ? [forEach.path ?? ''] : []));
+  return paths.length === 0 ? null : withListsAt(paths.map((path) => (path === '' ? [] : path.split('.'))));
+}
+
+function withListsAt(paths: readonly (readonly string[])[]): Plain {
+  if (paths.some((path) => path.length === 0)) return ['first', 'second', 'third'];
+  const names = [...new Set(paths.map(([name = '']) => name))];
+  const below = (name: string): Plain =>
+    withListsAt(paths.flatMap(([first, ...rest]) => (first === name ? [rest] : [])));
+  return Object.fromEntries(names.map((name) => [name, below(name)]));
 }
 
 /** The name of the work that an execution does: the id of its task, less the numbers of elements, unless a step is named so. */

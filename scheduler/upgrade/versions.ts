@@ -17,7 +17,7 @@
  * - 8: tasks may be routed to some workers, sharded, belong to a namespace and have versions; work may be a script or a
  *   call by gRPC, and tell its progress; workflows may hold workflows; a lease store says when it is full.
  * - 9: a door asks the dispatcher for slots under limits too, and for each urgent priority in a line of its own; until
- *   then such tasks wait in their queues.
+ *   then such tasks wait in their queues. A list of elements may be a part of a result.
  */
 export const NEWEST_VERSION = 9;
 /** From these on. */
@@ -33,3 +33,4 @@ export const EXECUTORS_VERSION = 8;
 export const NESTING_VERSION = 8;
 export const ROLLOUTS_VERSION = 8;
 export const RESERVING_VERSION = 9;
+export const LIST_PATHS_VERSION = 9;

@@ -15,8 +15,8 @@ const data = fc
   .filter((value): value is Plain => isPlain(value));
 const written = (value: Plain, indent = 0): StepEnd => wrote(`${JSON.stringify(value, null, indent)}\n`);
 const toldOf = (end: StepEnd): Told => new Map([['a', end]]);
-const elementsIn = (end: StepEnd): readonly Plain[] | string =>
-  elementsOf({ forEach: { step: 'a', list: [], atOnce: 1 } } as unknown as Step, toldOf(end));
+const elementsIn = (end: StepEnd, path?: string): readonly Plain[] | string =>
+  elementsOf({ forEach: { step: 'a', path, list: [], atOnce: 1 } } as unknown as Step, toldOf(end));
 const holds = (end: StepEnd, comparison: Omit<Comparison, 'step'>): boolean | string =>
   judgeCondition({ needs: 'all', of: [{ step: 'a', ...comparison }] }, toldOf(end));
 
@@ -41,6 +41,34 @@ test.each([18, 40, 62, 64])('a list of %i levels is too deep for its elements to
   const nested = (depth: number): StepEnd => wrote('['.repeat(depth) + ']'.repeat(depth));
   expect(elementsIn(nested(17))).toHaveLength(1);
   expect(elementsIn(nested(levels))).toBe('a wrote an element of more than 16 levels; make it flatter');
+});
+
+test('a list inside an answer is found by its path, and the lines of an object are no elements', () => {
+  fc.assert(
+    fc.property(fc.array(data), fc.nat(4), (items, indent) => {
+      const end = written({ data: { items } }, indent);
+      expect(elementsIn(end, 'data.items')).toEqual(items);
+      expect(elementsIn(end, 'data')).toBe('a answered no list at data');
+      expect(elementsIn(end, 'rows')).toBe('a answered nothing at rows');
+      const refusal = 'a wrote one object of JSON, and no list; say with "path" where in it the list is';
+      expect(elementsIn(end)).toEqual(indent > 0 ? refusal : [JSON.stringify({ data: { items } })]);
+    }),
+  );
+});
+
+test('an id keeps all its digits as an element and in a comparison, whatever texts stand beside it', () => {
+  fc.assert(
+    fc.property(fc.bigInt(-(2n ** 70n), 2n ** 70n), fc.string(), (id, text) => {
+      const beside = `${text}${id}`;
+      const end = wrote(`[${JSON.stringify(beside)}, ${id}, -0.0]`);
+      const [first, found, zero] = elementsIn(end) as readonly Plain[];
+      expect([first, BigInt(found as string), zero]).toEqual([beside, id, 0]);
+      expect(holds(end, { path: '1', operator: 'equals', value: String(id + 1n) })).toBe(false);
+      expect(holds(end, { path: '1', operator: 'above', value: 0 })).toBe(id > 0n);
+    }),
+  );
+  expect(holds(wrote('0.33333333333333333333'), { path: '', operator: 'below', value: 0.5 })).toBe(true);
+  expect(holds(wrote('"3"'), { path: '', operator: 'below', value: 5 })).toBe('a answered no number');
 });
 
 test('anything else that it wrote has an element for each line that is not empty', () => {

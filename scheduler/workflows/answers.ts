@@ -1,4 +1,5 @@
 import { isPlain, type Plain, type PlainObject } from '../../runtime/data.js';
+import { parseKeepingDigits } from '../../runtime/number-text.js';
 
 /** What a step has answered, as data. Of a command or a request `text` is what it wrote, and `value` its JSON, if it is any. */
 export interface Answer {
@@ -30,9 +31,22 @@ export function answerIn(result: Plain): Answer | string {
   return { value: jsonOrText(text), text };
 }
 
+/** A path leads through the results of sub-workflows and of elements as through any data. */
+export function answerAt(result: Plain, path: string): Answer | string | undefined {
+  let found = answerIn(result);
+  for (const name of path === '' ? [] : path.split('.')) {
+    if (typeof found === 'string') break;
+    const { value } = found;
+    const hasPart = (isObject(value) || Array.isArray(value)) && Object.hasOwn(value, name);
+    if (!hasPart) return undefined;
+    found = answerIn((value as Readonly<Record<string, Plain>>)[name] ?? null);
+  }
+  return found;
+}
+
 function jsonOrText(text: string): Plain {
   try {
-    const value: unknown = JSON.parse(text);
+    const value = parseKeepingDigits(text);
     return isPlain(value) ? value : text;
   } catch {
     return text;

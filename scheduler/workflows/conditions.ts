@@ -1,7 +1,8 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/data.js';
+import { nearestNumberTo } from '../../runtime/number-text.js';
 import type { Comparison, Condition } from '../definitions/condition.js';
-import { answerIn, isObject, type Answer } from './answers.js';
+import { answerAt, answerIn, type Answer } from './answers.js';
 import type { Told } from './steps.js';
 
 /** Whether a condition holds, or why that cannot be decided: to guess would skip or run a step without a word. */
@@ -28,24 +29,13 @@ function compare({ step, path, operator, value }: Comparison, told: Told): boole
     case 'contains':
       return found !== undefined && contains(found, value);
     case 'above':
-    case 'below':
+    case 'below': {
       if (found === undefined) return false;
-      if (typeof found.value !== 'number') return `${step} answered no number${path === '' ? '' : ` at ${path}`}`;
-      return operator === 'above' ? found.value > Number(value) : found.value < Number(value);
+      const number = typeof found.value === 'string' ? nearestNumberTo(found.value) : found.value;
+      if (typeof number !== 'number') return `${step} answered no number${path === '' ? '' : ` at ${path}`}`;
+      return operator === 'above' ? number > Number(value) : number < Number(value);
+    }
   }
-}
-
-/** A path leads through the results of sub-workflows and of elements as through any data. */
-function answerAt(result: Plain, path: string): Answer | string | undefined {
-  let found = answerIn(result);
-  for (const name of path === '' ? [] : path.split('.')) {
-    if (typeof found === 'string') break;
-    const { value } = found;
-    const hasPart = (isObject(value) || Array.isArray(value)) && Object.hasOwn(value, name);
-    if (!hasPart) return undefined;
-    found = answerIn((value as Readonly<Record<string, Plain>>)[name] ?? null);
-  }
-  return found;
 }
 
 /** A command that wrote 3 has answered both the number and the text. */

@@ -2,7 +2,7 @@ import { isPlain, type Plain } from '../../runtime/data.js';
 import { LIMITS } from '../definitions/limits.js';
 import type { Step } from '../definitions/task.js';
 import { stepExecutionId } from '../store/keys.js';
-import { answerIn, isObject, LEFT_OUT, whyNotKept, WROTE_TOO_MUCH } from './answers.js';
+import { answerAt, answerIn, isObject, LEFT_OUT, whyNotKept, WROTE_TOO_MUCH } from './answers.js';
 import { toldOfElement, type Scope } from './scope.js';
 import type { StepRun, Told } from './steps.js';
 
@@ -32,7 +32,8 @@ export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun)
 /** What a step runs for each of, or why it cannot. */
 export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | string {
   if (forEach === undefined || forEach.step === '') return forEach?.list ?? [];
-  const found = listIn(told.get(forEach.step)?.result ?? null);
+  const result = told.get(forEach.step)?.result ?? null;
+  const found = forEach.path === undefined ? listIn(result) : listAt(result, forEach.path);
   if (typeof found === 'string') return `${forEach.step} ${found}`;
   if (found.length <= LIMITS.elements) return found;
   return `${forEach.step} answered ${found.length} elements; at most ${LIMITS.elements} are taken`;
@@ -42,10 +43,10 @@ export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | st
 function listIn(result: Plain): readonly Plain[] | string {
   if (Array.isArray(result)) return result as readonly Plain[];
   const answer = answerIn(result);
-  if (typeof answer !== 'string' && Array.isArray(answer.value)) {
-    // As a text it has met no limit of depth yet.
-    if (isPlain(answer.value, LIMITS.inputDepth + 1)) return answer.value as readonly Plain[];
-    return `wrote an element of more than ${LIMITS.inputDepth} levels; make it flatter`;
+  if (typeof answer !== 'string' && Array.isArray(answer.value)) return withinDepth(answer.value as readonly Plain[]);
+  // One object on one line is a list of one, as of a program that writes a line of JSON for each.
+  if (typeof answer !== 'string' && isObject(answer.value) && answer.text?.includes('\n') === true) {
+    return 'wrote one object of JSON, and no list; say with "path" where in it the list is';
   }
   const notKept = whyNotKept(result);
   if (notKept !== undefined) return `has no list to hand on: ${notKept}`;
@@ -53,4 +54,17 @@ function listIn(result: Plain): readonly Plain[] | string {
   if (typeof text !== 'string') return 'answered no list; let it answer one, or write a line for each element';
   if (LEFT_OUT.test(text)) return WROTE_TOO_MUCH;
   return text.split(/\r?\n/).filter((line) => line !== '');
+}
+
+function listAt(result: Plain, path: string): readonly Plain[] | string {
+  const answer = answerAt(result, path);
+  if (typeof answer === 'string') return answer;
+  if (answer === undefined) return `answered nothing at ${path}`;
+  return Array.isArray(answer.value) ? withinDepth(answer.value as readonly Plain[]) : `answered no list at ${path}`;
+}
+
+/** What was written as a text has met no limit of depth yet. */
+function withinDepth(list: readonly Plain[]): readonly Plain[] | string {
+  if (isPlain(list, LIMITS.inputDepth + 1)) return list;
+  return `wrote an element of more than ${LIMITS.inputDepth} levels; make it flatter`;
 }

@@ -51,7 +51,7 @@ function shapeOf(step: Step): Plain {
   const { executor, forEach, shards, broadcast, plannedBy } = step;
   return [
     executor.kind === 'workflow',
-    forEach === undefined ? null : [forEach.step, forEach.list],
+    forEach === undefined ? null : [forEach.step, forEach.path ?? '', forEach.list],
     shards?.count ?? null,
     broadcast !== undefined,
     plannedBy === undefined ? null : [plannedBy, ...stepsIn(step).map(({ id }) => id)],

@@ -1,4 +1,5 @@
 import type { Plain } from '../../../runtime/data.js';
+import { parseKeepingDigits } from '../../../runtime/number-text.js';
 import { thrownText } from '../../node/user-code.js';
 import { checkedProgress, MAX_PROGRESS_LENGTH, type Beat } from './progress.js';
 
@@ -36,8 +37,7 @@ export class ProgressLines {
 /** A number that would come back otherwise, such as `1.10` or an id of 20 digits, stays text. */
 function valueOf(line: string): unknown {
   try {
-    // Other languages write -0.0, which is no plain data.
-    const value: unknown = JSON.parse(line, (_key, one: unknown) => (one === 0 ? 0 : one));
+    const value = parseKeepingDigits(line);
     const isExact = typeof value === 'number' && String(value) === line;
     return isExact || (typeof value === 'object' && value !== null) ? value : line;
   } catch {

@@ -77,6 +77,12 @@ it('the last line comes back as it was written, however the pipe cuts it', () =>
   );
 });
 
+it('an id inside a line of progress keeps its digits', () => {
+  const beat = vi.fn();
+  new ProgressLines(beat, vi.fn()).push('{"lastId": 1234567890123456789, "share": -0.0}\n');
+  expect(beat.mock.calls).toEqual([[{ lastId: '1234567890123456789', share: 0 }]]);
+});
+
 it('the last line of progress needs no end', () => {
   const beat = vi.fn();
   const lines = new ProgressLines(beat, vi.fn());
