@@ -14,6 +14,9 @@ export interface ChangeFlags extends TaskFlags {
 const HEADS = ['ROLLOUT', 'VERSION', 'ATTEMPTS', 'FAILED', 'MEAN', 'RECENT', 'STATE'];
 const RECENT_SHOWN = 20;
 
+const NONE_COUNTED = 'no attempt of a task with versions has been counted';
+const BY_ITS_NAME = 'a rollout that has a name goes by that, not by its task';
+
 /** Answers the exit code. */
 export async function listRollouts(name: string | undefined, flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
@@ -25,7 +28,8 @@ export async function listRollouts(name: string | undefined, flags: TaskFlags): 
       after = page.next;
     } while (after !== undefined);
     if (flags.json === true) output.print(JSON.stringify({ rollouts }, null, 2));
-    else if (rollouts.length === 0) output.note(`no attempt of ${name ?? 'a task with versions'} has been counted`);
+    else if (rollouts.length === 0)
+      output.note(name === undefined ? NONE_COUNTED : `no attempt of ${name} has been counted; ${BY_ITS_NAME}`);
     else
       output.print(
         renderTable(

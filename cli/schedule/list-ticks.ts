@@ -17,7 +17,7 @@ export async function listTicks(taskId: string, flags: TicksFlags): Promise<numb
     else if (rows.length > 0) output.print(renderTable(output, ['TICK', 'OUTCOME', 'EXECUTION'], rows));
     if (rows.length > 0) return EXIT.fine;
     const isThere = (await readSchedule(client, taskId)) !== undefined;
-    output.note(isThere ? `no tick of ${taskId} is in the ledger` : noSchedule(taskId));
+    output.note(isThere ? `${taskId} has had no tick yet, or none that is still kept` : noSchedule(taskId));
     return isThere ? EXIT.fine : REFUSED;
   });
 }

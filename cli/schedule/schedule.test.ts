@@ -153,7 +153,7 @@ it('shows what has come of the last ticks', async () => {
   expect(await schedule('ticks', 'past')).toEqual({
     code: 0,
     stdout: '',
-    stderr: 'no tick of past is in the ledger\n',
+    stderr: 'past has had no tick yet, or none that is still kept\n',
   });
   expect(await schedule('ticks', 'nothing')).toMatchObject({ code: 1, stderr: expect.stringContaining('no schedule') });
 });

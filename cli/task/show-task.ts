@@ -1,3 +1,4 @@
+import { isFullTaskId } from '../../scheduler/namespaces/names.js';
 import type { Attempt, Execution } from '../../scheduler/index.js';
 import { isRememberedKey } from '../../scheduler/retention/remembered-key.js';
 import { inItsVersion } from '../../scheduler/rollouts/choice.js';
@@ -20,7 +21,9 @@ export async function showTask(executionId: string, flags: TaskFlags): Promise<n
       printExecution(output, execution, heldBack.get(executionId) ?? dueOf(execution));
     }
     if (execution !== null) return EXIT.fine;
-    output.note(`there is no execution ${executionId}; "orrery task list" names those there are`);
+    // The id of an execution says what made it, after the id of its task.
+    const list = isFullTaskId(executionId) ? `orrery task list --task ${executionId}` : 'orrery task list';
+    output.note(`there is no execution ${executionId}; "${list}" names those there are`);
     return REFUSED;
   });
 }

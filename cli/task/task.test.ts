@@ -166,7 +166,11 @@ describe('orrery task', () => {
       code: 1,
       stderr: 'later=first was not cancelled: it has ended already: CANCELLED\n',
     });
-    expect(await orrery('task', 'show', 'nothing', '--config', 'n1.yaml')).toMatchObject({ code: 1, stdout: '' });
+    expect(await orrery('task', 'show', 'hello', '--config', 'n1.yaml')).toEqual({
+      code: 1,
+      stdout: '',
+      stderr: 'there is no execution hello; "orrery task list --task hello" names those there are\n',
+    });
   });
 
   it.each([
@@ -174,6 +178,11 @@ describe('orrery task', () => {
     ['a missing configuration', ['list', '--config', 'no.yaml'], /no.yaml: there is no such file/],
     ['a place there is not', ['list', '--before', 'x=y', '--config', 'n1.yaml'], /no execution x=y any more/],
     ['a time that is none', ['list', '--before', 'noon', '--config', 'n1.yaml'], /"noon" is no execution and no time/],
+    [
+      'an input that would lose digits',
+      ['retry', 'x=y', '--input', '{"id": 1234567890123456789}', '--config', 'n1.yaml'],
+      /--input: 1234567890123456789 would become 1234567890123456800/,
+    ],
     ['a state there is not', ['list', '--state', 'asleep', '--config', 'n1.yaml'], /pending, running/],
     ['an unknown option', ['list', '--loud', '--config', 'n1.yaml'], /unknown option '--loud'/],
     ['missing definitions', ['submit', 'no.yaml', '--config', 'n1.yaml'], /no.yaml: there is no such file/],
