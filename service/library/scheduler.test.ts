@@ -204,7 +204,7 @@ test('what a program without types gets wrong is not passed over', async () => {
   );
   await expect(any.submit(null, { at: new Date(Date.now() + 4e10) })).rejects.toThrow('at: is more than 366 days');
   await expect(any.submitMany([1, 2], { key: 'k' } as never)).rejects.toThrow('key: would make all of them one');
-  await expect(any.schedule('x', '@daily' as never, null)).rejects.toThrow('@daily: give an object of options');
+  await expect(any.schedule('x', '@daily' as never, null)).rejects.toThrow('options: @daily; give an object');
   await expect(any.schedule('x', { cron: '@daily', start: '2030' } as never, null)).rejects.toThrow(
     'start: 2030; give',
   );

@@ -12,6 +12,7 @@ import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
+import { withoutUndefined } from '../scheduler/without-undefined.js';
 import { answerOf, pagesOf } from './asking.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
 import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
@@ -19,7 +20,7 @@ import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
 import { Schedules } from './schedules.js';
 import { Services } from './services.js';
-import { requireKnown, requireTaskOptions, type TaskOptions } from './task-options.js';
+import { checkedOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
 import type { WorkflowOptions } from './workflow-types.js';
 import { Workflow } from './workflow.js';
@@ -109,16 +110,15 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     options: TaskOptions = {},
   ): Task<Input, Awaited<Result>> {
     requireHandler(name, handler);
-    requireTaskOptions(options);
+    const checked = checkedOptions(options);
     this.#register(name, taskFunctionOf(handler));
-    return new Task(name, options, () => this.#connected(), this.#runs);
+    return new Task(name, checked, () => this.#connected(), this.#runs);
   }
 
   /** Names a kind of work that this process submits, and whose handler is in others. Its tasks wait for one that has it. */
   task<Input = unknown, Result = unknown>(name: string, options: TaskOptions = {}): Task<Input, Result> {
-    requireTaskOptions(options);
     // With a route it is taken only where, and once, the cluster routes: else this process itself might be given it.
-    return new Task(name, { route: {}, ...options }, () => this.#connected(), this.#runs);
+    return new Task(name, { route: {}, ...checkedOptions(options) }, () => this.#connected(), this.#runs);
   }
 
   /**
@@ -126,7 +126,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * `TaskRejected` where the name or a number cannot be taken, and with `SchedulerUnavailable`.
    */
   async setQuota(namespace: string, quota: Quota): Promise<void> {
-    const fault = quotaType.check(quota, 'quota');
+    const fault = quotaType.check(withoutUndefined(quota), 'quota');
     if (fault !== undefined) throw new TaskRejected(fault);
     await answerOf(this.#connected(), { type: 'set-quota', namespace, quota: { ...quota } }, 'quota-set');
   }
@@ -137,8 +137,10 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   /**
-   * Takes up its `config` and the files that this names anew, as `orrery node` does on SIGHUP. Answers the fields that have
-   * changed and count now, and those that need a restart. Where it throws, nothing has changed.
+   * Takes up its `config` and the files that this names anew, as `orrery node` does on SIGHUP. Answers the fields of the
+   * configuration that have changed and count now, and those that need a restart. What has changed in the file of tasks
+   * is submitted from then on, as after `start`: the log tells when it is in force. Throws an Error with file, line and
+   * remedy where a file has a mistake; then nothing has changed.
    */
   reload(): { readonly taken: readonly string[]; readonly needRestart: readonly string[] } {
     this.#connected();
@@ -150,9 +152,9 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   /** Names a task of several steps, which are added with `step`. */
   workflow<Input = null>(name: string, options: WorkflowOptions = {}): Workflow<Input, Record<never, never>> {
-    requireKnown(options, { timeoutMs: true, priority: true, limit: true, route: true, dedupeForMs: true });
+    const known = { timeoutMs: true, priority: true, limit: true, route: true, dedupeForMs: true };
     const register = (step: string, work: TaskFunction): void => this.#register(step, work);
-    return new Workflow(name, options, register, () => this.#connected(), this.#runs);
+    return new Workflow(name, checkedOptions(options, known), register, () => this.#connected(), this.#runs);
   }
 
   /**

@@ -15,6 +15,7 @@ import {
 } from '../../scheduler/index.js';
 import type { Plain } from '../../runtime/data.js';
 import { readCrontabLine, type CrontabLine } from '../../scheduler/definitions/crontab.js';
+import { withoutUndefined } from '../scheduler/without-undefined.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { rolloutOf, type RolloutOptions } from './versions.js';
@@ -144,18 +145,23 @@ const SCHEDULE_OPTIONS = {
 } satisfies Record<keyof ScheduleOptions, true>;
 
 /** What nobody reads would be left out without a word, where a program is not checked by types. */
-export function requireKnown(options: object, known: object): void {
+export function requireKnown(options: object, known: object, name = 'options'): void {
   if (typeof options !== 'object' || (options as unknown) === null) {
-    throw new TaskRejected(`${String(options)}: give an object of options; there are ${Object.keys(known).join(', ')}`);
+    throw new TaskRejected(
+      `${name}: ${String(options)}; give an object of options; there are ${Object.keys(known).join(', ')}`,
+    );
   }
-  const unknown = Object.keys(options).find((name) => !Object.hasOwn(known, name));
+  const unknown = Object.keys(options).find((option) => !Object.hasOwn(known, option));
   if (unknown === undefined) return;
   throw new TaskRejected(`${unknown}: there is no such option; there are ${Object.keys(known).join(', ')}`);
 }
 
-export function requireTaskOptions(options: TaskOptions): void {
-  requireKnown(options, TASK_OPTIONS);
-  requireKnown(options.retry ?? {}, { ...DEFAULT_RETRY, never: true, later: true, atOnce: true });
+/** The options that are given, less all fields that are undefined. Throws TaskRejected for one that there is not. */
+export function checkedOptions<Options extends TaskOptions>(given: Options, known: object = TASK_OPTIONS): Options {
+  const options = withoutUndefined(given);
+  requireKnown(options, known);
+  requireKnown(options.retry ?? {}, { ...DEFAULT_RETRY, never: true, later: true, atOnce: true }, 'retry');
+  return options;
 }
 
 /** A task as the scheduler knows it, which calls the handler of that name. */
@@ -203,9 +209,9 @@ export function optionsOfSubmission(ofTask: TaskOptions, submission: SubmitOptio
   const { attributes, priority = ofTask.priority, limit = ofTask.limit } = submission;
   return {
     ...ofTask,
-    ...(attributes && { attributes: { ...ofTask.attributes, ...attributes } }),
+    ...(attributes && { attributes: { ...ofTask.attributes, ...withoutUndefined(attributes) } }),
     ...(priority === undefined ? {} : { priority }),
-    ...(limit === undefined ? {} : { limit }),
+    ...(limit === undefined ? {} : { limit: withoutUndefined(limit) }),
   };
 }
 
@@ -213,7 +219,10 @@ export function optionsOfSubmission(ofTask: TaskOptions, submission: SubmitOptio
 export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptions): TaskDefinition {
   if (namespace !== undefined && !(typeof namespace === 'string' && isNamespace(namespace)))
     throw new TaskRejected(`namespace: use ${NAMESPACE_FORM}`);
-  return inNamespace(route === undefined ? task : { ...task, route: { ...task.route, ...route } }, namespace);
+  return inNamespace(
+    route === undefined ? task : { ...task, route: { ...task.route, ...withoutUndefined(route) } },
+    namespace,
+  );
 }
 
 export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Schedule {

@@ -9,7 +9,7 @@ import type { StepEnd } from '../../scheduler/workflows/steps.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
 import { TaskRejected } from './failures.js';
 import { taskContextOf } from './handler.js';
-import { definitionOf, requireKnown, requireTaskOptions, type TaskOptions } from './task-options.js';
+import { checkedOptions, definitionOf, requireKnown, type TaskOptions } from './task-options.js';
 import type { OfWholeRun, StepOptions } from './workflow-types.js';
 
 /** Where a step stands in its workflow, and how it fans out. */
@@ -34,21 +34,31 @@ const NOT_OF_STEPS = {
   rollout: 'a step has no versions; make it a task of its own',
 } satisfies Record<OfWholeRun, string>;
 
-/** A step would leave these out without a word. */
-function requireOfStep(options: TaskOptions): void {
-  for (const [name, reason] of Object.entries(NOT_OF_STEPS)) {
-    if (options[name as OfWholeRun] !== undefined) throw new TaskRejected(`${name}: ${reason}`);
-  }
+const OF_WORK = { retry: true, timeoutMs: true, heartbeatMs: true, leaseMs: true };
+
+/** A step would leave out without a word what is not for it. */
+function checkedOfStep(given: StepOptions<never, never>): StepOptions<never, never> {
+  const misplaced = Object.entries(NOT_OF_STEPS).find(
+    ([name]) => (given as TaskOptions | null)?.[name as OfWholeRun] !== undefined,
+  );
+  if (misplaced !== undefined) throw new TaskRejected(misplaced.join(': '));
+  const options = checkedOptions(given, { ...OF_WORK, route: true, undo: true, undoOptions: true });
+  const { undo, undoOptions } = options;
+  if (undo !== undefined && typeof undo !== 'function') throw new TaskRejected('undo: give a function');
+  if (undoOptions === undefined) return options;
+  if (undo === undefined) throw new TaskRejected('undoOptions: give an undo too');
+  requireKnown(undoOptions, OF_WORK, 'undoOptions');
+  return { ...options, undoOptions: checkedOptions(undoOptions) };
+}
+
+/** What undoes a step is other work than the step: it sends no heartbeats because that one does. */
+function optionsOfUndo({ heartbeatMs: _heartbeatMs, ...ofStep }: TaskOptions, own: TaskOptions): TaskOptions {
+  return { ...ofStep, ...own, retry: { ...ofStep.retry, ...own.retry } };
 }
 
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
-  const { undo, undoOptions = {}, ...taskOptions } = options;
-  if (undo === undefined && options.undoOptions !== undefined) throw new TaskRejected('undoOptions: give an undo too');
-  requireKnown(undoOptions, { retry: true, timeoutMs: true, leaseMs: true });
-  requireTaskOptions(undoOptions);
-  requireTaskOptions(taskOptions);
-  requireOfStep(taskOptions);
+  const { undo, undoOptions = {}, ...taskOptions } = checkedOfStep(options);
   const undoWork: TaskFunction = (input, context) => {
     const { [id]: own } = context.steps;
     const answer = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
@@ -62,7 +72,7 @@ export function functionPart(position: Position, work: TaskFunction, options: St
     definition(owner, input) {
       const name = `${owner}+${id}`;
       const { route, ...own } = workOf(id, name, input, taskOptions);
-      const { route: _route, ...undoing } = workOf(id, undoId(name), input, { ...taskOptions, ...undoOptions });
+      const { route: _route, ...undoing } = workOf(id, undoId(name), input, optionsOfUndo(taskOptions, undoOptions));
       return {
         when: 'succeeded',
         ...position,

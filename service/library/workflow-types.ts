@@ -44,8 +44,8 @@ export interface StepOptions<Input, Answer> extends Omit<TaskOptions, OfWholeRun
    * called twice.
    */
   readonly undo?: (input: Input, answer: Answer | undefined, context: TaskContext) => unknown;
-  /** Each of these holds for `undo` in place of that of the step. */
-  readonly undoOptions?: Pick<TaskOptions, 'retry' | 'timeoutMs' | 'leaseMs'>;
+  /** Each of these, and each field of `retry`, holds for `undo` in place of that of the step. Its `heartbeatMs` is none by default. */
+  readonly undoOptions?: Pick<TaskOptions, 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs'>;
 }
 
 /** One step of a plan: `use` names the workflow that it runs, and `element` is the input of that one. */

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, expectTypeOf, test } from 'vitest';
 import { declaredTasks } from './declared-tasks.js';
 import { PermanentFailure, Scheduler, TaskRejected, type Run } from './index.js';
@@ -91,6 +92,32 @@ test('an undo has attempts of its own where it says so', async () => {
   await expect((await trip.submit(null)).result()).rejects.toThrow('step book: sold out; what it had done is undone');
   expect(refunds).toBe(3);
   expect(() => trip.step('mail', [], () => 1, { undoOptions: { retry } })).toThrow('undoOptions: give an undo too');
+});
+
+test('an undo has what undoOptions leaves out from its step, but for the heartbeats', async () => {
+  let refunds = 0;
+  const refund = async (): Promise<void> => {
+    if (++refunds < 7) throw new Error('the bank is closed');
+    await wait(1_500);
+  };
+  const retry = { maxAttempts: 7, initialMs: 1, maxMs: 1 };
+  const undoOptions = { retry: { jitterPercent: 0 } };
+  const trip = scheduler
+    .workflow('slow-refund')
+    .step('pay', [], () => 1, { retry, heartbeatMs: 1_000, undo: refund, undoOptions })
+    .step('book', ['pay'], () => Promise.reject(new Error('sold out')), { retry: { maxAttempts: 1 } });
+  await scheduler.start();
+  await expect((await trip.submit(null)).result()).rejects.toThrow('what it had done is undone');
+  expect(refunds).toBe(7);
+});
+
+test.each([
+  [{ undo: { run: () => 1 } }, 'undo: give a function'],
+  [{ undoOption: {} }, 'there are retry, timeoutMs, heartbeatMs, leaseMs, route, undo, undoOptions'],
+  [{ undo: () => 1, undoOptions: { retry: 3 } }, 'retry: 3; give an object'],
+  [{ undo: () => 1, undoOptions: 3 }, 'undoOptions: 3; give an object'],
+])('the options %j of a step are refused at once', (options, message) => {
+  expect(() => scheduler.workflow('slip').step('a', [], () => 1, options as never)).toThrow(message);
 });
 
 test('the key of a workflow holds for its time, and no longer', async () => {

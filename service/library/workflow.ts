@@ -15,7 +15,7 @@ import {
   cronOf,
   definitionOf,
   optionsOfSubmission,
-  requireKnown,
+  checkedOptions,
   routedAs,
   scheduleOfSubmission,
   type ScheduleOptions,
@@ -203,9 +203,9 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
     options?: { readonly route?: Route },
   ): With<Input, Answers, Skippable, Id, Before, Result>;
   workflow(id: string, from: string | readonly string[], child: unknown, options = {}): unknown {
-    requireKnown(options, { route: true });
+    const routed = checkedOptions(options, { route: true });
     const inputFrom = typeof from === 'string' ? from : undefined;
-    return this.#add(Workflow.#asPart(child, { id, after: [from].flat(), ...options }, inputFrom));
+    return this.#add(Workflow.#asPart(child, { id, after: [from].flat(), ...routed }, inputFrom));
   }
 
   /** As `each`, with a workflow whose input is the element. */
@@ -215,8 +215,7 @@ export class Workflow<Input, Answers extends object, Skippable = never> {
     child: Child<NoInfer<ElementOf<Answers[Over]>>, Result>,
     options: Pick<EachOptions, 'atOnce' | 'route'> = {},
   ): With<Input, Answers, Skippable, Id, Over, Result[]> {
-    requireKnown(options, { atOnce: true, route: true });
-    const { atOnce = DEFAULT_ELEMENTS_AT_ONCE, ...routed } = options;
+    const { atOnce = DEFAULT_ELEMENTS_AT_ONCE, ...routed } = checkedOptions(options, { atOnce: true, route: true });
     const forEach = { step: over, list: [], atOnce };
     return this.#add(Workflow.#asPart(child, { id, after: [over], forEach, ...routed }, id));
   }

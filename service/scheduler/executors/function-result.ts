@@ -1,7 +1,8 @@
-import { copyIfPlain, copyPlain, findNotPlain, NOT_PLAIN, PLAIN_DEPTH_MAX, type Plain } from '../../../runtime/data.js';
+import { copyIfPlain, copyPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../../runtime/data.js';
 import type { AttemptResult } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
 import { thrownDetail, thrownText } from '../../node/user-code.js';
+import { withoutUndefined } from '../without-undefined.js';
 import { failureText } from './failure-text.js';
 import { adviceOfError } from './retry-advice.js';
 
@@ -50,20 +51,6 @@ export function resultOfAnswer(value: unknown): AttemptResult {
   const fault = findNotPlain(defined, 'result');
   if (fault === undefined) return { ok: true, value: withinLength(copyPlain(defined as Plain)) };
   return { ok: false, error: `${DOUBT.resultNotKept}${fault}`, mayHaveHappened: true };
-}
-
-/** A field that is undefined is none, as in JSON. What is part of itself, or lies too deep, is left for the check to name. */
-function withoutUndefined(value: unknown, copies = new Map<unknown, unknown>(), depthLeft = PLAIN_DEPTH_MAX): unknown {
-  if (typeof value !== 'object' || value === null || depthLeft === 0) return value;
-  if (copies.has(value)) return copies.get(value);
-  copies.set(value, value);
-  const inner = (part: unknown): unknown => withoutUndefined(part, copies, depthLeft - 1);
-  if (Array.isArray(value)) copies.set(value, value.map(inner));
-  else if (Object.getPrototypeOf(value) === Object.prototype) {
-    const fields = Object.entries(value).filter(([, field]) => field !== undefined);
-    copies.set(value, Object.fromEntries(fields.map(([name, field]) => [name, inner(field)])));
-  }
-  return copies.get(value);
 }
 
 /** The function has done its work; that it said too much of it is no reason to do it again. */

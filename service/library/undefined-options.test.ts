@@ -1,0 +1,47 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Scheduler } from './index.js';
+
+/** What a program passes on where it was given nothing itself. */
+const none = undefined as never;
+const limit = { key: 'a', atOnce: 1, starts: none };
+const folder = mkdtempSync(join(tmpdir(), 'orrery-options-'));
+const scheduler = new Scheduler({ folder, log: () => undefined });
+const work = (): string => 'done';
+const plain = scheduler.handle('plain', work);
+beforeAll(() => scheduler.start());
+afterAll(async () => {
+  await scheduler.close({ graceMs: 0 });
+  rmSync(folder, { recursive: true });
+});
+
+test.each(
+  Object.entries({
+    retry: { maxAttempts: none, never: none },
+    limit,
+    route: { queue: none },
+    rollout: { name: none, stable: none, versions: [{ name: 'next', run: plain, weight: 50, when: none }] },
+  }),
+)('a field of the %s of a task that is undefined is left out', async (name, value) => {
+  expect(await (await scheduler.handle(name, work, { [name]: value }).submit(null)).result()).toBe('done');
+});
+
+test('so is one of a submission, a workflow and a step', async () => {
+  const options = { limit, route: { labels: none }, attributes: { region: none } };
+  expect(await (await plain.submit(null, options)).result()).toBe('done');
+  const workflow = scheduler
+    .workflow('steps', { limit })
+    .step('only', [], work, { retry: { initialMs: none }, route: { queue: none } });
+  expect(await (await workflow.submit(null, options)).result()).toEqual({ only: 'done' });
+});
+
+test('so is one of a quota', async () => {
+  await scheduler.setQuota('acme', { atOnce: 2, open: none });
+  expect((await scheduler.quotas().next()).value).toStrictEqual({
+    namespace: 'acme',
+    quota: { atOnce: 2 },
+    openNow: 0,
+  });
+});
