@@ -20,6 +20,7 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   /** By task and nominal time: the tick of the edition that had it last, as it was first told. */
   const ticks = new Map<string, Map<number, ToldTick>>();
+  const taken = new Set<string>();
   const clocks = new Clocks();
   const editions = new Editions(clocks);
   const spans: { readonly taskId: string; readonly afterMs: number; readonly endMs: number }[] = [];
@@ -30,15 +31,17 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
   const outdated = new Set<string>();
   const take = (tick: ToldTick): string | undefined => {
     const { taskId, nominalMs, generation, epochMs } = tick;
+    const key = `${taskId}/${nominalMs}/${generation}`;
+    if (taken.has(key)) return undefined;
+    taken.add(key);
     const ofTask = ticks.get(taskId) ?? new Map<number, ToldTick>();
     ticks.set(taskId, ofTask);
     const other = ofTask.get(nominalMs);
-    if (other?.generation === generation) return undefined;
     ofTask.set(nominalMs, tick);
     if (other === undefined || editions.isPutBack(taskId, Math.max(other.generation, generation))) return undefined;
     // The time may have been put back while the schedule rested, which the editions do not show.
     const wasEarly = epochMs !== undefined && nominalMs - (other.toldMs + epochMs) > PUT_BACK_MS;
-    if (wasEarly && other.wasDue && other.generation < generation) return undefined;
+    if (clocks.wasPutBack && wasEarly && other.wasDue && other.generation < generation) return undefined;
     return `tick ${nominalMs} of ${taskId} is in the editions ${other.generation} and ${generation}`;
   };
   return {
@@ -90,13 +93,19 @@ interface ToldTick extends TickRecorded {
 /** The epochs of the nodes: how far the time of the cluster is ahead of that of the run. */
 class Clocks {
   private readonly epochsMs = new Map<string, number>();
+  private readonly highestMs = new Map<string, number>();
+  /** Whether the time of any one node has gone back by more than a correction. */
+  wasPutBack = false;
   /** The least and the most that any has been. */
   private leastMs = Infinity;
   private mostMs = -Infinity;
 
   observe(node: string, clusterMs: number, atUs: number): undefined {
     const epochMs = clusterMs - atUs / 1000;
+    const highestMs = Math.max(epochMs, this.highestMs.get(node) ?? epochMs);
     this.epochsMs.set(node, epochMs);
+    this.highestMs.set(node, highestMs);
+    this.wasPutBack ||= highestMs - epochMs > PUT_BACK_MS;
     this.leastMs = Math.min(this.leastMs, epochMs);
     this.mostMs = Math.max(this.mostMs, epochMs);
   }

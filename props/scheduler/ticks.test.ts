@@ -84,6 +84,12 @@ const cases: readonly PropertyCase[] = [
     hadEarly(3),
   ],
   [
+    'ticks-fall-to-one-edition, where an early tick is told again, and not where a time was only behind the others',
+    ticksFallToOneEdition,
+    [...hadEarly(10), ...edition(1, 34, 34)],
+    hadEarly(10).map((told, n): Told => (n === 0 ? ['n2', told[1], told[2], told[3]!] : told)),
+  ],
+  [
     'ticks-fall-to-one-edition, where the ticks around a gap were told too late to be kept, and not where in time',
     ticksFallToOneEdition,
     [['n1', 0, 'cluster-time', { clusterMs: (86_400 + 20) * SECOND_MS }], ...edition(1, 1, 60, 11)],
