@@ -50,17 +50,20 @@ function decimalOf(text: string): Decimal {
   return { digits: all.slice(first, end), exponent: Number(power) - fraction.length + all.length - end };
 }
 
+/** Most JSON has no such number, and is spared a second reading. */
+const MAY_BE_INEXACT = /\d[\d.]{15}|\d[eE]|-0/;
 const JSON_TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[-+.\deE]*/g;
 
 /**
- * As `JSON.parse`, for what other programs have written: a number that would lose digits, such as an id of 64 bits, is
+ * As `JSON.parse`, for what other programs have written: a number that would lose digits, and any integer beyond 2^53, is
  * the text of its digits, and -0.0, which is no plain data, is 0. Throws SyntaxError.
  */
 export function parseKeepingDigits(json: string): unknown {
   const value: unknown = JSON.parse(json);
+  if (!MAY_BE_INEXACT.test(json)) return value;
   const kept = json.replace(JSON_TEXT_OR_NUMBER, (token) => {
     if (token.startsWith('"')) return token;
-    if (!isHeld(token, Number(token))) return `"${token}"`;
+    if (isKeptAsText(token)) return `"${token}"`;
     return Object.is(Number(token), -0) ? '0' : token;
   });
   return kept === json ? value : JSON.parse(kept);
@@ -69,5 +72,10 @@ export function parseKeepingDigits(json: string): unknown {
 /** The nearest number to what `parseKeepingDigits` has kept as a text; undefined for any other text. */
 export function nearestNumberTo(text: string): number | undefined {
   const isNumber = /^-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?$/.test(text);
-  return isNumber && !isHeld(text, Number(text)) ? Number(text) : undefined;
+  return isNumber && isKeptAsText(text) ? Number(text) : undefined;
+}
+
+/** Ids of one length are all texts, also the few that a number would happen to print alike. */
+function isKeptAsText(number: string): boolean {
+  return /^-?\d+$/.test(number) ? !Number.isSafeInteger(Number(number)) : !isHeld(number, Number(number));
 }

@@ -41,9 +41,13 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
 }
 
 function inputOf(text: string): Plain {
-  const read = readJson('--input', text);
-  if (read.ok) return JSON.parse(text) as Plain;
-  throw new UsageError(`--input: ${read.fault.message}; give JSON, such as '{"order": 18}' or '"a text"'`);
+  // Trimming also takes the byte order mark of a file that was pasted in.
+  const json = text.trim();
+  const read = readJson('--input', json);
+  if (read.ok) return JSON.parse(json) as Plain;
+  throw new UsageError(
+    `--input: ${json === '' ? 'is empty' : read.fault.message}; give JSON, such as '{"order": 18}' or '"a text"'`,
+  );
 }
 
 /** The task that the run is one of, as the file has it. */

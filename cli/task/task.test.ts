@@ -180,7 +180,7 @@ describe('orrery task', () => {
     ['a time that is none', ['list', '--before', 'noon', '--config', 'n1.yaml'], /"noon" is no execution and no time/],
     [
       'an input that would lose digits',
-      ['retry', 'x=y', '--input', '{"id": 1234567890123456789}', '--config', 'n1.yaml'],
+      ['retry', 'x=y', '--input', '\uFEFF{"id": 1234567890123456789}', '--config', 'n1.yaml'],
       /--input: 1234567890123456789 would become 1234567890123456800/,
     ],
     ['a state there is not', ['list', '--state', 'asleep', '--config', 'n1.yaml'], /pending, running/],

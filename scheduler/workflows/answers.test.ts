@@ -12,7 +12,8 @@ import type { StepEnd, Told } from './steps.js';
 const data = fc
   .json({ maxDepth: 3 })
   .map((text): unknown => JSON.parse(text))
-  .filter((value): value is Plain => isPlain(value));
+  // An integer beyond 2^53 is an id, and has a test of its own.
+  .filter((value): value is Plain => isPlain(value) && !/(?<![\d.])\d{16,}(?![\d.e])/.test(JSON.stringify(value)));
 const written = (value: Plain, indent = 0): StepEnd => wrote(`${JSON.stringify(value, null, indent)}\n`);
 const toldOf = (end: StepEnd): Told => new Map([['a', end]]);
 const elementsIn = (end: StepEnd, path?: string): readonly Plain[] | string =>
@@ -61,12 +62,14 @@ test('an id keeps all its digits as an element and in a comparison, whatever tex
     fc.property(fc.bigInt(-(2n ** 70n), 2n ** 70n), fc.string(), (id, text) => {
       const beside = `${text}${id}`;
       const end = wrote(`[${JSON.stringify(beside)}, ${id}, -0.0]`);
-      const [first, found, zero] = elementsIn(end) as readonly Plain[];
-      expect([first, BigInt(found as string), zero]).toEqual([beside, id, 0]);
+      const kept = Number.isSafeInteger(Number(id)) ? Number(id) : String(id);
+      expect(elementsIn(end)).toEqual([beside, kept, 0]);
+      expect(holds(end, { path: '1', operator: 'equals', value: kept })).toBe(true);
       expect(holds(end, { path: '1', operator: 'equals', value: String(id + 1n) })).toBe(false);
       expect(holds(end, { path: '1', operator: 'above', value: 0 })).toBe(id > 0n);
     }),
   );
+  expect(elementsIn(wrote('[1234567890123456800, 1e21]'))).toEqual(['1234567890123456800', 1e21]);
   expect(holds(wrote('0.33333333333333333333'), { path: '', operator: 'below', value: 0.5 })).toBe(true);
   expect(holds(wrote('"3"'), { path: '', operator: 'below', value: 5 })).toBe('a answered no number');
 });

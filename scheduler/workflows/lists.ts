@@ -32,8 +32,9 @@ export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun)
 /** What a step runs for each of, or why it cannot. */
 export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | string {
   if (forEach === undefined || forEach.step === '') return forEach?.list ?? [];
+  const { path = '' } = forEach;
   const result = told.get(forEach.step)?.result ?? null;
-  const found = forEach.path === undefined ? listIn(result) : listAt(result, forEach.path);
+  const found = path === '' ? listIn(result) : listAt(result, path);
   if (typeof found === 'string') return `${forEach.step} ${found}`;
   if (found.length <= LIMITS.elements) return found;
   return `${forEach.step} answered ${found.length} elements; at most ${LIMITS.elements} are taken`;

@@ -56,7 +56,7 @@ const PLAIN_TAGS: ReadonlySet<string | undefined> = new Set([undefined, `${STAND
 const NO_EXACT_NUMBER = 'this would be read as a number, and not as it is written; put it in quotes';
 
 const STARRED = `a value that begins with * needs quotes in YAML, as in '*/5 * * * *'`;
-/** So much of a line before an error is searched for such a value. */
+/** A line that is longer before its error is not searched for such a value. */
 const LINE_READ_MAX = 500;
 
 const ERRORS_TOLD_MAX = 10;
@@ -84,6 +84,7 @@ export function parseYamlText(file: string, text: string): YamlText {
 function starBefore(text: string, offset: number): number | undefined {
   const from = Math.max(0, offset - LINE_READ_MAX);
   const lineStart = from + text.slice(from, offset).lastIndexOf('\n') + 1;
+  if (lineStart === from && from > 0) return undefined;
   const before = /^[^'"#]*?(?:: +|- +|\[ *)(?=\*)/.exec(text.slice(lineStart, offset + 1));
   return before === null ? undefined : lineStart + before[0].length;
 }
