@@ -89,15 +89,17 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #runs = new Runs(() => this.#connected());
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
   readonly schedules = new Schedules(() => this.#connected(), this.#runs);
+  readonly #settings: SchedulerSettings;
   #node: ConfiguredNode | undefined;
   #client: SchedulerClient | undefined;
   #starting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(private readonly settings: SchedulerSettings) {
+  constructor(settings: SchedulerSettings) {
     super();
     requireSettings(settings);
+    this.#settings = withoutUndefined(settings);
   }
 
   /**
@@ -126,7 +128,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * `TaskRejected` where the name or a number cannot be taken, and with `SchedulerUnavailable`.
    */
   async setQuota(namespace: string, quota: Quota): Promise<void> {
-    const fault = quotaType.check(withoutUndefined(quota), 'quota');
+    const fault = quotaType.check(quota, 'quota');
     if (fault !== undefined) throw new TaskRejected(fault);
     await answerOf(this.#connected(), { type: 'set-quota', namespace, quota: { ...quota } }, 'quota-set');
   }
@@ -143,11 +145,12 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * remedy where a file has a mistake; then nothing has changed.
    */
   reload(): { readonly taken: readonly string[]; readonly needRestart: readonly string[] } {
+    // That throws where the scheduler is not running.
     this.#connected();
-    if (this.#node === undefined || !('config' in this.settings)) {
+    if (this.#node === undefined || !('config' in this.#settings)) {
       throw new TypeError('reload: only a scheduler with a config has files to read');
     }
-    return this.#node.reload(configOf(this.settings));
+    return this.#node.reload(configOf(this.#settings));
   }
 
   /** Names a task of several steps, which are added with `step`. */
@@ -211,7 +214,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   async #start(): Promise<void> {
-    const { settings } = this;
+    const settings = this.#settings;
     if ('folder' in settings) requireNoFile(settings.folder);
     const config = configOf(settings);
     const log = settings.log ?? warningsOf(lineLog(config.node));

@@ -1,4 +1,5 @@
 import { ONE_OPERATOR, type Comparison, type Condition } from '../../scheduler/definitions/condition.js';
+import { withoutUndefined } from '../scheduler/without-undefined.js';
 import { TaskRejected } from './failures.js';
 import { plainOf } from './submitting.js';
 
@@ -48,7 +49,8 @@ export type StepCondition<Answers> =
 type Written = { readonly step: string; readonly path?: string };
 
 /** A `StepCondition` as the scheduler knows it, which checks the rest. */
-export function conditionOf(given: unknown): Condition {
+export function conditionOf(condition: unknown): Condition {
+  const given = withoutUndefined(condition);
   if (typeof given !== 'object' || given === null) {
     throw new TaskRejected("a condition is data, such as { step: 'order', path: 'total', above: 100 }");
   }

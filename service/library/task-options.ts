@@ -18,7 +18,7 @@ import { readCrontabLine, type CrontabLine } from '../../scheduler/definitions/c
 import { withoutUndefined } from '../scheduler/without-undefined.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
-import { rolloutOf, type RolloutOptions } from './versions.js';
+import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';
 import { inNamespace, isNamespace, NAMESPACE_FORM } from '../../scheduler/namespaces/names.js';
 
 /** How the attempts of a task are made. What is left out is as in `DEFAULT_RETRY`, and 60 s for an attempt. */
@@ -151,7 +151,9 @@ export function requireKnown(options: object, known: object, name = 'options'): 
       `${name}: ${String(options)}; give an object of options; there are ${Object.keys(known).join(', ')}`,
     );
   }
-  const unknown = Object.keys(options).find((option) => !Object.hasOwn(known, option));
+  const unknown = Object.keys(options).find(
+    (option) => !Object.hasOwn(known, option) && Reflect.get(options, option) !== undefined,
+  );
   if (unknown === undefined) return;
   throw new TaskRejected(`${unknown}: there is no such option; there are ${Object.keys(known).join(', ')}`);
 }
@@ -161,7 +163,13 @@ export function checkedOptions<Options extends TaskOptions>(given: Options, know
   const options = withoutUndefined(given);
   requireKnown(options, known);
   requireKnown(options.retry ?? {}, { ...DEFAULT_RETRY, never: true, later: true, atOnce: true }, 'retry');
+  requireConditions(given.rollout);
   return options;
+}
+
+/** Some fields of a retry in place of those of another. The longest pause is at least the first, unless it is named. */
+export function retryOver(inherited: Retry, own: Partial<Retry> = {}): Retry {
+  return { ...inherited, maxMs: Math.max(inherited.maxMs, own.initialMs ?? 0), ...own };
 }
 
 /** A task as the scheduler knows it, which calls the handler of that name. */
@@ -189,7 +197,7 @@ export function definitionOf(
     description: '',
     schedule,
     executor: { kind: 'function', name: handler, input },
-    retry: { ...DEFAULT_RETRY, ...retry },
+    retry: retryOver(DEFAULT_RETRY, retry),
     timeoutMs,
     ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
     leaseMs,

@@ -8,7 +8,7 @@ import { Scheduler } from './index.js';
 const none = undefined as never;
 const limit = { key: 'a', atOnce: 1, starts: none };
 const folder = mkdtempSync(join(tmpdir(), 'orrery-options-'));
-const scheduler = new Scheduler({ folder, log: () => undefined });
+const scheduler = new Scheduler({ folder, config: none, log: () => undefined });
 const work = (): string => 'done';
 const plain = scheduler.handle('plain', work);
 beforeAll(() => scheduler.start());
@@ -28,13 +28,17 @@ test.each(
   expect(await (await scheduler.handle(name, work, { [name]: value }).submit(null)).result()).toBe('done');
 });
 
-test('so is one of a submission, a workflow and a step', async () => {
+test('so is one of a submission, a workflow, a step, its condition and its progress', async () => {
   const options = { limit, route: { labels: none }, attributes: { region: none } };
   expect(await (await plain.submit(null, options)).result()).toBe('done');
   const workflow = scheduler
     .workflow('steps', { limit })
-    .step('only', [], work, { retry: { initialMs: none }, route: { queue: none } });
-  expect(await (await workflow.submit(null, options)).result()).toEqual({ only: 'done' });
+    .step('only', [], work, { retry: { initialMs: none }, route: { queue: none } })
+    .stepIf('then', ['only'], { step: 'only', equals: 'done', above: none }, (_input, _answers, context) => {
+      context.progress({ cursor: none });
+      return 'too';
+    });
+  expect(await (await workflow.submit(null, options)).result()).toEqual({ only: 'done', then: 'too' });
 });
 
 test('so is one of a quota', async () => {
@@ -44,4 +48,9 @@ test('so is one of a quota', async () => {
     quota: { atOnce: 2 },
     openNow: 0,
   });
+});
+
+test('a condition of a version that is undefined is refused, since without it the version would take all', () => {
+  const versions = [{ name: 'next', run: plain, weight: 100, when: { tenant: none } }];
+  expect(() => scheduler.handle('wide', work, { rollout: { versions } })).toThrow('when.tenant: is undefined');
 });

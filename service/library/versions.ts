@@ -32,6 +32,16 @@ export interface RolloutOptions {
   readonly rollBack?: Partial<RollBackRule> | 'never';
 }
 
+/** To leave out a value of `when` that is undefined would give a version all the runs that it was to keep from. */
+export function requireConditions(rollout: RolloutOptions | undefined): void {
+  const versions: readonly (VersionOptions | undefined)[] = Array.isArray(rollout?.versions) ? rollout.versions : [];
+  versions.forEach((version, index) => {
+    const [name] = Object.entries<unknown>(version?.when ?? {}).find(([, value]) => value === undefined) ?? [];
+    if (name !== undefined)
+      throw new TaskRejected(`rollout.versions[${index}].when.${name}: is undefined; give a text`);
+  });
+}
+
 /** Unknown options are handed on, so that the scheduler names them. */
 export function rolloutOf(name: string, { versions, rollBack = {}, ...rest }: RolloutOptions): Rollout {
   if (!Array.isArray(versions)) throw new TaskRejected('rollout.versions: give a list of versions');

@@ -2,14 +2,14 @@ import type { Plain } from '../../runtime/data.js';
 import { workflowOf } from '../../scheduler/definitions/fan-out.js';
 import { heartbeatOf } from '../../scheduler/definitions/heartbeat.js';
 import { LIMITS } from '../../scheduler/definitions/limits.js';
-import type { Step } from '../../scheduler/definitions/task.js';
+import { DEFAULT_RETRY, type Step } from '../../scheduler/definitions/task.js';
 import { undoId } from '../../scheduler/store/keys.js';
 import { whyNotKept } from '../../scheduler/workflows/answers.js';
 import type { StepEnd } from '../../scheduler/workflows/steps.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
 import { TaskRejected } from './failures.js';
 import { taskContextOf } from './handler.js';
-import { checkedOptions, definitionOf, requireKnown, type TaskOptions } from './task-options.js';
+import { checkedOptions, definitionOf, requireKnown, retryOver, type TaskOptions } from './task-options.js';
 import type { OfWholeRun, StepOptions } from './workflow-types.js';
 
 /** Where a step stands in its workflow, and how it fans out. */
@@ -53,7 +53,7 @@ function checkedOfStep(given: StepOptions<never, never>): StepOptions<never, nev
 
 /** What undoes a step is other work than the step: it sends no heartbeats because that one does. */
 function optionsOfUndo({ heartbeatMs: _heartbeatMs, ...ofStep }: TaskOptions, own: TaskOptions): TaskOptions {
-  return { ...ofStep, ...own, retry: { ...ofStep.retry, ...own.retry } };
+  return { ...ofStep, ...own, retry: retryOver(retryOver(DEFAULT_RETRY, ofStep.retry), own.retry) };
 }
 
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {

@@ -101,7 +101,7 @@ test('an undo has what undoOptions leaves out from its step, but for the heartbe
     await wait(1_500);
   };
   const retry = { maxAttempts: 7, initialMs: 1, maxMs: 1 };
-  const undoOptions = { retry: { jitterPercent: 0 } };
+  const undoOptions = { retry: { initialMs: 2 } };
   const trip = scheduler
     .workflow('slow-refund')
     .step('pay', [], () => 1, { retry, heartbeatMs: 1_000, undo: refund, undoOptions })

@@ -60,7 +60,7 @@ function ledgerOf(task) {
 
 /** @param {{ timeZone: string, ticks: readonly { nominalMs: number, outcome: string }[] | null }} schedule */
 function ticksOf({ timeZone, ticks }) {
-  if (ticks === null) return 'The coordinator does not tell the last ticks.';
+  if (ticks === null) return 'The cluster has not told the last ticks in time.';
   return (
     ticks.map(({ nominalMs, outcome }) => `${onClock(nominalMs, timeZone).padEnd(21)}  ${outcome}`).join('\n') ||
     'No tick yet.'

@@ -1,5 +1,6 @@
 import { copyPlain, findNotPlain, type Plain } from '../../../runtime/data.js';
 import { LIMITS } from '../../../scheduler/definitions/limits.js';
+import { withoutUndefined } from '../without-undefined.js';
 
 /** Characters of JSON. Each is written to every replica, up to once a second for each attempt. */
 export const MAX_PROGRESS_LENGTH = 4_096;
@@ -22,7 +23,8 @@ export interface ProgressContext {
 }
 
 /** A copy of what work tells. Throws as `ProgressContext.progress` says. */
-export function checkedProgress(value: unknown): Plain {
+export function checkedProgress(given: unknown): Plain {
+  const value = withoutUndefined(given);
   const fault = findNotPlain(value, 'progress', LIMITS.storedDepth);
   if (fault !== undefined) throw new TypeError(fault);
   const { length } = JSON.stringify(value);
