@@ -83,6 +83,14 @@ test('anything else that it wrote has an element for each line that is not empty
   );
 });
 
+test('JSON that is no plain data is not taken for lines, and data with a field named output for no output', () => {
+  expect(elementsIn(wrote('[{"__proto__":1},\n{"a":2}]'))).toContain('__proto__ is no name for a field');
+  expect(elementsIn(wrote('<html>'), 'items')).toBe('a answered no JSON, so nothing at items');
+  const job = { ...wrote(''), result: { id: 7, status: 1, output: 'a.pdf' } };
+  expect(holds(job, { path: 'id', operator: 'equals', value: 7 })).toBe(true);
+  expect(elementsIn(job)).toContain('answered no list');
+});
+
 test('a path finds what was put there, and nothing beside it', () => {
   const names = fc.array(fc.stringMatching(/^[a-z]{1,6}$/), { minLength: 1, maxLength: 4 });
   fc.assert(

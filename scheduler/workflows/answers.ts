@@ -1,4 +1,4 @@
-import { isPlain, type Plain, type PlainObject } from '../../runtime/data.js';
+import { findNotPlain, isPlain, type Plain, type PlainObject } from '../../runtime/data.js';
 import { parseKeepingDigits } from '../../runtime/number-text.js';
 
 /** What a step has answered, as data. Of a command or a request `text` is what it wrote, and `value` its JSON, if it is any. */
@@ -20,15 +20,32 @@ export function whyNotKept(result: Plain): string | undefined {
   return isObject(result) && typeof result.notKept === 'string' ? result.notKept : undefined;
 }
 
+/** Why a result is not there, or one of those of its elements or its steps. */
+export function findNotKept(result: Plain): string | undefined {
+  if (typeof result !== 'object' || result === null || result instanceof Uint8Array) return undefined;
+  const parts: readonly Plain[] = Object.values(result);
+  const own = parts.length === 1 ? whyNotKept(result) : undefined;
+  return own ?? parts.map(findNotKept).find((reason) => reason !== undefined);
+}
+
+/** What a command wrote or a server answered, where that is the result. Users' data may have a field of that name too. */
+export function outputIn(result: Plain): string | undefined {
+  if (!isObject(result) || typeof result.output !== 'string') return undefined;
+  const isOutput = typeof (result.exitCode ?? result.status) === 'number' && Object.keys(result).length === 2;
+  return isOutput ? result.output : undefined;
+}
+
 /** The answer in a result, or why nobody knows it, in words that follow the name of the step. */
 export function answerIn(result: Plain): Answer | string {
   const notKept = whyNotKept(result);
   if (notKept !== undefined) return `has no result to hand on: ${notKept}`;
-  const isOutput = isObject(result) && typeof (result.exitCode ?? result.status) === 'number';
-  if (!isOutput || typeof result.output !== 'string') return { value: result };
-  if (LEFT_OUT.test(result.output)) return WROTE_TOO_MUCH;
-  const text = result.output.trim();
-  return { value: jsonOrText(text), text };
+  const output = outputIn(result);
+  if (output === undefined) return { value: result };
+  if (LEFT_OUT.test(output)) return WROTE_TOO_MUCH;
+  const text = output.trim();
+  const value = jsonOrText(text);
+  if (isPlain(value)) return { value, text };
+  return `wrote JSON that cannot be held: ${findNotPlain(value, 'its answer')}`;
 }
 
 /** A path leads through the results of sub-workflows and of elements as through any data. */
@@ -44,10 +61,9 @@ export function answerAt(result: Plain, path: string): Answer | string | undefin
   return found;
 }
 
-function jsonOrText(text: string): Plain {
+function jsonOrText(text: string): unknown {
   try {
-    const value = parseKeepingDigits(text);
-    return isPlain(value) ? value : text;
+    return parseKeepingDigits(text);
   } catch {
     return text;
   }

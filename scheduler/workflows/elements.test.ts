@@ -69,7 +69,12 @@ test.each([
   ['of an output its lines', { exitCode: 0, output: 'Berlin\nWien\n' }, 'RUNNING', ''],
   ['of nothing nothing', [], 'SUCCEEDED', ''],
   ['no number', 7, 'FAILED', 'shops answered no list; let it answer one, or write a line for each element'],
-  ['no part of a list', { output: tail.text() }, 'FAILED', 'shops wrote more than is kept; raise maxOutputBytes'],
+  [
+    'no part of a list',
+    { exitCode: 0, output: tail.text() },
+    'FAILED',
+    'shops wrote more than is kept; raise maxOutputBytes',
+  ],
   ['no list that was too long', { notKept: 'too long' }, 'FAILED', 'shops has no list to hand on: too long'],
   ['no more than it may', Array.from({ length: 1_001 }, () => 1), 'FAILED', 'at most 1000 are taken'],
 ])('a step runs for the elements %s', (_what, result, state, reason) => {

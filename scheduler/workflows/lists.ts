@@ -2,7 +2,7 @@ import { isPlain, type Plain } from '../../runtime/data.js';
 import { LIMITS } from '../definitions/limits.js';
 import type { Step } from '../definitions/task.js';
 import { stepExecutionId } from '../store/keys.js';
-import { answerAt, answerIn, isObject, LEFT_OUT, whyNotKept, WROTE_TOO_MUCH } from './answers.js';
+import { answerAt, answerIn, isObject, outputIn, whyNotKept } from './answers.js';
 import { toldOfElement, type Scope } from './scope.js';
 import type { StepRun, Told } from './steps.js';
 
@@ -43,24 +43,28 @@ export function elementsOf({ forEach }: Step, told: Told): readonly Plain[] | st
 /** A list as it is; of a command or a request the list of JSON that it wrote or answered, or else the lines of that. */
 function listIn(result: Plain): readonly Plain[] | string {
   if (Array.isArray(result)) return result as readonly Plain[];
-  const answer = answerIn(result);
-  if (typeof answer !== 'string' && Array.isArray(answer.value)) return withinDepth(answer.value as readonly Plain[]);
-  // One object on one line is a list of one, as of a program that writes a line of JSON for each.
-  if (typeof answer !== 'string' && isObject(answer.value) && answer.text?.includes('\n') === true) {
-    return 'wrote one object of JSON, and no list; say with "path" where in it the list is';
-  }
   const notKept = whyNotKept(result);
   if (notKept !== undefined) return `has no list to hand on: ${notKept}`;
-  const text = isObject(result) ? result.output : result;
+  const answer = answerIn(result);
+  if (typeof answer === 'string') return answer;
+  if (Array.isArray(answer.value)) return withinDepth(answer.value as readonly Plain[]);
+  // One object on one line is a list of one, as of a program that writes a line of JSON for each.
+  if (isObject(answer.value) && answer.text?.includes('\n') === true) {
+    return 'wrote one object of JSON, and no list; say with "path" where in it the list is';
+  }
+  const text = outputIn(result) ?? result;
   if (typeof text !== 'string') return 'answered no list; let it answer one, or write a line for each element';
-  if (LEFT_OUT.test(text)) return WROTE_TOO_MUCH;
   return text.split(/\r?\n/).filter((line) => line !== '');
 }
 
 function listAt(result: Plain, path: string): readonly Plain[] | string {
   const answer = answerAt(result, path);
   if (typeof answer === 'string') return answer;
-  if (answer === undefined) return `answered nothing at ${path}`;
+  if (answer === undefined) {
+    const whole = answerIn(result);
+    const isText = typeof whole !== 'string' && typeof whole.value === 'string';
+    return isText ? `answered no JSON, so nothing at ${path}` : `answered nothing at ${path}`;
+  }
   return Array.isArray(answer.value) ? withinDepth(answer.value as readonly Plain[]) : `answered no list at ${path}`;
 }
 

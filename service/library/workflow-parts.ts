@@ -4,7 +4,7 @@ import { heartbeatOf } from '../../scheduler/definitions/heartbeat.js';
 import { LIMITS } from '../../scheduler/definitions/limits.js';
 import { DEFAULT_RETRY, type Step } from '../../scheduler/definitions/task.js';
 import { undoId } from '../../scheduler/store/keys.js';
-import { whyNotKept } from '../../scheduler/workflows/answers.js';
+import { findNotKept } from '../../scheduler/workflows/answers.js';
 import type { StepEnd } from '../../scheduler/workflows/steps.js';
 import type { FunctionContext, TaskFunction } from '../scheduler/executors/function-executor.js';
 import { TaskRejected } from './failures.js';
@@ -137,12 +137,4 @@ export function requireKept(id: string, result: Plain): Plain {
   const notKept = findNotKept(result);
   if (notKept !== undefined) throw new Error(`step ${id}: ${notKept}; answer where it is kept instead`);
   return result;
-}
-
-/** Why a result is not there, or one of those of its elements or its steps. */
-function findNotKept(result: Plain): string | undefined {
-  if (typeof result !== 'object' || result === null || result instanceof Uint8Array) return undefined;
-  const parts: readonly Plain[] = Object.values(result);
-  const own = parts.length === 1 ? whyNotKept(result) : undefined;
-  return own ?? parts.map(findNotKept).find((reason) => reason !== undefined);
 }

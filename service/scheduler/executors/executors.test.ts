@@ -84,6 +84,37 @@ describe('a step of a workflow', () => {
     expect(await resultOf(1)).toMatchObject({ ok: true, value: { output: '$(exit 3) `x` "|{"total":6}' } });
   });
 
+  it('finds all of an object that has a field named output', async () => {
+    useShell();
+    const job = { input: 'a.md', output: 'a.pdf' };
+    const input = after(shell('printf "%s %s" "$ORRERY_ELEMENT" "$ORRERY_RESULT_JOBS"'), { jobs: succeeded([job]) });
+    router.start(1, 'shell', { ...(input as object), element: job });
+    expect(await resultOf(1)).toMatchObject({ value: { output: `${JSON.stringify(job)} ${JSON.stringify([job])}` } });
+  });
+
+  const cut = { exitCode: 0, output: '[9 bytes left out]\n7\n' };
+
+  it.each([
+    ['cut', cut, 'wrote more than is kept'],
+    ['cut in one element', [{ exitCode: 0, output: '1' }, cut], 'wrote more than is kept'],
+    ['not kept', { notKept: 'it is long' }, 'has no result to hand on: it is long'],
+  ])('is not begun where it names a result that was %s', async (_how, result, reason) => {
+    useShell();
+    router.start(1, 'shell', after(shell('for id in $ORRERY_RESULT_IDS; do :; done'), { ids: succeeded(result) }));
+    const error = expect.stringContaining(`not begun: ids ${reason}`);
+    expect(await resultOf(1)).toEqual({ ok: false, error, mayHaveHappened: false, classes: ['PermanentFailure'] });
+  });
+
+  it.each([
+    ['has a default for it', 'echo "${ORRERY_RESULT_IDS:-none}"', {}, 'none\n'],
+    ['asks for what is left', 'echo "$ORRERY_REST_IDS"', {}, cut.output],
+    ['undoes its step', 'echo "$ORRERY_RESULT_IDS"', { taskId: 'run+ids+undo' }, '\n'],
+  ])('runs after a result that was cut where it %s', async (_how, command, fields, output) => {
+    useShell();
+    router.start(1, 'shell', { ...(after(shell(command), { ids: succeeded(cut) }) as object), ...fields });
+    expect(await resultOf(1)).toMatchObject({ ok: true, value: { output } });
+  });
+
   it('has the reason of what failed before it', async () => {
     useShell();
     const before = { fetch: { state: 'FAILED', result: null, reason: 'exit code 3' } };

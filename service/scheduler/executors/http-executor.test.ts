@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { WorkResult } from '../../../runtime/ports.js';
 import type { HttpRequest } from '../../../scheduler/definitions/http-request.js';
@@ -9,6 +10,18 @@ let server: Server;
 let origin: string;
 const heard: { readonly request: IncomingMessage; readonly body: string }[] = [];
 
+const NAME = 'Müller';
+const UTF_16 = Buffer.from(`\uFEFF${NAME}`, 'utf16le');
+const ENCODED: Readonly<Record<string, readonly [headers: Record<string, string>, body: Buffer]>> = {
+  latin: [{ 'content-type': 'text/plain; charset=ISO-8859-1' }, Buffer.from(NAME, 'latin1')],
+  little: [{ 'content-type': 'text/plain;charset="utf-16"' }, UTF_16],
+  big: [{ 'content-type': 'text/plain; charset=utf-16' }, Buffer.from(UTF_16).swap16()],
+  unknown: [{ 'content-type': 'text/plain; charset=ours' }, Buffer.from(NAME)],
+  gzip: [{ 'content-encoding': 'gzip' }, gzipSync(NAME)],
+  deflate: [{ 'content-encoding': 'deflate' }, deflateSync(NAME)],
+  brotli: [{ 'content-encoding': 'br' }, brotliCompressSync(NAME)],
+};
+
 beforeAll(async () => {
   server = createServer((request, response) => {
     let body = '';
@@ -17,6 +30,8 @@ beforeAll(async () => {
       heard.push({ request, body });
       const status = Number(/\/(\d{3})/.exec(request.url ?? '')?.[1] ?? 200);
       if (request.url === '/silent') return;
+      const encoded = ENCODED[request.url?.slice(1) ?? ''];
+      if (encoded !== undefined) return void response.writeHead(200, encoded[0]).end(encoded[1]);
       if (request.url === '/long')
         return void response.end(Buffer.alloc(65 * 1024 * 1024, 'x').fill('y', 64.5 * 1024 * 1024));
       if (request.url === '/cut') return void request.socket.destroy();
@@ -63,6 +78,17 @@ function asked(fields: Partial<HttpRequest>, allow: readonly string[] = [origin]
 }
 
 describe('the request of a task', () => {
+  it.each(Object.keys(ENCODED))('reads an answer as its headers say: %s', async (path) => {
+    const url = `${origin}/${path}`;
+    expect(await asked({ url }).result).toEqual({ ok: true, value: { status: 200, output: NAME } });
+    expect(await asked({ url, method: 'HEAD' }).result).toEqual({ ok: true, value: { status: 200, output: '' } });
+  });
+
+  it('says why an answer of success is none', async () => {
+    const error = expect.stringContaining('answered 200 OK (done is only 409)');
+    expect(await asked({ done: ['409'] }).result).toMatchObject({ ok: false, error });
+  });
+
   it('says whose it is, what makes a repetition known, and what was written', async () => {
     const { result } = asked({
       method: 'POST',

@@ -3,8 +3,8 @@ import { request as requestSecure } from 'node:https';
 import { countsAsDone, type HttpRequest } from '../../../scheduler/definitions/http-request.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT } from '../../../scheduler/workflows/doubt.js';
+import { readEnd } from './answer-text.js';
 import { failureText } from './failure-text.js';
-import { OutputTail } from './output-tail.js';
 import { adviceOfAnswer, adviceOfError } from './retry-advice.js';
 import { attemptHeaders, refusedWork, type Executor, type RunningWork } from './running-work.js';
 
@@ -14,9 +14,6 @@ export interface HttpOptions {
   /** So much of an answer's end is kept. */
   readonly maxOutputBytes: number;
 }
-
-/** An answer that is longer is not read to its end: nobody keeps so much of it. */
-const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
 /** The connection was never there, or the other side could not prove who it is: nobody has read the request. */
 const NEVER_SENT =
@@ -71,7 +68,8 @@ async function ask(
     const output = await reading.catch(() => '');
     // Reasons are logged, and a query may be signed.
     const location = answer.headers.location?.replace(/[?#].*/s, '');
-    const said = [`answered ${status}`, answer.statusMessage, location].filter(Boolean).join(' ');
+    const remark = status < 300 ? `(done is only ${asked.done.join(', ')})` : location;
+    const said = [`answered ${status}`, answer.statusMessage, remark].filter(Boolean).join(' ');
     return { ok: false, error: failureText(said, output), mayHaveHappened: true, ...adviceOfAnswer(answer) };
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
@@ -106,13 +104,4 @@ function send(
       .on('error', reject)
       .end(body);
   });
-}
-
-async function readEnd(answer: IncomingMessage, maxOutputBytes: number): Promise<string> {
-  const tail = new OutputTail(maxOutputBytes);
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
-    tail.push(chunk);
-    if (tail.totalBytes > MAX_ANSWER_BYTES) break;
-  }
-  return tail.text();
 }

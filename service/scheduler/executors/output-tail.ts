@@ -19,11 +19,11 @@ export class OutputTail {
   }
 
   /** Well-formed text; where bytes were left out, it begins with a note of how many. */
-  text(): string {
+  text(encoding = 'utf-8'): string {
     this.#cut();
     const kept = Buffer.concat(this.#chunks);
     const omitted = this.#total - kept.length;
-    const text = new TextDecoder().decode(kept);
+    const text = new TextDecoder(isBigEndian(kept, encoding) ? 'utf-16be' : encoding).decode(kept);
     return omitted === 0 ? text : `[${omitted} bytes left out]\n${text}`;
   }
 
@@ -33,4 +33,9 @@ export class OutputTail {
     this.#chunks = [Buffer.from(kept)];
     this.#held = kept.length;
   }
+}
+
+/** UTF-16 without further words is little-endian, unless its first two bytes say otherwise. */
+function isBigEndian(bytes: Buffer, encoding: string): boolean {
+  return encoding === 'utf-16le' && bytes[0] === 0xfe && bytes[1] === 0xff;
 }

@@ -1,3 +1,4 @@
+import { PERMANENT_FAILURE } from '../../../scheduler/definitions/failure-classes.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import type { Beat } from './progress.js';
 
@@ -22,6 +23,11 @@ export interface RunningWork {
 export function refusedWork(error: string, done: (result: AttemptResult) => void): RunningWork {
   setImmediate(() => done({ ok: false, error, mayHaveHappened: false }));
   return { cancel: () => undefined, kill: () => undefined, expire: () => undefined };
+}
+
+/** The same where no other attempt, at any node, would fare better. */
+export function refusedForGood(error: string, done: (result: AttemptResult) => void): RunningWork {
+  return refusedWork(error, (result) => done(result.ok ? result : { ...result, classes: [PERMANENT_FAILURE] }));
 }
 
 /** What the other side of a request or a call needs to make a repetition harmless, and to know whose it is. */

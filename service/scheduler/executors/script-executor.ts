@@ -4,8 +4,9 @@ import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-in
 import { thrownText } from '../../node/user-code.js';
 import type { Interpreters } from './executors-config.js';
 import type { Beat } from './progress.js';
-import { refusedWork, type Executor, type RunningWork } from './running-work.js';
+import { refusedForGood, refusedWork, type Executor, type RunningWork } from './running-work.js';
 import type { ShellExecutor } from './shell-executor.js';
+import { findMissingResult } from './step-variables.js';
 
 /** Writes the source of a task to a file, and runs an interpreter on that just as a command is run. */
 export class ScriptExecutor implements Executor {
@@ -30,6 +31,8 @@ export class ScriptExecutor implements Executor {
         done,
       );
     }
+    const missing = findMissingResult(input, source);
+    if (missing !== undefined) return refusedForGood(missing, done);
     let file: string;
     try {
       file = this.#write(source, interpreter.extension);

@@ -1,5 +1,3 @@
-import type { Plain } from '../../../runtime/data.js';
-import { variableOf } from '../../../scheduler/definitions/step-faults.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/worker/work-input.js';
 import { DOUBT, SIGNALS_BY_EXIT_CODE } from '../../../scheduler/workflows/doubt.js';
 import { traceVariables } from '../../tracing/variables.js';
@@ -7,8 +5,9 @@ import { failureText } from './failure-text.js';
 import { failure } from './function-result.js';
 import { lineOf, ProgressLines } from './progress-lines.js';
 import type { Beat } from './progress.js';
-import type { Executor, RunningWork } from './running-work.js';
+import { refusedForGood, type Executor, type RunningWork } from './running-work.js';
 import { ShellProcess, type ShellCommand, type ShellOutcome } from './shell-process.js';
+import { findMissingResult, stepVariables, withoutNul } from './step-variables.js';
 
 export interface ShellOptions {
   readonly directory: string;
@@ -30,7 +29,9 @@ export class ShellExecutor implements Executor {
   constructor(private readonly options: ShellOptions) {}
 
   run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
-    return this.runProcess(input.executor.kind === 'shell' ? input.executor.command : '', input, done, beat);
+    const command = input.executor.kind === 'shell' ? input.executor.command : '';
+    const missing = findMissingResult(input, command);
+    return missing === undefined ? this.runProcess(command, input, done, beat) : refusedForGood(missing, done);
   }
 
   /** Runs a line for the shell, or a program with its arguments, as the work of an attempt. */
@@ -85,40 +86,6 @@ export class ShellExecutor implements Executor {
       ...traceVariables(input.trace),
     };
   }
-}
-
-/**
- * What a step of a workflow is told of those before it: how each ended, and what it wrote or answered, or why it did not
- * succeed. Text comes as it is, all else as JSON.
- */
-function stepVariables({ stepsBefore = {}, element, shard }: WorkInput): Readonly<Record<string, string>> {
-  const variables: Record<string, string> = element === undefined ? {} : { ORRERY_ELEMENT: textOf(element) };
-  if (shard !== undefined) {
-    variables.ORRERY_SHARD_INDEX = String(shard.index);
-    variables.ORRERY_SHARD_COUNT = String(shard.count);
-  }
-  for (const [id, { state, result, reason }] of Object.entries(stepsBefore)) {
-    const name = variableOf(id);
-    variables[`ORRERY_STATE_${name}`] = state;
-    if (state === 'SUCCEEDED') variables[`ORRERY_RESULT_${name}`] = textOf(result);
-    else variables[`ORRERY_REASON_${name}`] = withoutNul(reason);
-  }
-  return variables;
-}
-
-/** Of a command or a request, what it wrote or answered, without the last ends of lines, as a shell's own `$(…)` has it. */
-function textOf(result: Plain): string {
-  const isOutput = (value: Plain): value is { readonly output: Plain } =>
-    typeof value === 'object' && value !== null && 'output' in value;
-  // Of a step that ran for each element of a list.
-  if (Array.isArray(result) && result.length > 0 && result.every(isOutput)) return result.map(textOf).join('\n');
-  const value = isOutput(result) ? result.output : result;
-  return withoutNul(typeof value === 'string' ? value.replace(/\n+$/, '') : JSON.stringify(value));
-}
-
-/** No variable can hold it. */
-function withoutNul(text: string): string {
-  return text.replaceAll('\0', '');
 }
 
 function resultOf(
