@@ -25,7 +25,7 @@ export const schedulerRolloutsScenario: Scenario = Object.freeze<Scenario>({
 export const schedulerServicesScenario: Scenario = Object.freeze<Scenario>({
   ...schedulerRaftScenario,
   name: 'scheduler-services',
-  programs: withOperator(schedulerRaftScenario),
+  programs: withOperator(schedulerRaftScenario, ['client', 'member']),
   setup(random) {
     const { faultMs, healMs } = schedulerRaftScenario;
     return withItems(

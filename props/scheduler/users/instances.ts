@@ -4,7 +4,7 @@ import { CHECK_TASK } from '../../../scheduler/services/checking.js';
 import type { Registration } from '../../../scheduler/services/instance.js';
 import type { SimulatedWork, SimulatedWorkOutcome } from '../../../sim/scenario.js';
 import type { WorkItem } from '../../../sim/setup.js';
-import { operation } from './operator.js';
+import { localOperation, operation } from './operator.js';
 
 /** Every check of this address fails. */
 export const SICK_URL = 'http://sick.invalid';
@@ -13,7 +13,10 @@ export const STEADY = 'steady';
 const SOUND_URL = 'http://sound.invalid';
 const SERVICE = 'billing';
 
-/** Instances that renew, fall silent and move, and somebody who looks. Needs the actor `operator` at the first client. */
+/**
+ * Instances that renew, fall silent and move, and somebody who looks. Needs the actor `operator` at the first client and at
+ * the members: a registration that the network repeated a minute later would be one more, and its instance not silent.
+ */
 export function drawInstances(random: Random, faultMs: number, endMs: number): readonly WorkItem[] {
   const items: WorkItem[] = [];
   const check = {
@@ -26,7 +29,7 @@ export function drawInstances(random: Random, faultMs: number, endMs: number): r
     const ttlMs = random.between(4_000, 7_000);
     for (let atMs = random.between(500, 3_000), turn = 0; atMs < untilMs; atMs += 1_000, turn++) {
       const registration = { service: SERVICE, instance, url: SOUND_URL, ttlMs, load: 0, ...fields() };
-      items.push(operation(atMs, 1 + (turn % 3), { type: 'register-instance', registration }));
+      items.push(localOperation(atMs, 1 + (turn % 3), { type: 'register-instance', registration }));
     }
   };
   renew(STEADY, endMs, () => ({ check }));

@@ -77,6 +77,11 @@ export function operation(atMs: number, member: number, request: SchedulerReques
   };
 }
 
+/** The same by the member's own operator, as a program in its process asks: no network is between that could repeat it. */
+export function localOperation(atMs: number, member: number, request: SchedulerRequest): WorkItem {
+  return { ...operation(atMs, member, request), to: `n${member}/${OPERATOR_ACTOR}` };
+}
+
 /** Lets the operator of the first client ask for a backfill of a span that ends `agoMs` before that moment. */
 export function backfilling(atMs: number, member: number, span: Span): WorkItem {
   return {
@@ -86,15 +91,13 @@ export function backfilling(atMs: number, member: number, span: Span): WorkItem 
   };
 }
 
-/** The programs of a scenario, with an operator at each client. */
-export function withOperator({ programs }: Scenario): Scenario['programs'] {
-  return {
-    ...programs,
-    client: (node, params) => [
-      ...programs['client']!(node, params),
-      { name: OPERATOR_ACTOR, definition: operator, params: null },
-    ],
-  };
+/** The programs of a scenario, with an operator in each that is named. */
+export function withOperator({ programs }: Scenario, names: readonly string[] = ['client']): Scenario['programs'] {
+  const operated = names.map((name): [string, Scenario['programs'][string]] => [
+    name,
+    (node, params) => [...programs[name]!(node, params), { name: OPERATOR_ACTOR, definition: operator, params: null }],
+  ]);
+  return { ...programs, ...Object.fromEntries(operated) };
 }
 
 export function withItems(setup: Setup, items: readonly WorkItem[]): Setup {
