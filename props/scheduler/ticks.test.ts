@@ -28,7 +28,7 @@ function endedAhead(...clusterTimesS: readonly number[]): readonly Told[] {
 /** An edition has the tick of second 34 by a clock that is so many seconds ahead, and the next one has it in time. */
 function hadEarly(earlyS: number): readonly Told[] {
   const at = (runS: number, told: readonly Told[]): Told[] =>
-    told.map(([node, , type, fields]) => [node, runS * SECOND_MS, type, fields]);
+    told.map(([node, , ...observed]) => [node, runS * SECOND_MS, ...observed]);
   return [
     ['n1', 0, 'cluster-time', { clusterMs: earlyS * SECOND_MS }],
     ...at(34 - earlyS, edition(1, 34, 34)),

@@ -21,7 +21,10 @@ test.each([
 ])('on %s the last ticks of one task are told, the newest first and 100 at most', (_name, coordinator) => {
   const door = new LonelyNode(coordinator, { name: 'scheduler', definition: api, params: DEFAULT_SCHEDULER_OPTIONS });
   door.write([...TIMES_MS.map((ms) => recorded('a', ms)), recorded('a1', 999_000), recorded('a:b', 999_000)]);
-  const ticks = (taskId: string, limit: number) => door.ask('n1/scheduler', { type: 'ticks', taskId, limit });
+  const ticks = (taskId: string, limit: number) => {
+    const request = { type: 'ticks', taskId, limit };
+    return door.ask('n1/scheduler', request);
+  };
   const newest = TIMES_MS.toReversed().map((nominalMs) => ({ nominalMs, ...SKIPPED }));
   expect(ticks('a', 3)).toEqual({ type: 'ticks', ticks: newest.slice(0, 3) });
   expect(ticks('a', 1000)).toEqual({ type: 'ticks', ticks: newest.slice(0, 100) });

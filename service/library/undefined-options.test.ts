@@ -31,10 +31,11 @@ test.each(
 test('so is one of a submission, a workflow, a step, its condition and its progress', async () => {
   const options = { limit, route: { labels: none }, attributes: { region: none } };
   expect(await (await plain.submit(null, options)).result()).toBe('done');
+  const isDone = { step: 'only', equals: 'done', above: none } as const;
   const workflow = scheduler
     .workflow('steps', { limit })
     .step('only', [], work, { retry: { initialMs: none }, route: { queue: none } })
-    .stepIf('then', ['only'], { step: 'only', equals: 'done', above: none }, (_input, _answers, context) => {
+    .stepIf('then', ['only'], isDone, (_input, _answers, context) => {
       context.progress({ cursor: none });
       return 'too';
     });
