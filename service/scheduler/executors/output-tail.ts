@@ -1,3 +1,5 @@
+import { TextDecoder } from 'node:util';
+
 /** The end of what a process wrote, within a limit. */
 export class OutputTail {
   #chunks: Buffer[] = [];
