@@ -10,7 +10,7 @@ const EXAMPLE = resolve('examples/05-orders');
 const folder = mkdtempSync(join(tmpdir(), 'orrery-simulating-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it.each(['tasks.yaml', 'simulation.ts', 'orders.test.ts'])('shows %s as it is', (file) => {
+it.each(['tasks.yaml', 'simulation.ts', 'orders.test.ts', 'week.test.ts'])('shows %s as it is', (file) => {
   expect(page).toContain(readFileSync(join(EXAMPLE, file), 'utf8'));
 });
 

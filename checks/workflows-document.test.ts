@@ -1,6 +1,8 @@
+import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCalendar } from '../runtime/node/calendar.js';
 import { isTerminal, type Execution, type TaskDefinition } from '../scheduler/index.js';
@@ -107,4 +109,12 @@ it('each shard is told which it is, and a broadcast answers by node', async () =
   expect(parts.sort()).toEqual([0, 1, 2, 3].map((index) => `part ${index} of 4`));
   const { steps } = await endOf('shown', shownWorkflow(undefined, 'drop-caches'));
   expect(steps?.[0]?.result).toEqual({ n1: { exitCode: 0, output: 'dropped\n' } });
+});
+
+it('shows a program as it is, which has the answers of its steps', async () => {
+  const path = 'examples/06-figures/main.ts';
+  expect(readFileSync('docs/scheduler/workflows.md', 'utf8')).toContain(`// ${path}\n${readFileSync(path, 'utf8')}`);
+  const program = resolve('dist/examples/06-figures/main.js');
+  const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: folder });
+  expect(stdout).toMatch(/200.* 200 sold on Monday\n$/);
 });

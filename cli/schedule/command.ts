@@ -4,6 +4,7 @@ import { namespaceValue, speaksWithNode, takesRemoteNode, type NamespaceFlags, t
 import type { BackfillFlags } from './backfill-schedule.js';
 import type { TicksFlags } from './list-ticks.js';
 import type { PreviewFlags } from './preview-schedules.js';
+import { TICKS_SHOWN } from './ticks-shown.js';
 import { registerWhatIfCommand } from './what-if/command.js';
 
 const EXAMPLES = `
@@ -56,7 +57,12 @@ export function registerScheduleCommands(program: Command): void {
     .option('--against <file>', 'other definitions to compare with, or what --json printed under other zone data')
     .option('--task <id>', 'only the schedule of this task')
     .option('--from <time>', 'ticks after this time, such as 2026-03-28T12:00Z (default: now)', calendarTimeMs)
-    .option('-n, --count <number>', 'so many ticks of each schedule', wholeNumber(1, 1_000), 5)
+    .option(
+      '-n, --count <number>',
+      'so many ticks of each schedule',
+      wholeNumber(1, TICKS_SHOWN.max),
+      TICKS_SHOWN.usual,
+    )
     .option('--json', 'print one JSON document')
     .action(async (file: string | undefined, flags: PreviewFlags) => {
       process.exitCode = await (await import('./preview-schedules.js')).previewSchedules(file, flags);

@@ -13,6 +13,7 @@ import { withNode } from '../task/with-node.js';
 import { UsageError } from '../usage-error.js';
 import { readSchedules } from './list-schedules.js';
 import { compareTicks, previewOf, type Preview, type PreviewedSchedule } from './preview.js';
+import { TICKS_SHOWN } from './ticks-shown.js';
 
 export interface PreviewFlags extends NodeFlags {
   readonly against?: string;
@@ -22,18 +23,16 @@ export interface PreviewFlags extends NodeFlags {
   readonly json?: true;
 }
 
-export const MOST_TICKS = 1_000;
-
 const previewDocument: z.ZodType<Preview> = z.strictObject({
   zoneData: z.string().max(40),
   from: z.iso.datetime(),
-  count: z.int().min(1).max(MOST_TICKS),
+  count: z.int().min(1).max(TICKS_SHOWN.max),
   schedules: z.array(
     z.strictObject({
       task: z.string(),
       when: z.string(),
       timeZone: z.string(),
-      ticks: z.array(z.iso.datetime()).max(MOST_TICKS),
+      ticks: z.array(z.iso.datetime()).max(TICKS_SHOWN.max),
     }),
   ),
 });

@@ -8,7 +8,7 @@ import { SEED_TIMEOUT_S } from '../hunt/flags.js';
 import { madeByThis } from '../made-by.js';
 import { openScenario, type OpenedScenario } from '../open-scenario.js';
 import { quoted, shortest } from '../orrery-command.js';
-import { pathOf } from './task-scenario.js';
+import { pathOf } from './given-definitions.js';
 
 export interface SimulateTasksOptions {
   /** A count, for the seeds from 1 on, or a range. Default 30, or 12 for each schedule. `ORRERY_SEEDS=A..B` goes first. */

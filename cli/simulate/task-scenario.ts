@@ -1,13 +1,12 @@
-import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 import { scenarioOfTasks, type TaskSimulation } from '../../props/tasks/scenario.js';
 import { findOutcomeFault } from '../../props/tasks/work.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { namedWorkOf } from '../../scheduler/definitions/work-names.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
-import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import type { Scenario } from '../../sim/scenario.js';
 import { UsageError } from '../usage-error.js';
+import { requireNames, requireOptions, tasksOf, type Definitions } from './given-definitions.js';
 
 const TASKS_MAX = 200;
 const phaseMs = z
@@ -44,46 +43,26 @@ const optionsSchema = z
 /**
  * A scenario in which the real scheduler runs your tasks while its nodes crash, stand still and are cut off. Export it from
  * a module, and give that to `simulateTasks` or `orrery simulate`.
- * @param definitions a YAML or JSON file, or what `declaredTasks` answers: 1 to 200 tasks.
+ * @param definitions of 1 to 200 tasks.
  * @throws an error with the place and the remedy where the file or an option cannot be used.
  */
-export function taskScenario(
-  definitions: string | URL | readonly TaskDefinition[],
-  options: TaskSimulation = {},
-): Scenario {
+export function taskScenario(definitions: Definitions, options: TaskSimulation = {}): Scenario {
   const calendar = createCalendar();
-  const isFile = typeof definitions === 'string' || definitions instanceof URL;
-  const tasks = isFile ? readDefinitionsFile(pathOf(definitions), calendar) : definitions;
-  const fault = findFault(tasks, options);
-  if (fault !== undefined) throw new UsageError(fault);
+  const tasks = tasksOf(definitions, calendar);
+  if (tasks.length < 1 || tasks.length > TASKS_MAX) {
+    throw new UsageError(`give a file or a list with 1 to ${TASKS_MAX} tasks; simulate more of them in parts`);
+  }
+  requireOptions(optionsSchema, options);
+  requireFit(tasks, options);
   return scenarioOfTasks(tasks, options, calendar);
 }
 
-export function pathOf(file: string | URL): string {
-  return typeof file === 'string' ? file : fileURLToPath(file);
-}
-
-function findFault(tasks: readonly TaskDefinition[], options: TaskSimulation): string | undefined {
-  if (!(tasks.length >= 1 && tasks.length <= TASKS_MAX)) {
-    return `give a file or a list with 1 to ${TASKS_MAX} tasks; simulate more of them in parts`;
-  }
-  const [issue] = optionsSchema.safeParse(options).error?.issues ?? [];
-  if (issue !== undefined) return `${issue.path.join('.') || 'options'}: ${issue.message}`;
-  const { work = {}, expect = {} } = options;
+function requireFit(tasks: readonly TaskDefinition[], { work = {}, expect = {} }: TaskSimulation): void {
   const [taskIds, workNames] = [tasks.map(({ id }) => id), tasks.flatMap(namedWorkOf).map(({ name }) => name)];
-  return [
-    findUnknown('expect', expect, taskIds),
-    findUnknown('work', work, workNames),
-    ...Object.entries(work).map(([name, told]) =>
-      typeof told === 'function' ? undefined : findOutcomeFault(name, told),
-    ),
-  ].find((fault) => fault !== undefined);
-}
-
-/** What is misspelt would never be asked, and the test would pass. */
-function findUnknown(option: string, given: object, known: readonly string[]): string | undefined {
-  const unknown = Object.keys(given).find((name) => !known.includes(name));
-  return unknown === undefined
-    ? undefined
-    : `${option}.${unknown}: nothing has this name; there are ${known.join(', ')}`;
+  requireNames('expect', expect, taskIds);
+  requireNames('work', work, workNames);
+  for (const [name, told] of Object.entries(work)) {
+    const fault = typeof told === 'function' ? undefined : findOutcomeFault(name, told);
+    if (fault !== undefined) throw new UsageError(fault);
+  }
 }

@@ -22,7 +22,12 @@ export class RecordedWork {
   /** By name of work, the attempts of each execution. */
   readonly #courses = new Map<string, (readonly ExpectedAttempt[])[]>();
 
-  constructor(tasks: readonly TaskDefinition[], history: readonly Execution[]) {
+  /** @param durationsMs by name: that work takes so long and succeeds, whatever its history. */
+  constructor(
+    tasks: readonly TaskDefinition[],
+    history: readonly Execution[],
+    durationsMs: ReadonlyMap<string, number> = new Map(),
+  ) {
     this.#named = new Map(tasks.flatMap(namedWorkOf).map((work) => [work.name, work]));
     for (const execution of history.toSorted((a, b) => (a.executionId < b.executionId ? -1 : 1))) {
       const name = workNameOf(execution.task.id, this.#named);
@@ -30,6 +35,13 @@ export class RecordedWork {
       if (course.length === 0) continue;
       if (!this.#courses.has(name)) this.#courses.set(name, []);
       this.#courses.get(name)!.push(course);
+    }
+    for (const [name, durationMs] of durationsMs) {
+      const success = { durationMs, outcome: 'succeeded', reason: '', classes: [] } as const;
+      this.#courses.set(
+        name,
+        this.#resultsOf(name).map((result) => [{ ...success, result }]),
+      );
     }
   }
 
@@ -56,6 +68,18 @@ export class RecordedWork {
       classes: [String(Math.max(1, exitCode))],
       result: this.#named.get(name)?.sampleResult ?? null,
     };
+  }
+
+  /** Later steps go by these, so the recorded ones are kept. */
+  #resultsOf(name: string): readonly Plain[] {
+    const successes =
+      this.#courses
+        .get(name)
+        ?.flat()
+        .filter(({ outcome }) => outcome === 'succeeded') ?? [];
+    return successes.length === 0
+      ? [this.#named.get(name)?.sampleResult ?? null]
+      : successes.map(({ result }) => result);
   }
 }
 

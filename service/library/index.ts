@@ -20,6 +20,7 @@ export type { Shard } from '../../scheduler/workflows/steps.js';
 export type { Run, RunProgress } from './runs.js';
 export type { ListedRun, RunFilter } from './listed-runs.js';
 export { Schedules, type ScheduleStanding, type TickStanding } from './schedules.js';
+export type { DeclaredChange } from '../scheduler/declared-changes.js';
 export { inThread, type ThreadOptions } from './in-thread.js';
 export type { ProgressContext } from '../scheduler/executors/progress.js';
 export type { ScalingSettings } from '../scaling/scaling-config.js';

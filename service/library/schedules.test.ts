@@ -67,7 +67,7 @@ test('more quotas than a page holds are listed, each once', async () => {
   expect(await allOf(scheduler.quotas())).toEqual(standings);
 });
 
-test('a member takes up its changed files when it is told to, and nothing of a wrong one', async () => {
+test('a member takes up its changed files when it is told to, nothing of a wrong one, and tells what a draft would change', async () => {
   const config = join(folder, 'member.yaml');
   const usual = 'node: n1\ncluster: test\nlisten: 127.0.0.1:0\ncoordinator: raft\ndataDirectory: member\n';
   const defined = "tasks: [{ id: filed, schedule: { cron: '0 0 1 1 *' }, run: { function: greet } }]";
@@ -81,6 +81,20 @@ test('a member takes up its changed files when it is told to, and nothing of a w
   writeFileSync(join(folder, 'tasks.yaml'), defined);
   expect(member.reload().needRestart).toEqual([]);
   await expect.poll(() => member.schedules.get('filed')).toMatchObject({ id: 'filed' });
+  const draft = (text: string): Promise<unknown> => {
+    writeFileSync(join(folder, 'draft.yaml'), text);
+    return member.schedules.diff(join(folder, 'draft.yaml'));
+  };
+  expect(await draft(defined)).toEqual([]);
+  expect(await draft(defined.replace('0 0 1', '0 0 2'))).toEqual([
+    { taskId: 'filed', change: 'change', fields: ['schedule.expression'] },
+  ]);
+  expect(await draft('tasks: [{ id: once, schedule: now, run: { function: greet } }]')).toEqual([
+    { taskId: 'once', change: 'once', fields: [] },
+    { taskId: 'filed', change: 'remove', fields: [] },
+  ]);
+  await expect(draft('tasks: 5')).rejects.toThrow('draft.yaml:1:8');
+  expect(await member.schedules.get('filed')).toMatchObject(NEW_YEAR);
   expect(() => scheduler.reload()).toThrow('only a scheduler with a config');
 });
 

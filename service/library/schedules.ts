@@ -1,7 +1,10 @@
+import { createCalendar } from '../../runtime/node/index.js';
 import { LAST_TICKS_MAX, LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/api/messages.js';
 import type { CronSchedule } from '../../scheduler/index.js';
 import { isFullTaskId } from '../../scheduler/namespaces/names.js';
 import type { TickOutcome } from '../../scheduler/store/records.js';
+import { readChanges, type DeclaredChange } from '../scheduler/declared-changes.js';
+import { readDefinitionsFile } from '../scheduler/definitions-file.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { answerOf, pagesOf } from './asking.js';
 import { TaskRejected } from './failures.js';
@@ -66,6 +69,21 @@ export class Schedules {
       outcome,
       runId: outcome === 'ran' ? executionId : undefined,
     }));
+  }
+
+  /**
+   * What a file of definitions would change, as `orrery schedule diff` tells it; nothing is changed. Rejects with file,
+   * line and remedy where the file has a mistake.
+   */
+  async diff(file: string): Promise<readonly DeclaredChange[]> {
+    if (typeof file !== 'string') throw new TaskRejected(`${String(file)} is no name of a file`);
+    const tasks = readDefinitionsFile(file, createCalendar(), { mayBeEmpty: true });
+    const ask: Parameters<typeof readChanges>[0] = async (request) => {
+      const answerType = request.type === 'show' ? 'shown' : 'schedules';
+      return { ok: true, result: await answerOf(this.client(), request, answerType) };
+    };
+    // Where the cluster does not answer, `ask` has thrown.
+    return (await readChanges(ask, tasks, undefined))!;
   }
 
   /** No tick takes place until `resume`, also where a program says the schedule again. What runs goes on. */

@@ -12,6 +12,10 @@ import { askTogether } from './ask-together.js';
 /** What a file of definitions would change in a cluster. */
 export interface DeclaredChange {
   readonly taskId: string;
+  /**
+   * A schedule is added, changed, or removed if the file is pruned. A task that is no schedule runs `once`; with `run` it
+   * also ends a schedule of its id.
+   */
   readonly change: 'add' | 'change' | 'run' | 'once' | 'remove';
   /** The fields that differ, such as `schedule.expression`. */
   readonly fields: readonly string[];

@@ -2,8 +2,7 @@ import { Option, type Command } from 'commander';
 import { calendarTimeMs, wholeNumber } from '../../option-values.js';
 import { takesRemoteNode } from '../../task/flags.js';
 import { deadline, limitChange, spanMs, type WhatIfFlags } from './flags.js';
-
-const WEEK_MS = 7 * 86_400_000;
+import { SLOTS_MAX, SPAN_MS, WORKERS_MAX } from './limits.js';
 
 const EXAMPLES = `
 --history, --with-limit and --deadline may be given several times. Nothing in the cluster is changed.
@@ -18,7 +17,7 @@ function repeated<T>(read: (text: string) => T): (text: string, before?: readonl
 }
 
 export function registerWhatIfCommand(schedule: Command): void {
-  const [workers, slots] = [wholeNumber(1, 10_000), wholeNumber(1, 1_024)];
+  const [workers, slots] = [wholeNumber(1, WORKERS_MAX), wholeNumber(1, SLOTS_MAX)];
   takesRemoteNode(schedule.command('what-if'))
     .summary('play next week through with recorded durations, as it is and with a change')
     .description('Shows where work will wait, which ticks will be skipped and which runs will be late.')
@@ -41,7 +40,7 @@ export function registerWhatIfCommand(schedule: Command): void {
       repeated(deadline),
     )
     .option('--from <time>', 'ticks after this time, such as 2026-03-28T12:00Z (default: now)', calendarTimeMs)
-    .addOption(new Option('--for <time>', 'how far to look').argParser(spanMs).default(WEEK_MS, '7d'))
+    .addOption(new Option('--for <time>', 'how far to look').argParser(spanMs).default(SPAN_MS.usual, '7d'))
     .option('--json', 'print one JSON document')
     .addHelpText('after', EXAMPLES)
     .action(async (file: string | undefined, flags: WhatIfFlags) => {

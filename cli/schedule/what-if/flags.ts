@@ -2,6 +2,7 @@ import { InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../../runtime/duration.js';
 import { findLimitFault, type StartLimit } from '../../../scheduler/definitions/start-limit.js';
 import type { TaskFlags } from '../../task/flags.js';
+import { SPAN_MS } from './limits.js';
 
 /** A task, and how long after its tick a run has to be over. */
 type Deadline = readonly [task: string, afterMs: number];
@@ -19,8 +20,6 @@ export interface WhatIfFlags extends TaskFlags {
   /** Milliseconds. */
   readonly for: number;
 }
-
-const SPAN_MS = Object.freeze({ min: 60_000, max: 366 * 86_400_000 });
 
 export function spanMs(text: string): number {
   const ms = parseDurationMs(text) ?? 0;

@@ -12,7 +12,7 @@ import { readSchedules } from '../list-schedules.js';
 import type { WhatIfFlags } from './flags.js';
 import { askForHistory, readHistories } from './history.js';
 import { printWhatIf } from './report.js';
-import { whatIf, withLimit, type Variant } from './what-if.js';
+import { playThrough, withLimit, type Variant } from './what-if.js';
 
 /** `orrery schedule what-if`; answers the exit code. */
 export async function runWhatIf(file: string | undefined, given: WhatIfFlags): Promise<number> {
@@ -38,7 +38,7 @@ export async function runWhatIf(file: string | undefined, given: WhatIfFlags): P
     const variants = variantsOf({ name: 'today', ...size, tasks: placed(tasks) }, flags, changed && placed(changed));
     const { from: fromMs = Date.now() } = flags;
     const question = { variants, history, deadlinesMs: new Map(flags.deadline), fromMs, untilMs: fromMs + flags.for };
-    const document = whatIf(question, calendar);
+    const document = playThrough(question, calendar);
     const output = processOutput();
     if (flags.json === true) output.print(JSON.stringify(document, null, 2));
     else printWhatIf(output, document);
@@ -66,5 +66,6 @@ function sizeOf(flags: WhatIfFlags): Pick<Variant, 'workers' | 'slots'> {
 function variantsOf(today: Variant, flags: WhatIfFlags, tasks = today.tasks): readonly Variant[] {
   if ((flags.with ?? flags.withWorkers ?? flags.withSlots ?? flags.withLimit) === undefined) return [today];
   const { withWorkers: workers = today.workers, withSlots: slots = today.slots, withLimit: limits = [] } = flags;
-  return [today, { name: 'what if', workers, slots, tasks: limits.reduce(withLimit, tasks) }];
+  const limited = limits.reduce((changed, limit) => withLimit(changed, limit, '--with-limit'), tasks);
+  return [today, { name: 'what if', workers, slots, tasks: limited }];
 }

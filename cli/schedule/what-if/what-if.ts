@@ -17,6 +17,8 @@ export interface Variant {
 export interface Question {
   readonly variants: readonly Variant[];
   readonly history: readonly Execution[];
+  /** By name of work, in place of its history. */
+  readonly durationsMs?: ReadonlyMap<string, number>;
   readonly deadlinesMs: ReadonlyMap<string, number>;
   readonly fromMs: number;
   readonly untilMs: number;
@@ -40,8 +42,8 @@ export interface WhatIf {
 }
 
 /** Throws UsageError where there is nothing to play through, or too much. */
-export function whatIf(question: Question, calendar: Calendar): WhatIf {
-  const { history, deadlinesMs, fromMs, untilMs } = question;
+export function playThrough(question: Question, calendar: Calendar): WhatIf {
+  const { history, durationsMs, deadlinesMs, fromMs, untilMs } = question;
   const defined = question.variants.flatMap(({ tasks }) => tasks);
   const schedules = defined.filter(isScheduled).map(modelled);
   const scheduled = schedules.map(({ task }) => task);
@@ -51,7 +53,7 @@ export function whatIf(question: Question, calendar: Calendar): WhatIf {
   const unrecorded = new Set<string>();
   const variants = question.variants.map(({ tasks: given, ...variant }) => {
     const tasks = given.filter(isScheduled).map((task) => modelled(task).task);
-    const work = new RecordedWork(tasks, history);
+    const work = new RecordedWork(tasks, history, durationsMs);
     for (const name of work.unrecorded) unrecorded.add(name);
     const played = forecast(
       { tasks, slots: variant.workers * variant.slots, fromMs, untilMs, work, calendar },
@@ -70,7 +72,7 @@ export function whatIf(question: Question, calendar: Calendar): WhatIf {
   return { version: 1, fromMs, untilMs, recordedExecutions: history.length, notTakenIntoAccount, variants };
 }
 
-function isScheduled({ schedule }: TaskDefinition): boolean {
+export function isScheduled({ schedule }: TaskDefinition): boolean {
   return schedule.kind === 'cron';
 }
 
@@ -78,16 +80,20 @@ function tooMuch(variant: string, afterMs: number): UsageError {
   const { events, open } = FORECAST_LIMITS;
   return new UsageError(
     `${variant}: after ${formatDuration(afterMs)} there are more than ${formatNumber(open)} open executions, ` +
-      `or were ${formatNumber(events)} events; give a shorter --for`,
+      `or were ${formatNumber(events)} events; give a shorter --for, or forMs in a program`,
   );
 }
 
-/** As in a file, the key of a task that names none is its id. Throws UsageError where no task has the key. */
-export function withLimit(tasks: readonly TaskDefinition[], change: StartLimit): readonly TaskDefinition[] {
+/** As in a file, the key of a task that names none is its id. Throws UsageError for `option` where no task has the key. */
+export function withLimit(
+  tasks: readonly TaskDefinition[],
+  change: StartLimit,
+  option: string,
+): readonly TaskDefinition[] {
   const keyOf = ({ id, limit }: TaskDefinition): string => limit?.key ?? id;
   const keys = new Set(tasks.map(keyOf));
   if (!keys.has(change.key)) {
-    throw new UsageError(`--with-limit: no task has the key ${change.key}; there are ${[...keys].join(', ')}`);
+    throw new UsageError(`${option}: no task has the key ${change.key}; there are ${[...keys].join(', ')}`);
   }
   return tasks.map((task) => (keyOf(task) === change.key ? { ...task, limit: { ...task.limit, ...change } } : task));
 }

@@ -1,0 +1,135 @@
+import { z } from 'zod';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import { namedWorkOf } from '../../scheduler/definitions/work-names.js';
+import { findLimitFault } from '../../scheduler/definitions/start-limit.js';
+import type { Forecast, ScheduleForecast } from '../../scheduler/forecast/forecast.js';
+import type { StartLimit } from '../../scheduler/index.js';
+import { upcomingTicks } from '../../service/scheduler/upcoming-ticks.js';
+import { withoutUndefined } from '../../service/scheduler/without-undefined.js';
+import { TICKS_SHOWN } from '../schedule/ticks-shown.js';
+import { readHistories } from '../schedule/what-if/history.js';
+import { SLOTS_MAX, SPAN_MS, WORKERS_MAX } from '../schedule/what-if/limits.js';
+import { isScheduled, playThrough, withLimit, type WhatIf } from '../schedule/what-if/what-if.js';
+import { UsageError } from '../usage-error.js';
+import { pathOf, requireNames, requireOptions, tasksOf, type Definitions } from './given-definitions.js';
+
+export interface NextTicksOptions {
+  /** Ticks are those after this time. Default now. */
+  readonly from?: Date;
+  /** Of each schedule, up to 1,000. Default 5. */
+  readonly count?: number;
+}
+
+/** A cluster, and how its work goes. */
+export interface WhatIfOptions {
+  readonly workers: number;
+  /** Of each worker. */
+  readonly slots: number;
+  /** How long work takes, by `task`, `task+step` or `task+step+undo`. It succeeds, whatever `history` says of it. */
+  readonly durationsMs?: Readonly<Record<string, number>>;
+  /** Files with what `orrery task list --json` printed. */
+  readonly history?: readonly (string | URL)[];
+  /** By schedule: so long after its tick a run is late. */
+  readonly deadlinesMs?: Readonly<Record<string, number>>;
+  /** They take the place of what the definitions say of the same keys. */
+  readonly limits?: readonly Pick<StartLimit, 'key' | 'atOnce' | 'starts' | 'perMs'>[];
+  /** Ticks are those after this time. Default now. */
+  readonly from?: Date;
+  /** How far to look: a minute to 366 days. Default a week. */
+  readonly forMs?: number;
+}
+
+/** What lies ahead, by the ids of the schedules. */
+export interface Outlook extends Omit<Forecast, 'schedules'>, Pick<WhatIf, 'notTakenIntoAccount'> {
+  readonly schedules: Readonly<Record<string, Readonly<ScheduleForecast>>>;
+}
+
+const from = z
+  .date('give a Date')
+  .min(new Date(0))
+  .max(new Date(Date.UTC(3000, 0)));
+const millisecondsByName = z.record(z.string(), z.int().min(0).max(SPAN_MS.max));
+
+const nextTicksSchema = z.strictObject({ from, count: z.int().min(1).max(TICKS_SHOWN.max) }).partial();
+
+const whatIfSchema = z
+  .strictObject({
+    workers: z.int().min(1).max(WORKERS_MAX),
+    slots: z.int().min(1).max(SLOTS_MAX),
+    durationsMs: millisecondsByName,
+    history: z.array(z.union([z.string(), z.instanceof(URL)], 'name a file')),
+    deadlinesMs: millisecondsByName,
+    limits: z.array(
+      z.strictObject({
+        key: z.string(),
+        atOnce: z.int().optional(),
+        starts: z.int().optional(),
+        perMs: z.int().optional(),
+      }),
+    ),
+    from,
+    forMs: z.int().min(SPAN_MS.min).max(SPAN_MS.max),
+  } satisfies Record<keyof WhatIfOptions, z.ZodType>)
+  .partial()
+  .required({ workers: true, slots: true });
+
+/**
+ * The next ticks of each schedule, by its id and before any jitter, as `orrery schedule preview` shows them.
+ * @throws an error with the place and the remedy where the file or an option cannot be used.
+ */
+export function nextTicks(
+  definitions: Definitions,
+  options: NextTicksOptions = {},
+): Readonly<Record<string, readonly Date[]>> {
+  requireOptions(nextTicksSchema, options);
+  const { from = new Date(), count = TICKS_SHOWN.usual } = options;
+  const calendar = createCalendar();
+  return Object.fromEntries(
+    tasksOf(definitions, calendar).flatMap(({ id, schedule }) => {
+      if (schedule.kind !== 'cron') return [];
+      return [[id, upcomingTicks(calendar, schedule, from.getTime(), count).map((atMs) => new Date(atMs))]];
+    }),
+  );
+}
+
+/**
+ * Plays schedules through on a model of a cluster, as `orrery schedule what-if` does: where does work wait, which ticks
+ * are skipped, which runs are late? Equal questions have equal answers.
+ * @throws an error with the place and the remedy where a file or an option cannot be used, and where there is no
+ * schedule or too much to play through.
+ */
+export function whatIf(definitions: Definitions, options: WhatIfOptions): Outlook {
+  requireOptions(whatIfSchema, options);
+  const { workers, slots, durationsMs = {}, deadlinesMs = {}, history = [], limits = [] } = options;
+  const calendar = createCalendar();
+  const tasks = withoutUndefined(limits).reduce(
+    (changed, limit) => withLimit(changed, checked(limit), 'limits'),
+    tasksOf(definitions, calendar),
+  );
+  const scheduled = tasks.filter(isScheduled);
+  const [scheduleIds, workNames] = [
+    scheduled.map(({ id }) => id),
+    scheduled.flatMap(namedWorkOf).map(({ name }) => name),
+  ];
+  requireNames('deadlinesMs', deadlinesMs, scheduleIds);
+  requireNames('durationsMs', durationsMs, workNames);
+  const fromMs = options.from?.getTime() ?? Date.now();
+  const question = {
+    variants: [{ name: 'what if', workers, slots, tasks }] as const,
+    history: readHistories(history.map(pathOf)),
+    durationsMs: new Map(Object.entries(durationsMs)),
+    deadlinesMs: new Map(Object.entries(deadlinesMs)),
+    fromMs,
+    untilMs: fromMs + (options.forMs ?? SPAN_MS.usual),
+  };
+  const { variants, notTakenIntoAccount } = playThrough(question, calendar);
+  const { schedules, running, waiting } = variants[0]!;
+  const byId = Object.fromEntries(schedules.map((schedule) => [schedule.task, schedule]));
+  return { schedules: byId, running, waiting, notTakenIntoAccount };
+}
+
+function checked(limit: StartLimit): StartLimit {
+  const fault = findLimitFault(limit);
+  if (fault !== undefined) throw new UsageError(`limits: ${fault}`);
+  return limit;
+}
