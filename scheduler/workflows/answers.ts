@@ -41,7 +41,10 @@ export function answerIn(result: Plain): Answer | string {
   if (notKept !== undefined) return `has no result to hand on: ${notKept}`;
   const output = outputIn(result);
   if (output === undefined) return { value: result };
-  if (LEFT_OUT.test(output)) return WROTE_TOO_MUCH;
+  return LEFT_OUT.test(output) ? WROTE_TOO_MUCH : answerOfText(output);
+}
+
+export function answerOfText(output: string): Answer | string {
   const text = output.trim();
   const value = jsonOrText(text);
   if (isPlain(value)) return { value, text };

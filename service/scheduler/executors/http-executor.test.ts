@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
+import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { WorkResult } from '../../../runtime/ports.js';
 import type { HttpRequest } from '../../../scheduler/definitions/http-request.js';
@@ -11,6 +11,7 @@ let origin: string;
 const heard: { readonly request: IncomingMessage; readonly body: string }[] = [];
 
 const NAME = 'Müller';
+const LINES = Array.from({ length: 600 }, (_, n) => `id${n * 7}\n`).join('');
 const UTF_16 = Buffer.from(`\uFEFF${NAME}`, 'utf16le');
 const ENCODED: Readonly<Record<string, readonly [headers: Record<string, string>, body: Buffer]>> = {
   latin: [{ 'content-type': 'text/plain; charset=ISO-8859-1' }, Buffer.from(NAME, 'latin1')],
@@ -20,6 +21,24 @@ const ENCODED: Readonly<Record<string, readonly [headers: Record<string, string>
   gzip: [{ 'content-encoding': 'gzip' }, gzipSync(NAME)],
   deflate: [{ 'content-encoding': 'deflate' }, deflateSync(NAME)],
   brotli: [{ 'content-encoding': 'br' }, brotliCompressSync(NAME)],
+  raw: [{ 'content-encoding': 'deflate' }, deflateRawSync(NAME)],
+  misnamed: [{ 'content-encoding': 'utf-8' }, Buffer.from(NAME)],
+};
+const firstHalf = (bytes: Buffer): Buffer => bytes.subarray(0, bytes.length / 2);
+const UNREADABLE: typeof ENCODED = {
+  'half-gzip': [{ 'content-encoding': 'gzip' }, firstHalf(gzipSync(LINES))],
+  'half-deflate': [{ 'content-encoding': 'deflate' }, firstHalf(deflateRawSync(LINES))],
+  'half-brotli': [{ 'content-encoding': 'br' }, firstHalf(brotliCompressSync(LINES))],
+  'no-gzip': [{ 'content-encoding': 'gzip' }, Buffer.from(LINES)],
+  'no-brotli': [{ 'content-encoding': 'br' }, Buffer.from(LINES)],
+  twice: [{ 'content-encoding': 'gzip, br' }, brotliCompressSync(gzipSync(LINES))],
+};
+const OTHERS: typeof ENCODED = {
+  euro: [{ 'content-type': 'text/plain; charset=windows-1252' }, Buffer.from([0x80, 0x35, 0x93, 0x41, 0x94])],
+  'long-big': [
+    { 'content-type': 'text/plain; charset=utf-16' },
+    Buffer.from(`\uFEFF${LINES.repeat(9)}`, 'utf16le').swap16(),
+  ],
 };
 
 beforeAll(async () => {
@@ -30,10 +49,14 @@ beforeAll(async () => {
       heard.push({ request, body });
       const status = Number(/\/(\d{3})/.exec(request.url ?? '')?.[1] ?? 200);
       if (request.url === '/silent') return;
-      const encoded = ENCODED[request.url?.slice(1) ?? ''];
+      const encoded = { ...ENCODED, ...UNREADABLE, ...OTHERS }[request.url?.slice(1) ?? ''];
       if (encoded !== undefined) return void response.writeHead(200, encoded[0]).end(encoded[1]);
       if (request.url === '/long')
         return void response.end(Buffer.alloc(65 * 1024 * 1024, 'x').fill('y', 64.5 * 1024 * 1024));
+      if (request.url === '/cut-gzip') {
+        response.writeHead(200, { 'content-encoding': 'gzip' });
+        return void response.write(firstHalf(gzipSync(LINES)), () => request.socket.destroy());
+      }
       if (request.url === '/cut') return void request.socket.destroy();
       if (request.url?.endsWith('/half') === true) {
         return void response.writeHead(status, { 'content-length': 9 }).write('half', () => request.socket.destroy());
@@ -82,6 +105,23 @@ describe('the request of a task', () => {
     const url = `${origin}/${path}`;
     expect(await asked({ url }).result).toEqual({ ok: true, value: { status: 200, output: NAME } });
     expect(await asked({ url, method: 'HEAD' }).result).toEqual({ ok: true, value: { status: 200, output: '' } });
+  });
+
+  it.each(Object.keys(UNREADABLE))('hands on nothing of what cannot be unpacked whole: %s', async (path) => {
+    const value = { notKept: expect.stringMatching(/^the answer is (no whole|packed otherwise)/) as string };
+    expect(await asked({ url: `${origin}/${path}` }).result).toEqual({ ok: true, value });
+  });
+
+  it('fails where a packed answer breaks off', async () => {
+    expect(await asked({ url: `${origin}/cut-gzip` }).result).toMatchObject({ ok: false, mayHaveHappened: true });
+  });
+
+  it.each([
+    ['euro', /^€5“A”$/],
+    ['long-big', /left out\]\n[id\d\n]+id4193\n$/],
+  ])('reads all characters of a charset, also of the end alone: %s', async (path, output) => {
+    const value = { output: expect.stringMatching(output) as string };
+    expect(await asked({ url: `${origin}/${path}` }).result).toMatchObject({ value });
   });
 
   it('says why an answer of success is none', async () => {

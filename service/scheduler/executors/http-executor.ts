@@ -63,9 +63,16 @@ async function ask(
     const answer = await send(url, asked, input, signal);
     const status = answer.statusCode ?? 0;
     const reading = readEnd(answer, maxOutputBytes);
-    if (countsAsDone(asked, status)) return { ok: true, value: { status, output: await reading } };
+    if (countsAsDone(asked, status)) {
+      // The server has done its part, so an answer that cannot be unpacked is no reason to ask again.
+      const read = await reading;
+      return { ok: true, value: 'output' in read ? { status, ...read } : read };
+    }
     // The status of a failure says all that matters, also where its body breaks off.
-    const output = await reading.catch(() => '');
+    const output = await reading.then(
+      (read) => ('output' in read ? read.output : ''),
+      () => '',
+    );
     // Reasons are logged, and a query may be signed.
     const location = answer.headers.location?.replace(/[?#].*/s, '');
     const remark = status < 300 ? `(done is only ${asked.done.join(', ')})` : location;

@@ -3,6 +3,8 @@ import { TextDecoder } from 'node:util';
 /** The end of what a process wrote, within a limit. */
 export class OutputTail {
   #chunks: Buffer[] = [];
+  /** The first two bytes, which may tell the order of all others. */
+  #mark = Buffer.alloc(0);
   #held = 0;
   #total = 0;
 
@@ -13,6 +15,7 @@ export class OutputTail {
   }
 
   push(chunk: Buffer): void {
+    if (this.#total < 2) this.#mark = Buffer.concat([this.#mark, chunk], Math.min(2, this.#total + chunk.length));
     this.#chunks.push(chunk);
     this.#held += chunk.length;
     this.#total += chunk.length;
@@ -23,9 +26,12 @@ export class OutputTail {
   /** Well-formed text; where bytes were left out, it begins with a note of how many. */
   text(encoding = 'utf-8'): string {
     this.#cut();
-    const kept = Buffer.concat(this.#chunks);
+    const isWithinUnit = encoding.startsWith('utf-16') && (this.#total - this.#held) % 2 === 1;
+    const kept = Buffer.concat(this.#chunks).subarray(isWithinUnit ? 1 : 0);
     const omitted = this.#total - kept.length;
-    const text = new TextDecoder(isBigEndian(kept, encoding) ? 'utf-16be' : encoding).decode(kept);
+    const decoder = new TextDecoder(isBigEndian(this.#mark, encoding) ? 'utf-16be' : encoding);
+    // In one piece some versions of Node read windows-1252 as Latin-1, which has no euro sign.
+    const text = decoder.decode(kept, { stream: true }) + decoder.decode();
     return omitted === 0 ? text : `[${omitted} bytes left out]\n${text}`;
   }
 

@@ -26,7 +26,7 @@ const proto = node.write(
    import "google/protobuf/timestamp.proto";
    enum Speed { SLOW = 0; FAST = 1; }
    message Order { int64 cents = 1; string answer = 2; Speed speed = 3; repeated uint32 items = 4;
-     map<int32, bytes> notes = 5; google.protobuf.Timestamp at = 6; }
+     map<int32, bytes> notes = 5; google.protobuf.Timestamp at = 6; float share = 7; }
    message Receipt { string charge_id = 1; int64 cents = 2; }
    message Refusal { string charge_id = 1; }
    service Billing { rpc Charge(Order) returns (Receipt); rpc Refund(Refusal) returns (Receipt); }`,
@@ -65,7 +65,10 @@ beforeAll(async () => {
   targets.foreign = `grpcs://127.0.0.1:${await port(certified('foreign'))}`;
   const tls = { ca: 'own/ca.pem', cert: 'own/n1.pem', key: 'own/n1.key' };
   await node.start({
-    executors: { grpc: { allow: [targets.plain, targets.secure, targets.foreign], protos: ['shop.proto'], tls } },
+    executors: {
+      shell: { enabled: true, directory: '.' },
+      grpc: { allow: [targets.plain, targets.secure, targets.foreign], protos: ['shop.proto'], tls },
+    },
   });
 });
 beforeEach(() => void calls.splice(0));
@@ -109,6 +112,7 @@ it.each([
   ['plain', { request: { cent: 1 } }, 'request.cent: no such field'],
   ['plain', { request: { cents: 'many' } }, 'request.cents: expected int64'],
   ['plain', { request: { items: [-1] } }, 'request.items[0]: expected uint32'],
+  ['plain', { request: { share: 1e40 } }, 'request.share: expected float'],
   ['plain', { request: { speed: 'QUICK' } }, 'one of SLOW, FAST'],
 ] as const)('nothing reaches the %s server with %j', async (target, fields, reason) => {
   const [attempt] = (await node.run(charge({ target: targets[target], ...fields }))).history;
@@ -132,6 +136,25 @@ it('an undo is told what its step has answered, and a step that was refused is n
     ],
   });
   expect(calls.map(({ request }) => request)).toEqual([{ cents: '5' }, { answer: 'NOT_FOUND' }, { charge_id: 'c-1' }]);
+});
+
+it('a call sends the JSON that a command wrote, as its fields or as its elements', async () => {
+  const wrote = (id: string, line: string) => ({ id, run: { shell: `echo '${line}'` } });
+  await node.run({
+    steps: [
+      wrote('a', '{ "cents": 1234567890123456789, "other": 1 }'),
+      { id: 'b', after: 'a', ...charge({}) },
+      { ...wrote('c', '{"cents":1}\n{"cents":2}'), after: 'b' },
+      { id: 'd', after: 'c', forEach: { of: 'c', atOnce: 1 }, ...charge({}) },
+    ],
+  });
+  expect(calls.map(({ request }) => request)).toEqual(['1234567890123456789', '1', '2'].map((cents) => ({ cents })));
+});
+
+it('a call is not made without fields that may have stood in what was cut', async () => {
+  const next = { id: 'b', after: 'a', ...charge({}), retry: { maxAttempts: 1 } };
+  const { steps } = await node.run({ steps: [{ id: 'a', run: { shell: 'seq 1 50000' } }, next] });
+  expect([steps?.[1]?.reason, calls]).toEqual([expect.stringContaining('not begun: a '), []]);
 });
 
 it('any request has a fault at its field, or can be encoded', () => {

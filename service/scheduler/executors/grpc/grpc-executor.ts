@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs';
 import type { ChannelCredentials, Client, ServiceError } from '@grpc/grpc-js';
 import type { Type } from 'protobufjs';
+import type { Plain } from '../../../../runtime/data.js';
 import { NodeSetupError } from '../../../../runtime/node/index.js';
 import { GRPC_STATUSES, type GrpcCall } from '../../../../scheduler/definitions/grpc-call.js';
 import type { AttemptResult, WorkInput } from '../../../../scheduler/worker/work-input.js';
+import { answerIn, isObject, type Answer } from '../../../../scheduler/workflows/answers.js';
 import { DOUBT } from '../../../../scheduler/workflows/doubt.js';
 import { loadLibraries, type Libraries } from '../../../grpc/libraries.js';
 import { thrownText } from '../../../node/user-code.js';
@@ -14,7 +16,7 @@ import { waitOf } from '../retry-advice.js';
 import { attemptHeaders, refusedWork, type Executor, type RunningWork } from '../running-work.js';
 import { withReadableKeys } from './long-keys.js';
 import { loadMethods, type UnaryMethod } from './methods.js';
-import { findMessageFault, hasFields } from './request-fault.js';
+import { findMessageFault } from './request-fault.js';
 
 /** Each attempt is one call, over a connection of its own, to the very target that was allowed. */
 const CHANNEL_OPTIONS = Object.freeze({
@@ -71,7 +73,9 @@ export class GrpcExecutor implements Executor {
         done,
       );
     }
-    const request = call.request ?? input.element ?? fieldsOfSteps(method.request, input);
+    const answer = call.request === null ? toldTo(method.request, input) : { value: call.request };
+    if (typeof answer === 'string') return refusedWork(failureText(`not begun: ${answer}`, ''), done);
+    const request = answer.value;
     const fault = findMessageFault(method.request, request, 'request');
     if (fault !== undefined) return refusedWork(failureText(fault, ''), done);
     const bytes = method.request.encode(method.request.fromObject(request as object)).finish();
@@ -140,10 +144,26 @@ function loadedFor<T>(field: string, load: () => T): T {
   }
 }
 
-/** Of what the steps before have answered, the fields that the request has too. So an undo learns what to undo. */
-function fieldsOfSteps(request: Type, { stepsBefore = {} }: WorkInput): object {
-  const fields = Object.values(stepsBefore).flatMap(({ result }) => (hasFields(result) ? Object.entries(result) : []));
-  return Object.fromEntries(fields.filter(([name]) => Object.hasOwn(request.fields, name)));
+/**
+ * The element; or else of what the steps before have answered or written, the fields that the request has too. So an undo
+ * learns what to undo. A field that may have stood in a lost answer is not sent as empty: then this says why.
+ */
+function toldTo(request: Type, { element = null, stepsBefore = {} }: WorkInput): Answer | string {
+  if (element !== null) {
+    const answer = answerIn(element);
+    return typeof answer === 'string' ? `the step of its element ${answer}` : answer;
+  }
+  const fields = new Map<string, Plain>();
+  let lost: string | undefined;
+  for (const [id, { result }] of Object.entries(stepsBefore)) {
+    const answer = answerIn(result);
+    if (typeof answer === 'string') lost ??= `${id} ${answer}`;
+    else if (isObject(answer.value)) {
+      for (const [name, value] of Object.entries(answer.value))
+        if (Object.hasOwn(request.fields, name)) fields.set(name, value);
+    }
+  }
+  return lost !== undefined && fields.size < request.fieldsArray.length ? lost : { value: Object.fromEntries(fields) };
 }
 
 /** The server has said OK, so a response that cannot be read is no reason to call again. */

@@ -59,6 +59,7 @@ function isScalar(type: string, value: unknown): boolean {
         (typeof value === 'string' && Buffer.from(value, 'base64').toString('base64') === value)
       );
     case 'float':
+      return typeof value === 'number' && Number.isFinite(Math.fround(value));
     case 'double':
       return typeof value === 'number';
     default:
