@@ -7,7 +7,8 @@ import { taskIdOf } from '../../scheduler/store/keys.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { EXIT } from '../exit-code.js';
 import type { TaskFlags } from './flags.js';
-import { REFUSED, withNode } from './with-node.js';
+import { REFUSED, withNode, type NodeClient, type Result } from './with-node.js';
+import { keptThoughMended } from '../workflow/kept-steps.js';
 import { UsageError } from '../usage-error.js';
 import { inNamespace, namespaceOf } from '../../scheduler/namespaces/names.js';
 
@@ -22,6 +23,7 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
   const mended = file === undefined ? {} : { task: mendedTask(runId, file) };
   const changed = input === undefined ? {} : { input: inputOf(input) };
   return withNode(flags, async (client, output) => {
+    const kept = mended.task === undefined ? [] : await askKept(client, runId, mended.task);
     const result = await client.ask({
       verb: 'retry-run',
       executionId: runId,
@@ -34,10 +36,23 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
     else if ('reason' in result) output.note(`${runId} does not go on: ${result.reason}`);
     else output.note(`${runId} does not go on: ${result.type}`);
     if (result.type !== 'accepted') return REFUSED;
-    if (!result.isDuplicate || file === undefined) return EXIT.fine;
-    output.note(`${runId} has gone on as ${result.executionId} already, without this file; retry that one with it`);
-    return REFUSED;
+    if (mended.task === undefined) return EXIT.fine;
+    if (result.isDuplicate) {
+      output.note(`${runId} has gone on as ${result.executionId} already, without this file; retry that one with it`);
+      return REFUSED;
+    }
+    if (kept.length > 0)
+      output.note(
+        `changed in the file, but done already and not again: ${kept.join(', ')}; for that, submit the task anew`,
+      );
+    return EXIT.fine;
   });
+}
+
+async function askKept(client: NodeClient, executionId: string, mended: TaskDefinition): Promise<readonly string[]> {
+  const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
+  // A run that goes on undoing does no step again.
+  return execution === null || execution.undo?.state === 'UNDO_FAILED' ? [] : keptThoughMended(execution, mended);
 }
 
 function inputOf(text: string): Plain {

@@ -89,8 +89,12 @@ it('goes on with what was mended in the file', async () => {
   const [task] = readDefinitionsFile(join(folder, 'tasks.yaml'), createCalendar());
   await client.ask({ verb: 'submit', submissionId: 'two', task: task! });
   await reaches('flow=two', 'FAILED');
-  writeFileSync(join(folder, 'better.yaml'), TASKS.replace('test -e mended || exit 3', 'exit 0'));
+  writeFileSync(
+    join(folder, 'better.yaml'),
+    TASKS.replace('test -e mended || exit 3', 'exit 0').replace('echo first', 'echo 1st'),
+  );
   const retried = await orrery('retry', 'flow=two', '--with', 'better.yaml');
+  expect(retried.stderr).toContain('changed in the file, but done already and not again: first;');
   await reaches(retried.stdout.trim(), 'SUCCEEDED');
   writeFileSync(join(folder, 'other.yaml'), TASKS.replace('id: flow', 'id: other'));
   expect(await orrery('retry', 'flow=two', '--with', 'other.yaml')).toMatchObject({ code: 2 });

@@ -198,3 +198,10 @@ test('definitions that come as data are held to the same', () => {
   expect(faultOf([wide])).toContain('characters; keep large data elsewhere');
   expect(findDefinitionFault({ ...task, retry: { ...task.retry, maxAttempts: 2 } }, calendar)).toContain('maxAttempts');
 });
+
+test('a number in a list of elements is the one that was written', () => {
+  expect(faultsOf(`      - { id: a, ${RUN}, forEach: [3.9, 3.10, '3.20', 1e3] }\n`)).toEqual([
+    expect.stringContaining('forEach: 3.10 would become 3.1; put it in quotes'),
+    expect.stringContaining('forEach: 1e3 would become 1000'),
+  ]);
+});

@@ -12,7 +12,13 @@ export interface SourceEntry {
 
 /** A parsed document that still knows where everything stood. Whoever parses YAML or JSON hands this to `readDefinitions`. */
 export type SourceNode =
-  | { readonly kind: 'scalar'; readonly value: null | boolean | number | string; readonly at: Position }
+  | {
+      readonly kind: 'scalar';
+      readonly value: null | boolean | number | string;
+      readonly at: Position;
+      /** Of a number that is printed otherwise than it was written, such as `3.10`. */
+      readonly written?: string;
+    }
   | { readonly kind: 'list'; readonly items: readonly SourceNode[]; readonly at: Position }
   | { readonly kind: 'map'; readonly entries: readonly SourceEntry[]; readonly at: Position };
 

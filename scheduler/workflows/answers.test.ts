@@ -14,6 +14,7 @@ const data = fc
   .map((text): unknown => JSON.parse(text))
   // An integer beyond 2^53 is an id, and has a test of its own.
   .filter((value): value is Plain => isPlain(value) && !/(?<![\d.])\d{16,}(?![\d.e])/.test(JSON.stringify(value)));
+const noJson = fc.string({ unit: 'binary' }).filter((text) => !/[[{]/.test(text));
 const written = (value: Plain, indent = 0): StepEnd => wrote(`${JSON.stringify(value, null, indent)}\n`);
 const toldOf = (end: StepEnd): Told => new Map([['a', end]]);
 const elementsIn = (end: StepEnd, path?: string): readonly Plain[] | string =>
@@ -52,7 +53,7 @@ test('a list inside an answer is found by its path, and the lines of an object a
       expect(elementsIn(end, 'data')).toBe('a answered no list at data');
       expect(elementsIn(end, 'rows')).toBe('a answered nothing at rows');
       const refusal = 'a wrote one object of JSON, and no list; say with "path" where in it the list is';
-      expect(elementsIn(end)).toEqual(indent > 0 ? refusal : [JSON.stringify({ data: { items } })]);
+      expect(elementsIn(end)).toEqual(indent > 0 ? refusal : [{ data: { items } }]);
     }),
   );
 });
@@ -105,11 +106,36 @@ test('a path finds what was put there, and nothing beside it', () => {
 
 test('whatever a command wrote, nothing is concluded where its beginning was left out', () => {
   fc.assert(
-    fc.property(fc.oneof(fc.string({ unit: 'binary' }), fc.json()), (text) => {
+    fc.property(fc.oneof(noJson, fc.json()), (text) => {
+      fc.pre(!text.includes('\uFFFD'));
       expect(elementsIn(wrote(text))).toBeInstanceOf(Array);
       const cut = wrote(`[7 bytes left out]\n${text}`);
       expect(elementsIn(cut)).toBe(`a ${WROTE_TOO_MUCH}`);
       expect(holds(cut, { path: '', operator: 'exists', value: true })).toBe(`a ${WROTE_TOO_MUCH}`);
     }),
   );
+});
+
+test('objects of JSON on a line each are the elements that a list of them has', () => {
+  const items = data.filter((value) => !JSON.stringify(value).includes('\uFFFD'));
+  fc.assert(
+    fc.property(
+      fc.array(fc.record({ id: items }, { noNullPrototype: true })),
+      fc.constantFrom('\n', '\r\n'),
+      (list, end) => {
+        expect(elementsIn(wrote(list.map((object) => JSON.stringify(object) + end).join('')))).toEqual(list);
+      },
+    ),
+  );
+});
+
+test.each([
+  ['a b.txt\0two\nlines\0', ['a b.txt', 'two\nlines']],
+  ['[INFO] one\n{name}.csv\n', ['[INFO] one', '{name}.csv']],
+  ['[\n "a",\n "b"\n]\nDone in 2s\n', expect.stringContaining('a wrote JSON and more')],
+  ['> banner\n{\n "a": 1\n}\n', expect.stringContaining('a wrote JSON and more')],
+  ['{"id":1}\nDone in 2s\n', expect.stringContaining('a wrote objects of JSON and more')],
+  [Buffer.from('Müller\nMöller', 'latin1').toString(), expect.stringContaining('a wrote bytes that are no UTF-8')],
+])('the elements of %j are what was meant, or there are none', (text, elements) => {
+  expect(elementsIn(wrote(text))).toEqual(elements);
 });

@@ -5,6 +5,7 @@ import { stepExecutionId } from '../store/keys.js';
 import { answerAt, answerIn, isObject, outputIn, whyNotKept } from './answers.js';
 import { toldOfElement, type Scope } from './scope.js';
 import type { StepRun, Told } from './steps.js';
+import { elementsWritten } from './written-lines.js';
 
 /** Gives each element of a step, by its index, what it is told and where it runs. */
 export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun): (index: number) => Scope {
@@ -54,7 +55,8 @@ function listIn(result: Plain): readonly Plain[] | string {
   }
   const text = outputIn(result) ?? result;
   if (typeof text !== 'string') return 'answered no list; let it answer one, or write a line for each element';
-  return text.split(/\r?\n/).filter((line) => line !== '');
+  const elements = elementsWritten(text);
+  return typeof elements === 'string' ? elements : withinDepth(elements);
 }
 
 function listAt(result: Plain, path: string): readonly Plain[] | string {

@@ -136,6 +136,7 @@ function convert(yaml: YamlText, node: unknown, path: string): SourceNode {
     if (typeof value === 'number') {
       const fault = findNumberFault(value, source);
       if (fault !== undefined) throw refused(mayHoldSecret(path) ? NO_EXACT_NUMBER : fault);
+      if (source !== String(value)) return { kind: 'scalar', value, at, written: source };
     }
     if (value === null || typeof value === 'boolean' || typeof value === 'number' || typeof value === 'string') {
       return { kind: 'scalar', value, at };
