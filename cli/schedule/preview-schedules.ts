@@ -14,6 +14,7 @@ import { UsageError } from '../usage-error.js';
 import { readSchedules } from './list-schedules.js';
 import { compareTicks, previewOf, type Preview, type PreviewedSchedule } from './preview.js';
 import { TICKS_SHOWN } from './ticks-shown.js';
+import { noteZoneDoubts } from './zone-doubts.js';
 
 export interface PreviewFlags extends NodeFlags {
   readonly against?: string;
@@ -51,7 +52,8 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   const preview = (tasks: readonly TaskDefinition[]): Preview => previewOf(calendar, tasks, fromMs, count);
   const known = namesNode(node) ? await schedulesInForce(node) : undefined;
   const inForce = known && preview(known.map((schedule) => schedule.task));
-  const now = file === undefined ? inForce! : preview(readDefinitionsFile(file, calendar, { mayBeEmpty: true }));
+  const defined = file === undefined ? [] : readDefinitionsFile(file, calendar, { mayBeEmpty: true });
+  const now = file === undefined ? inForce! : preview(defined);
   const otherwise = earlier === undefined ? undefined : 'from' in earlier ? earlier : preview(earlier);
   const before = otherwise ?? (file === undefined ? undefined : inForce);
   const shown = { ...now, schedules: now.schedules.filter((schedule) => task === undefined || schedule.task === task) };
@@ -67,6 +69,7 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   } of known ?? []) {
     if (isPaused && (task ?? id) === id) output.note(`${id} is paused: its ticks take place only once it is resumed`);
   }
+  noteZoneDoubts(output, defined);
   return EXIT.fine;
 }
 

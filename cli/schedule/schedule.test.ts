@@ -121,16 +121,18 @@ it('says what would surprise whoever submits by hand, and prunes nothing of that
     runHere(folder, 'task', 'submit', 'by-hand.yaml', '--config', 'n1.yaml', ...flags);
   const tasks = [
     "{ id: report, schedule: { cron: '0 7 * * *', except: [SAT-SUN], overlap: allow }, run: { shell: 'true' } }",
-    "{ id: past, schedule: { at: '2020-01-01T10:00Z' }, run: { shell: 'true' } }",
+    "{ id: past, schedule: { at: '2020-01-01T10:00Z', timeZone: BST }, run: { shell: 'true' } }",
     "{ id: later, schedule: { delay: 5h }, run: { shell: 'true' } }",
   ];
   writeFileSync(join(folder, 'by-hand.yaml'), `tasks: [${tasks.join()}]`);
   expect((await schedule('diff', 'by-hand.yaml')).stdout).toContain('later runs once');
+  expect((await schedule('preview', 'by-hand.yaml')).stderr).toContain('BST is taken for Asia/Dhaka');
   await schedule('pause', 'report');
   expect((await submit('--once')).stderr.split('\n')).toEqual([
     expect.stringContaining('report stays paused'),
     expect.stringContaining('report: it stands in the file of a node'),
     'past has no tick to come',
+    'past: the time zone BST is taken for Asia/Dhaka; write the IANA name of the one that you mean',
     '',
   ]);
   expect((await schedule('diff', 'by-hand.yaml')).stdout).toBe('nothing changes\n');

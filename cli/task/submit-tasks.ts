@@ -12,6 +12,7 @@ import { EXIT } from '../exit-code.js';
 import { renderTable } from '../output.js';
 import { readSchedule } from '../schedule/list-schedules.js';
 import { IN_FILE, nextOf } from '../schedule/shown-schedule.js';
+import { noteZoneDoubts } from '../schedule/zone-doubts.js';
 import { UsageError } from '../usage-error.js';
 import { withAttributes } from './attributes.js';
 import type { SubmitFlags } from './flags.js';
@@ -38,6 +39,7 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<num
       output.print(renderTable(output, ['TASK', 'RESULT', 'EXECUTION'], rows));
       for (const surprise of await readSurprises(client, results)) output.note(surprise);
     }
+    noteZoneDoubts(output, tasks);
     return results.every(({ type }) => type === 'accepted') ? EXIT.fine : REFUSED;
   });
 }

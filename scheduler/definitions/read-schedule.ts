@@ -136,7 +136,7 @@ export function readTexts(reader: FieldReader, { node, path }: Field, remedy: st
   });
 }
 
-/** The zone is at fault exactly if the same expression can be used in UTC. */
+/** An expression has the same faults in every zone, so the zone is at fault exactly where it has another one than UTC. */
 function judgeExpression(
   reader: FieldReader,
   fields: Fields,
@@ -147,9 +147,10 @@ function judgeExpression(
   if (expression === '') return;
   const inZone = calendar.findFault(expression, timeZone);
   if (inZone === undefined) return;
-  const isZone = fields.has('timeZone') && calendar.findFault(expression, 'UTC') === undefined;
-  const culprit = fields.get(isZone ? 'timeZone' : WAYS.find((way) => fields.has(way))!)!;
-  reader.fault(culprit.node.at, culprit.path, inZone);
+  const inUtc = calendar.findFault(expression, 'UTC');
+  const [way, zone] = [fields.get(WAYS.find((name) => fields.has(name))!)!, fields.get('timeZone')];
+  if (inUtc !== undefined) reader.fault(way.node.at, way.path, inUtc);
+  if (inZone !== inUtc && zone !== undefined) reader.fault(zone.node.at, zone.path, inZone);
 }
 
 function readRules(

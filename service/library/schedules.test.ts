@@ -145,3 +145,10 @@ test('a crontab line has the meaning that cron gives it', async () => {
   await expect(declared({ crontab: '0 4 * * 1 backup' })).rejects.toThrow('crontab: takes the five fields');
   await expect(declared({ crontab: '0 4 * * 1', cron: '@daily' })).rejects.toThrow('keep one of the two');
 });
+
+test('the abbreviation of a zone is refused, unless it is a name of the IANA database', async () => {
+  const inZone = (timeZone: string): Promise<unknown> =>
+    declaredTasks((declaring) => declaring.task('a').schedule('a', { ...NEW_YEAR, timeZone }, null));
+  await expect(inZone('CST')).rejects.toThrow('timeZone: the time zone CST is taken for America/Chicago');
+  await expect(inZone('CET')).resolves.toHaveLength(1);
+});

@@ -16,6 +16,7 @@ import {
 import type { Plain } from '../../runtime/data.js';
 import { readCrontabLine, type CrontabLine } from '../../scheduler/definitions/crontab.js';
 import { withoutUndefined } from '../scheduler/without-undefined.js';
+import { findZoneDoubt } from '../scheduler/zone-abbreviation.js';
 import { TaskRejected } from './failures.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';
@@ -251,7 +252,7 @@ export function cronOf(options: ScheduleOptions): CronSchedule {
   const { misfireGraceMs = DEFAULT_MISFIRE_GRACE_MS, misfireWindowMs, jitterMs = 0 } = options;
   const line = lineOf(options);
   const rules = { ...line.rules, ...rulesOf(options) };
-  return {
+  const schedule: CronSchedule = {
     kind: 'cron',
     expression: line.cron,
     timeZone,
@@ -262,6 +263,9 @@ export function cronOf(options: ScheduleOptions): CronSchedule {
     ...(jitterMs === 0 ? {} : { jitterMs }),
     ...(misfireWindowMs === undefined ? {} : { misfireWindowMs }),
   };
+  const doubt = findZoneDoubt({ schedule });
+  if (doubt !== undefined) throw new TaskRejected(`timeZone: ${doubt}`);
+  return schedule;
 }
 
 function lineOf({ cron, crontab }: ScheduleOptions): CrontabLine {

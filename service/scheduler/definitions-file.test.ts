@@ -76,6 +76,11 @@ describe('a definitions file', () => {
       'version: 1\ntasks:\n  - id: a\n    schedule: { cron: "* * * * *", timeZone: Mars }\n    run: { shell: x }\n',
       /^tasks\.yaml:4:\d+: tasks\[0\]\.schedule\.timeZone: unknown time zone "Mars"/,
     ],
+    [
+      'an impossible zone beside an impossible minute',
+      'tasks: [{ id: a, schedule: { cron: "61 * * * *", timeZone: Mars }, run: { shell: x } }]',
+      /schedule\.cron: cron expression "61.*\n.*schedule\.timeZone: unknown time zone/,
+    ],
   ])('is refused for %s', (_, text, message) => {
     expect(faultsOf(text)).toMatch(message);
   });

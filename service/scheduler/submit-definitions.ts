@@ -5,6 +5,7 @@ import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
 import type { Log } from '../node/log.js';
 import { allSchedules, orphans, resultOf } from './declared-schedules.js';
 import type { SchedulerClient } from './scheduler-client.js';
+import { findZoneDoubt } from './zone-abbreviation.js';
 
 /** How long to wait before a definition that the cluster did not take is submitted again. */
 const RESUBMIT_MS = 1000;
@@ -79,6 +80,8 @@ async function retried<T>(client: SchedulerClient, ask: () => Promise<T | undefi
 async function submitUntilTaken(client: SchedulerClient, task: TaskDefinition, log: Log, taken: Taken): Promise<void> {
   // Until the answer nobody knows which definition is in force.
   taken.delete(task.id);
+  const doubt = findZoneDoubt(task);
+  if (doubt !== undefined) log('warn', 'time-zone-in-doubt', { task: task.id, reason: doubt });
   let isTold = false;
   while (!client.isClosed) {
     const reply = await client.ask({ type: 'submit', submissionId: submissionIdOf(task), task });
