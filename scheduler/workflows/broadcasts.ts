@@ -3,7 +3,8 @@ import type { Route } from '../definitions/route.js';
 import type { Step } from '../definitions/task.js';
 import type { Demand } from '../routing/offer.js';
 import { narrowed } from './scope.js';
-import { hasFailed, isOpen, type ElementRun } from './steps.js';
+import { findFailure, hasFailed, isOpen, shortened, type ElementRun, type StepRun } from './steps.js';
+import { branchesOf } from './tree.js';
 
 /** What a worker must be able to do for a step with this route: of a sub-workflow, all of it. */
 export function demandsOf({ executor }: Step, route: Route | undefined): readonly Demand[] {
@@ -27,10 +28,19 @@ export function followWorker(
   return nowMs < awaitedUntilMs ? { ...rest, awaitedUntilMs } : { ...rest, stopping: 'left' };
 }
 
-/** A worker that has left is no failure of the broadcast, which is for those that are there. */
+/** A worker that has left is no failure of the broadcast, which is for those that are there. A step that has failed on it remains one. */
 export function skippedIfLeft(element: ElementRun): ElementRun {
   const isOver = element.stopping === 'left' && (element.state === 'PENDING' || hasFailed(element));
-  return isOver ? { ...element, state: 'SKIPPED', reason: 'its worker has left' } : element;
+  if (!isOver) return element;
+  const failure = findFailure((element.steps ?? []).filter(holdsFailure));
+  return failure === undefined
+    ? { ...element, state: 'SKIPPED', reason: 'its worker has left' }
+    : { ...element, state: 'FAILED', reason: shortened(failure) };
+}
+
+/** What was only cancelled does not count. */
+function holdsFailure(step: StepRun): boolean {
+  return branchesOf([step]).some(({ state }) => state === 'FAILED');
 }
 
 /** What each worker has answered that did the work, by its node. */

@@ -20,6 +20,9 @@ test.each<[string, StepEnd, string]>([
   ['{ any: [{ step: a, above: 1 }, { step: a, equals: many }] }', done('many'), 'RUNNING'],
   ['{ step: a, above: 1 }', done('many'), 'FAILED'],
   ['{ step: a, notEquals: 1 }', done({ notKept: 'too long' }), 'FAILED'],
+  ['{ step: a, contains: FULL }', done({ n1: 'FULL' }), 'FAILED'],
+  ['{ step: a, contains: FULL }', done(['fine', { notKept: 'too long' }]), 'FAILED'],
+  ['{ step: a, contains: FULL }', done(['FULL', { notKept: 'too long' }]), 'RUNNING'],
   ['{ step: a, contains: error }', wrote('[9 bytes left out]\nfine'), 'FAILED'],
 ])('if: %s after %j is %s', (condition, end, state) => {
   const driven = new DrivenRun(

@@ -2,7 +2,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/data.js';
 import { nearestNumberTo } from '../../runtime/number-text.js';
 import type { Comparison, Condition } from '../definitions/condition.js';
-import { answerAt, answerIn, type Answer } from './answers.js';
+import { answerAt, answerIn, isObject, type Answer } from './answers.js';
 import type { Told } from './steps.js';
 
 /** Whether a condition holds, or why that cannot be decided: to guess would skip or run a step without a word. */
@@ -26,8 +26,10 @@ function compare({ step, path, operator, value }: Comparison, told: Told): boole
       return !isEqual(found, value);
     case 'in':
       return Array.isArray(value) && value.some((one: Plain) => isEqual(found, one));
-    case 'contains':
-      return found !== undefined && contains(found, value);
+    case 'contains': {
+      const verdict = found !== undefined && contains(found, value);
+      return typeof verdict === 'string' ? `${step} ${verdict}` : verdict;
+    }
     case 'above':
     case 'below': {
       if (found === undefined) return false;
@@ -43,10 +45,14 @@ function isEqual(found: Answer | undefined, value: Plain): boolean {
   return found !== undefined && (found.text === value || plainEqual(found.value, value));
 }
 
-function contains({ value, text }: Answer, part: Plain): boolean {
+/** Or why nobody knows, in words that follow the name of the step. */
+function contains({ value, text }: Answer, part: Plain): boolean | string {
   if (Array.isArray(value)) {
-    return value.map(answerIn).some((element) => typeof element !== 'string' && isEqual(element, part));
+    const elements = value.map(answerIn);
+    const isThere = elements.some((element) => typeof element !== 'string' && isEqual(element, part));
+    return isThere || (elements.find((element) => typeof element === 'string') ?? false);
   }
   const whole = text ?? value;
+  if (isObject(whole)) return 'answered an object; say with "path" where in it the list or the text is';
   return typeof whole === 'string' && typeof part === 'string' && whole.includes(part);
 }

@@ -64,3 +64,13 @@ test('a broadcast that nobody has carried out has failed', () => {
   driven.move({ 'worker+1+a': CANCELLED });
   expect(driven.reason).toBe('step worker: all its workers have left');
 });
+
+test('a step that has failed on a worker fails the broadcast, also where that worker leaves', () => {
+  const steps = '[{ id: deploy, RUN }, { id: clean, after: deploy, when: always, RUN }]';
+  const driven = new DrivenRun(flowOf(`broadcast: { grace: 0s }, steps: ${steps}`));
+  withWorkers(driven, 1_000, 'n1', 'n2');
+  driven.move({ 'worker+1+deploy': done(), 'worker+2+deploy': failed() });
+  expect(withWorkers(driven, 2_000, 'n1')).toEqual(['flow=1+worker+2+clean']);
+  driven.move({ 'worker+1+clean': done(), 'worker+2+clean': CANCELLED });
+  expect([driven.run.state, driven.reason]).toEqual(['FAILED', 'step worker: worker n2: step deploy: exit code 3']);
+});
