@@ -1,7 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import type { z } from 'zod';
 import type { Calendar } from '../../runtime/ports.js';
-import type { TaskDefinition } from '../../scheduler/index.js';
+import { t } from '../../runtime/schema.js';
+import { taskDefinitionType, type TaskDefinition } from '../../scheduler/definitions/task.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { UsageError } from '../usage-error.js';
 
@@ -13,7 +14,8 @@ export function tasksOf(definitions: Definitions, calendar: Calendar): readonly 
   if (typeof definitions === 'string' || definitions instanceof URL) {
     return readDefinitionsFile(pathOf(definitions), calendar);
   }
-  if (Array.isArray(definitions)) return definitions as readonly TaskDefinition[];
+  const isDeclared = t.array(taskDefinitionType).check(definitions, 'definitions') === undefined;
+  if (isDeclared) return definitions;
   throw new UsageError('give a file of definitions, or what "await declaredTasks(…)" answers');
 }
 

@@ -15,3 +15,4 @@ export type { TaskSimulation } from '../../props/tasks/scenario.js';
 export type { SimulatedAttempt, WorkBehaviour, WorkOutcome } from '../../props/tasks/work.js';
 export type { SimulatedWorker } from '../../props/tasks/workers.js';
 export type { ScheduleForecast, SomeTicks } from '../../scheduler/forecast/forecast.js';
+export type { StatedWork } from '../../scheduler/forecast/recorded-work.js';

@@ -31,7 +31,7 @@ const declared = await declaredTasks((scheduler) =>
     .each('sales', 'shops', () => 1, { timeoutMs: 60 * MINUTE_MS })
     .schedule('nightly', { cron: '0 2 * * *' }, null),
 );
-const durationsMs = { 'nightly+shops': 5 * MINUTE_MS, 'nightly+sales': 20 * MINUTE_MS };
+const work = { 'nightly+shops': { durationMs: 5 * MINUTE_MS }, 'nightly+sales': { durationMs: 20 * MINUTE_MS } };
 
 async function printed<Document>(command: string): Promise<Document> {
   const flags = `schedule ${command} --from ${from.toISOString()} --json`;
@@ -65,7 +65,8 @@ it.each([
   [2, 45],
   [1, 65],
 ])('on %i slots the steps of a program, with three elements, take %i minutes by their durations', (slots, minutes) => {
-  const { schedules, notTakenIntoAccount } = whatIf(declared, { workers: 1, slots, from, durationsMs });
+  const answering = { ...work, 'nightly+shops': { ...work['nightly+shops'], result: [1, 2, 3] } };
+  const { schedules, notTakenIntoAccount } = whatIf(declared, { workers: 1, slots, from, work: answering });
   expect(schedules['nightly']).toMatchObject({ ticks: 7, longestRunMs: minutes * MINUTE_MS });
   expect(notTakenIntoAccount.unrecorded).toEqual([]);
 });
@@ -77,7 +78,7 @@ it('a duration takes the place of the recorded one, and the recorded answer stay
   const done = [{ ...shops, state: 'SUCCEEDED', result: [1, 2, 3, 4, 5], history: [attempt] }];
   const history = [join(folder, 'list.json')];
   writeFileSync(history[0]!, JSON.stringify({ done }));
-  const { schedules } = whatIf(declared, { workers: 1, slots: 1, from, history, durationsMs });
+  const { schedules } = whatIf(declared, { workers: 1, slots: 1, from, history, work });
   expect(schedules['nightly']?.longestRunMs).toBe((5 + 5 * 20) * MINUTE_MS);
 });
 
@@ -87,7 +88,7 @@ it.each<[object, string]>([
   [{ from: '2026-10-24' }, 'from: give a Date'],
   [{ forMs: 400 * 86_400_000 }, 'forMs: '],
   [{ deadlinesMs: { once: 1 } }, 'deadlinesMs.once: nothing has this name; there are night, hourly'],
-  [{ durationsMs: { nihgt: 1 } }, 'durationsMs.nihgt: nothing has this name'],
+  [{ work: { nihgt: { durationMs: 1 } } }, 'work.nihgt: nothing has this name'],
   [{ limits: [{ key: 'bd', atOnce: 1 }] }, 'limits: no task has the key bd; there are db'],
   [{ limits: [{ key: 'db', starts: 1 }] }, 'give both of starts and perMs'],
   [{ history: [file] }, 'not JSON'],
@@ -95,6 +96,24 @@ it.each<[object, string]>([
   expect(() => whatIf(file, { workers: 1, slots: 1, ...options } as WhatIfOptions)).toThrow(message);
 });
 
-it('a promise of definitions is told to be awaited', () => {
-  expect(() => nextTicks(Promise.resolve(declared) as never)).toThrow('await declaredTasks');
+it('no answer is guessed for stated work by which later steps go', () => {
+  expect(() => whatIf(declared, { workers: 1, slots: 1, work })).toThrow('work.nightly+shops: later steps go by');
 });
+
+it.each([{ cron: '61 * * * *' }, { cron: '@daily', timeZone: 'Europe/Berln' }, { cron: '@daily', overlap: 'queue' }])(
+  'a program that declares %j is refused, as it would be by a cluster',
+  async (when) => {
+    const declaring = declaredTasks((scheduler) => scheduler.task('a').schedule('night', when as never, null));
+    await expect(declaring).rejects.toMatchObject({
+      name: 'TaskRejected',
+      message: expect.stringMatching(/^night: /) as string,
+    });
+  },
+);
+
+it.each([Promise.resolve(declared), [{ id: 'a', schedule: { cron: '@daily' } }]].map((given) => ({ given })))(
+  '$given is no definitions',
+  ({ given }) => {
+    expect(() => nextTicks(given as never)).toThrow('await declaredTasks');
+  },
+);

@@ -1,8 +1,10 @@
 import { z } from 'zod';
+import { isPlain } from '../../runtime/data.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { namedWorkOf } from '../../scheduler/definitions/work-names.js';
 import { findLimitFault } from '../../scheduler/definitions/start-limit.js';
 import type { Forecast, ScheduleForecast } from '../../scheduler/forecast/forecast.js';
+import type { StatedWork } from '../../scheduler/forecast/recorded-work.js';
 import type { StartLimit } from '../../scheduler/index.js';
 import { upcomingTicks } from '../../service/scheduler/upcoming-ticks.js';
 import { withoutUndefined } from '../../service/scheduler/without-undefined.js';
@@ -25,13 +27,13 @@ export interface WhatIfOptions {
   readonly workers: number;
   /** Of each worker. */
   readonly slots: number;
-  /** How long work takes, by `task`, `task+step` or `task+step+undo`. It succeeds, whatever `history` says of it. */
-  readonly durationsMs?: Readonly<Record<string, number>>;
+  /** By `task`, `task+step` or `task+step+undo`. Work by whose answer later steps go needs a `result`, or a history. */
+  readonly work?: Readonly<Record<string, StatedWork>>;
   /** Files with what `orrery task list --json` printed. */
   readonly history?: readonly (string | URL)[];
   /** By schedule: so long after its tick a run is late. */
   readonly deadlinesMs?: Readonly<Record<string, number>>;
-  /** They take the place of what the definitions say of the same keys. */
+  /** Each field takes the place of what the definitions say for that key; their other fields stay. */
   readonly limits?: readonly Pick<StartLimit, 'key' | 'atOnce' | 'starts' | 'perMs'>[];
   /** Ticks are those after this time. Default now. */
   readonly from?: Date;
@@ -48,7 +50,7 @@ const from = z
   .date('give a Date')
   .min(new Date(0))
   .max(new Date(Date.UTC(3000, 0)));
-const millisecondsByName = z.record(z.string(), z.int().min(0).max(SPAN_MS.max));
+const milliseconds = z.int().min(0).max(SPAN_MS.max);
 
 const nextTicksSchema = z.strictObject({ from, count: z.int().min(1).max(TICKS_SHOWN.max) }).partial();
 
@@ -56,9 +58,12 @@ const whatIfSchema = z
   .strictObject({
     workers: z.int().min(1).max(WORKERS_MAX),
     slots: z.int().min(1).max(SLOTS_MAX),
-    durationsMs: millisecondsByName,
+    work: z.record(
+      z.string(),
+      z.strictObject({ durationMs: milliseconds, result: z.custom(isPlain, 'give plain data').optional() }),
+    ),
     history: z.array(z.union([z.string(), z.instanceof(URL)], 'name a file')),
-    deadlinesMs: millisecondsByName,
+    deadlinesMs: z.record(z.string(), milliseconds),
     limits: z.array(
       z.strictObject({
         key: z.string(),
@@ -100,7 +105,7 @@ export function nextTicks(
  */
 export function whatIf(definitions: Definitions, options: WhatIfOptions): Outlook {
   requireOptions(whatIfSchema, options);
-  const { workers, slots, durationsMs = {}, deadlinesMs = {}, history = [], limits = [] } = options;
+  const { workers, slots, work = {}, deadlinesMs = {}, history = [], limits = [] } = options;
   const calendar = createCalendar();
   const tasks = withoutUndefined(limits).reduce(
     (changed, limit) => withLimit(changed, checked(limit), 'limits'),
@@ -112,12 +117,12 @@ export function whatIf(definitions: Definitions, options: WhatIfOptions): Outloo
     scheduled.flatMap(namedWorkOf).map(({ name }) => name),
   ];
   requireNames('deadlinesMs', deadlinesMs, scheduleIds);
-  requireNames('durationsMs', durationsMs, workNames);
+  requireNames('work', work, workNames);
   const fromMs = options.from?.getTime() ?? Date.now();
   const question = {
     variants: [{ name: 'what if', workers, slots, tasks }] as const,
     history: readHistories(history.map(pathOf)),
-    durationsMs: new Map(Object.entries(durationsMs)),
+    stated: new Map(Object.entries(work)),
     deadlinesMs: new Map(Object.entries(deadlinesMs)),
     fromMs,
     untilMs: fromMs + (options.forMs ?? SPAN_MS.usual),

@@ -9,7 +9,7 @@ test('there is a report in the night that has no half past two', () => {
 });
 
 test('one slot has the report ready within a minute', () => {
-  const work = { durationsMs: { report: 40_000 }, deadlinesMs: { report: 60_000 } };
-  const { schedules } = whatIf(tasks, { workers: 1, slots: 1, from, ...work });
+  const report = { work: { report: { durationMs: 40_000 } }, deadlinesMs: { report: 60_000 } };
+  const { schedules } = whatIf(tasks, { workers: 1, slots: 1, from, ...report });
   expect(schedules['report']).toMatchObject({ ticks: 7, late: { count: 0 } });
 });

@@ -10,6 +10,8 @@ export interface NamedWork {
   readonly work: Pick<TaskDefinition, 'executor' | 'simulate' | 'timeoutMs'>;
   /** An answer with which its workflow can go on, where the real one is not known. */
   readonly sampleResult: Plain;
+  /** Its answer decides which later steps run, or how often. */
+  readonly decides?: boolean;
 }
 
 /** The task itself or, of a workflow, its steps and what undoes them. */
@@ -22,10 +24,18 @@ function within(whole: NamedWork): readonly NamedWork[] {
   if (executor.kind !== 'workflow') return [whole];
   const nameOf = ({ id }: Step): string => stepTaskId(whole.name, id);
   return executor.steps.flatMap((step) => {
-    const done = within({ name: nameOf(step), work: step, sampleResult: sampleResultOf(step, executor.steps) });
+    const answer = { sampleResult: sampleResultOf(step, executor.steps), decides: decides(step, executor.steps) };
+    const done = within({ name: nameOf(step), work: step, ...answer });
     if (step.undo === undefined) return done;
     return [...done, ...within({ name: undoId(nameOf(step)), work: step.undo, sampleResult: null })];
   });
+}
+
+function decides({ id }: Step, siblings: readonly Step[]): boolean {
+  return allSteps(siblings).some(
+    ({ forEach, plannedBy, if: condition }) =>
+      forEach?.step === id || plannedBy === id || condition?.of.some(({ step }) => step === id) === true,
+  );
 }
 
 /** Three elements where a list is needed; each template once where a plan is. */

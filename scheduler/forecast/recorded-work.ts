@@ -16,17 +16,25 @@ export interface ExpectedAttempt {
   readonly result: Plain;
 }
 
+/** Work that takes so long and succeeds, whatever its history. */
+export interface StatedWork {
+  readonly durationMs: number;
+  /** What it answers, in place of what its history has. */
+  readonly result?: Plain;
+}
+
 /** How work went in the past, as a guide to how it will go. */
 export class RecordedWork {
+  /** Names of the stated work by whose result later steps go, and of which none is known. */
+  readonly unanswered: string[] = [];
   readonly #named: ReadonlyMap<string, NamedWork>;
   /** By name of work, the attempts of each execution. */
   readonly #courses = new Map<string, (readonly ExpectedAttempt[])[]>();
 
-  /** @param durationsMs by name: that work takes so long and succeeds, whatever its history. */
   constructor(
     tasks: readonly TaskDefinition[],
     history: readonly Execution[],
-    durationsMs: ReadonlyMap<string, number> = new Map(),
+    stated: ReadonlyMap<string, StatedWork> = new Map(),
   ) {
     this.#named = new Map(tasks.flatMap(namedWorkOf).map((work) => [work.name, work]));
     for (const execution of history.toSorted((a, b) => (a.executionId < b.executionId ? -1 : 1))) {
@@ -36,11 +44,14 @@ export class RecordedWork {
       if (!this.#courses.has(name)) this.#courses.set(name, []);
       this.#courses.get(name)!.push(course);
     }
-    for (const [name, durationMs] of durationsMs) {
+    for (const [name, { durationMs, result: said }] of stated) {
+      const recorded = (this.#courses.get(name) ?? []).flat().filter(({ outcome }) => outcome === 'succeeded');
+      const known = said === undefined ? recorded.map(({ result }) => result) : [said];
+      if (known.length === 0 && this.#named.get(name)?.decides === true) this.unanswered.push(name);
       const success = { durationMs, outcome: 'succeeded', reason: '', classes: [] } as const;
       this.#courses.set(
         name,
-        this.#resultsOf(name).map((result) => [{ ...success, result }]),
+        (known.length === 0 ? [null] : known).map((result) => [{ ...success, result }]),
       );
     }
   }
@@ -68,18 +79,6 @@ export class RecordedWork {
       classes: [String(Math.max(1, exitCode))],
       result: this.#named.get(name)?.sampleResult ?? null,
     };
-  }
-
-  /** Later steps go by these, so the recorded ones are kept. */
-  #resultsOf(name: string): readonly Plain[] {
-    const successes =
-      this.#courses
-        .get(name)
-        ?.flat()
-        .filter(({ outcome }) => outcome === 'succeeded') ?? [];
-    return successes.length === 0
-      ? [this.#named.get(name)?.sampleResult ?? null]
-      : successes.map(({ result }) => result);
   }
 }
 

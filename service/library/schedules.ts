@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url';
 import { createCalendar } from '../../runtime/node/index.js';
 import { LAST_TICKS_MAX, LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/api/messages.js';
 import type { CronSchedule } from '../../scheduler/index.js';
@@ -75,9 +76,10 @@ export class Schedules {
    * What a file of definitions would change, as `orrery schedule diff` tells it; nothing is changed. Rejects with file,
    * line and remedy where the file has a mistake.
    */
-  async diff(file: string): Promise<readonly DeclaredChange[]> {
-    if (typeof file !== 'string') throw new TaskRejected(`${String(file)} is no name of a file`);
-    const tasks = readDefinitionsFile(file, createCalendar(), { mayBeEmpty: true });
+  async diff(file: string | URL): Promise<readonly DeclaredChange[]> {
+    const path = file instanceof URL ? fileURLToPath(file) : file;
+    if (typeof path !== 'string') throw new TaskRejected(`${String(path)} is no name of a file`);
+    const tasks = readDefinitionsFile(path, createCalendar(), { mayBeEmpty: true });
     const ask: Parameters<typeof readChanges>[0] = async (request) => {
       const answerType = request.type === 'show' ? 'shown' : 'schedules';
       return { ok: true, result: await answerOf(this.client(), request, answerType) };

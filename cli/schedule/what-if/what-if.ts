@@ -1,7 +1,7 @@
 import type { Calendar } from '../../../runtime/ports.js';
 import { forecast, FORECAST_LIMITS, type Forecast } from '../../../scheduler/forecast/forecast.js';
 import { modelled } from '../../../scheduler/forecast/modelled.js';
-import { RecordedWork } from '../../../scheduler/forecast/recorded-work.js';
+import { RecordedWork, type StatedWork } from '../../../scheduler/forecast/recorded-work.js';
 import type { Execution, StartLimit, TaskDefinition } from '../../../scheduler/index.js';
 import { formatDuration, formatNumber } from '../../output.js';
 import { UsageError } from '../../usage-error.js';
@@ -17,8 +17,8 @@ export interface Variant {
 export interface Question {
   readonly variants: readonly Variant[];
   readonly history: readonly Execution[];
-  /** By name of work, in place of its history. */
-  readonly durationsMs?: ReadonlyMap<string, number>;
+  /** By name of work. */
+  readonly stated?: ReadonlyMap<string, StatedWork>;
   readonly deadlinesMs: ReadonlyMap<string, number>;
   readonly fromMs: number;
   readonly untilMs: number;
@@ -43,7 +43,7 @@ export interface WhatIf {
 
 /** Throws UsageError where there is nothing to play through, or too much. */
 export function playThrough(question: Question, calendar: Calendar): WhatIf {
-  const { history, durationsMs, deadlinesMs, fromMs, untilMs } = question;
+  const { history, stated, deadlinesMs, fromMs, untilMs } = question;
   const defined = question.variants.flatMap(({ tasks }) => tasks);
   const schedules = defined.filter(isScheduled).map(modelled);
   const scheduled = schedules.map(({ task }) => task);
@@ -53,7 +53,10 @@ export function playThrough(question: Question, calendar: Calendar): WhatIf {
   const unrecorded = new Set<string>();
   const variants = question.variants.map(({ tasks: given, ...variant }) => {
     const tasks = given.filter(isScheduled).map((task) => modelled(task).task);
-    const work = new RecordedWork(tasks, history, durationsMs);
+    const work = new RecordedWork(tasks, history, stated);
+    const [unanswered] = work.unanswered;
+    if (unanswered !== undefined)
+      throw new UsageError(`work.${unanswered}: later steps go by its answer; give a result, or a history`);
     for (const name of work.unrecorded) unrecorded.add(name);
     const played = forecast(
       { tasks, slots: variant.workers * variant.slots, fromMs, untilMs, work, calendar },
