@@ -7,6 +7,7 @@ import type { NamespaceFlags } from '../task/flags.js';
 import { namespaceOfToken, withNode } from '../task/with-node.js';
 import { UsageError } from '../usage-error.js';
 import { askingOf } from './list-schedules.js';
+import { noteZoneDoubts } from './zone-doubts.js';
 
 const WORDS: Readonly<Record<DeclaredChange['change'], string>> = Object.freeze({
   add: 'is new',
@@ -27,6 +28,7 @@ export async function diffSchedules(file: string, flags: NamespaceFlags): Promis
     if (flags.json === true) output.print(JSON.stringify(changes, null, 2));
     else if (changes.length === 0) output.print('nothing changes');
     else for (const { taskId, change, fields } of changes) output.print([taskId, WORDS[change], ...fields].join(' '));
+    noteZoneDoubts(output, tasks);
     return EXIT.fine;
   });
 }

@@ -69,7 +69,10 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   } of known ?? []) {
     if (isPaused && (task ?? id) === id) output.note(`${id} is paused: its ticks take place only once it is resumed`);
   }
-  noteZoneDoubts(output, defined);
+  noteZoneDoubts(
+    output,
+    defined.filter(({ id }) => (task ?? id) === id),
+  );
   return EXIT.fine;
 }
 

@@ -6,7 +6,7 @@ import type { Execution, TaskDefinition } from '../../scheduler/index.js';
 import { stepsToRetry } from '../../scheduler/workflows/retrying.js';
 import type { StepRun } from '../../scheduler/workflows/steps.js';
 
-/** The steps whose work a mended definition changes in vain: a retry of that run keeps their results. As `step+inner`. */
+/** The steps whose work a mended definition changes in vain: a retry of that run keeps their results. */
 export function keptThoughMended({ task, steps = [] }: Execution, mended: TaskDefinition): readonly string[] {
   return [...new Set(among(stepsToRetry(mended, steps, task), stepsIn(mended), stepsIn(task)))];
 }
@@ -15,16 +15,27 @@ function among(steps: readonly StepRun[], mended: readonly Step[], earlier: read
   return steps.flatMap((step) => {
     const name = step.planned?.use ?? step.id;
     const [now, was] = [mended, earlier].map((definitions) => definitions.find(({ id }) => id === name));
-    if (now === undefined || was === undefined) return [];
-    if (step.state === 'SUCCEEDED') return plainEqual(workOf(now), workOf(was)) ? [] : [name];
-    const inner = [step, ...(step.elements ?? [])].flatMap((branch) => branch.steps ?? []);
-    return among(inner, stepsIn(now), stepsIn(was)).map((id) => `${name}+${id}`);
+    if (now === undefined || was === undefined || plainEqual(workOf(now), workOf(was))) return [];
+    if (step.state === 'SUCCEEDED') return [name];
+    const { elements = [] } = step;
+    const inner = [step, ...elements].flatMap((branch) => branch.steps ?? []);
+    return [
+      ...(elements.some(({ state }) => state === 'SUCCEEDED') ? [`the finished parts of ${name}`] : []),
+      ...among(inner, stepsIn(now), stepsIn(was)).map((id) => `${id} of ${name}`),
+    ];
   });
 }
 
 /** Other fields, such as `retry`, make no difference to what has succeeded. */
 function workOf(step: Step): Plain {
-  const { executor, forEach } = step;
-  const work = executor.kind === 'workflow' ? stepsIn(step).map((inner) => [inner.id, workOf(inner)]) : executor;
-  return [work, forEach?.step ?? '', forEach?.path ?? '', forEach?.list ?? []];
+  const { executor, forEach, shards, broadcast, if: condition = null } = step;
+  const inner = Object.fromEntries(stepsIn(step).map((one) => [one.id, workOf(one)]));
+  const list = forEach === undefined ? null : [forEach.step, forEach.path ?? '', forEach.list];
+  return [
+    executor.kind === 'workflow' ? inner : executor,
+    condition,
+    list,
+    shards?.count ?? null,
+    broadcast !== undefined,
+  ];
 }

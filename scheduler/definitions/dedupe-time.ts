@@ -4,6 +4,8 @@ import { findRangeFault } from './range-fault.js';
 import type { TaskDefinition } from './task.js';
 
 const RANGE = Object.freeze({ min: 1, max: LIMITS.delayMs });
+const NOT_FOR_TICKS =
+  'holds back submissions, not the ticks of a schedule; space those by a limit with "starts" and "per"';
 const NEEDS_KEY = 'is the time to live of a dedupe key; give "dedupeKey" too';
 
 export function findDedupeTimeFault({ dedupeForMs, dedupeKey }: TaskDefinition): string | undefined {
@@ -17,9 +19,11 @@ export function findDedupeTimeFault({ dedupeForMs, dedupeKey }: TaskDefinition):
 export function readDedupeTime(
   reader: FieldReader,
   fields: ReadonlyMap<string, Field>,
+  schedule: TaskDefinition['schedule'],
 ): Pick<TaskDefinition, 'dedupeForMs'> {
   const field = fields.get('dedupeFor');
   if (field === undefined) return {};
+  if (schedule.kind === 'cron') reader.fault(field.node.at, field.path, NOT_FOR_TICKS);
   const key = fields.get('dedupeKey')?.node;
   if (key === undefined || (key.kind === 'scalar' && key.value === ''))
     reader.fault(field.node.at, field.path, NEEDS_KEY);

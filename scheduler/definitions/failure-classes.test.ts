@@ -15,7 +15,7 @@ test('classes are numbers or names, one or a list', () => {
   });
 });
 
-test.each(['4XX', '40x', '4x', '"not found"', 'null', '[1]', '1, '.repeat(51)])(
+test.each(['4XX', '40x', '4x', '400-499', '1..5', 'timed-out', 'lost', '"not found"', 'null', '[1]', '1, '.repeat(51)])(
   'what can be no class is refused: %#',
   (wrong) => {
     expect(read(`${RUN}, retry: { never: [${wrong}] }`).faults).toMatchObject([

@@ -10,9 +10,9 @@ import type { Retry } from './task.js';
 /** Failures of this class are never tried again, whatever the task says. */
 export const PERMANENT_FAILURE = 'PermanentFailure';
 
-/** What looks like a status and is none, such as `4XX` or `40x`, would never be met. */
-export const FAILURE_CLASS = /^(?!\d(\d[xX]|X[xX]|xX|[xX])$)[\w.-]{1,64}$/;
-const FORM = `a list of up to ${LIMITS.failureClasses} exit codes, answers or names of errors, such as [64, 4xx, TypeError]`;
+/** What looks like a class and is none would never be met: `4XX`, `40x`, a range, and the outcomes that are always retried. */
+export const FAILURE_CLASS = /^(?!(\d(\d[xX]|X[xX]|xX|[xX])|\d+(-|\.\.)\d+|timed-out|lost)$)[\w.-]{1,64}$/;
+const FORM = `a list of up to ${LIMITS.failureClasses} exit codes, answers or names of errors, such as [64, 4xx, TypeError]; a range, a time-out or a lost worker is none`;
 
 /** The fields of `retry` that list classes. */
 export const RETRY_TIMES = ['never', 'later', 'atOnce'] as const;

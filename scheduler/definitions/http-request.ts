@@ -40,7 +40,10 @@ export function findRequestFault(request: HttpRequest): RequestFault | undefined
   const { method, url, headers, body, done } = request;
   if (url.length > LIMITS.urlLength) return { field: 'url', message: `is longer than ${LIMITS.urlLength} characters` };
   if (!URL_FORM.test(url) && readServiceUrl(url) === undefined) {
-    return { field: 'url', message: 'is no address such as https://example.org/hook, without a user or spaces' };
+    const form = url.startsWith('service:')
+      ? 'service://billing/invoices, without a port'
+      : 'https://example.org/hook, without a user';
+    return { field: 'url', message: `is no address such as ${form} or spaces` };
   }
   const headerFault = findHeaderFault(headers);
   if (headerFault !== undefined) return { field: 'headers', ...headerFault };

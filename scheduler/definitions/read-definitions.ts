@@ -157,13 +157,13 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
   const route = fields.get('route');
   const priorities = { min: 1, max: LIMITS.priority };
   const priority = reader.integer(fields.get('priority'), DEFAULT_PRIORITY, priorities);
+  const description = reader.text(fields.get('description'), '', LIMITS.descriptionLength);
+  const steps = executor.kind === 'workflow' ? executor.steps : undefined;
+  const when = schedule === undefined ? ({ kind: 'now' } as const) : readWhen(reader, schedule, calendar, named, steps);
   return {
     id,
-    description: reader.text(fields.get('description'), '', LIMITS.descriptionLength),
-    schedule:
-      schedule === undefined
-        ? { kind: 'now' }
-        : readWhen(reader, schedule, calendar, named, executor.kind === 'workflow' ? executor.steps : undefined),
+    description,
+    schedule: when,
     executor,
     retry,
     timeoutMs,
@@ -171,7 +171,7 @@ function readTask(reader: FieldReader, task: Field, calendar: Calendar, named: N
     leaseMs,
     dedupeKey: readDedupeKey(reader, fields.get('dedupeKey')),
     simulate,
-    ...readDedupeTime(reader, fields),
+    ...readDedupeTime(reader, fields, when),
     ...readVersioning(reader, fields, { id, executor }, (version, own) => readWork(reader, version, own, RUN_FORM)),
     ...(priority === DEFAULT_PRIORITY ? {} : { priority }),
     ...(limit === undefined ? {} : { limit: readLimit(reader, limit, id) }),

@@ -139,7 +139,11 @@ function readForEach(reader: FieldReader, field: Field): NonNullable<Step['forEa
     // An element is often a version, and becomes a text again in a command.
     for (const item of of.node.items) {
       if (item.kind !== 'scalar' || item.written === undefined) continue;
-      reader.fault(item.at, of.path, `${item.written} would become ${item.value}; put it in quotes, or write that`);
+      reader.fault(
+        item.at,
+        of.path,
+        `${item.written} would become ${item.value}; put it in quotes, or write ${item.value}`,
+      );
     }
     const list = reader.plain(of);
     return { step: '', ...part, list: Array.isArray(list) ? (list as readonly Plain[]) : [], atOnce };

@@ -107,7 +107,7 @@ export function findRegistrationFault(registration: Registration): string | unde
   const { url, ttlMs, load, check } = registration;
   const origin = url.length > SERVICE_LIMITS.urlLength ? null : ORIGIN.exec(url);
   if (origin === null || Number(origin[1] ?? 0) > PORT_MAX) {
-    return `url: write an origin such as http://billing-1.example.org:8080, without a path or a user, of up to ${SERVICE_LIMITS.urlLength} characters`;
+    return `url: write an origin such as http://billing-1.example.org:8080, without a path, a last slash or a user, of up to ${SERVICE_LIMITS.urlLength} characters`;
   }
   return (
     findNameFault(registration) ??

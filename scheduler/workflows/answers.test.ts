@@ -14,7 +14,7 @@ const data = fc
   .map((text): unknown => JSON.parse(text))
   // An integer beyond 2^53 is an id, and has a test of its own.
   .filter((value): value is Plain => isPlain(value) && !/(?<![\d.])\d{16,}(?![\d.e])/.test(JSON.stringify(value)));
-const noJson = fc.string({ unit: 'binary' }).filter((text) => !/[[{]/.test(text));
+const noJson = fc.string({ unit: 'binary' }).filter((text) => !/[[{\0]/.test(text));
 const written = (value: Plain, indent = 0): StepEnd => wrote(`${JSON.stringify(value, null, indent)}\n`);
 const toldOf = (end: StepEnd): Told => new Map([['a', end]]);
 const elementsIn = (end: StepEnd, path?: string): readonly Plain[] | string =>
@@ -106,13 +106,19 @@ test('a path finds what was put there, and nothing beside it', () => {
 
 test('whatever a command wrote, nothing is concluded where its beginning was left out', () => {
   fc.assert(
-    fc.property(fc.oneof(noJson, fc.json()), (text) => {
-      fc.pre(!text.includes('\uFFFD'));
-      expect(elementsIn(wrote(text))).toBeInstanceOf(Array);
-      const cut = wrote(`[7 bytes left out]\n${text}`);
-      expect(elementsIn(cut)).toBe(`a ${WROTE_TOO_MUCH}`);
-      expect(holds(cut, { path: '', operator: 'exists', value: true })).toBe(`a ${WROTE_TOO_MUCH}`);
-    }),
+    fc.property(
+      fc.oneof(
+        noJson,
+        data.map((value) => JSON.stringify(value)),
+      ),
+      (text) => {
+        fc.pre(!text.includes('\uFFFD'));
+        expect(elementsIn(wrote(text))).toBeInstanceOf(Array);
+        const cut = wrote(`[7 bytes left out]\n${text}`);
+        expect(elementsIn(cut)).toBe(`a ${WROTE_TOO_MUCH}`);
+        expect(holds(cut, { path: '', operator: 'exists', value: true })).toBe(`a ${WROTE_TOO_MUCH}`);
+      },
+    ),
   );
 });
 
@@ -134,8 +140,15 @@ test.each([
   ['[INFO] one\n{name}.csv\n', ['[INFO] one', '{name}.csv']],
   ['[\n "a",\n "b"\n]\nDone in 2s\n', expect.stringContaining('a wrote JSON and more')],
   ['> banner\n{\n "a": 1\n}\n', expect.stringContaining('a wrote JSON and more')],
-  ['{"id":1}\nDone in 2s\n', expect.stringContaining('a wrote objects of JSON and more')],
+  ['{"id":1}\nDone in 2s\n', expect.stringContaining('a wrote JSON and more')],
+  ['Fetching\n["a","b"]\n', expect.stringContaining('a wrote JSON and more')],
+  ['[1,2]\n [3]\n', [[1, 2], [3]]],
+  [Buffer.from('ab\ncd\n', 'utf16le').toString(), expect.stringContaining('a wrote bytes that are no UTF-8')],
   [Buffer.from('Müller\nMöller', 'latin1').toString(), expect.stringContaining('a wrote bytes that are no UTF-8')],
 ])('the elements of %j are what was meant, or there are none', (text, elements) => {
   expect(elementsIn(wrote(text))).toEqual(elements);
+});
+
+test('JSON with a field that no object may have is refused with its place', () => {
+  expect(elementsIn(wrote('{"__proto__":0}'))).toMatch(/^a wrote JSON that cannot be held: its answer/);
 });

@@ -81,6 +81,11 @@ describe('a definitions file', () => {
       'tasks: [{ id: a, schedule: { cron: "61 * * * *", timeZone: Mars }, run: { shell: x } }]',
       /schedule\.cron: cron expression "61.*\n.*schedule\.timeZone: unknown time zone/,
     ],
+    [
+      'a time to live of a key that no tick would look at',
+      'tasks: [{ id: a, schedule: { every: 1s }, dedupeKey: k, dedupeFor: 10m, run: { shell: x } }]',
+      /dedupeFor: holds back submissions, not the ticks/,
+    ],
   ])('is refused for %s', (_, text, message) => {
     expect(faultsOf(text)).toMatch(message);
   });

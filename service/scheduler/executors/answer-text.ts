@@ -14,8 +14,8 @@ const DECOMPRESSORS = new Map<string, (firstByte: number) => Transform>([
   ['deflate', (firstByte) => (firstByte % 16 === 8 || firstByte === 0x1f ? createUnzip() : createInflateRaw())],
   ['br', () => createBrotliDecompress()],
 ]);
-/** These are packed too. Other names, such as `identity` or a misplaced `utf-8`, are not. */
-const NOT_UNPACKED = /zstd|compress|,/;
+/** These are packed, also one within another. Other names, such as `identity` or a misplaced `utf-8`, are not. */
+const PACKED = /\b(zstd|compress|bzip2|xz|gzip|deflate|br)\b/;
 const UNPACKING_ERROR = /^(Z_|ERR__)/;
 
 /**
@@ -29,11 +29,12 @@ export async function readEnd(
   const encoding = answer.headers['content-encoding']?.toLowerCase() ?? '';
   const tail = new OutputTail(maxOutputBytes);
   try {
-    if (NOT_UNPACKED.test(encoding)) return { notKept: 'the answer is packed otherwise than by gzip, deflate or br' };
     for await (const chunk of unpacked(answer, encoding)) {
       tail.push(chunk);
       if (tail.totalBytes > MAX_ANSWER_BYTES) break;
     }
+    const isStillPacked = tail.totalBytes > 0 && PACKED.test(encoding) && !DECOMPRESSORS.has(encoding);
+    if (isStillPacked) return { notKept: 'the answer is packed otherwise than by gzip, deflate or br' };
     return { output: tail.text(charsetOf(answer)) };
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;

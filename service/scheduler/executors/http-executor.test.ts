@@ -22,7 +22,7 @@ const ENCODED: Readonly<Record<string, readonly [headers: Record<string, string>
   deflate: [{ 'content-encoding': 'deflate' }, deflateSync(NAME)],
   brotli: [{ 'content-encoding': 'br' }, brotliCompressSync(NAME)],
   raw: [{ 'content-encoding': 'deflate' }, deflateRawSync(NAME)],
-  misnamed: [{ 'content-encoding': 'utf-8' }, Buffer.from(NAME)],
+  misnamed: [{ 'content-encoding': 'uncompressed' }, Buffer.from(NAME)],
 };
 const firstHalf = (bytes: Buffer): Buffer => bytes.subarray(0, bytes.length / 2);
 const UNREADABLE: typeof ENCODED = {

@@ -4,6 +4,7 @@ import { adviceOfAnswer } from './retry-advice.js';
 
 it.each([
   ['120', 120_000],
+  ['4.5', 4_500],
   ['Thu, 01 Jan 2026 00:00:30 GMT', 30_000],
   ['Wed, 31 Dec 2025 00:00:30 GMT', undefined],
   ['9'.repeat(400), 86_400_000],

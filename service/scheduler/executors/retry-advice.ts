@@ -31,7 +31,7 @@ function classesOf(value: unknown, depthLeft = 16): readonly string[] {
 export function adviceOfAnswer({ statusCode, headers }: Pick<IncomingMessage, 'statusCode' | 'headers'>): RetryAdvice {
   const status = String(statusCode);
   const after = headers['retry-after'] ?? '';
-  const waitMs = /^\d+$/.test(after) ? 1000 * Number(after) : timeMsOf(after) - Date.now();
+  const waitMs = /^\d+(\.\d+)?$/.test(after) ? Math.ceil(1000 * Number(after)) : timeMsOf(after) - Date.now();
   return { classes: [status, `${status[0]}xx`], ...waitOf(waitMs) };
 }
 
