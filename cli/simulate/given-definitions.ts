@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import type { z } from 'zod';
 import type { Calendar } from '../../runtime/ports.js';
-import { t } from '../../runtime/schema.js';
-import { taskDefinitionType, type TaskDefinition } from '../../scheduler/definitions/task.js';
+import { findDefinitionFault } from '../../scheduler/definitions/definition-fault.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { UsageError } from '../usage-error.js';
 
@@ -14,9 +14,17 @@ export function tasksOf(definitions: Definitions, calendar: Calendar): readonly 
   if (typeof definitions === 'string' || definitions instanceof URL) {
     return readDefinitionsFile(pathOf(definitions), calendar);
   }
-  const isDeclared = t.array(taskDefinitionType).check(definitions, 'definitions') === undefined;
-  if (isDeclared) return definitions;
-  throw new UsageError('give a file of definitions, or what "await declaredTasks(…)" answers');
+  const fault = Array.isArray(definitions) ? findListFault(definitions, calendar) : 'found no list';
+  if (fault === undefined) return definitions;
+  throw new UsageError(`${fault}; give a file of definitions, or what "await declaredTasks(…)" answers`);
+}
+
+function findListFault(tasks: readonly TaskDefinition[], calendar: Calendar): string | undefined {
+  for (const [index, task] of tasks.entries()) {
+    const fault = findDefinitionFault(task, calendar);
+    if (fault !== undefined) return `definition ${index + 1}: ${fault}`;
+  }
+  return undefined;
 }
 
 export function pathOf(file: string | URL): string {

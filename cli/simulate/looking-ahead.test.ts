@@ -6,7 +6,7 @@ import { newExecution } from '../../scheduler/store/execution.js';
 import { runHere } from '../command-line.fixture.js';
 import type { Preview } from '../schedule/preview.js';
 import type { WhatIf } from '../schedule/what-if/what-if.js';
-import { declaredTasks, nextTicks, whatIf, type WhatIfOptions } from './index.js';
+import { declaredTasks, nextTicks, whatIf, type StatedWork, type WhatIfOptions } from './index.js';
 
 const MINUTE_MS = 60_000;
 const FUNCTION = { kind: 'function', name: 'shops', input: null } as const;
@@ -98,6 +98,19 @@ it.each<[object, string]>([
 
 it('no answer is guessed for stated work by which later steps go', () => {
   expect(() => whatIf(declared, { workers: 1, slots: 1, work })).toThrow('work.nightly+shops: later steps go by');
+});
+
+it('nor for a step of a workflow by whose answer they go', () => {
+  const steps = '[{ id: g, steps: [{ id: l, RUN }] }, { id: e, after: g, if: { step: g, path: l, equals: go }, RUN }]';
+  const nested = join(folder, 'nested.yaml');
+  writeFileSync(
+    nested,
+    `tasks: [{ id: n, schedule: { every: 1d }, steps: ${steps.replaceAll('RUN', 'run: { shell: x }')} }]`,
+  );
+  const withFirst = (first: StatedWork) =>
+    whatIf(nested, { workers: 1, slots: 1, from, work: { 'n+g+l': first, 'n+e': { durationMs: 20 } } }).schedules['n'];
+  expect(() => withFirst({ durationMs: 1 })).toThrow('work.n+g+l: later steps go by');
+  expect(withFirst({ durationMs: 1, result: 'go' })?.longestRunMs).toBe(21);
 });
 
 it.each([{ cron: '61 * * * *' }, { cron: '@daily', timeZone: 'Europe/Berln' }, { cron: '@daily', overlap: 'queue' }])(

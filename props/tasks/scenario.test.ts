@@ -3,6 +3,7 @@ import { declaredTasks, taskScenario, type SimulatedRun, type TaskSimulation } f
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { calendar, tasksFrom } from '../../service/scheduler/definitions.fixture.js';
 import { runInline, type PlannedFault, type RunResult } from '../../sim/index.js';
+import { scenarioOfTasks } from './scenario.js';
 
 const SMALL = { workers: 1, submissions: 1, faultMs: 20_000, healMs: 120_000 };
 const JOB = 'id: job, schedule: now, run: { shell: x }';
@@ -118,7 +119,13 @@ describe('a simulation fails', () => {
   it('where a run never ends, or a definition is refused', () => {
     const options = { workers: { n1: { labels: ['small'] } }, healMs: 20_000 };
     expect(failureOf(`${JOB}, route: { labels: [gpu] }`, options)).toMatch(/^runs-end: still open: job=s1/);
-    const { violations } = simulate([{ ...tasksFrom(JOB)[0]!, leaseMs: 1 }], {});
+    const refused = [{ ...tasksFrom(JOB)[0]!, leaseMs: 1 }];
+    expect(() => taskScenario(refused)).toThrow('definition 1: leaseMs: 1 is out of range');
+    const { violations } = runInline(
+      scenarioOfTasks(refused, SMALL, calendar),
+      { seed: 1, plan: { faults: [] } },
+      { calendar },
+    );
     expect(violations).toMatchObject([{ property: 'definitions-accepted' }]);
   });
 

@@ -10,7 +10,7 @@ export interface NamedWork {
   readonly work: Pick<TaskDefinition, 'executor' | 'simulate' | 'timeoutMs'>;
   /** An answer with which its workflow can go on, where the real one is not known. */
   readonly sampleResult: Plain;
-  /** Its answer decides which later steps run, or how often. */
+  /** Its answer, or that of a workflow around it, may decide which later steps run, or how often. */
   readonly decides?: boolean;
 }
 
@@ -24,7 +24,10 @@ function within(whole: NamedWork): readonly NamedWork[] {
   if (executor.kind !== 'workflow') return [whole];
   const nameOf = ({ id }: Step): string => stepTaskId(whole.name, id);
   return executor.steps.flatMap((step) => {
-    const answer = { sampleResult: sampleResultOf(step, executor.steps), decides: decides(step, executor.steps) };
+    const answer = {
+      sampleResult: sampleResultOf(step, executor.steps),
+      decides: whole.decides === true || decides(step, executor.steps),
+    };
     const done = within({ name: nameOf(step), work: step, ...answer });
     if (step.undo === undefined) return done;
     return [...done, ...within({ name: undoId(nameOf(step)), work: step.undo, sampleResult: null })];

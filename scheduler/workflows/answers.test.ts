@@ -142,7 +142,10 @@ test.each([
   ['> banner\n{\n "a": 1\n}\n', expect.stringContaining('a wrote JSON and more')],
   ['{"id":1}\nDone in 2s\n', expect.stringContaining('a wrote JSON and more')],
   ['Fetching\n["a","b"]\n', expect.stringContaining('a wrote JSON and more')],
-  ['[1,2]\n [3]\n', [[1, 2], [3]]],
+  ['["eu",1]\n["us",2]\n', expect.stringContaining('a wrote JSON and more')],
+  ['[{\n"a":1\n}]\nDone\n', expect.stringContaining('a wrote JSON and more')],
+  [Buffer.from('Łodz\nab', 'utf16le').toString(), expect.stringContaining('a wrote bytes that are no UTF-8')],
+  [Buffer.from('ab', 'utf16le').swap16().toString(), expect.stringContaining('a wrote bytes that are no UTF-8')],
   [Buffer.from('ab\ncd\n', 'utf16le').toString(), expect.stringContaining('a wrote bytes that are no UTF-8')],
   [Buffer.from('Müller\nMöller', 'latin1').toString(), expect.stringContaining('a wrote bytes that are no UTF-8')],
 ])('the elements of %j are what was meant, or there are none', (text, elements) => {

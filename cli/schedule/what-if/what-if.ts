@@ -56,7 +56,7 @@ export function playThrough(question: Question, calendar: Calendar): WhatIf {
     const work = new RecordedWork(tasks, history, stated);
     const [unanswered] = work.unanswered;
     if (unanswered !== undefined)
-      throw new UsageError(`work.${unanswered}: later steps go by its answer; give a result, or a history`);
+      throw new UsageError(`work.${unanswered}: later steps go by its answer, or may; give a result, or a history`);
     for (const name of work.unrecorded) unrecorded.add(name);
     const played = forecast(
       { tasks, slots: variant.workers * variant.slots, fromMs, untilMs, work, calendar },

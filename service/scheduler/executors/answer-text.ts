@@ -15,7 +15,7 @@ const DECOMPRESSORS = new Map<string, (firstByte: number) => Transform>([
   ['br', () => createBrotliDecompress()],
 ]);
 /** These are packed, also one within another. Other names, such as `identity` or a misplaced `utf-8`, are not. */
-const PACKED = /\b(zstd|compress|bzip2|xz|gzip|deflate|br)\b/;
+const PACKED = /\b(zstd|compress|bzip2|xz|lz4|lzma|snappy|dc[bz]|gzip|deflate|br)\b/;
 const UNPACKING_ERROR = /^(Z_|ERR__)/;
 
 /**
