@@ -1,6 +1,6 @@
 import { PACKING_VERSION, type Compare } from '../../protocols/coordinator/index.js';
 import type { Question } from '../../runtime/actor.js';
-import { addressOf, type Address, type NodeId } from '../../runtime/address.js';
+import type { NodeId } from '../../runtime/address.js';
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/data.js';
 import type { Settled } from '../../protocols/recipes/client/client.js';
@@ -9,14 +9,13 @@ import { clusterMs } from '../clock/cluster-time-user.js';
 import { DEFAULT_PRIORITY, type TaskDefinition } from '../definitions/task.js';
 import {
   ASK_AGAIN,
-  DISPATCHER_ACTOR,
   reservableLimit,
   SLOT_WAIT_MS,
   type SlotAnswer,
   type SlotRequest,
   type Slots,
 } from '../dispatcher/slot-messages.js';
-import { dispatcherNode } from '../dispatcher/whereabouts.js';
+import { dispatcherNode, dispatcherOf } from '../dispatcher/whereabouts.js';
 import { observed } from '../observations.js';
 import { workTypeOf } from '../routing/offer.js';
 import { isRouted } from '../routing/route-class.js';
@@ -95,10 +94,6 @@ function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): vo
   };
   line.askedNode = dispatcherNode(store) ?? context.node;
   context.ask(dispatcherOf(line.askedNode), request, { timeoutMs: waitMs + ANSWER_MS, tag: priority });
-}
-
-function dispatcherOf(node: NodeId): Address<SlotRequest> {
-  return addressOf<SlotRequest>(node, DISPATCHER_ACTOR);
 }
 
 /** The line whose question had that tag, where it was one for slots. */

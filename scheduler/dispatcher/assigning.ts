@@ -13,6 +13,7 @@ import { isUnchanged } from '../store/operations.js';
 import type { Office } from '../store/offices.js';
 import { claimOf, decodePlaced, moveOn, POSITIONS, setAside, type StoredPlaced } from '../store/places.js';
 import { assignmentOf, forgetAssignments, noteAssignment } from './assignments.js';
+import { countEnded } from './ended-work.js';
 import { countStart, startSettled, unsettledStart } from './limits.js';
 import { placedAt, readQueue } from './queues.js';
 import { candidatesFor, fittingWorkers, releaseAwaiting, takesPlain, releaseGates } from './roster.js';
@@ -73,9 +74,13 @@ export function findFreeWorkers(state: DispatcherState): FreeWorker[] {
     if (worker === '' || isShown) continue;
     promised.set(worker, (promised.get(worker) ?? 0) + 1);
   }
+  const ended = countEnded(state);
   const free: FreeWorker[] = [];
   for (const { name, entry, announcement, plainTypes } of state.roster.workers) {
-    const slotsFree = announcement.slots - (state.held.get(name) ?? 0) - (promised.get(name) ?? 0);
+    const { slots } = announcement;
+    // A worker whose reports do not get through would otherwise be given ever more that has to be done again.
+    const running = (state.held.get(name) ?? 0) - Math.min(ended.get(name) ?? 0, slots);
+    const slotsFree = slots - running - (promised.get(name) ?? 0);
     if (slotsFree > 0) free.push({ name, entry, announcement, plainTypes, slotsFree });
   }
   return free;

@@ -20,6 +20,7 @@ import {
   type StoredBreakersPurpose,
 } from './breakers/stored.js';
 import { placeFound, placeNext, searchSettled, type PlacePurpose } from './claimable.js';
+import { noteEnded } from './ended-work.js';
 import { releaseQueues } from './heads.js';
 import { countShown } from './limits.js';
 import { countFreed } from './slot-outlook.js';
@@ -100,6 +101,10 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'answer-slot-questions': answerSlotQuestions,
       'slot-unused': (context, state, { executionId }) => giveBackSlot(context, state, executionId),
       'slots-unwanted': withdrawQuestion,
+      'work-ended'(context, state, { attempts }) {
+        noteEnded(context, state, attempts);
+        fillSlots(context, state);
+      },
       'place-next': placeNext,
       'store-breakers': storeBreakers,
       'tell-whereabouts'(context, { office, store: client }) {
@@ -171,6 +176,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   answerSlotQuestions(context, state);
   state.assigned = 0;
   state.held.clear();
+  state.ended.clear();
   state.abandoned.clear();
   state.returning.clear();
   forgetQueues(context, state);

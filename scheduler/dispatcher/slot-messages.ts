@@ -37,7 +37,10 @@ export function reservableLimit(limit: StartLimit | undefined): ReservableLimit 
   return atOnce > 1 ? { key, atOnce } : null;
 }
 
-/** What the door of any node may ask of the dispatcher. */
+const endedAttemptType = t.object({ executionId: t.string, token: t.int });
+export type EndedAttempt = Infer<typeof endedAttemptType>;
+
+/** What the door and the runner of any node may say to the dispatcher. */
 export const slotRequests = messages('slot-request', {
   /**
    * Asks for slots of workers that can do all these `types` of work, which are named from version 8 on. From 9
@@ -60,6 +63,8 @@ export const slotRequests = messages('slot-request', {
   },
   /** The execution was not made with the slot that it had. */
   'slot-unused': { executionId: t.string },
+  /** From a runner, from version 10 on: the work of these attempts has ended, and their reports are on the way. */
+  'work-ended': { attempts: t.array(endedAttemptType) },
 });
 export type SlotRequest = MessageOf<typeof slotRequests>;
 

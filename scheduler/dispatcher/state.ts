@@ -208,6 +208,8 @@ export interface DispatcherState extends KnowsTime {
   assigned: number;
   /** How many executions the mirror shows with each worker. */
   readonly held: Map<string, number>;
+  /** Attempts whose work has ended, as their workers say, by key; `revision` is that at which each was given out. */
+  readonly ended: Map<string, { readonly worker: string; readonly revision: number }>;
   /** Executions whose worker is not there, by key, since when (monotonic). */
   readonly abandoned: Map<string, number>;
   /** Those that are being taken back, by key. */
@@ -290,6 +292,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     position: 0,
     assigned: 0,
     held: new Map(),
+    ended: new Map(),
     abandoned: new Map(),
     returning: new Set(),
     queues: noQueues(),

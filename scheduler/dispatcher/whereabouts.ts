@@ -1,11 +1,12 @@
 import { transact, type StoreClient, type StoreContext } from '../../protocols/recipes/client/client.js';
 import { entriesOf, openMirror } from '../../protocols/recipes/client/mirror.js';
-import type { NodeId } from '../../runtime/address.js';
+import { addressOf, type Address, type NodeId } from '../../runtime/address.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { put } from '../store/operations.js';
 import { decode } from '../store/records.js';
+import { DISPATCHER_ACTOR, type SlotRequest } from './slot-messages.js';
 
 /*
  * The dispatcher in office writes down on which node it is, so that the doors of all nodes can ask it for slots. That is
@@ -15,7 +16,7 @@ import { decode } from '../store/records.js';
 const whereaboutsType = t.object({ node: t.string });
 type Whereabouts = Infer<typeof whereaboutsType>;
 
-const MIRROR = 'dispatcher';
+export const WHEREABOUTS_MIRROR = 'dispatcher';
 const RESYNC_MS = 30_000;
 
 export type TellPurpose = { readonly kind: 'tell-whereabouts' };
@@ -27,11 +28,15 @@ export function tellWhereabouts(context: StoreContext, store: StoreClient, { gua
 }
 
 export function followDispatcher(context: StoreContext, store: StoreClient): void {
-  openMirror(context, store, MIRROR, KEYS.dispatcher, { resyncMs: RESYNC_MS });
+  openMirror(context, store, WHEREABOUTS_MIRROR, KEYS.dispatcher, { resyncMs: RESYNC_MS });
 }
 
 /** The node on which the dispatcher was in office last, as far as this actor knows. */
 export function dispatcherNode(store: StoreClient): NodeId | undefined {
-  const entry = entriesOf(store, MIRROR).get(KEYS.dispatcher);
+  const entry = entriesOf(store, WHEREABOUTS_MIRROR).get(KEYS.dispatcher);
   return entry === undefined ? undefined : decode<Whereabouts>(whereaboutsType, entry)?.value.node;
+}
+
+export function dispatcherOf(node: NodeId): Address<SlotRequest> {
+  return addressOf<SlotRequest>(node, DISPATCHER_ACTOR);
 }

@@ -17,6 +17,7 @@ import type { RetryAdvice } from '../store/retry.js';
 import { executionIn } from '../store/stored-execution.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from '../worker/work-input.js';
 import { countDelays } from './figures.js';
+import { freeSlot } from './freeing-slots.js';
 import { droppingProgress, noteProgress } from './progress.js';
 import { timeInAttemptMs } from './attempt-time.js';
 import { WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
@@ -138,6 +139,7 @@ export function workEnded(
   result: AttemptResult,
 ): void {
   const { execution } = attempt.given.value;
+  freeSlot(context, state, attempt);
   if (isStorable(result.progress)) noteProgress(context, state, attempt, result.progress);
   if (!result.ok) {
     const outcome = result.outcome ?? failedOutcome(execution.task, context.nowMs() - attempt.startedMs);

@@ -3,6 +3,7 @@ import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/r
 import { actor, type Actor } from '../../runtime/actor.js';
 import type { Plain } from '../../runtime/data.js';
 import { askForTime } from '../clock/cluster-time-user.js';
+import { followDispatcher, WHEREABOUTS_MIRROR } from '../dispatcher/whereabouts.js';
 import type { SchedulerOptions } from '../options.js';
 import { workPrefix } from '../store/keys.js';
 import { isStorable } from '../store/progress.js';
@@ -20,6 +21,7 @@ import {
   type ReportPurpose,
 } from './attempts.js';
 import { tellFigures, tellLoad } from './figures.js';
+import { tellEnded } from './freeing-slots.js';
 import {
   announcementSettled,
   keepSession,
@@ -75,6 +77,7 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
       if (attempt !== undefined) attemptOverdue(context, state, attempt);
     },
     'review-attempts': giveUpUnconfirmed,
+    'tell-ended': tellEnded,
     progress(context, state, { executionId, token, value }) {
       const attempt = attemptOf(state, { executionId, token });
       if (attempt === undefined || !isStorable(value)) return;
@@ -133,6 +136,7 @@ function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent):
     keepSession(context, state);
   } else if (isAssigning(state.store) && !state.store.mirrors.has(WORK_MIRROR)) {
     openMirror(context, state.store, WORK_MIRROR, workPrefix(context.node));
+    followDispatcher(context, state.store);
     keepSession(context, state);
-  } else offerWork(context, state, state.offer);
+  } else if (event.mirror !== WHEREABOUTS_MIRROR) offerWork(context, state, state.offer);
 }

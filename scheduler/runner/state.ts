@@ -4,6 +4,7 @@ import type { Context } from '../../runtime/context.js';
 import { combineMessages, messages, t, type Infer, type MessageOf } from '../../runtime/schema.js';
 import { timeNews, type KnowsTime } from '../clock/cluster-time-user.js';
 import { DEFAULT_LEASE_MS } from '../definitions/task.js';
+import type { EndedAttempt } from '../dispatcher/slot-messages.js';
 import type { SchedulerOptions } from '../options.js';
 import { offerType, type Offer } from '../routing/offer.js';
 import type { StoredPlaced } from '../store/places.js';
@@ -54,6 +55,7 @@ export type RunnerAnswer<Type> = Extract<MessageOf<typeof runnerAnswers>, { type
 const runnerTimers = messages('runner', {
   'attempt-overdue': { executionId: t.string, token: t.int },
   'review-attempts': {},
+  'tell-ended': {},
   'write-progress': { executionId: t.string, token: t.int },
 });
 
@@ -120,6 +122,8 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   /** The revision at which it was announced without slots as it drains; 0 until then. */
   closedRevision: number;
   attempts: Map<string, AssignedAttempt>;
+  /** Those of whose end the dispatcher is about to hear. */
+  readonly ended: EndedAttempt[];
 }
 
 export function newRunnerState(options: SchedulerOptions): RunnerState {
@@ -142,6 +146,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     announcedUnder: '',
     closedRevision: 0,
     attempts: new Map(),
+    ended: [],
   };
 }
 

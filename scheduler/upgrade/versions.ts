@@ -18,8 +18,9 @@
  *   call by gRPC, and tell its progress; workflows may hold workflows; a lease store says when it is full.
  * - 9: a door asks the dispatcher for slots under limits too, and for each urgent priority in a line of its own; until
  *   then such tasks wait in their queues. A list of elements may be a part of a result.
+ * - 10: a worker tells the dispatcher that work has ended, which frees its slot before the store knows.
  */
-export const NEWEST_VERSION = 9;
+export const NEWEST_VERSION = 10;
 /** From these on. */
 export const ASSIGNING_VERSION = 3;
 export const DEFINITIONS_VERSION = 4;
@@ -34,3 +35,4 @@ export const NESTING_VERSION = 8;
 export const ROLLOUTS_VERSION = 8;
 export const RESERVING_VERSION = 9;
 export const LIST_PATHS_VERSION = 9;
+export const FREEING_VERSION = 10;
