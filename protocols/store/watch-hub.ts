@@ -91,26 +91,36 @@ export function removeWatch(hub: WatchHub, watchId: string): void {
 
 /** Ids of the watches that want one of these events, in the order in which the events meet them, each once. */
 export function watchesOf(hub: WatchHub, events: readonly WatchEvent[]): string[] {
-  const found = new Set<string>();
   const lengths = [...hub.prefixLengths.keys()];
-  const prefixes = hub.byPrefix.size <= PREFIXES_COMPARED ? byLength([...hub.byPrefix.keys()], lengths) : undefined;
-  for (const event of events) {
-    const { key } = event.entry;
-    if (prefixes !== undefined) {
-      for (const prefix of prefixes) if (hasPrefix(key, prefix)) addInterested(found, hub, prefix, event);
-    } else {
-      for (const length of lengths) if (length <= key.length) addInterested(found, hub, key.slice(0, length), event);
-    }
-  }
-  return [...found];
+  return hub.watches.size <= WATCHES_ASKED ? askEach(hub, events, lengths) : lookUpEach(hub, events, lengths);
 }
 
-/** So few prefixes are compared with each key; where there are more, those of a key are looked up. */
-const PREFIXES_COMPARED = 32;
+/** So few watches are asked for the first event that they want; where there are more, those of each key are looked up. */
+const WATCHES_ASKED = 48;
 
-/** In the order in which they would be looked up: no two of one length are prefixes of the same key. */
-function byLength(prefixes: string[], lengths: readonly number[]): readonly string[] {
-  return prefixes.sort((left, right) => lengths.indexOf(left.length) - lengths.indexOf(right.length));
+function askEach(hub: WatchHub, events: readonly WatchEvent[], lengths: readonly number[]): string[] {
+  const found: { readonly watchId: string; readonly place: number }[] = [];
+  for (const [prefix, watchIds] of hub.byPrefix) {
+    let first = 0;
+    while (first < events.length && !hasPrefix(events[first]!.entry.key, prefix)) first++;
+    if (first === events.length) continue;
+    for (const watchId of watchIds) {
+      const { interest } = hub.watches.get(watchId)!;
+      const at = events.findIndex((event, index) => index >= first && isOfInterest(interest, event));
+      // In the order in which they would be looked up: no two of one length are prefixes of the same key.
+      if (at >= 0) found.push({ watchId, place: at * lengths.length + lengths.indexOf(prefix.length) });
+    }
+  }
+  return found.sort((left, right) => left.place - right.place).map(({ watchId }) => watchId);
+}
+
+function lookUpEach(hub: WatchHub, events: readonly WatchEvent[], lengths: readonly number[]): string[] {
+  const found = new Set<string>();
+  for (const event of events) {
+    const { key } = event.entry;
+    for (const length of lengths) if (length <= key.length) addInterested(found, hub, key.slice(0, length), event);
+  }
+  return [...found];
 }
 
 function addInterested(found: Set<string>, hub: WatchHub, prefix: string, event: WatchEvent): void {

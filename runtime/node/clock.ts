@@ -6,7 +6,10 @@ import type { Clock } from '../ports.js';
  */
 export function systemClock(): Clock {
   return {
-    monotonicUs: () => Number(process.hrtime.bigint() / 1000n),
+    monotonicUs() {
+      const time = process.hrtime();
+      return time[0] * 1_000_000 + Math.floor(time[1] / 1000);
+    },
     wallUs: () => Date.now() * 1000,
   };
 }

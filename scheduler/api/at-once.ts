@@ -19,13 +19,13 @@ import { dispatcherNode, dispatcherOf } from '../dispatcher/whereabouts.js';
 import { observed } from '../observations.js';
 import { workTypeOf } from '../routing/offer.js';
 import { isRouted } from '../routing/route-class.js';
-import { scheduleKey } from '../store/keys.js';
+import { idKeys, scheduleKey } from '../store/keys.js';
 import { isAbsent } from '../store/operations.js';
 import { claimOf, placeClaimed, POSITIONS } from '../store/places.js';
 import { hasReached } from '../upgrade/cluster-version.js';
 import { RESERVING_VERSION, ROUTING_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState, SlotLine, SubmissionPurpose } from './messages.js';
-import { create, readingsFor } from './creating.js';
+import { briefReadings, create } from './creating.js';
 
 /*
  * What is to run now is made where a worker finds it, if the dispatcher has a slot free: it reaches the disk once before
@@ -46,6 +46,8 @@ const IN_LINE_MS = 300;
 const URGENT_WAIT_MS = 10;
 /** Slots that one question asks for. */
 const ASKED_MAX = 256;
+/** While slots are short it asks for twice what it got last, or so many: a long line would be told again and again. */
+const ASKED_LEAST = 16;
 
 /** Creates an execution, with a worker if there is one for it. */
 export function createNow(context: ApiContext, state: ApiState, purpose: SubmissionPurpose): void {
@@ -66,7 +68,7 @@ function mayAskFor({ options, store }: ApiState, task: TaskDefinition): boolean 
 
 function lineOf({ slotLines }: ApiState, task: TaskDefinition): SlotLine {
   const priority = Math.max(task.priority ?? DEFAULT_PRIORITY, DEFAULT_PRIORITY);
-  const line = slotLines.get(priority) ?? { priority, wanted: [], askedNode: null, noneUntilMs: 0 };
+  const line = slotLines.get(priority) ?? { priority, wanted: [], askedNode: null, askedMax: ASKED_MAX, noneUntilMs: 0 };
   slotLines.set(priority, line);
   return line;
 }
@@ -80,7 +82,7 @@ export function askForSlots(context: ApiContext, state: ApiState): void {
 function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): void {
   const { priority, wanted } = line;
   if (wanted[0] === undefined || line.askedNode !== null) return;
-  const executions = wanted.slice(0, ASKED_MAX).map(({ purpose }) => purpose.execution);
+  const executions = wanted.slice(0, line.askedMax).map(({ purpose }) => purpose.execution);
   const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, wanted[0].untilMs - context.nowMs()));
   const types = [...new Set(executions.map(({ task }) => workTypeOf(task.executor)))];
   const isLimited = executions.some(({ task }) => task.limit !== undefined);
@@ -118,6 +120,7 @@ export function slotsAnswered(context: ApiContext, state: ApiState, answer: Slot
   }
   for (const place of places) create(context, state, answered[place]!.purpose);
   line.askedNode = null;
+  line.askedMax = wanted.length === 0 ? ASKED_MAX : Math.min(ASKED_MAX, Math.max(ASKED_LEAST, 2 * answered.length));
   const isOverdue = wanted[0] !== undefined && wanted[0].untilMs <= context.nowMs();
   if (isOverdue) doWithoutSlots(context, state, line, 0);
   else askInLine(context, state, line);
@@ -140,6 +143,7 @@ export function slotsTimedOut(context: ApiContext, state: ApiState, { tag, quest
 
 function doWithoutSlots(context: ApiContext, state: ApiState, line: SlotLine, pauseMs: number): void {
   line.askedNode = null;
+  line.askedMax = ASKED_MAX;
   line.noneUntilMs = context.nowMs() + pauseMs;
   for (const { purpose } of line.wanted.splice(0)) create(context, state, purpose);
 }
@@ -156,15 +160,16 @@ function createWith(
 ): void {
   const { execution } = purpose;
   const { id, limit } = execution.task;
-  const guards = [...slots.guards, isAbsent(scheduleKey(id))];
+  const [keys, schedule] = [idKeys(execution.executionId), scheduleKey(id)];
+  const guards = [...slots.guards, isAbsent(schedule)];
   if (limit !== undefined) {
     assert(limitGuard !== undefined, 'a slot under a limit comes with its guard');
     guards.push(limitGuard);
   }
   // Those that travel together are neighbours, so their positions differ.
   state.position = (state.position + 1) % POSITIONS;
-  const { compare, then } = placeClaimed(execution, claimOf(slots, clusterMs(context, state)), state.position, guards);
-  const transaction = { compare, then, else: readingsFor(execution) };
+  const { compare, then } = placeClaimed(execution, claimOf(slots, clusterMs(context, state)), state.position, keys);
+  const transaction = { compare: [...compare, ...guards], then, else: briefReadings(keys, schedule) };
   const slotFrom = { node, token: slots.token };
   transactTogether(context, state.store, 'submissions', transaction, { ...purpose, slotFrom });
 }

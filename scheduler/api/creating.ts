@@ -2,7 +2,7 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import { transact, type Transaction } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { namespaceOf } from '../namespaces/names.js';
-import { doneKey, openKey, scheduleKey } from '../store/keys.js';
+import { idKeys, scheduleKey, type IdKeys } from '../store/keys.js';
 import { createExecution, isAbsent, readExecution } from '../store/operations.js';
 import { placeNew } from '../store/places.js';
 import type { Execution } from '../store/records.js';
@@ -39,12 +39,16 @@ export function create(
 /** What shows why an execution was not created: itself, open or done, and then the schedule of its task. */
 export function readingsFor(execution: Execution, isPlaced = true): readonly Operation[] {
   const { executionId, task } = execution;
-  const schedule: Operation = { kind: 'get', key: scheduleKey(task.id) };
-  if (!isPlaced) return [...readExecution(executionId), schedule];
-  // Of executions that are there nobody needs more than the key, and many come together.
+  const schedule = scheduleKey(task.id);
+  if (isPlaced) return briefReadings(idKeys(executionId), schedule);
+  return [...readExecution(executionId), { kind: 'get', key: schedule }];
+}
+
+/** The same by their keys. Of executions that are there nobody needs more than the key, and many come together. */
+export function briefReadings({ open, done }: IdKeys, schedule: string): readonly Operation[] {
   return [
-    { kind: 'get', key: openKey(executionId), keysOnly: true },
-    { kind: 'get', key: doneKey(executionId), keysOnly: true },
-    schedule,
+    { kind: 'get', key: open, keysOnly: true },
+    { kind: 'get', key: done, keysOnly: true },
+    { kind: 'get', key: schedule },
   ];
 }

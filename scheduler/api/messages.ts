@@ -210,6 +210,8 @@ export interface SlotLine {
   readonly wanted: { readonly purpose: SubmissionPurpose; readonly untilMs: number }[];
   /** Where the one question has gone that is under way, for the first of them; null where there is none. */
   askedNode: NodeId | null;
+  /** For so many of them at most. */
+  askedMax: number;
   /** Until then the dispatcher has no slot to give. */
   noneUntilMs: number;
 }

@@ -8,7 +8,7 @@ import { isRouted } from '../routing/route-class.js';
 import { KEYS, lastPartOf } from '../store/keys.js';
 import { awaitsRetry } from '../store/hand-over.js';
 import { foundIn } from '../store/operations.js';
-import { mayHaveLimit } from '../store/packed-execution.js';
+import { mayHaveLimit, namesOnlyLimit } from '../store/packed-execution.js';
 import { decodePlaced, placeIn, type Placed } from '../store/places.js';
 import type { Execution } from '../store/records.js';
 import { countRetry } from './breakers/budgets.js';
@@ -66,12 +66,17 @@ function keysOf(task: TaskDefinition, worker: string): readonly string[] {
 
 const NO_KEYS: readonly string[] = Object.freeze([]);
 
-/** The same of what lies with a worker. Most count nowhere, which is known without unpacking them. */
-function keysIn(entry: KeyValue | undefined): readonly string[] {
-  if (entry === undefined) return NO_KEYS;
-  const { key, value } = entry;
-  const isFree = typeof value === 'string' && !mayHaveLimit(value) && !value.includes('"shard":');
-  if (isFree && namespaceOf(lastPartOf(key)) === '') return NO_KEYS;
+/**
+ * The same of what lies with a worker. Most count nowhere, or under the limit that their door has named, which is known
+ * without unpacking them.
+ */
+function keysIn({ atDoors }: StartCounts, executionId: string, entry: KeyValue): readonly string[] {
+  const { value } = entry;
+  if (typeof value === 'string' && namespaceOf(executionId) === '' && !value.includes('"shard":')) {
+    const named = atDoors.get(executionId)?.key;
+    if (named !== undefined && namesOnlyLimit(value, named)) return [named];
+    if (!mayHaveLimit(value)) return NO_KEYS;
+  }
   const execution = (typeof value === 'string' ? decodePlaced(entry)?.value : (value as Partial<Placed> | null))
     ?.execution;
   return execution === undefined ? NO_KEYS : keysOf(execution.task, execution.claim?.worker ?? '');
@@ -151,11 +156,11 @@ export function countShown(state: DispatcherState, changes: readonly Change[]): 
   const { starts } = state;
   const freed: string[] = [];
   for (const { key, after } of changes) {
-    const keys = keysIn(after);
+    const executionId = lastPartOf(key);
+    const keys = after === undefined ? NO_KEYS : keysIn(starts, executionId, after);
     const before = starts.shown.get(key) ?? NO_KEYS;
     if (keys.length > 0) starts.shown.set(key, keys);
     else if (!starts.shown.delete(key)) continue;
-    const executionId = lastPartOf(key);
     countRunning(starts, keys, executionId);
     freed.push(...forgetRunning(starts, before, executionId));
   }

@@ -47,16 +47,16 @@ export function takeChanges(context: RunnerContext, state: RunnerState, changes:
     if (given === undefined || given.value.execution.claim?.session !== state.session) continue;
     if (known !== undefined && known.given.revision >= given.revision) continue;
     if (known !== undefined) gone(context, state, known);
-    begin(context, state, given);
+    begin(context, state, key, given);
   }
 }
 
-function begin(context: RunnerContext, state: RunnerState, given: StoredPlaced): void {
+function begin(context: RunnerContext, state: RunnerState, key: string, given: StoredPlaced): void {
   const { execution } = given.value;
   const { executionId, attempt: number, task } = execution;
   const token = tokenOf(given);
   context.observe(observed.attemptClaimed(executionId, number, token, execution.claim?.dispatcherToken));
-  const attempt: AssignedAttempt = { phase: 'resuming', given, token, workId: 0, startedMs: 0, after: null };
+  const attempt: AssignedAttempt = { phase: 'resuming', key, given, token, workId: 0, startedMs: 0, after: null };
   state.attempts.set(executionId, attempt);
   state.busySlots = Math.max(state.busySlots, state.attempts.size);
   state.ttlMs = Math.min(state.ttlMs, task.leaseMs);
@@ -101,11 +101,7 @@ function startWork(context: RunnerContext, state: RunnerState, attempt: Assigned
   attempt.workId = context.startWork(task.executor.kind, workInput(execution, token), { executionId, token });
   attempt.startedMs = context.nowMs();
   attempt.phase = 'running';
-  context.setTimer(`overdue/${executionId}`, task.timeoutMs + OVERDUE_GRACE_MS, {
-    type: 'attempt-overdue',
-    executionId,
-    token,
-  });
+  watchTime(context, state, attempt, attempt.startedMs);
   context.observe(observed.attemptStarted(executionId, number, token));
   countDelays(context, state, execution);
 }
@@ -114,16 +110,11 @@ function startWork(context: RunnerContext, state: RunnerState, attempt: Assigned
 function gone(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { executionId } = attempt.given.value.execution;
   if (attempt.phase === 'running') {
-    endWork(context, attempt);
+    context.cancelWork(attempt.workId);
     observePreempted(context, attempt, 'the execution is no longer this attempt');
   }
   // The answer to a report may come after the watch has shown it.
   if (attempt.phase !== 'reporting') state.attempts.delete(executionId);
-}
-
-function endWork(context: RunnerContext, { given, workId }: AssignedAttempt): void {
-  context.cancelWork(workId);
-  context.cancelTimer(`overdue/${given.value.execution.executionId}`);
 }
 
 function observePreempted(context: RunnerContext, { given, token }: AssignedAttempt, reason: string): void {
@@ -148,11 +139,31 @@ export function workEnded(
   finish(context, state, attempt, succeeded(execution, timeInAttemptMs(context, state, attempt), result.value));
 }
 
-/** The work takes longer than the task allows. */
-export function attemptOverdue(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
-  endWork(context, attempt);
-  const { timeoutMs } = attempt.given.value.execution.task;
-  failed(context, state, attempt, 'timed-out', `took longer than ${timeoutMs} ms`);
+function overdueMsOf({ given, startedMs }: AssignedAttempt): number {
+  return startedMs + given.value.execution.task.timeoutMs + OVERDUE_GRACE_MS;
+}
+
+/** One timer serves all attempts, since nearly all end long before it rings. */
+function watchTime(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, nowMs: number): void {
+  const overdueMs = overdueMsOf(attempt);
+  if (overdueMs >= state.overdueMs) return;
+  state.overdueMs = overdueMs;
+  context.setTimer('overdue', overdueMs - nowMs, { type: 'end-overdue' });
+}
+
+/** Ends the work that takes longer than its task allows. */
+export function endOverdue(context: RunnerContext, state: RunnerState): void {
+  const nowMs = context.nowMs();
+  state.overdueMs = Infinity;
+  for (const attempt of state.attempts.values()) {
+    if (attempt.phase !== 'running') continue;
+    if (overdueMsOf(attempt) > nowMs) {
+      watchTime(context, state, attempt, nowMs);
+      continue;
+    }
+    context.cancelWork(attempt.workId);
+    failed(context, state, attempt, 'timed-out', `took longer than ${attempt.given.value.execution.task.timeoutMs} ms`);
+  }
 }
 
 /**
@@ -169,7 +180,7 @@ export function giveUpUnconfirmed(context: RunnerContext, state: RunnerState): v
       soonestMs = Math.min(soonestMs, leftMs);
       continue;
     }
-    endWork(context, attempt);
+    context.cancelWork(attempt.workId);
     const reason = 'the lease could not be renewed';
     observePreempted(context, attempt, reason);
     failed(context, state, attempt, 'lost', reason);
@@ -196,7 +207,6 @@ function failed(
 }
 
 function finish(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, after: Execution): void {
-  context.cancelTimer(`overdue/${after.executionId}`);
   tellJudge(context, after, context.nowMs() - attempt.startedMs);
   attempt.after = withProgress(after, attempt.progress);
   attempt.phase = 'reporting';
@@ -211,7 +221,7 @@ function report(context: RunnerContext, state: RunnerState, attempt: AssignedAtt
   // Where the end is written already, and only the answer was lost, it is found there.
   const otherwise = isTerminal(after.state) ? move.else : [...move.else, { kind: 'get', key: placeOf(after) } as const];
   const purpose: ReportPurpose = { kind: 'report', executionId, token };
-  transactTogether(context, state.store, 'reports', { ...move, else: otherwise }, purpose);
+  transactTogether(context, state.store, 'reports', { compare: move.compare, then: move.then, else: otherwise }, purpose);
 }
 
 export function reportSettled(
@@ -238,11 +248,7 @@ export function reportSettled(
   }
   attempt.phase = 'over';
   // The watch may have shown it before this answer came; nothing would come after it.
-  if (!isShown(state, attempt)) state.attempts.delete(executionId);
-}
-
-function isShown({ store }: RunnerState, { given }: AssignedAttempt): boolean {
-  return entriesOf(store, WORK_MIRROR).has(placeOf(given.value.execution));
+  if (!entriesOf(state.store, WORK_MIRROR).has(attempt.key)) state.attempts.delete(executionId);
 }
 
 /** The revision at which this very end of the attempt was written, or undefined. */

@@ -11,8 +11,8 @@ import { followVersion, isAssigning } from '../upgrade/cluster-version.js';
 import { leaseTagOf } from '../worker/leases.js';
 import {
   attemptOf,
-  attemptOverdue,
   checkpointRead,
+  endOverdue,
   giveUpUnconfirmed,
   reportSettled,
   takeChanges,
@@ -72,10 +72,7 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
-    'attempt-overdue'(context, state, { executionId, token }) {
-      const attempt = attemptOf(state, { executionId, token });
-      if (attempt !== undefined) attemptOverdue(context, state, attempt);
-    },
+    'end-overdue': endOverdue,
     'review-attempts': giveUpUnconfirmed,
     'tell-ended': tellEnded,
     progress(context, state, { executionId, token, value }) {

@@ -53,7 +53,7 @@ export const runnerAnswers = messages('runner-answer', {
 export type RunnerAnswer<Type> = Extract<MessageOf<typeof runnerAnswers>, { type: Type }>;
 
 const runnerTimers = messages('runner', {
-  'attempt-overdue': { executionId: t.string, token: t.int },
+  'end-overdue': {},
   'review-attempts': {},
   'tell-ended': {},
   'write-progress': { executionId: t.string, token: t.int },
@@ -81,6 +81,8 @@ export type AttemptPhase = 'resuming' | 'running' | 'reporting' | 'over';
 
 export interface AssignedAttempt {
   phase: AttemptPhase;
+  /** Where it lies in the store. */
+  readonly key: string;
   /** As it was given to this worker. */
   readonly given: StoredPlaced;
   readonly token: number;
@@ -122,6 +124,8 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   /** The revision at which it was announced without slots as it drains; 0 until then. */
   closedRevision: number;
   attempts: Map<string, AssignedAttempt>;
+  /** When it next looks for attempts that are over their time (monotonic); Infinity for never. */
+  overdueMs: number;
   /** Those of whose end the dispatcher is about to hear. */
   readonly ended: EndedAttempt[];
 }
@@ -146,6 +150,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     announcedUnder: '',
     closedRevision: 0,
     attempts: new Map(),
+    overdueMs: Infinity,
     ended: [],
   };
 }

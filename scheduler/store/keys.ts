@@ -100,6 +100,16 @@ export function doneKey(executionId: string): string {
   return `${KEYS.doneExecutions}${executionId}`;
 }
 
+/** Under these an execution is known. Each text is hashed anew, so a transaction that names them often spells them once. */
+export interface IdKeys {
+  readonly open: string;
+  readonly done: string;
+}
+
+export function idKeys(executionId: string): IdKeys {
+  return { open: openKey(executionId), done: doneKey(executionId) };
+}
+
 export function progressKey(executionId: string): string {
   return `${KEYS.progress}${executionId}`;
 }

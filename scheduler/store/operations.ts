@@ -3,7 +3,7 @@ import type { Plain } from '../../runtime/data.js';
 import type { Compare, KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { isTerminal } from './execution.js';
-import { claimKey, doneKey, openKey } from './keys.js';
+import { claimKey, doneKey, idKeys, openKey, type IdKeys } from './keys.js';
 import type { Execution, Stored } from './records.js';
 
 export function isAbsent(key: string): Compare {
@@ -24,9 +24,13 @@ export function put(key: string, value: Plain): Operation {
 
 /** Reads both places at which an execution can be. Answers in the order open, done. */
 export function readExecution(executionId: string): readonly Operation[] {
+  return readAt(idKeys(executionId));
+}
+
+export function readAt({ open, done }: IdKeys): readonly Operation[] {
   return [
-    { kind: 'get', key: openKey(executionId) },
-    { kind: 'get', key: doneKey(executionId) },
+    { kind: 'get', key: open },
+    { kind: 'get', key: done },
   ];
 }
 

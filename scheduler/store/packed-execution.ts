@@ -18,10 +18,15 @@ const USUAL_TASK: PlainObject = Object.freeze({
 });
 const USUAL_EXECUTION: PlainObject = Object.freeze({ generation: 0, nominalMs: 0 });
 
-const TASK_COLUMNS: ReadonlySet<string> = new Set(['id', 'schedule', 'executor']);
-const EXECUTION_COLUMNS: ReadonlySet<string> = new Set(
-  'executionId task state createdMs notBeforeMs attempt claim history result finishedMs'.split(' '),
-);
+function isTaskColumn(name: string): boolean {
+  return name === 'id' || name === 'schedule' || name === 'executor';
+}
+
+function isExecutionColumn(name: string): boolean {
+  const isTime = name === 'createdMs' || name === 'notBeforeMs' || name === 'finishedMs';
+  const isOfAttempts = name === 'attempt' || name === 'claim' || name === 'history' || name === 'result';
+  return isTime || isOfAttempts || name === 'executionId' || name === 'task' || name === 'state';
+}
 
 /** A schedule is null for now, and a number for a delay. */
 type TaskRow = [
@@ -71,7 +76,7 @@ export function packExecution(execution: Execution, writes = 0, position = 0): s
     execution.history.map((attempt) => attemptRow(attempt, createdMs)),
     execution.result,
     finishedMs === 0 ? null : finishedMs - createdMs,
-    unusualFields(execution, EXECUTION_COLUMNS, USUAL_EXECUTION),
+    unusualFields(execution, isExecutionColumn, USUAL_EXECUTION),
     writes,
     position,
   ];
@@ -88,12 +93,23 @@ export function unpackExecution(executionId: string, text: string): { readonly e
   }
 }
 
+const LIMIT = '"limit":';
+const KEY = '{"key":"';
+
 /** False where the task of a packed execution certainly has no limit, which is known without unpacking it. */
 export function mayHaveLimit(text: string): boolean {
-  return text.includes('"limit":');
+  return text.includes(LIMIT);
 }
 
-/** The same of a breaker or a budget in its limit. */
+/** Whether a packed execution names no other limit than that of this key, whatever its input may hold. */
+export function namesOnlyLimit(text: string, key: string): boolean {
+  const at = text.indexOf(LIMIT);
+  const keyAt = at + LIMIT.length + KEY.length;
+  const isThatKey = text.startsWith(KEY, at + LIMIT.length) && text.startsWith(key, keyAt);
+  return at >= 0 && isThatKey && text[keyAt + key.length] === '"' && !text.includes(LIMIT, keyAt);
+}
+
+/** False where its limit certainly has no breaker and no budget. */
 export function mayHeedOutcomes(text: string): boolean {
   return text.includes('"breaker":') || text.includes('"retryBudget":');
 }
@@ -104,7 +120,7 @@ function taskRow(task: TaskDefinition): TaskRow {
     id,
     schedule.kind === 'now' ? null : schedule.kind === 'delay' ? schedule.delayMs : schedule,
     executor.kind === 'function' ? [executor.name, executor.input] : executor,
-    unusualFields(task, TASK_COLUMNS, USUAL_TASK),
+    unusualFields(task, isTaskColumn, USUAL_TASK),
   ];
 }
 
@@ -112,10 +128,10 @@ function attemptRow({ attempt, worker, startedMs, endedMs, outcome, detail }: At
   return [attempt, worker, startedMs - createdMs, endedMs - createdMs, outcome, detail];
 }
 
-function unusualFields(record: PlainObject, columns: ReadonlySet<string>, usual: PlainObject): PlainObject | null {
+function unusualFields(record: PlainObject, isColumn: (name: string) => boolean, usual: PlainObject): PlainObject | null {
   let unusual: Record<string, Plain> | null = null;
   for (const name in record) {
-    if (columns.has(name)) continue;
+    if (isColumn(name)) continue;
     const value = record[name]!;
     const expected = usual[name];
     if (expected === undefined || !plainEqual(value, expected)) (unusual ??= {})[name] = value;

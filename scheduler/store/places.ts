@@ -8,9 +8,9 @@ import { claimed, isTerminal } from './execution.js';
 import { awaitsRetry } from './hand-over.js';
 import { newsOfEnd } from '../workflows/news.js';
 import {
-  doneKey,
   dueKey,
   dueRunKey,
+  idKeys,
   isPlace,
   lastPartOf,
   openKey,
@@ -19,8 +19,9 @@ import {
   retriesOfLimit,
   runKey,
   workPrefix,
+  type IdKeys,
 } from './keys.js';
-import { createExecution, isUnchanged, put, readExecution } from './operations.js';
+import { createExecution, isAbsent, isUnchanged, put, readAt } from './operations.js';
 import { packExecution, unpackExecution } from './packed-execution.js';
 import { decode, executionType, type Claim, type Execution, type Stored } from './records.js';
 import { isWhole } from './stored-execution.js';
@@ -108,11 +109,10 @@ export function placeClaimed(
   execution: Execution,
   claim: Claim,
   position: number,
-  further: readonly Compare[],
-): Transaction {
-  const { compare, else: readings } = createExecution(execution);
-  const then = putInPlace(claimed(execution, claim), 2, position, 'packed');
-  return { compare: [...compare, ...further], then, else: readings };
+  { open, done }: IdKeys,
+): Pick<Transaction, 'compare' | 'then'> {
+  const then = putInPlace(claimed(execution, claim), 2, position, 'packed', open);
+  return { compare: [isAbsent(open), isAbsent(done)], then };
 }
 
 /**
@@ -127,19 +127,18 @@ export function moveOn(
 ): Transaction {
   const { form } = before;
   const { execution, writes } = before.value;
-  const { executionId } = execution;
-  const compare = [isUnchanged(openKey(executionId), before.revision), ...further];
-  const otherwise = readExecution(executionId);
+  const keys = idKeys(execution.executionId);
+  const compare = [isUnchanged(keys.open, before.revision), ...further];
+  const otherwise = readAt(keys);
   // A run of a workflow moves on in its place. Writes are counted by the states of an execution.
   if (after.state === execution.state) {
-    return { compare, then: putInPlace(after, writes, position, form), else: otherwise };
+    return { compare, then: putInPlace(after, writes, position, form, keys.open), else: otherwise };
   }
   const leave: Operation = { kind: 'delete', key: placeOf(execution) };
-  return {
-    compare,
-    then: [leave, ...(isTerminal(after.state) ? end(after, form) : putInPlace(after, writes + 1, position, form))],
-    else: otherwise,
-  };
+  const arrive = isTerminal(after.state)
+    ? end(after, form, keys)
+    : putInPlace(after, writes + 1, position, form, keys.open);
+  return { compare, then: [leave, ...arrive], else: otherwise };
 }
 
 /** Moves an execution that waits among all others into the queue of its class. That is no step of it. */
@@ -173,21 +172,21 @@ export function putInPlace(
   writes: number,
   position: number,
   form: RecordForm,
+  open = openKey(execution.executionId),
 ): readonly Operation[] {
   const { executionId } = execution;
   const at = placeOf(execution);
   const packed = form === 'packed' ? packExecution(execution, writes, position) : undefined;
   const placed: Placed | string = packed ?? { execution, writes, position };
   const sign = form === 'packed' ? at.slice(0, -executionId.length) : { at };
-  return [put(at, placed), put(openKey(executionId), sign)];
+  return [put(at, placed), put(open, sign)];
 }
 
-function end(after: Execution, form: RecordForm): readonly Operation[] {
-  const { executionId } = after;
+function end(after: Execution, form: RecordForm, { open, done } = idKeys(after.executionId)): readonly Operation[] {
   const packed = form === 'packed' ? packExecution(after) : undefined;
   return [
-    { kind: 'delete', key: openKey(executionId) },
-    put(doneKey(executionId), packed ?? after),
+    { kind: 'delete', key: open },
+    put(done, packed ?? after),
     ...newsOfEnd(after),
     ...dropLeftProgress(after),
   ];

@@ -77,6 +77,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...control,
   ];
   const work = parts.find((part) => part.work !== undefined)?.work;
+  const observers = parts.filter((part) => part.observed !== undefined);
   let hasHalted = false;
   const node = await startNode({
     node: config.node,
@@ -96,7 +97,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...(tls === undefined ? {} : { tls: tls.current }),
     ...(work === undefined ? {} : { work }),
     observed(record) {
-      for (const part of parts) part.observed?.(record);
+      for (const part of observers) part.observed?.(record);
       options.observed?.(record);
     },
     event(event) {

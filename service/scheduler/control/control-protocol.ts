@@ -202,14 +202,15 @@ export class LineReader {
 
   /** False where a line is over the limit; nothing more is read then. */
   push(chunk: Buffer): boolean {
-    let rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    for (let end = rest.indexOf(0x0a); end >= 0; end = rest.indexOf(0x0a)) {
-      if (end > this.maxBytes) return false;
-      this.line(rest.toString('utf8', 0, end));
-      rest = rest.subarray(end + 1);
+    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+    let start = 0;
+    for (let end = bytes.indexOf(0x0a); end >= 0; end = bytes.indexOf(0x0a, start)) {
+      if (end - start > this.maxBytes) return false;
+      this.line(bytes.toString('utf8', start, end));
+      start = end + 1;
     }
-    this.#rest = rest;
-    return rest.length <= this.maxBytes;
+    this.#rest = bytes.subarray(start);
+    return this.#rest.length <= this.maxBytes;
   }
 }
 

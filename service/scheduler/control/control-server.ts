@@ -13,6 +13,7 @@ import {
   MAX_REQUESTS_UNDER_WAY,
   parseRequest,
   type ControlAnswer,
+  type ControlReply,
 } from './control-protocol.js';
 import { ControlVerbs } from './control-verbs.js';
 
@@ -96,6 +97,10 @@ export function controlPath(directory: string): string {
   );
 }
 
+function answerTo(id: ControlAnswer['id'], reply: ControlReply): ControlAnswer {
+  return reply.ok ? { id, ok: true, result: reply.result } : { id, ...reply };
+}
+
 /** One connection of the command line. */
 class ControlSession {
   readonly #writer: LineWriter;
@@ -106,7 +111,7 @@ class ControlSession {
     private readonly verbs: ControlVerbs,
   ) {
     this.#writer = new LineWriter(socket);
-    const reader = new LineReader(MAX_LINE_BYTES, (line) => void this.#serve(line));
+    const reader = new LineReader(MAX_LINE_BYTES, (line) => this.#serve(line));
     socket.on('data', (chunk) => {
       if (!reader.push(chunk)) this.#hangUp(`a request is longer than ${MAX_LINE_BYTES} bytes`);
     });
@@ -116,7 +121,7 @@ class ControlSession {
     this.verbs.close();
   }
 
-  async #serve(line: string): Promise<void> {
+  #serve(line: string): void {
     if (this.#malformedLines >= MAX_MALFORMED_LINES) return;
     const request = parseRequest(line);
     if ('fault' in request) {
@@ -124,11 +129,11 @@ class ControlSession {
       if (++this.#malformedLines === MAX_MALFORMED_LINES) this.#hangUp(`${MAX_MALFORMED_LINES} lines were no requests`);
       return;
     }
-    const { id, ...question } = request;
-    if (question.verb !== 'status' && this.verbs.scheduler.waitingCount >= MAX_REQUESTS_UNDER_WAY) {
+    const { id } = request;
+    if (request.verb !== 'status' && this.verbs.scheduler.waitingCount >= MAX_REQUESTS_UNDER_WAY) {
       return this.#refuse(id, `${MAX_REQUESTS_UNDER_WAY} requests wait already; wait for their answers`);
     }
-    this.#write({ id, ...(await this.verbs.ask(question)) });
+    void this.verbs.ask(request).then((reply) => this.#write(answerTo(id, reply)));
   }
 
   #hangUp(reason: string): void {

@@ -23,12 +23,12 @@ export class ControlVerbs {
     this.scheduler = new SchedulerClient(node, findOutage);
   }
 
-  /** Always resolves. */
-  ask(question: ControlQuestion): Promise<ControlReply> {
-    const { verb: type, ...fields } = question;
+  /** Always resolves. The `id` of a request is its asker's business. */
+  ask(question: ControlQuestion & { readonly id?: unknown }): Promise<ControlReply> {
+    if (question.verb === 'submit') return this.#submit(question);
+    const { verb: type, id: _id, ...fields } = question;
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
     if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(question);
-    if (question.verb === 'submit') return this.#submit(question);
     return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
   }
 
@@ -36,17 +36,20 @@ export class ControlVerbs {
     this.scheduler.close();
   }
 
+  #submit({ submissionId, task, trace }: Extract<ControlQuestion, { verb: 'submit' }>): Promise<ControlReply> {
+    const plain = { type: 'submit', submissionId, task } as const;
+    const submission = trace === undefined ? plain : { ...plain, trace };
+    const wouldBePruned = task.schedule.kind === 'cron' && isDeclared(submissionId);
+    return wouldBePruned ? this.#submitUndeclared(submission) : this.scheduler.ask(submission);
+  }
+
   /**
    * `--once` sends the id of the definition, under which a schedule would count as one of a node's file, and be pruned.
    * It needs none: one that is unchanged is known anyway.
    */
-  async #submit({
-    verb: type,
-    submissionId,
-    ...fields
-  }: Extract<ControlQuestion, { verb: 'submit' }>): Promise<ControlReply> {
-    const id = fields.task.schedule.kind === 'cron' && isDeclared(submissionId) ? randomUUID() : submissionId;
-    const reply = await this.scheduler.ask({ type, submissionId: id, ...fields } as SchedulerRequest);
+  async #submitUndeclared(submission: Extract<SchedulerRequest, { type: 'submit' }>): Promise<ControlReply> {
+    const { submissionId } = submission;
+    const reply = await this.scheduler.ask({ ...submission, submissionId: randomUUID() });
     return reply.ok && 'submissionId' in reply.result ? { ok: true, result: { ...reply.result, submissionId } } : reply;
   }
 

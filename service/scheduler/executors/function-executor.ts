@@ -119,7 +119,10 @@ class FunctionAttempt implements CodeOwner {
   }
 
   call(task: () => unknown): void {
-    this.#returned = this.#resultOf(task).then((result) => this.#end(result));
+    this.#returned = new Promise((resolve) => resolve(runUserCode(this, task))).then(
+      (answer) => this.#end(resultOf(answer)),
+      (error: unknown) => this.#end(resultOfError(error)),
+    );
   }
 
   async stopped(): Promise<void> {
@@ -145,14 +148,6 @@ class FunctionAttempt implements CodeOwner {
     this.#tellFunction('the attempt was given up');
   }
 
-  async #resultOf(task: () => unknown): Promise<AttemptResult> {
-    try {
-      return resultOfAnswer(await runUserCode(this, task));
-    } catch (error) {
-      return resultOfError(error);
-    }
-  }
-
   /** Its listeners are the function's code too. */
   #tellFunction(reason: string): void {
     this.#toldReason = reason;
@@ -164,6 +159,15 @@ class FunctionAttempt implements CodeOwner {
     if (this.#isOver) return;
     this.#isOver = true;
     this.done(result);
+  }
+}
+
+/** To read an answer may run code of its function, which may throw. */
+function resultOf(answer: unknown): AttemptResult {
+  try {
+    return resultOfAnswer(answer);
+  } catch (error) {
+    return resultOfError(error);
   }
 }
 
