@@ -102,6 +102,8 @@ class NodeDisk implements DirectoryDisk {
   }
 
   append(file: string, bytes: Uint8Array, done: DiskDone): void {
+    const idle = this.idleFile(file);
+    if (idle !== undefined && bytes.length <= WRITTEN_AT_ONCE_BYTES) return this.appendAtOnce(file, idle, bytes, done);
     this.perform('append', [file], done, async () => {
       const opened = await this.openForAppend(file);
       opened.isDirty = true;
@@ -110,6 +112,8 @@ class NodeDisk implements DirectoryDisk {
   }
 
   sync(file: string, done: DiskDone): void {
+    const idle = this.idleFile(file);
+    if (idle !== undefined) return this.syncAtOnce(file, idle, done);
     this.perform('sync', [file], done, async () => {
       const opened = this.openFiles.get(file);
       if (opened === undefined) return this.syncOnce(file);
@@ -155,6 +159,33 @@ class NodeDisk implements DirectoryDisk {
 
   private pathOf(file: string): string {
     return join(this.directory, file);
+  }
+
+  /** An open file on which nothing is under way, as a log is between two batches: nothing has to be waited for. */
+  private idleFile(file: string): OpenFile | undefined {
+    return this.isClosed || this.lanes.has(file) ? undefined : this.openFiles.get(file);
+  }
+
+  private appendAtOnce(file: string, opened: OpenFile, bytes: Uint8Array, done: DiskDone): void {
+    opened.isDirty = true;
+    try {
+      writeAllSync(opened.descriptor, bytes);
+      process.nextTick(done, undefined, undefined);
+    } catch (error) {
+      process.nextTick(done, toDiskError(`append ${this.pathOf(file)}`, error), undefined);
+    }
+  }
+
+  private syncAtOnce(file: string, opened: OpenFile, done: DiskDone): void {
+    const synced = new Promise<void>((resolve) =>
+      fdatasync(opened.descriptor, (error) => {
+        if (error === null) opened.isDirty = false;
+        if (this.lanes.get(file) === synced) this.lanes.delete(file);
+        resolve();
+        done(error === null ? undefined : toDiskError(`sync ${this.pathOf(file)}`, error), undefined);
+      }),
+    );
+    this.lanes.set(file, synced);
   }
 
   /** Runs an operation after all earlier ones on the same files. */
@@ -225,11 +256,10 @@ function toDiskError(doing: string, error: unknown): DiskError {
 }
 
 async function writeAll(descriptor: number, bytes: Uint8Array): Promise<void> {
-  const isAtOnce = bytes.length <= WRITTEN_AT_ONCE_BYTES;
-  for (let at = 0; at < bytes.length;) {
-    const left = bytes.length - at;
-    at += isAtOnce
-      ? writeSync(descriptor, bytes, at, left)
-      : (await writeBytes(descriptor, bytes, at, left)).bytesWritten;
-  }
+  if (bytes.length <= WRITTEN_AT_ONCE_BYTES) return writeAllSync(descriptor, bytes);
+  for (let at = 0; at < bytes.length;) at += (await writeBytes(descriptor, bytes, at, bytes.length - at)).bytesWritten;
+}
+
+function writeAllSync(descriptor: number, bytes: Uint8Array): void {
+  for (let at = 0; at < bytes.length;) at += writeSync(descriptor, bytes, at, bytes.length - at);
 }

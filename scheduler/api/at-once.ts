@@ -23,7 +23,7 @@ import { idKeys, scheduleKey } from '../store/keys.js';
 import { isAbsent } from '../store/operations.js';
 import { claimOf, placeClaimed, POSITIONS } from '../store/places.js';
 import { hasReached } from '../upgrade/cluster-version.js';
-import { RESERVING_VERSION, ROUTING_VERSION } from '../upgrade/versions.js';
+import { FREEING_VERSION, RESERVING_VERSION, ROUTING_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState, SlotLine, SubmissionPurpose } from './messages.js';
 import { briefReadings, create } from './creating.js';
 
@@ -83,13 +83,15 @@ function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): vo
   const { priority, wanted } = line;
   if (wanted[0] === undefined || line.askedNode !== null) return;
   const executions = wanted.slice(0, line.askedMax).map(({ purpose }) => purpose.execution);
-  const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, wanted[0].untilMs - context.nowMs()));
+  const leftMs = wanted[0].untilMs - context.nowMs();
+  const waitMs = Math.max(0, Math.min(SLOT_WAIT_MS, leftMs));
   const types = [...new Set(executions.map(({ task }) => workTypeOf(task.executor)))];
   const isLimited = executions.some(({ task }) => task.limit !== undefined);
   const request: SlotRequest = {
     type: 'reserve-slots',
     executionIds: executions.map(({ executionId }) => executionId),
     waitMs: priority > DEFAULT_PRIORITY ? Math.min(waitMs, URGENT_WAIT_MS) : waitMs,
+    ...(hasReached(store, FREEING_VERSION) && { waitedMs: Math.round(IN_LINE_MS - leftMs) }),
     ...(hasReached(store, ROUTING_VERSION) && { types }),
     ...(priority > DEFAULT_PRIORITY && { priority }),
     ...(isLimited && { limits: executions.map(({ task }) => reservableLimit(task.limit)) }),

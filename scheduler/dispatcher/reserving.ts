@@ -34,22 +34,30 @@ export function askedForSlots(
   {
     executionIds,
     waitMs,
+    waitedMs = 0,
     types,
     limits = [],
     priority = DEFAULT_PRIORITY,
   }: Extract<SlotRequest, { type: 'reserve-slots' }>,
 ): void {
   const replyTo = context.replyTo();
-  const question = { replyTo, executionIds, limits, priority, types: types ?? null, untilMs: context.nowMs() + waitMs };
+  const nowMs = context.nowMs();
+  const [sinceMs, untilMs] = [nowMs - waitedMs, nowMs + waitMs];
+  const question = { replyTo, executionIds, limits, priority, types: types ?? null, sinceMs, untilMs };
   if (!noteQuestion(state, replyTo, priority)) return;
   if (!isReady(state)) return refuse(context, question, ELSEWHERE_MS);
-  const place = state.slotQuestions.findLastIndex((other) => other.priority >= priority) + 1;
+  const place = state.slotQuestions.findLastIndex((other) => !isBefore(question, other)) + 1;
   if (place === 0 && reserve(context, state, question)) return;
   // A question that only some workers fit would keep those behind it from the slots of the others.
   const mayWait = waitMs > 0 && state.roster.workers.every((worker) => takesAll(worker, question));
   if (!mayWait || !isSlotNear(context, state)) return refuse(context, question, BUSY_MS);
   state.slotQuestions.splice(place, 0, question);
   answerSlotQuestions(context, state);
+}
+
+/** By turns, the door with the longest line would get no more than the others, and its submissions would be overdue. */
+function isBefore(left: SlotQuestion, right: SlotQuestion): boolean {
+  return left.priority === right.priority ? left.sinceMs < right.sinceMs : left.priority > right.priority;
 }
 
 function takesAll(worker: KnownWorker, { types }: SlotQuestion): boolean {

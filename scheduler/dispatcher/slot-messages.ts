@@ -44,12 +44,13 @@ export type EndedAttempt = Infer<typeof endedAttemptType>;
 export const slotRequests = messages('slot-request', {
   /**
    * Asks for slots of workers that can do all these `types` of work, which are named from version 8 on. From 9
-   * on it may be for a `priority` above the usual one, and name the `limits` of the executions, in their order. Answer:
-   * `slots-reserved`; within `waitMs` where no slot is free yet and some are about to be.
+   * on it may be for a `priority` above the usual one, and name the `limits` of the executions, in their order. From 10 on
+   * it says how long the first has waited at its door. Answer: `slots-reserved`; within `waitMs` where no slot is free yet and some are about to be.
    */
   'reserve-slots': {
     executionIds: t.array(t.string),
     waitMs: t.number,
+    waitedMs: t.optional(t.number),
     types: t.optional(t.array(t.string)),
     priority: t.optional(t.int),
     limits: t.optional(t.array(t.nullable(reservableLimitType))),

@@ -117,7 +117,8 @@ export interface SlotQuestion {
   readonly priority: number;
   /** The types of work among them; null where the door does not say. */
   readonly types: readonly string[] | null;
-  /** Monotonic. */
+  /** When the first of them came to its door. Both times are monotonic. */
+  readonly sinceMs: number;
   readonly untilMs: number;
 }
 
@@ -194,7 +195,7 @@ export interface DispatcherState extends KnowsTime {
   /** Slots of executions that are about to be made, by the id of the execution. */
   readonly reserved: Map<string, Reservation>;
   fence: Fence;
-  /** The more urgent first, then in the order of their coming. */
+  /** The more urgent first, then whose first submission has waited the longest. */
   readonly slotQuestions: SlotQuestion[];
   /** The last question for slots that each door has asked or withdrawn in each line, by its address and the priority. */
   readonly lastQuestions: Map<string, ReplyTo>;

@@ -18,7 +18,8 @@
  *   call by gRPC, and tell its progress; workflows may hold workflows; a lease store says when it is full.
  * - 9: a door asks the dispatcher for slots under limits too, and for each urgent priority in a line of its own; until
  *   then such tasks wait in their queues. A list of elements may be a part of a result.
- * - 10: a worker tells the dispatcher that work has ended, which frees its slot before the store knows.
+ * - 10: a worker tells the dispatcher that work has ended, which frees its slot before the store knows; a door says
+ *   how long it has waited for slots.
  */
 export const NEWEST_VERSION = 10;
 /** From these on. */

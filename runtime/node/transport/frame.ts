@@ -20,12 +20,12 @@ export const HEAD_BYTES = HEAD_CHECK_AT + 4;
 const NOTHING = new Uint8Array(0);
 
 export function encodeFrame(kind: FrameKind, body: Uint8Array = NOTHING): Uint8Array {
-  const frame = new Uint8Array(HEAD_BYTES + body.length);
-  const view = new DataView(frame.buffer);
-  view.setUint32(0, KIND_BYTES + body.length);
+  // Most frames are short, and come from Node's pool. Every byte is written below.
+  const frame = Buffer.allocUnsafe(HEAD_BYTES + body.length);
+  frame.writeUInt32BE(KIND_BYTES + body.length, 0);
   frame[LENGTH_BYTES] = kind;
-  view.setUint32(BODY_CHECK_AT, crc32(body));
-  view.setUint32(HEAD_CHECK_AT, crc32(frame.subarray(0, HEAD_CHECK_AT)));
+  frame.writeUInt32BE(crc32(body), BODY_CHECK_AT);
+  frame.writeUInt32BE(crc32(frame.subarray(0, HEAD_CHECK_AT)), HEAD_CHECK_AT);
   frame.set(body, HEAD_BYTES);
   return frame;
 }
@@ -44,11 +44,14 @@ export class FrameReader {
   #faulty = false;
   #magicSeen = 0;
   readonly #head = new Uint8Array(HEAD_BYTES);
+  readonly #headView = new DataView(this.#head.buffer);
+  readonly #checkedHead = this.#head.subarray(0, HEAD_CHECK_AT);
   #headFilled = 0;
+  /** Of a frame that comes in several chunks. */
   #body: Uint8Array = NOTHING;
   #bodyFilled = 0;
 
-  /** `maxFrameBytes` may be raised once the peer is known. */
+  /** `maxFrameBytes` may be raised once the peer is known. A body may be a view of a chunk that was pushed. */
   constructor(
     public maxFrameBytes: number,
     private readonly frame: (kind: FrameKind, body: Uint8Array) => void,
@@ -67,47 +70,43 @@ export class FrameReader {
           return this.#fail('wrong-protocol', 'it does not speak this protocol');
         continue;
       }
-      at = this.#headFilled < this.#head.length ? this.#fillHead(chunk, at) : this.#fillBody(chunk, at);
-      if (this.#headFilled < this.#head.length) continue;
-      const fault = this.#completeIfWhole();
+      if (this.#headFilled < HEAD_BYTES) {
+        while (this.#headFilled < HEAD_BYTES && at < chunk.length) this.#head[this.#headFilled++] = chunk[at++]!;
+        if (this.#headFilled < HEAD_BYTES) break;
+        const fault = this.#findHeadFault();
+        if (fault !== undefined) return fault;
+      }
+      const length = this.#headWord(0) - KIND_BYTES;
+      const piece = new Uint8Array(chunk.buffer, chunk.byteOffset + at, Math.min(length - this.#bodyFilled, chunk.length - at));
+      at += piece.length;
+      const body = piece.length === length ? piece : this.#gather(piece, length);
+      const fault = body && this.#deliver(body);
       if (fault !== undefined) return fault;
     }
     return undefined;
   }
 
-  #fillHead(chunk: Uint8Array, at: number): number {
-    const taken = Math.min(this.#head.length - this.#headFilled, chunk.length - at);
-    this.#head.set(chunk.subarray(at, at + taken), this.#headFilled);
-    this.#headFilled += taken;
-    this.#bodyFilled = -1;
-    return at + taken;
+  /** Answers the body once it is whole. */
+  #gather(piece: Uint8Array, length: number): Uint8Array | undefined {
+    if (this.#body === NOTHING) this.#body = new Uint8Array(length);
+    this.#body.set(piece, this.#bodyFilled);
+    this.#bodyFilled += piece.length;
+    return this.#bodyFilled === length ? this.#body : undefined;
   }
 
-  #fillBody(chunk: Uint8Array, at: number): number {
-    const taken = Math.min(this.#body.length - this.#bodyFilled, chunk.length - at);
-    this.#body.set(chunk.subarray(at, at + taken), this.#bodyFilled);
-    this.#bodyFilled += taken;
-    return at + taken;
-  }
-
-  #completeIfWhole(): FrameFault | undefined {
-    if (this.#bodyFilled < 0) {
-      const fault = this.#beginBody();
-      if (fault !== undefined) return fault;
-    }
-    if (this.#bodyFilled < this.#body.length) return undefined;
-    const body = this.#body;
+  #deliver(body: Uint8Array): FrameFault | undefined {
     if (crc32(body) !== this.#headWord(BODY_CHECK_AT)) {
       return this.#fail('damaged-frame', 'the checksum of a frame is wrong: it was damaged on its way');
     }
     this.#headFilled = 0;
     this.#body = NOTHING;
+    this.#bodyFilled = 0;
     this.frame(this.#head[LENGTH_BYTES] as FrameKind, body);
     return undefined;
   }
 
-  #beginBody(): FrameFault | undefined {
-    if (crc32(this.#head.subarray(0, HEAD_CHECK_AT)) !== this.#headWord(HEAD_CHECK_AT)) {
+  #findHeadFault(): FrameFault | undefined {
+    if (crc32(this.#checkedHead) !== this.#headWord(HEAD_CHECK_AT)) {
       const reason =
         'the checksum of the head of a frame is wrong: it was damaged on its way, or the peer is another release';
       return this.#fail('damaged-frame', reason);
@@ -119,13 +118,11 @@ export class FrameReader {
     }
     if (length < KIND_BYTES) return this.#fail('malformed-frame', 'a frame has no kind');
     if (!KINDS.has(kind)) return this.#fail('malformed-frame', `unknown kind of frame ${kind}`);
-    this.#body = new Uint8Array(length - KIND_BYTES);
-    this.#bodyFilled = 0;
     return undefined;
   }
 
   #headWord(at: number): number {
-    return new DataView(this.#head.buffer).getUint32(at);
+    return this.#headView.getUint32(at);
   }
 
   #fail(code: FrameFault['code'], reason: string): FrameFault {

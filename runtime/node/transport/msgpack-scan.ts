@@ -12,11 +12,8 @@ export function findMalformedMsgpack(bytes: Uint8Array, maxDepth = 64): string |
 
 class Scan {
   at = 0;
-  readonly #view: DataView;
 
-  constructor(private readonly bytes: Uint8Array) {
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  }
+  constructor(private readonly bytes: Uint8Array) {}
 
   value(depthLeft: number): string | undefined {
     if (this.at >= this.bytes.length) return 'ends too early';
@@ -60,11 +57,9 @@ class Scan {
 
   #sized(width: 1 | 2 | 4, then: (size: number) => string | undefined): string | undefined {
     if (this.at + width > this.bytes.length) return 'ends too early';
-    const at = this.at;
-    this.at += width;
-    return then(
-      width === 1 ? this.#view.getUint8(at) : width === 2 ? this.#view.getUint16(at) : this.#view.getUint32(at),
-    );
+    let size = 0;
+    for (let left = width; left > 0; left--) size = size * 256 + this.bytes[this.at++]!;
+    return then(size);
   }
 
   #skip(size: number): string | undefined {
