@@ -95,6 +95,18 @@ describe('where all slots are taken, and one has just changed hands', () => {
     expect(member.firstStates).toEqual(Array(5).fill('RUNNING'));
   });
 
+  it.each([
+    [50, []],
+    [0, ['mail=here']],
+  ])('another door that has waited for %i ms is served in its turn', (waitedMs, running) => {
+    const member = busyMember();
+    member.send('here');
+    const question = { type: 'reserve-slots', executionIds: ['mail=elsewhere'], waitMs: 100, waitedMs };
+    member.node.tell('n1/dispatcher', question, { correlation: 7 });
+    member.endOldestWork();
+    expect(member.running).toEqual(running);
+  });
+
   it('urgent ones that come while the first of them waits lose no slot to others', () => {
     const member = new Member(3);
     member.send('ended');

@@ -68,7 +68,13 @@ function mayAskFor({ options, store }: ApiState, task: TaskDefinition): boolean 
 
 function lineOf({ slotLines }: ApiState, task: TaskDefinition): SlotLine {
   const priority = Math.max(task.priority ?? DEFAULT_PRIORITY, DEFAULT_PRIORITY);
-  const line = slotLines.get(priority) ?? { priority, wanted: [], askedNode: null, askedMax: ASKED_MAX, noneUntilMs: 0 };
+  const line = slotLines.get(priority) ?? {
+    priority,
+    wanted: [],
+    askedNode: null,
+    askedMax: ASKED_MAX,
+    noneUntilMs: 0,
+  };
   slotLines.set(priority, line);
   return line;
 }

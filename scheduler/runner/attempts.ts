@@ -221,7 +221,13 @@ function report(context: RunnerContext, state: RunnerState, attempt: AssignedAtt
   // Where the end is written already, and only the answer was lost, it is found there.
   const otherwise = isTerminal(after.state) ? move.else : [...move.else, { kind: 'get', key: placeOf(after) } as const];
   const purpose: ReportPurpose = { kind: 'report', executionId, token };
-  transactTogether(context, state.store, 'reports', { compare: move.compare, then: move.then, else: otherwise }, purpose);
+  transactTogether(
+    context,
+    state.store,
+    'reports',
+    { compare: move.compare, then: move.then, else: otherwise },
+    purpose,
+  );
 }
 
 export function reportSettled(

@@ -8,7 +8,7 @@ import { limitOf } from '../dispatcher/limits.js';
 import { execution as executionOf } from '../lonely-node.fixture.js';
 import { attemptFailed, claimed, newExecution, succeeded } from './execution.js';
 import { doneKey } from './keys.js';
-import { packExecution } from './packed-execution.js';
+import { namesOnlyLimit, packExecution } from './packed-execution.js';
 import { claimOf, decodePlaced, moveOn, placeIn, putInPlace } from './places.js';
 import type { Execution } from './records.js';
 import { executionIn } from './stored-execution.js';
@@ -109,4 +109,16 @@ it('takes no text of another writer for an execution', () => {
       expect([executionIn(entry), decodePlaced(entry), placeIn(entry)]).toEqual([undefined, undefined, undefined]);
     }),
   );
+});
+
+it('takes no other key for that of the limit, whatever the input holds', () => {
+  const key = fc.constantFrom('a', 'ab', 'b');
+  const limit = fc.record({ key, atOnce: fc.constant(2) }, { noNullPrototype: true });
+  const input = fc.option(fc.record({ limit }, { noNullPrototype: true }));
+  const holds = fc.property(limit, input, key, (own, given, asked) => {
+    const plain = executionOf('mail=1', 'PENDING', 1);
+    const task = { ...plain.task, limit: own, executor: { kind: 'function', name: 'send', input: given } } as const;
+    expect(namesOnlyLimit(packExecution({ ...plain, task })!, asked)).toBe(given === null && own.key === asked);
+  });
+  fc.assert(holds);
 });

@@ -128,7 +128,11 @@ function attemptRow({ attempt, worker, startedMs, endedMs, outcome, detail }: At
   return [attempt, worker, startedMs - createdMs, endedMs - createdMs, outcome, detail];
 }
 
-function unusualFields(record: PlainObject, isColumn: (name: string) => boolean, usual: PlainObject): PlainObject | null {
+function unusualFields(
+  record: PlainObject,
+  isColumn: (name: string) => boolean,
+  usual: PlainObject,
+): PlainObject | null {
   let unusual: Record<string, Plain> | null = null;
   for (const name in record) {
     if (isColumn(name)) continue;

@@ -184,12 +184,7 @@ export function putInPlace(
 
 function end(after: Execution, form: RecordForm, { open, done } = idKeys(after.executionId)): readonly Operation[] {
   const packed = form === 'packed' ? packExecution(after) : undefined;
-  return [
-    { kind: 'delete', key: open },
-    put(done, packed ?? after),
-    ...newsOfEnd(after),
-    ...dropLeftProgress(after),
-  ];
+  return [{ kind: 'delete', key: open }, put(done, packed ?? after), ...newsOfEnd(after), ...dropLeftProgress(after)];
 }
 
 /** Where the sign under an execution's id points, or undefined where the execution itself lies there. */

@@ -77,7 +77,11 @@ export class FrameReader {
         if (fault !== undefined) return fault;
       }
       const length = this.#headWord(0) - KIND_BYTES;
-      const piece = new Uint8Array(chunk.buffer, chunk.byteOffset + at, Math.min(length - this.#bodyFilled, chunk.length - at));
+      const piece = new Uint8Array(
+        chunk.buffer,
+        chunk.byteOffset + at,
+        Math.min(length - this.#bodyFilled, chunk.length - at),
+      );
       at += piece.length;
       const body = piece.length === length ? piece : this.#gather(piece, length);
       const fault = body && this.#deliver(body);
