@@ -97,7 +97,7 @@ function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): vo
     type: 'reserve-slots',
     executionIds: executions.map(({ executionId }) => executionId),
     waitMs: priority > DEFAULT_PRIORITY ? Math.min(waitMs, URGENT_WAIT_MS) : waitMs,
-    ...(hasReached(store, FREEING_VERSION) && { waitedMs: Math.round(IN_LINE_MS - leftMs) }),
+    ...(hasReached(store, FREEING_VERSION) && { waitedMs: Math.max(0, Math.round(IN_LINE_MS - leftMs)) }),
     ...(hasReached(store, ROUTING_VERSION) && { types }),
     ...(priority > DEFAULT_PRIORITY && { priority }),
     ...(isLimited && { limits: executions.map(({ task }) => reservableLimit(task.limit)) }),
