@@ -120,6 +120,26 @@ describe('where all slots are taken, and one has just changed hands', () => {
     expect(member.running).toEqual(['mail=x', 'mail=y', 'mail=z']);
   });
 
+  it('however many urgent ones wait, they have all slots that come free at once', () => {
+    const slots = 20;
+    const member = new Member(slots);
+    const submit = (name: string, priority: number): void => {
+      for (let n = 0; n < slots; n++) {
+        const message = { type: 'submit', submissionId: `${name}-${n}`, task: { ...MAIL, priority } };
+        member.node.tell('n1/scheduler', message);
+      }
+      member.passMs(15);
+    };
+    member.send('ended');
+    member.endOldestWork();
+    submit('running', 5);
+    submit('usual', 5);
+    submit('urgent', 9);
+    for (const { workId } of member.node.works.splice(0)) member.node.node.workDone(workId, { ok: true, value: null });
+    member.passMs(10);
+    expect(member.running.filter((id) => id.includes('urgent'))).toHaveLength(slots);
+  });
+
   it.each([3, 5])('what is urgent does not stay in line behind one of priority %i that is due', (priority) => {
     const member = busyMember();
     member.send('due', { priority, schedule: { kind: 'delay', delayMs: 1 } });

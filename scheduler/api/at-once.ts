@@ -128,7 +128,9 @@ export function slotsAnswered(context: ApiContext, state: ApiState, answer: Slot
   }
   for (const place of places) create(context, state, answered[place]!.purpose);
   line.askedNode = null;
-  line.askedMax = wanted.length === 0 ? ASKED_MAX : Math.min(ASKED_MAX, Math.max(ASKED_LEAST, 2 * answered.length));
+  // What an urgent line does not ask for would go to the less urgent.
+  const mayAskLess = wanted.length > 0 && line.priority === DEFAULT_PRIORITY;
+  line.askedMax = mayAskLess ? Math.min(ASKED_MAX, Math.max(ASKED_LEAST, 2 * answered.length)) : ASKED_MAX;
   const isOverdue = wanted[0] !== undefined && wanted[0].untilMs <= context.nowMs();
   if (isOverdue) doWithoutSlots(context, state, line, 0);
   else askInLine(context, state, line);
