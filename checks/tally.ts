@@ -20,10 +20,16 @@ function tallyLine(modules: readonly TestModule[], errors: readonly SerializedEr
   return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 }
 
+/** Vitest does not say which tests were running in a process that died. */
+function unfinishedLines(modules: readonly TestModule[]): string {
+  const unfinished = modules.filter((module) => ['pending', 'queued'].includes(module.state()));
+  return unfinished.map(({ relativeModuleId }) => `did not come to its end: ${relativeModuleId}\n`).join('');
+}
+
 export default class TallyReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly SerializedError[]): void {
-    const line = tallyLine(modules, errors);
+    const lines = unfinishedLines(modules) + tallyLine(modules, errors);
     // Written at exit, since other reporters and vitest itself print until then.
-    process.once('exit', () => writeSync(1, `\n${line}\n`));
+    process.once('exit', () => writeSync(1, `\n${lines}\n`));
   }
 }

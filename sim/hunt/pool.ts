@@ -33,7 +33,7 @@ export class HuntPool {
    */
   constructor(workers: number, placementUsesThreads: boolean, memoryMb?: number) {
     this.pool = new Piscina<SentJob, JobResult>({
-      filename: new URL('./worker.js', import.meta.url).href,
+      filename: new URL('./worker-entry.cjs', import.meta.url).href,
       minThreads: workers,
       maxThreads: workers,
       atomics: placementUsesThreads ? 'disabled' : 'sync',

@@ -170,6 +170,14 @@ describe('a seed that does not come to an end', () => {
   });
 });
 
+it('no thread of a hunt requires an ES module, since Node aborts where one is ended meanwhile', async () => {
+  const outcomes = await huntFew({
+    imports: "import { createRequire } from 'node:module'; const { cache } = createRequire(import.meta.url);",
+    property: "return Object.keys(cache).find((file) => file.endsWith('hunt/worker.js'));",
+  });
+  expect(outcomes.flatMap(({ run }) => run.violations)).toEqual([]);
+});
+
 describe('an exploration', () => {
   it('ends an endless loop too, where the scenario is named by its module', async () => {
     const { failure, seedsRun } = await explore(scenarioFile({ handler: 'for (;;);' }), {

@@ -56,13 +56,10 @@ export class DefinitionsReader implements NodePart {
 
 async function startPool(): Promise<Piscina> {
   const { Piscina } = await import('piscina');
+  // A thread cannot load TypeScript, so a source tree uses its build.
+  const folder = import.meta.url.endsWith('.ts') ? '../../../dist/service/http/definitions' : '.';
   const pool = new Piscina({
-    // A thread cannot load TypeScript, so a source tree uses its build.
-    filename: new URL(
-      import.meta.url.endsWith('.ts') ? '../../../dist/service/http/definitions/worker.js' : './worker.js',
-      import.meta.url,
-    ).href,
-    name: definitionsIn.name,
+    filename: new URL(`${folder}/worker-entry.cjs`, import.meta.url).href,
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: IDLE_MS,
