@@ -13,15 +13,3 @@ it('gives each silent attempt up at its own time, in whatever order they began',
   const cancelled = [0, 200, 1_000, 1_000].map((ms) => (member.passMs(ms), [...member.node.cancelledWorks]));
   expect(cancelled).toEqual([[], [first], [first, second], [first, second, third]]);
 });
-
-it('looks again with the next attempt where a full mailbox has lost its timer', () => {
-  const member = new Member();
-  member.send('silent', { timeoutMs: 60_000 });
-  const { timers, nowUs } = member.node;
-  const dueUs = nowUs + 1_000 * (60_000 + OVERDUE_GRACE_MS);
-  for (const [token, atUs] of timers) if (atUs <= dueUs && atUs > dueUs - 20_000) timers.delete(token);
-  member.passMs(62_000, 100);
-  expect(member.node.cancelledWorks).toEqual([]);
-  member.send('next');
-  expect(member.node.cancelledWorks).toEqual([member.node.works[0]!.workId]);
-});

@@ -145,9 +145,8 @@ function overdueMsOf({ given, startedMs }: AssignedAttempt): number {
 
 /** One timer serves all attempts, since nearly all end long before it rings. */
 function watchTime(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, nowMs: number): void {
-  const overdueMs = Math.min(overdueMsOf(attempt), state.overdueMs);
-  // One that should have rung is set anew: a full mailbox may have lost it.
-  if (overdueMs === state.overdueMs && overdueMs > nowMs) return;
+  const overdueMs = overdueMsOf(attempt);
+  if (overdueMs >= state.overdueMs) return;
   state.overdueMs = overdueMs;
   context.setTimer('overdue', Math.max(0, overdueMs - nowMs), { type: 'end-overdue' });
 }

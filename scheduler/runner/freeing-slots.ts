@@ -3,14 +3,11 @@ import { hasReached } from '../upgrade/cluster-version.js';
 import { FREEING_VERSION } from '../upgrade/versions.js';
 import type { AssignedAttempt, RunnerContext, RunnerState } from './state.js';
 
-/** The timer is set anew after so many, in case a full mailbox has lost it. */
-const TIMER_EVERY = 64;
-
 /** The work of an attempt has ended by itself. The dispatcher hears of it with all others of this moment. */
 export function freeSlot(context: RunnerContext, state: RunnerState, { given, token }: AssignedAttempt): void {
   if (!hasReached(state.store, FREEING_VERSION)) return;
   const count = state.ended.push({ executionId: given.value.execution.executionId, token });
-  if (count % TIMER_EVERY === 1) context.setTimer('ended', 0, { type: 'tell-ended' });
+  if (count === 1) context.setTimer('ended', 0, { type: 'tell-ended' });
 }
 
 export function tellEnded(context: RunnerContext, state: RunnerState): void {
