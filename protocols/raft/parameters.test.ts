@@ -31,6 +31,7 @@ describe('parameters of a member', () => {
     [{ leaseReads: { maxDriftPpm: 100_000 } }, { leaseReads: { maxDriftPpm: 100_001 } }, /maxDriftPpm: 100001/],
     [{ leaseReads: { maxDriftPpm: 1 } }, { leaseReads: { maxDriftPpm: 1.5 } }, /maxDriftPpm: 1.5/],
     [{ keepEntries: 0 }, { keepEntries: -1 }, /keepEntries: -1/],
+    [{ batchWithinMs: 0 }, { batchWithinMs: -1 }, /batchWithinMs: -1/],
     [{ keepEntries: 1 }, { keepEntries: 0.5 }, /keepEntries: 0.5/],
     [{ priorities: { n1: -2 } }, { priorities: { n1: 0.5 } }, /priorities: n1 has 0.5/],
     [{ maxWaiting: 1 }, { maxWaiting: 0 }, /maxWaiting: 0/],

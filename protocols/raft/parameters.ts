@@ -40,6 +40,12 @@ export interface RaftParameters extends PlainObject {
   readonly maxBytesPerAppend: number;
   /** Appends on their way to one follower, at most. */
   readonly maxAppendsInFlight: number;
+  /**
+   * Where a follower has answered its last append within so long, entries wait for the one that is on its way to it, until
+   * they fill the next (thesis, §10.2.2): each append costs both a turn of the network and the follower a sync. Those that
+   * are further away get every entry at once. Default 0: so do all.
+   */
+  readonly batchWithinMs: number;
   /** Estimated bytes of entries on their way to one follower: when they are as many, it gets no more. */
   readonly maxBytesInFlight: number;
   /** A snapshot is taken when so many entries were applied since the last (§7). */
@@ -85,6 +91,7 @@ export const RAFT_DEFAULTS: Omit<RaftParameters, 'members'> = Object.freeze({
   maxEntriesPerAppend: 64,
   maxBytesPerAppend: 256 * 1024,
   maxAppendsInFlight: 8,
+  batchWithinMs: 0,
   maxBytesInFlight: 1024 * 1024,
   compactAfterEntries: 10_000,
   keepEntries: 2000,
@@ -121,7 +128,7 @@ function findFault(parameters: RaftParameters): string | undefined {
   const { min, max } = electionTimeoutMs;
   if (!(min >= 2 * heartbeatMs)) return `electionTimeoutMs.min: ${min}; it must be at least twice heartbeatMs`;
   if (!(max > min)) return `electionTimeoutMs.max: ${max}; it must exceed min, or votes split for ever`;
-  const { keepEntries, leaseReads, leaderStickiness } = parameters;
+  const { keepEntries, batchWithinMs, leaseReads, leaderStickiness } = parameters;
   if (leaseReads !== null) {
     const { maxDriftPpm } = leaseReads;
     const isDrift = Number.isSafeInteger(maxDriftPpm) && maxDriftPpm >= 0 && maxDriftPpm <= DRIFT_MAX_PPM;
@@ -129,6 +136,7 @@ function findFault(parameters: RaftParameters): string | undefined {
     if (!leaderStickiness) return 'leaseReads: they rest on leaderStickiness; set it to true';
   }
   if (!Number.isSafeInteger(keepEntries) || keepEntries < 0) return `keepEntries: ${keepEntries}; it must be 0 or more`;
+  if (!(batchWithinMs >= 0)) return `batchWithinMs: ${batchWithinMs}; it must be 0 or more`;
   for (const [member, priority] of Object.entries(parameters.priorities)) {
     if (!Number.isSafeInteger(priority)) return `priorities: ${member} has ${priority}; use an integer`;
   }

@@ -36,10 +36,13 @@ export const raftCoordinator: Coordinator = Object.freeze({
 /** `checkpointEveryMs`: how much of a lease's time a change of the leader may forget. */
 type Options = Partial<RaftParameters> & { readonly checkpointEveryMs?: number };
 
+/** Members of one region answer within so long, also when they are busy. */
+const NEAR_MS = 20;
+
 function memberActors({ members }: CoordinatorCluster, options: Plain): readonly ActorSpec[] {
   const { checkpointEveryMs = CHECKPOINT_EVERY_MS, ...raft } = (options ?? {}) as Options;
   const machine = replicatedStore({ summarized: [ELECTION_PREFIX, CLUSTER_VERSION_KEY] });
-  const member = raftMember(machine, { announceCommit: true, ...raft, members });
+  const member = raftMember(machine, { announceCommit: true, batchWithinMs: NEAR_MS, ...raft, members });
   const { electionTimeoutMs, forwardTimeoutMs } = member.params as RaftParameters;
   const parameters: CoordinatorParameters = {
     members,

@@ -5,25 +5,25 @@ import { hasRoom, newProgress, noteAccepted, noteRejected, noteSent, setFollower
 /** A follower that has confirmed the entries up to 4, and to which 5 and 6..7 are on their way. */
 function pipelined(): Progress {
   const progress = newProgress(5, 0);
-  noteAccepted(progress, 4);
-  noteSent(progress, 1, 10);
-  noteSent(progress, 2, 30);
+  noteAccepted(progress, 4, 0);
+  noteSent(progress, 1, 10, 0);
+  noteSent(progress, 2, 30, 0);
   return progress;
 }
 
 describe('what a leader knows of a follower', () => {
   it('counts what is on its way until it is confirmed, and heartbeats not at all', () => {
     const progress = pipelined();
-    noteSent(progress, 0, 0);
+    noteSent(progress, 0, 0, 0);
     const last = { index: 7, bytes: 30 };
     expect(progress).toMatchObject({ next: 8, inFlight: [{ index: 5, bytes: 10 }, last], bytesInFlight: 40 });
-    noteAccepted(progress, 5);
+    noteAccepted(progress, 5, 0);
     expect(progress).toMatchObject({ match: 5, next: 8, inFlight: [last], bytesInFlight: 30 });
-    noteAccepted(progress, 6);
+    noteAccepted(progress, 6, 0);
     expect(progress).toMatchObject({ match: 6, next: 8, inFlight: [last], bytesInFlight: 30 });
-    noteAccepted(progress, 5);
+    noteAccepted(progress, 5, 0);
     expect(progress).toMatchObject({ match: 6, next: 8 });
-    noteAccepted(progress, 9);
+    noteAccepted(progress, 9, 0);
     expect(progress).toMatchObject({ match: 9, next: 10, inFlight: [], bytesInFlight: 0 });
   });
 
@@ -31,11 +31,11 @@ describe('what a leader knows of a follower', () => {
     const progress = pipelined();
     expect(noteRejected(progress, 5, 4)).toBe(true);
     expect(progress).toMatchObject({ mode: 'probe', next: 5, inFlight: [], bytesInFlight: 0 });
-    noteSent(progress, 1, 10);
+    noteSent(progress, 1, 10, 0);
     expect(progress).toMatchObject({ next: 5, probeSent: true, inFlight: [] });
-    noteAccepted(progress, 3);
+    noteAccepted(progress, 3, 0);
     expect(progress).toMatchObject({ mode: 'probe', match: 4, probeSent: true });
-    noteAccepted(progress, 4);
+    noteAccepted(progress, 4, 0);
     expect(progress).toMatchObject({ mode: 'replicate', match: 4, next: 5, probeSent: false });
   });
 
@@ -54,7 +54,7 @@ describe('what a leader knows of a follower', () => {
 
   it('while probing, only the refusal of the probe under way is heeded', () => {
     const progress = newProgress(9, 0);
-    noteSent(progress, 1, 10);
+    noteSent(progress, 1, 10, 0);
     for (const prevIndex of [7, 9]) expect(noteRejected(progress, prevIndex, 2)).toBe(false);
     expect(progress).toMatchObject({ next: 9, probeSent: true });
     expect(noteRejected(progress, 8, 7)).toBe(true);

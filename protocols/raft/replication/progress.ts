@@ -22,9 +22,11 @@ export interface Progress {
   /** A probe is on its way; the next one waits for an answer or for the next heartbeat. */
   probeSent: boolean;
   /** The appends on their way, by rising last index. */
-  readonly inFlight: { readonly index: number; readonly bytes: number }[];
+  readonly inFlight: { readonly index: number; readonly bytes: number; readonly sentMs: number }[];
   /** Estimated bytes of all of them. */
   bytesInFlight: number;
+  /** How long the last append that it has confirmed was on its way; null before the first. */
+  roundTripMs: number | null;
   /** The highest round of heartbeats that it answered while its disk was known: those confirm reads. */
   round: number;
   /** The highest round that it answered at all, -1 before the first. */
@@ -45,6 +47,7 @@ export function newProgress(next: number, nowMs: number): Progress {
     probeSent: false,
     inFlight: [],
     bytesInFlight: 0,
+    roundTripMs: null,
     round: 0,
     heardRound: -1,
     lastContactMs: nowMs,
@@ -70,18 +73,24 @@ export function hasRoom(progress: Progress, parameters: RaftParameters): boolean
   );
 }
 
+/** Whether an append is on its way whose answer is expected within `withinMs` of when it was sent. */
+export function isAnswerNear({ inFlight, roundTripMs }: Progress, withinMs: number, nowMs: number): boolean {
+  const [oldest] = inFlight;
+  return oldest !== undefined && roundTripMs !== null && Math.max(roundTripMs, nowMs - oldest.sentMs) < withinMs;
+}
+
 /** An append with `entries` entries of about `bytes` is on its way; a heartbeat has none. */
-export function noteSent(progress: Progress, entries: number, bytes: number): void {
+export function noteSent(progress: Progress, entries: number, bytes: number, nowMs: number): void {
   if (progress.mode === 'probe') progress.probeSent = true;
   else if (entries > 0) {
     progress.next += entries;
-    progress.inFlight.push({ index: progress.next - 1, bytes });
+    progress.inFlight.push({ index: progress.next - 1, bytes, sentMs: nowMs });
     progress.bytesInFlight += bytes;
   }
 }
 
 /** The follower holds our log up to `index`. Answers may come late, twice and out of order. */
-export function noteAccepted(progress: Progress, index: number): void {
+export function noteAccepted(progress: Progress, index: number, nowMs: number): void {
   if (index >= progress.match && progress.mode === 'probe') {
     progress.mode = 'replicate';
     progress.probeSent = false;
@@ -92,6 +101,7 @@ export function noteAccepted(progress: Progress, index: number): void {
     const first = progress.inFlight[0];
     if (first === undefined || first.index > progress.match) break;
     progress.bytesInFlight -= first.bytes;
+    progress.roundTripMs = nowMs - first.sentMs;
     progress.inFlight.shift();
   }
 }

@@ -121,6 +121,49 @@ describe('§5.3: the leader', () => {
     expect(leader.taken('n2', 'append-entries').map(({ entries }) => entries.length)).toEqual([3]);
   });
 
+  describe('with batchWithinMs', () => {
+    /** Its follower has answered an append after `roundTripMs`, and entry 3 is on its way to it. */
+    function leaderOf(roundTripMs: number): MemberUnderTest {
+      const leader = new MemberUnderTest(undefined, undefined, { batchWithinMs: 5, maxEntriesPerAppend: 3 }).lead();
+      leader.accept('n2', 1);
+      sentAfter(leader, 1);
+      leader.advance(roundTripMs);
+      leader.accept('n2', 2);
+      leader.taken('n2', 'append-entries');
+      expect(sentAfter(leader, 1)).toEqual([1]);
+      return leader;
+    }
+
+    /** The lengths of the appends that go to it, by so many more proposals. */
+    function sentAfter(leader: MemberUnderTest, proposals: number): readonly number[] {
+      for (let left = proposals; left > 0; left--) {
+        const number = leader.terms.length;
+        leader.ask(number, { type: 'propose', requestId: `r${number}`, command: 1 });
+      }
+      return leader.taken('n2', 'append-entries').map(({ entries }) => entries.length);
+    }
+
+    it('sends a follower that is near what has come meanwhile with its answer', () => {
+      const leader = leaderOf(1);
+      expect(sentAfter(leader, 2)).toEqual([]);
+      leader.accept('n2', 3);
+      expect(sentAfter(leader, 0)).toEqual([2]);
+    });
+
+    it('holds no append back that is full', () => expect(sentAfter(leaderOf(1), 7)).toEqual([3, 3]));
+
+    it('holds nothing back from one that is far', () => expect(sentAfter(leaderOf(6), 2)).toEqual([1, 1]));
+
+    it('stops waiting for an answer that is late, with the next proposal or heartbeat', () => {
+      const [busy, idle] = [leaderOf(1), leaderOf(1)];
+      for (const leader of [busy, idle]) sentAfter(leader, 1);
+      busy.advance(6);
+      expect(sentAfter(busy, 1)).toEqual([2]);
+      idle.advance(20);
+      expect(sentAfter(idle, 0)).toEqual([1]);
+    });
+  });
+
   it('limits an append by bytes, but lets one entry always go', () => {
     const leader = new MemberUnderTest(undefined, undefined, { maxBytesPerAppend: 64, maxAppendsInFlight: 1 }).lead();
     leader.accept('n2', 1);

@@ -147,7 +147,7 @@ export function onAppendAccepted(turn: RaftTurn, message: RaftMessageOf<'append-
     `${peer} accepted ${message.index}, which was never sent in this term`,
   );
   if (progress.mode === 'snapshot') noteSnapshotAccepted(turn, progress, message.index);
-  noteAccepted(progress, message.index);
+  noteAccepted(progress, message.index, turn.context.nowMs());
   if (message.unknown !== true) progress.counted = Math.max(progress.counted, message.index);
   afterProgress(turn);
   // What was committed may have ended this leadership, or the follower's membership.

@@ -4,7 +4,7 @@ import { isQuorum } from '../configuration/configuration.js';
 import { lastIndex, termAt, type LogEntry } from '../log/log.js';
 import { memberAddress, type RaftState, type RaftTurn } from '../state.js';
 import { beginSnapshot, sendChunk } from '../snapshots/sending.js';
-import { hasRoom, noteSent, type Progress } from './progress.js';
+import { hasRoom, isAnswerNear, noteSent, type Progress } from './progress.js';
 
 export function progressOf(state: RaftState, peer: NodeId): Progress {
   const progress = state.progress.get(peer);
@@ -25,7 +25,16 @@ export function replicateTo(turn: RaftTurn, peer: NodeId): void {
     if (!progress.probeSent) sendChunk(turn, peer, progress);
     return;
   }
-  while (progress.next <= lastIndex(log) && hasRoom(progress, parameters)) sendEntries(turn, peer, progress, true);
+  while (progress.next <= lastIndex(log) && hasRoom(progress, parameters) && !awaitsMore(turn, progress)) {
+    sendEntries(turn, peer, progress, true);
+  }
+}
+
+/** Whether what a follower lacks is too little for an append while the answer to another is near. A heartbeat sends it at the latest. */
+function awaitsMore({ context, state }: RaftTurn, progress: Progress): boolean {
+  const { log, parameters } = state;
+  if (!isAnswerNear(progress, parameters.batchWithinMs, context.nowMs())) return false;
+  return batchEnd(state, progress.next - log.firstIndex) === log.entries.length;
 }
 
 /**
@@ -75,7 +84,7 @@ function sendEntries({ context, state }: RaftTurn, peer: NodeId, progress: Progr
     { type: 'append-entries', term, prevIndex, prevTerm, entries, commit, round: reads.round },
     electsItself ? WHEN_DURABLE : AT_ONCE,
   );
-  noteSent(progress, entries.length, bytesBetween(log.sizes, from, until));
+  noteSent(progress, entries.length, bytesBetween(log.sizes, from, until), context.nowMs());
 }
 
 /** Where a batch that begins at position `from` of the log's array ends, within the limits of one append. */
