@@ -1,3 +1,4 @@
+import { QUIET_SHARE } from '../../scheduler/dispatcher/reserved-starts.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../scheduler/options.js';
 import type { Lookout } from '../../sim/properties/property.js';
 import { watching } from '../watching.js';
@@ -9,7 +10,7 @@ export const dispatcherChanged = (): Lookout => {
 
 /** A dispatcher announces itself again sooner than it does by routine: a slot that a door had under a limit has lapsed. */
 export const slotsRevoked = (): Lookout => {
-  const routineUs = (1_000 * DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs) / 2;
+  const routineUs = 1_000 * DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs * QUIET_SHARE;
   const announcedUs = new Map<number, number>();
   return watching(['dispatcher-announced'], ({ token }, { atUs }) => {
     const sinceUs = atUs - (announcedUs.get(token) ?? -Infinity);

@@ -49,14 +49,14 @@ describe('where all slots are taken, and one has just changed hands', () => {
     expect(member.firstStates.slice(2)).toEqual(['PENDING', 'PENDING']);
   });
 
-  it('they stay in line while slots keep coming, for three tenths of a second in all', () => {
+  it('they stay in line while slots keep coming, for half a second in all', () => {
     const member = busyMember();
-    for (const id of 'abcdef') member.send(id);
-    for (let slots = 0; slots < 4; slots++) {
+    for (const id of 'abcdefgh') member.send(id);
+    for (let slots = 0; slots < 6; slots++) {
       member.endOldestWork();
-      member.passMs(70);
+      member.passMs(75);
     }
-    expect(member.firstStates.slice(2)).toEqual([...Array(4).fill('RUNNING'), 'PENDING', 'PENDING']);
+    expect(member.firstStates.slice(2)).toEqual([...Array(6).fill('RUNNING'), 'PENDING', 'PENDING']);
   });
 
   it('they stay in line behind a few that are due, so that those drain', () => {

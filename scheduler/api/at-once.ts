@@ -41,7 +41,7 @@ const SILENCE_MS = 1_000;
  * So long a submission waits in line while slots keep coming. To give up makes the line slower: each task that waits
  * in the store costs a third transaction.
  */
-const IN_LINE_MS = 300;
+const IN_LINE_MS = 500;
 /** The question of an urgent line is asked anew so often: who has come since would lose slots to the less urgent. */
 const URGENT_WAIT_MS = 10;
 /** Slots that one question asks for. */

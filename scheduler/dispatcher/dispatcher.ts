@@ -52,6 +52,7 @@ import {
   type DispatcherState,
 } from './state.js';
 import { takeBackAbandoned, takenBack, type TakeBackPurpose } from './taking-back.js';
+import { noteBack } from './waves.js';
 import { tellWhereabouts, type TellPurpose } from './whereabouts.js';
 
 const TELL_AGAIN_MS = 1_000;
@@ -101,8 +102,9 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'answer-slot-questions': answerSlotQuestions,
       'slot-unused': (context, state, { executionId }) => giveBackSlot(context, state, executionId),
       'slots-unwanted': withdrawQuestion,
-      'work-ended'(context, state, { attempts }) {
+      'work-ended'(context, state, { attempts, workMs }) {
         noteEnded(context, state, attempts);
+        noteBack(state, attempts, workMs, context.nowMs());
         fillSlots(context, state);
       },
       'place-next': placeNext,
@@ -264,4 +266,5 @@ function whereaboutsTold(
   if (settled.kind !== 'done') return;
   context.observe(observed.dispatcherAnnounced(token, settled.revision));
   fenceMoved(context, state, settled.revision);
+  answerSlotQuestions(context, state);
 }

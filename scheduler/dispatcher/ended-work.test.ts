@@ -18,7 +18,7 @@ function attemptAt({ node }: Member, place: number): EndedAttempt {
 
 /** What a runner says whose report does not get through: the store goes on showing the attempt. */
 function sayEnded(member: Member, attempt: EndedAttempt, worker = 'n1'): void {
-  const message = { type: 'work-ended', attempts: [attempt] } as Message;
+  const message = { type: 'work-ended', attempts: [attempt], workMs: 100 } as Message;
   member.node.tell('n1/dispatcher', message, { from: `${worker}/runner` });
   member.passMs(10);
 }

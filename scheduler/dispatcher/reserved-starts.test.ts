@@ -31,6 +31,24 @@ describe('a task under a limit', () => {
     expect(member.running).toEqual(['mail=a', 'mail=b']);
   });
 
+  it('goes on being made with its worker while slots are revoked by routine', () => {
+    const member = new Member(SLOTS);
+    const announcements = (): number => member.node.types().filter((type) => type === 'dispatcher-announced').length;
+    const before = announcements();
+    const fields = { limit: { ...limit, atOnce: SLOTS } };
+    member.send('first', fields);
+    member.passMs(0.448 * DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs, 100);
+    // One is on its way at every moment.
+    for (let n = 0; n < 400; n++) {
+      member.node.tell('n1/scheduler', { type: 'submit', submissionId: `s${n}`, task: { ...MAIL, ...fields } });
+      for (const { workId } of member.node.works.splice(0))
+        member.node.node.workDone(workId, { ok: true, value: null });
+      member.passMs(1);
+    }
+    expect(announcements()).toBe(before + 1);
+    expect(new Set(member.firstStates)).toEqual(new Set(['RUNNING']));
+  });
+
   it.each([
     ['one at a time', { ...limit, atOnce: 1 }, RESERVING_VERSION],
     ['a rate', { ...limit, starts: 100, perMs: 1_000 }, RESERVING_VERSION],

@@ -19,6 +19,13 @@ import { tellWhereabouts } from './whereabouts.js';
 const PATIENCE_MS = 1_000;
 /** After that none is given for so long: each revocation also strikes those that were about to be used. */
 const PAUSE_MS = 1_000;
+/**
+ * A late transaction fails because its execution is there, but only until the history forgets that one. So slots are
+ * revoked by routine within this share of the least time for which it keeps one.
+ */
+const ROUTINE_SHARE = 0.5;
+/** From this share on, doors that may wait do so until all slots have been used: then the routine strikes none. */
+export const QUIET_SHARE = 0.45;
 
 /** Counts an execution that a door is about to make; false where it has to wait in its queue. */
 export function reserveStart(
@@ -54,8 +61,22 @@ export function revokeOverdueStarts(context: DispatcherContext, state: Dispatche
   for (const [executionId, { untilMs }] of state.starts.atDoors) {
     if (untilMs <= nowMs) startLapsed(context, state, executionId);
   }
-  // A late transaction fails because its execution is there, but only until the history forgets that one.
-  if (nowMs - state.fence.usedSinceMs >= state.options.retentionLeastMs / 2) moveFence(context, state);
+  if (isFenceOlder(state, ROUTINE_SHARE, nowMs)) moveFence(context, state);
+}
+
+function isFenceOlder({ fence, options }: DispatcherState, share: number, nowMs: number): boolean {
+  return nowMs - fence.usedSinceMs >= share * options.retentionLeastMs;
+}
+
+/** Revokes by routine, a little early, where no door has a slot under a limit. */
+export function moveIdleFence(context: DispatcherContext, state: DispatcherState): void {
+  if (state.starts.atDoors.size === 0 && isFenceOlder(state, QUIET_SHARE, context.nowMs())) moveFence(context, state);
+}
+
+/** Whether slots under limits are to be had in a moment, and not now. */
+export function isFenceMoving(state: DispatcherState, nowMs: number): boolean {
+  const { revision, pausedUntilMs } = state.fence;
+  return revision === null ? nowMs >= pausedUntilMs : isFenceOlder(state, QUIET_SHARE, nowMs);
 }
 
 function moveFence(context: DispatcherContext, { office, fence, store }: DispatcherState): void {

@@ -1,21 +1,10 @@
-import { nodeOf } from '../../runtime/address.js';
 import type { ReplyTo } from '../../runtime/context.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
-import type { Office } from '../store/offices.js';
-import { isUnchanged } from '../store/operations.js';
-import { findFreeWorkers, hasSlot, takeSlot } from './assigning.js';
+import { evenSupply, grantSlots, supplyForLine, takesAll } from './granting.js';
+import { isFenceMoving, moveIdleFence, revokeOverdueStarts, startLapsed } from './reserved-starts.js';
+import { ASK_AGAIN, type SlotRequest } from './slot-messages.js';
 import { isPassedOver, isSlotNear } from './slot-outlook.js';
-import { limitGuardOf, reserveStart, revokeOverdueStarts, startLapsed } from './reserved-starts.js';
-import { takesPlain } from './roster.js';
-import { ASK_AGAIN, type SlotRequest, type Slots } from './slot-messages.js';
-import {
-  isReady,
-  type DispatcherContext,
-  type DispatcherState,
-  type FreeWorker,
-  type KnownWorker,
-  type SlotQuestion,
-} from './state.js';
+import { isReady, type DispatcherContext, type DispatcherState, type SlotQuestion } from './state.js';
 
 /*
  * An execution that may run at once needs no place among those that wait. Where nobody waits before it, and a worker
@@ -47,21 +36,18 @@ export function askedForSlots(
   if (!noteQuestion(state, replyTo, priority)) return;
   if (!isReady(state)) return refuse(context, question, ELSEWHERE_MS);
   const place = state.slotQuestions.findLastIndex((other) => !isBefore(question, other)) + 1;
-  if (place === 0 && reserve(context, state, question)) return;
   // A question that only some workers fit would keep those behind it from the slots of the others.
   const mayWait = waitMs > 0 && state.roster.workers.every((worker) => takesAll(worker, question));
-  if (!mayWait || !isSlotNear(context, state)) return refuse(context, question, BUSY_MS);
-  state.slotQuestions.splice(place, 0, question);
-  answerSlotQuestions(context, state);
+  if (mayWait && isSlotNear(context, state)) {
+    state.slotQuestions.splice(place, 0, question);
+    return answerSlotQuestions(context, state);
+  }
+  if (place > 0 || !grantSlots(context, state, question, evenSupply(state))) refuse(context, question, BUSY_MS);
 }
 
 /** By turns, the door with the longest line would get no more than the others, and its submissions would be overdue. */
 function isBefore(left: SlotQuestion, right: SlotQuestion): boolean {
   return left.priority === right.priority ? left.sinceMs < right.sinceMs : left.priority > right.priority;
-}
-
-function takesAll(worker: KnownWorker, { types }: SlotQuestion): boolean {
-  return types === null ? worker.plainTypes === null : types.every((type) => takesPlain(worker, type));
 }
 
 /** False for a question that comes twice, or late: nobody would hear the answer, and its slots would lie idle. */
@@ -78,73 +64,27 @@ export function answerSlotQuestions(context: DispatcherContext, state: Dispatche
   const { slotQuestions } = state;
   if (slotQuestions.length === 0) return;
   const nowMs = context.nowMs();
+  moveIdleFence(context, state);
+  const areLimitsClosed = isFenceMoving(state, nowMs);
+  const supply = supplyForLine(state, nowMs);
   for (const question of slotQuestions.splice(0)) {
-    if (slotQuestions.length === 0 && reserve(context, state, question)) continue;
+    const isItsTurn = slotQuestions.length === 0 && !(areLimitsClosed && question.limits.length > 0);
+    if (isItsTurn && supply !== undefined && grantSlots(context, state, question, supply)) continue;
     if (!isReady(state)) refuse(context, question, IN_VAIN_MS);
     else if (isPassedOver(context, state, question.priority)) refuse(context, question, BUSY_MS);
     else if (question.untilMs > nowMs) slotQuestions.push(question);
     else refuse(context, question, isSlotNear(context, state) ? ASK_AGAIN : IN_VAIN_MS);
   }
   if (slotQuestions.length === 0) return context.cancelTimer('slot-questions');
-  const untilMs = Math.min(...slotQuestions.map((question) => question.untilMs));
+  const untilMs = Math.min(
+    supply === undefined ? state.wave.untilMs : Infinity,
+    ...slotQuestions.map((one) => one.untilMs),
+  );
   context.setTimer('slot-questions', Math.ceil(untilMs - nowMs), { type: 'answer-slot-questions' });
 }
 
 function refuse(context: DispatcherContext, { replyTo }: SlotQuestion, pauseMs: number): void {
   context.answer(replyTo, { type: 'slots-reserved', reserved: [], pauseMs });
-}
-
-/** Answers with the slots that are free; false, and no answer, where there is none. What is due already comes first. */
-function reserve(context: DispatcherContext, state: DispatcherState, question: SlotQuestion): boolean {
-  const { office } = state;
-  if (office === null || state.isBehind) return false;
-  const workers = findFreeWorkers(state).filter((worker) => takesAll(worker, question));
-  if (workers.length === 0) return false;
-  const asker = nodeOf(question.replyTo.to);
-  // Of workers that are equally free, the one beside the door is known to live, and nearest to who waits for a result.
-  workers.sort((left, right) => Number(right.name === asker) - Number(left.name === asker));
-  const { counts, given, heldBack } = takeSlots(context, state, question, workers);
-  // The door has given up by then.
-  const untilMs = context.nowMs() + state.options.store.giveUpMs;
-  for (const [{ name }, count] of counts) {
-    for (const executionId of given.splice(0, count)) state.reserved.set(executionId, { worker: name, untilMs });
-  }
-  const reserved = [...counts].map(([worker, count]) => slotsOf(office, worker, count));
-  const ofLimits = question.limits.length > 0 && { heldBack, limitGuard: limitGuardOf(state) };
-  context.answer(question.replyTo, { type: 'slots-reserved', reserved, pauseMs: ASK_AGAIN, ...ofLimits });
-  // While the executions are being made.
-  if (context.faultPoint('dispatcher.resign-early')) context.setTimer('resign', 1, { type: 'resign-now' });
-  return true;
-}
-
-/** Goes through the executions of a question as long as a slot is free: how many each worker gives, and to which. */
-function takeSlots(
-  context: DispatcherContext,
-  state: DispatcherState,
-  { executionIds, limits }: SlotQuestion,
-  workers: readonly FreeWorker[],
-): { readonly counts: Map<FreeWorker, number>; readonly given: string[]; readonly heldBack: number[] } {
-  const counts = new Map<FreeWorker, number>();
-  const given: string[] = [];
-  const heldBack: number[] = [];
-  const nowMs = context.nowMs();
-  for (let place = 0; place < executionIds.length && workers.some(hasSlot); place++) {
-    const executionId = executionIds[place]!;
-    const limit = limits[place] ?? null;
-    const worker = limit === null || reserveStart(state, executionId, limit, nowMs) ? takeSlot(workers) : undefined;
-    if (worker === undefined) {
-      heldBack.push(place);
-      continue;
-    }
-    given.push(executionId);
-    counts.set(worker, (counts.get(worker) ?? 0) + 1);
-  }
-  return { counts, given, heldBack };
-}
-
-function slotsOf({ guard, token }: Office, { name, entry, announcement }: KnownWorker, count: number): Slots {
-  const guards = [guard, isUnchanged(entry.key, entry.modRevision)];
-  return { count, worker: name, session: announcement.session, token, guards };
 }
 
 /** A door has no use for a slot. Once all of its batch are back, they go to whoever waits. */

@@ -64,8 +64,11 @@ export const slotRequests = messages('slot-request', {
   },
   /** The execution was not made with the slot that it had. */
   'slot-unused': { executionId: t.string },
-  /** From a runner, from version 10 on: the work of these attempts has ended, and their reports are on the way. */
-  'work-ended': { attempts: t.array(endedAttemptType) },
+  /**
+   * From a runner, from version 10 on: the work of these attempts has ended, the longest after `workMs`, and their reports
+   * are on the way.
+   */
+  'work-ended': { attempts: t.array(endedAttemptType), workMs: t.number },
 });
 export type SlotRequest = MessageOf<typeof slotRequests>;
 

@@ -187,6 +187,14 @@ export interface Breakers {
   isStoring: boolean;
 }
 
+/** Slots that go to the doors together. Times are monotonic. */
+interface Wave {
+  /** When the slots were given that have not come back, by execution, the oldest first. */
+  readonly away: Map<string, number>;
+  /** So long free slots wait for those. */
+  untilMs: number;
+}
+
 export interface DispatcherState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
@@ -201,6 +209,7 @@ export interface DispatcherState extends KnowsTime {
   readonly lastQuestions: Map<string, ReplyTo>;
   /** How many slots became free of late, and when (monotonic). */
   readonly freed: { readonly atMs: number; readonly count: number }[];
+  readonly wave: Wave;
   /** Whether something is due that has not been given out. */
   isBehind: boolean;
   /** That of the last transaction which gave an execution out; see `Placed.position`. */
@@ -289,6 +298,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     slotQuestions: [],
     lastQuestions: new Map(),
     freed: [],
+    wave: { away: new Map(), untilMs: 0 },
     isBehind: false,
     position: 0,
     assigned: 0,

@@ -128,6 +128,8 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   overdueMs: number;
   /** Those of whose end the dispatcher is about to hear. */
   readonly ended: EndedAttempt[];
+  /** How long the longest of them has worked. */
+  endedWorkMs: number;
 }
 
 export function newRunnerState(options: SchedulerOptions): RunnerState {
@@ -152,6 +154,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     attempts: new Map(),
     overdueMs: Infinity,
     ended: [],
+    endedWorkMs: 0,
   };
 }
 
