@@ -14,7 +14,7 @@ const HELP = `Compares the scheduler with its peers, end to end: tasks that do n
   --pending N,N,...  delayed tasks that wait meanwhile (1000,10000)
   --queued           tasks have three priorities, and limits of how many run at once
   --control          with --queued: Orrery takes further turns without them
-  --only TEXT        only peers whose names have this in them
+  --only TEXT,...    only peers whose names have one of these in them
   --json             print one JSON document`;
 
 const { values } = parseArgs({
@@ -84,7 +84,7 @@ async function main(): Promise<void> {
   const [warmUpSeconds = 10] = wholeNumbers('warm-up', values['warm-up'], 0, 600);
   const pending = values.pending === '' ? [] : wholeNumbers('pending', values.pending, 1, 1_000_000);
   const peers = PEERS.filter((peer) => {
-    if (!peer.name.includes(values.only)) return false;
+    if (!values.only.split(',').some((text) => peer.name.includes(text))) return false;
     const missing = peer.findMissing();
     if (missing !== undefined) console.error(`skipped: ${peer.name}: ${missing}`);
     return missing === undefined;
