@@ -42,8 +42,9 @@ export interface RaftParameters extends PlainObject {
   readonly maxAppendsInFlight: number;
   /**
    * Where a follower has answered its last append within so long, entries wait for the one that is on its way to it, until
-   * they fill the next (thesis, §10.2.2): each append costs both a turn of the network and the follower a sync. Those that
-   * are further away get every entry at once. Default 0: so do all.
+   * they fill the next (thesis, §10.2.2): each append costs both a turn of the network and the follower a sync. Where the
+   * answer is lost, they go with the next proposal or heartbeat. Followers that are further away get every entry at once.
+   * Default 0: so do all.
    */
   readonly batchWithinMs: number;
   /** Estimated bytes of entries on their way to one follower: when they are as many, it gets no more. */

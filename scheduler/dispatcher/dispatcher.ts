@@ -46,6 +46,7 @@ import {
   noFence,
   noRoster,
   noStarts,
+  noWave,
   newSearch,
   type DispatcherContext,
   type DispatcherMessage,
@@ -175,6 +176,7 @@ function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
   state.assignments = noAssignments();
   state.reserved.clear();
   state.fence = noFence();
+  state.wave = noWave();
   answerSlotQuestions(context, state);
   state.assigned = 0;
   state.held.clear();

@@ -99,6 +99,26 @@ describe('a slot that another door has under a limit', () => {
     expect(mayBeUsed()).toBe(false);
   });
 
+  it('keeps other doors waiting for a moment only, where a revocation by routine is due', () => {
+    const member = new Member(SLOTS);
+    member.send('first', { limit });
+    member.endOldestWork();
+    member.passMs(0.44 * DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs, 100);
+    member.ask('n1/dispatcher', { type: 'reserve-slots', executionIds: ['mail=away'], limits: [limit], waitMs: 0 });
+    member.passMs(500, 100);
+    // A door stays in line only while slots keep coming free.
+    for (let n = 0; n < 4; n++) {
+      member.send(`s${n}`);
+      member.endOldestWork();
+    }
+    member.send('plain');
+    member.send('limited', { limit });
+    expect(member.running).toEqual([]);
+    member.passMs(50);
+    expect(member.running).toEqual(['mail=plain', 'mail=limited']);
+    expect(new Set(member.firstStates)).toEqual(new Set(['RUNNING']));
+  });
+
   it('is given again a moment after a revocation', () => {
     const { member } = memberWithSlotAway();
     member.passMs(3_000, 20);

@@ -24,8 +24,10 @@ const PAUSE_MS = 1_000;
  * revoked by routine within this share of the least time for which it keeps one.
  */
 const ROUTINE_SHARE = 0.5;
-/** From this share on, doors that may wait do so until all slots have been used: then the routine strikes none. */
+/** From this share on, doors that are in line wait until all slots have been used: then the routine strikes none. */
 export const QUIET_SHARE = 0.45;
+/** They wait once, and for so long at most, which is well within their patience. */
+const QUIET_MS = 60;
 
 /** Counts an execution that a door is about to make; false where it has to wait in its queue. */
 export function reserveStart(
@@ -68,15 +70,18 @@ function isFenceOlder({ fence, options }: DispatcherState, share: number, nowMs:
   return nowMs - fence.usedSinceMs >= share * options.retentionLeastMs;
 }
 
-/** Revokes by routine, a little early, where no door has a slot under a limit. */
-export function moveIdleFence(context: DispatcherContext, state: DispatcherState): void {
-  if (state.starts.atDoors.size === 0 && isFenceOlder(state, QUIET_SHARE, context.nowMs())) moveFence(context, state);
-}
-
-/** Whether slots under limits are to be had in a moment, and not now. */
-export function isFenceMoving(state: DispatcherState, nowMs: number): boolean {
-  const { revision, pausedUntilMs } = state.fence;
-  return revision === null ? nowMs >= pausedUntilMs : isFenceOlder(state, QUIET_SHARE, nowMs);
+/**
+ * Revokes by routine, a little early, once no door has a slot under a limit. Answers until when the doors that are in
+ * line wait for that; 0 where they do not.
+ */
+export function quietenFence(context: DispatcherContext, state: DispatcherState): number {
+  const { fence, starts } = state;
+  const nowMs = context.nowMs();
+  const isDue = isFenceOlder(state, QUIET_SHARE, nowMs);
+  if (isDue) fence.quietUntilMs ??= nowMs + QUIET_MS;
+  if (fence.quietUntilMs === null || fence.quietUntilMs <= nowMs) return 0;
+  if (isDue && starts.atDoors.size === 0) moveFence(context, state);
+  return fence.quietUntilMs;
 }
 
 function moveFence(context: DispatcherContext, { office, fence, store }: DispatcherState): void {
@@ -92,6 +97,7 @@ export function fenceMoved(
   revision: number,
 ): void {
   fence.revision = revision;
+  fence.quietUntilMs = null;
   const work = store.mirrors.get(MIRRORS.work);
   if (work !== undefined && starts.atDoors.size > 0) readMirror(context, store, work);
 }

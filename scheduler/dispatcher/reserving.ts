@@ -1,7 +1,7 @@
 import type { ReplyTo } from '../../runtime/context.js';
 import { DEFAULT_PRIORITY } from '../definitions/task.js';
 import { evenSupply, grantSlots, supplyForLine, takesAll } from './granting.js';
-import { isFenceMoving, moveIdleFence, revokeOverdueStarts, startLapsed } from './reserved-starts.js';
+import { quietenFence, revokeOverdueStarts, startLapsed } from './reserved-starts.js';
 import { ASK_AGAIN, type SlotRequest } from './slot-messages.js';
 import { isPassedOver, isSlotNear } from './slot-outlook.js';
 import { isReady, type DispatcherContext, type DispatcherState, type SlotQuestion } from './state.js';
@@ -64,22 +64,18 @@ export function answerSlotQuestions(context: DispatcherContext, state: Dispatche
   const { slotQuestions } = state;
   if (slotQuestions.length === 0) return;
   const nowMs = context.nowMs();
-  moveIdleFence(context, state);
-  const areLimitsClosed = isFenceMoving(state, nowMs);
-  const supply = supplyForLine(state, nowMs);
+  const quietUntilMs = quietenFence(context, state);
+  const supply = quietUntilMs > 0 ? undefined : supplyForLine(state, nowMs);
   for (const question of slotQuestions.splice(0)) {
-    const isItsTurn = slotQuestions.length === 0 && !(areLimitsClosed && question.limits.length > 0);
-    if (isItsTurn && supply !== undefined && grantSlots(context, state, question, supply)) continue;
+    if (slotQuestions.length === 0 && supply !== undefined && grantSlots(context, state, question, supply)) continue;
     if (!isReady(state)) refuse(context, question, IN_VAIN_MS);
     else if (isPassedOver(context, state, question.priority)) refuse(context, question, BUSY_MS);
     else if (question.untilMs > nowMs) slotQuestions.push(question);
     else refuse(context, question, isSlotNear(context, state) ? ASK_AGAIN : IN_VAIN_MS);
   }
   if (slotQuestions.length === 0) return context.cancelTimer('slot-questions');
-  const untilMs = Math.min(
-    supply === undefined ? state.wave.untilMs : Infinity,
-    ...slotQuestions.map((one) => one.untilMs),
-  );
+  const heldUntilMs = supply === undefined ? quietUntilMs || state.wave.untilMs : Infinity;
+  const untilMs = Math.min(heldUntilMs, ...slotQuestions.map((question) => question.untilMs));
   context.setTimer('slot-questions', Math.ceil(untilMs - nowMs), { type: 'answer-slot-questions' });
 }
 

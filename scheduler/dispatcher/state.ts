@@ -173,6 +173,8 @@ export interface Fence {
   usedSinceMs: number;
   /** Until then no slot is given under a limit. */
   pausedUntilMs: number;
+  /** So long doors wait for it to be moved by routine; null before that is due. */
+  quietUntilMs: number | null;
 }
 
 export interface Breakers {
@@ -191,7 +193,7 @@ export interface Breakers {
 interface Wave {
   /** When the slots were given that have not come back, by execution, the oldest first. */
   readonly away: Map<string, number>;
-  /** So long free slots wait for those. */
+  /** So long free slots wait for those; 0 once they have gone. */
   untilMs: number;
 }
 
@@ -209,7 +211,7 @@ export interface DispatcherState extends KnowsTime {
   readonly lastQuestions: Map<string, ReplyTo>;
   /** How many slots became free of late, and when (monotonic). */
   readonly freed: { readonly atMs: number; readonly count: number }[];
-  readonly wave: Wave;
+  wave: Wave;
   /** Whether something is due that has not been given out. */
   isBehind: boolean;
   /** That of the last transaction which gave an execution out; see `Placed.position`. */
@@ -272,7 +274,11 @@ export function noStarts(sinceMs: number): StartCounts {
 }
 
 export function noFence(): Fence {
-  return { revision: null, usedSinceMs: Infinity, pausedUntilMs: 0 };
+  return { revision: null, usedSinceMs: Infinity, quietUntilMs: null, pausedUntilMs: 0 };
+}
+
+export function noWave(): Wave {
+  return { away: new Map(), untilMs: 0 };
 }
 
 export function noBreakers(): Breakers {
@@ -298,7 +304,7 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     slotQuestions: [],
     lastQuestions: new Map(),
     freed: [],
-    wave: { away: new Map(), untilMs: 0 },
+    wave: noWave(),
     isBehind: false,
     position: 0,
     assigned: 0,

@@ -35,7 +35,7 @@ export function noteBack(
     awayMs = Math.min(awayMs, nowMs - (wave.away.get(executionId) ?? -Infinity));
     wave.away.delete(executionId);
   }
-  if (wave.untilMs > nowMs || slotQuestions.length === 0 || awayMs > AWAY_MS || workMs * BRIEF > awayMs) return;
+  if (wave.untilMs > 0 || slotQuestions.length === 0 || awayMs > AWAY_MS || workMs * BRIEF > awayMs) return;
   // What went out much earlier is not brief.
   forgetGivenBefore(wave.away, nowMs - 2 * awayMs);
   wave.untilMs = nowMs + Math.min(awayMs, GATHER_MS);

@@ -150,7 +150,7 @@ describe('§5.3: the leader', () => {
       expect(sentAfter(leader, 0)).toEqual([2]);
     });
 
-    it('holds no append back that is full', () => expect(sentAfter(leaderOf(1), 7)).toEqual([3, 3]));
+    it('holds no append back that is full', () => expect(sentAfter(leaderOf(1), 6)).toEqual([3, 3]));
 
     it('holds nothing back from one that is far', () => expect(sentAfter(leaderOf(6), 2)).toEqual([1, 1]));
 

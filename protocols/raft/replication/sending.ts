@@ -34,7 +34,9 @@ export function replicateTo(turn: RaftTurn, peer: NodeId): void {
 function awaitsMore({ context, state }: RaftTurn, progress: Progress): boolean {
   const { log, parameters } = state;
   if (!isAnswerNear(progress, parameters.batchWithinMs, context.nowMs())) return false;
-  return batchEnd(state, progress.next - log.firstIndex) === log.entries.length;
+  const from = progress.next - log.firstIndex;
+  const until = batchEnd(state, from);
+  return until === log.entries.length && until - from < parameters.maxEntriesPerAppend;
 }
 
 /**
