@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
+import { supplyForLine } from './granting.js';
+import { newDispatcherState, type KnownWorker, type SlotQuestion } from './state.js';
+
+it.each([
+  [4, ['n1', 'n2', 'n1', 'n2']],
+  [5, ['n1', 'n1', 'n2', 'n2']],
+])('where doors want %i of four free slots, these are taken from %j', (wanted, order) => {
+  const state = newDispatcherState(DEFAULT_SCHEDULER_OPTIONS);
+  const workers = ['n1', 'n2'].map((name) => ({ name, announcement: { slots: 2 } }) as KnownWorker);
+  state.roster = { ...state.roster, workers };
+  const question: Partial<SlotQuestion> = { executionIds: Array.from({ length: wanted }, (_, n) => `mail=${n}`) };
+  state.slotQuestions.push(question as SlotQuestion);
+  const supply = supplyForLine(state, 0)!;
+  expect(order.map(() => supply.take(supply.workers)?.name)).toEqual(order);
+});
