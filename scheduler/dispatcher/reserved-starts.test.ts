@@ -40,7 +40,11 @@ describe('a task under a limit', () => {
     member.passMs(0.448 * DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs, 100);
     // One is on its way at every moment.
     for (let n = 0; n < 400; n++) {
-      member.node.tell('n1/scheduler', { type: 'submit', submissionId: `s${n}`, task: { ...MAIL, ...fields } });
+      member.node.tell('n1/scheduler', {
+        type: 'submit',
+        submissionId: `s${n}`,
+        task: { ...MAIL, ...fields },
+      } as Message);
       for (const { workId } of member.node.works.splice(0))
         member.node.node.workDone(workId, { ok: true, value: null });
       member.passMs(1);
@@ -104,7 +108,8 @@ describe('a slot that another door has under a limit', () => {
     member.send('first', { limit });
     member.endOldestWork();
     member.passMs(0.44 * DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs, 100);
-    member.ask('n1/dispatcher', { type: 'reserve-slots', executionIds: ['mail=away'], limits: [limit], waitMs: 0 });
+    const question = { type: 'reserve-slots', executionIds: ['mail=away'], limits: [limit], waitMs: 0 };
+    member.ask('n1/dispatcher', question);
     member.passMs(500, 100);
     // A door stays in line only while slots keep coming free.
     for (let n = 0; n < 4; n++) {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { Message } from '../../runtime/data.js';
 import { MAIL, Member } from '../api/member.fixture.js';
 import type { WorkInput } from '../worker/work-input.js';
 
@@ -7,7 +8,8 @@ const SLOTS = 6;
 
 function submit(member: Member, name: string, count: number, fields: object = {}): void {
   for (let n = 0; n < count; n++) {
-    member.node.tell('n1/scheduler', { type: 'submit', submissionId: `${name}-${n}`, task: { ...MAIL, ...fields } });
+    const task = { ...MAIL, ...fields };
+    member.node.tell('n1/scheduler', { type: 'submit', submissionId: `${name}-${n}`, task } as Message);
   }
 }
 
@@ -29,7 +31,7 @@ function begunAfter(member: Member, places: readonly number[], workMs: number): 
     const { executionId, fencingToken } = member.node.works[place]!.input as WorkInput;
     return { executionId, token: fencingToken };
   });
-  member.node.tell('n1/dispatcher', { type: 'work-ended', attempts, workMs }, { from: 'n1/runner' });
+  member.node.tell('n1/dispatcher', { type: 'work-ended', attempts, workMs } as Message, { from: 'n1/runner' });
   member.passMs(3);
   return member.running.length - SLOTS;
 }
