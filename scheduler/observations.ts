@@ -175,6 +175,8 @@ export type ExecutionChanged = {
   readonly handOvers?: number;
   /** It has been moved into the queue of its class, which is a write and no step; absent otherwise. */
   readonly isSetAside?: boolean;
+  /** When it was made, if it has been filed anew since because the clocks were ahead; no step either. */
+  readonly createdMs?: number;
   readonly executionId: string;
   readonly taskId: string;
   readonly state: ExecutionState;

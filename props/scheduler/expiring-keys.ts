@@ -7,14 +7,17 @@ import { tasksOf } from './users/workload.js';
 export function keysHoldTheirTime(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const made = new Map<string, Map<string, number>>();
-  return watching(['execution-changed'], ({ executionId, taskId, state, attempt, notBeforeMs }) => {
-    const liveMs = tasks.get(taskId)?.dedupeForMs;
-    if (liveMs === undefined || state !== 'PENDING' || attempt > 0) return undefined;
-    const ofKey = made.get(taskId) ?? new Map<string, number>();
-    made.set(taskId, ofKey.set(executionId, notBeforeMs));
-    const near = [...ofKey].find(([other, atMs]) => other !== executionId && Math.abs(atMs - notBeforeMs) < liveMs);
-    return near && `${near[0]} and ${executionId} were made within the ${liveMs} ms of their key`;
-  });
+  return watching(
+    ['execution-changed'],
+    ({ executionId, taskId, state, attempt, notBeforeMs, createdMs = notBeforeMs }) => {
+      const liveMs = tasks.get(taskId)?.dedupeForMs;
+      if (liveMs === undefined || state !== 'PENDING' || attempt > 0) return undefined;
+      const ofKey = made.get(taskId) ?? new Map<string, number>();
+      made.set(taskId, ofKey.set(executionId, createdMs));
+      const near = [...ofKey].find(([other, atMs]) => other !== executionId && Math.abs(atMs - createdMs) < liveMs);
+      return near && `${near[0]} and ${executionId} were made within the ${liveMs} ms of their key`;
+    },
+  );
 }
 
 /** By so much two doors may disagree about the time, where messages are late. */

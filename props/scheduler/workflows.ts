@@ -121,8 +121,9 @@ export function elementsKeepTheirNumber(setup: Setup): Monitor {
 /** A step has one execution in a run, which is made once. */
 export function stepsBeginOnce(): Monitor {
   const made = new Map<string, number>();
-  return watching(['execution-changed'], ({ executionId, state, attempt, revision, isSetAside = false }) => {
-    if (!isStep(executionId) || state !== 'PENDING' || attempt > 0 || isSetAside) return undefined;
+  return watching(['execution-changed'], ({ executionId, state, attempt, revision, isSetAside, createdMs }) => {
+    const hasMoved = isSetAside === true || createdMs !== undefined;
+    if (!isStep(executionId) || state !== 'PENDING' || attempt > 0 || hasMoved) return undefined;
     const first = made.get(executionId) ?? revision;
     made.set(executionId, first);
     return first === revision ? undefined : `${executionId} was made at revision ${first}, and again at ${revision}`;

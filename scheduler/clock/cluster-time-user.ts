@@ -34,3 +34,16 @@ export function askForTime(context: Pick<Context, 'send' | 'node'>): void {
 export function clusterMs(context: Pick<Context, 'nowMs' | 'wallMs'>, { epochMs }: KnowsTime): number {
   return Math.floor(epochMs === null ? context.wallMs() : context.nowMs() + epochMs);
 }
+
+/** Nodes may disagree about the time by so much where messages are late. */
+const DISAGREEMENT_MS = 5_000;
+
+/** Whether a time is later than `latestMs` by more than nodes disagree. What has noted it then went by wrong clocks. */
+export function isSurelyAfter(timeMs: number, latestMs: number): boolean {
+  return timeMs > latestMs + DISAGREEMENT_MS;
+}
+
+/** The end of a span that has begun. Where that was noted by clocks that were ahead, the span begins anew. */
+export function endOfSpanMs(notedEndMs: number, spanMs: number, nowMs: number): number {
+  return isSurelyAfter(notedEndMs, nowMs + spanMs) ? nowMs + spanMs : notedEndMs;
+}

@@ -26,6 +26,14 @@ import { countShown } from './limits.js';
 import { countFreed } from './slot-outlook.js';
 import { fenceMoved, forgetShownStarts } from './reserved-starts.js';
 import { QUOTAS_MIRROR, quotasChanged } from './quotas.js';
+import {
+  aheadRead,
+  lookForFiledAhead,
+  noteFiledAt,
+  readAhead,
+  resumeRefiling,
+  type RefilePurpose,
+} from './refiling.js';
 import { updateRoster, releaseGates } from './roster.js';
 import { answerSlotQuestions, askedForSlots, giveBackSlot, withdrawQuestion } from './reserving.js';
 import {
@@ -87,7 +95,9 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       ...queueHandlers(),
       ...officeHandlers(candidate),
       'cluster-time'(context, state, { epochMs }) {
+        const formerEpochMs = state.epochMs;
         state.epochMs = epochMs;
+        if (formerEpochMs !== null) noteFiledAt(context, state, Math.floor(context.nowMs() + formerEpochMs));
         dispatch(context, state);
       },
       'dispatch-now': fillSlots,
@@ -98,6 +108,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'take-back-now'(context, state) {
         takeBackAbandoned(context, state);
         closeIdleBreakers(context, state);
+        lookForFiledAhead(context, state);
       },
       'reserve-slots': askedForSlots,
       'answer-slot-questions': answerSlotQuestions,
@@ -109,6 +120,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         fillSlots(context, state);
       },
       'place-next': placeNext,
+      'read-ahead': readAhead,
       'store-breakers': storeBreakers,
       'tell-whereabouts'(context, { office, store: client }) {
         if (office !== null) tellWhereabouts(context, client, office);
@@ -165,6 +177,8 @@ function takeOffice(context: DispatcherContext, state: DispatcherState, office: 
   watchQueues(context, state);
   takeBackAbandoned(context, state);
   placeNext(context, state);
+  state.lookAheadAtMs = 0;
+  resumeRefiling(context, state);
 }
 
 function leaveOffice(context: DispatcherContext, state: DispatcherState): void {
@@ -219,6 +233,7 @@ type Purpose =
   | AssignPurpose
   | TakeBackPurpose
   | PlacePurpose
+  | RefilePurpose
   | ReadQueuesPurpose
   | TellPurpose
   | OutcomePurpose
@@ -248,6 +263,10 @@ function onSettled(context: DispatcherContext, state: DispatcherState, settled: 
       return dispatch(context, state);
     case 'store-breakers':
       return breakersStored(context, state, purpose.open, settled);
+    case 'read-ahead':
+      return aheadRead(context, state, office, purpose.reading, settled);
+    case 'refile':
+      return;
     case 'search':
       return placeFound(context, state, office, settled);
     case 'tell-whereabouts':

@@ -25,6 +25,7 @@ const dispatcherTimers = messages('dispatcher', {
   'take-back-now': {},
   'campaign-now': {},
   'place-next': {},
+  'read-ahead': {},
   'tell-whereabouts': {},
   'store-breakers': {},
   'watch-queues': {},
@@ -233,6 +234,19 @@ export interface DispatcherState extends KnowsTime {
   breakers: Breakers;
   readonly rollbacks: KnownRollbacks;
   search: Search;
+  refiling: Refiling | null;
+  /** When the first of what waits is next looked at for that search (monotonic). */
+  lookAheadAtMs: number;
+}
+
+/** The search for executions that were filed while the clocks were ahead. It outlasts an office. */
+interface Refiling {
+  /** The latest time of the cluster at which one is known to have been filed, or may have been. */
+  readonly latestMs: number;
+  /** After this pass. */
+  pauseMs: number;
+  /** null between two passes. */
+  reading: Reading | null;
 }
 
 /** The search for executions that workers used to claim. */
@@ -318,6 +332,8 @@ export function newDispatcherState(options: SchedulerOptions): DispatcherState {
     breakers: noBreakers(),
     rollbacks: new Map(),
     search: newSearch(),
+    refiling: null,
+    lookAheadAtMs: 0,
   };
 }
 

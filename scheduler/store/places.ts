@@ -143,9 +143,17 @@ export function moveOn(
 
 /** Moves an execution that waits among all others into the queue of its class. That is no step of it. */
 export function setAside(before: StoredPlaced, guard: Compare): Transaction {
-  const { execution } = before.value;
-  const move = moveOn(before, { ...execution, isSetAside: true }, 0, [guard]);
-  return { ...move, then: [{ kind: 'delete', key: placeOf(execution) }, ...move.then] };
+  return waitElsewhere(before, { ...before.value.execution, isSetAside: true }, guard);
+}
+
+/** The same under another time. */
+export function refile(before: StoredPlaced, notBeforeMs: number, guard: Compare): Transaction {
+  return waitElsewhere(before, { ...before.value.execution, notBeforeMs }, guard);
+}
+
+function waitElsewhere(before: StoredPlaced, after: Execution, guard: Compare): Transaction {
+  const move = moveOn(before, after, 0, [guard]);
+  return { ...move, then: [{ kind: 'delete', key: placeOf(before.value.execution) }, ...move.then] };
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Plain } from '../../runtime/data.js';
+import { endOfSpanMs } from '../clock/cluster-time-user.js';
 import type { Route } from '../definitions/route.js';
 import type { Step } from '../definitions/task.js';
 import type { Demand } from '../routing/offer.js';
@@ -23,8 +24,9 @@ export function followWorker(
   nowMs: number,
 ): ElementRun {
   if (!isOpen(element) || element.stopping !== undefined) return element;
-  const { awaitedUntilMs = nowMs + graceMs, ...rest } = element;
+  const { awaitedUntilMs: notedMs = Infinity, ...rest } = element;
   if (live.has(element.node ?? '')) return rest;
+  const awaitedUntilMs = endOfSpanMs(notedMs, graceMs, nowMs);
   return nowMs < awaitedUntilMs ? { ...rest, awaitedUntilMs } : { ...rest, stopping: 'left' };
 }
 

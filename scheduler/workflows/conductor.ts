@@ -1,5 +1,5 @@
 import { forgetRequests } from '../../protocols/recipes/client/client.js';
-import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
+import { closeMirror, entriesOf, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { actor, type Actor } from '../../runtime/actor.js';
 import type { Plain } from '../../runtime/data.js';
@@ -52,7 +52,10 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
     ...storeHandlers<ConductorState, ConductorContext>(onStore),
     ...officeHandlers(candidate),
     'cluster-time'(context, state, { epochMs }) {
+      const isPutBack = state.epochMs !== null && epochMs < state.epochMs;
       state.epochMs = epochMs;
+      // Their deadlines may be too far off now.
+      if (isPutBack) for (const key of entriesOf(state.store, MIRRORS.runs).keys()) state.toLookAt.add(lastPartOf(key));
       if (state.office !== null) reviewRuns(context, state);
     },
     'review-runs'(context, state) {

@@ -1,5 +1,6 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Random } from '../../runtime/ports.js';
+import { isSurelyAfter } from '../clock/cluster-time-user.js';
 import { stepsIn } from '../definitions/sub-workflows.js';
 import { attemptFailed, claimed, succeeded, undoing } from '../store/execution.js';
 import type { Execution } from '../store/records.js';
@@ -67,13 +68,22 @@ export function moveRun(
   const open = openExecutionsOf(before.executionId, known).length;
   const started = new Started(room.canGrow ? NESTED_OPEN_MAX - open : Infinity);
   const turn: Turn = { nowMs, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
-  const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
+  const begun = begunBy(before, nowMs);
+  const moved = { ...begun, steps: moveSteps(turn, scopeOfRun(begun), stepsIn(before.task), known) };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : moveUndoing(turn, moved);
   if (!plainEqual(run, before)) return { run: withinRecord(run), started: started.executions };
   // Nothing runs whose end could make room.
   return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }
     : undefined;
+}
+
+/** A run that has begun by clocks that were ahead counts its time from now. */
+function begunBy(run: Execution, nowMs: number): Execution {
+  const { claim } = run;
+  return claim !== null && isSurelyAfter(claim.claimedMs, nowMs)
+    ? { ...run, claim: { ...claim, claimedMs: nowMs } }
+    : run;
 }
 
 /**
