@@ -42,8 +42,3 @@ const DISAGREEMENT_MS = 5_000;
 export function isSurelyAfter(timeMs: number, latestMs: number): boolean {
   return timeMs > latestMs + DISAGREEMENT_MS;
 }
-
-/** The end of a span that has begun. Where that was noted by clocks that were ahead, the span begins anew. */
-export function endOfSpanMs(notedEndMs: number, spanMs: number, nowMs: number): number {
-  return isSurelyAfter(notedEndMs, nowMs + spanMs) ? nowMs + spanMs : notedEndMs;
-}

@@ -53,7 +53,7 @@ describe('where the clocks were ahead and have been put right', () => {
     expect(member.running).toEqual(['mail=run+one']);
   });
 
-  it('a retry waits as long as it was to, however often it is looked at', () => {
+  it('a retry waits as long as it was to, and less than twice that', () => {
     const failure = {
       attempt: 1,
       worker: 'n1',
@@ -65,16 +65,27 @@ describe('where the clocks were ahead and have been put right', () => {
     const member = afterPuttingRight([{ ...madeAhead('again', {}, 20_000), attempt: 1, history: [failure] }]);
     member.passMs(15_000, 20);
     expect(member.running).toEqual([]);
-    member.passMs(5_000, 20);
+    member.passMs(20_000, 20);
     expect(member.running).toEqual(['mail=again']);
   });
 
-  it('a delay and an early tick keep their time', () => {
-    const delayed = madeAhead('delayed', { schedule: { kind: 'delay', delayMs: 1 } }, 1);
+  it('an early tick keeps its time', () => {
     const schedule = { kind: 'cron', expression: '0 * * * *', timeZone: 'UTC' } as const;
     const policies = { misfire: 'skip', misfireGraceMs: 0, overlap: 'allow' } as const;
     const tick = { ...madeAhead('tick', { schedule: { ...schedule, ...policies } }), nominalMs: HOUR_MS };
-    expect([...waiting(afterPuttingRight([delayed, tick])).values()]).toEqual([HOUR_MS, HOUR_MS + 1]);
+    expect([...waiting(afterPuttingRight([tick])).values()]).toEqual([HOUR_MS]);
+  });
+
+  it('they keep their order, also through a second correction', () => {
+    const inOrder = ['z', 'm', 'a', 'k'].map((id, n) => ({
+      ...madeAhead(id),
+      createdMs: HOUR_MS + n,
+      notBeforeMs: HOUR_MS + n,
+    }));
+    const once = { ...madeAhead('x'), createdMs: 2 * HOUR_MS, notBeforeMs: HOUR_MS + 9 };
+    const left = waiting(afterPuttingRight([...inOrder, once], 1));
+    expect([...left.keys()]).toEqual(['mail=m', 'mail=a', 'mail=k', 'mail=x']);
+    expect(Math.max(...left.values())).toBeLessThan(60_000);
   });
 
   it('a dispatcher that never heard the wrong time finds out by what waits', () => {

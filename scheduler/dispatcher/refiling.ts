@@ -13,8 +13,9 @@ import { isReady, MIRRORS, type DispatcherContext, type DispatcherState } from '
 
 /*
  * Executions wait under a time. Where the clocks were ahead and have been put right, what should run at once would wait
- * until that time has come again. So the dispatcher reads what waits in the span that was taken back, and files it anew.
- * Other nodes may learn the right time later, so it reads that span again, after ever longer pauses, until it has passed.
+ * until that time has come again. So the dispatcher reads what waits in the span that was taken back, after ever longer
+ * pauses until that span has passed, and makes due what it has seen wait for as long as it was to. That is measured on
+ * the monotonic clock, so nothing runs early where it is the new time that is wrong.
  */
 
 export type RefilePurpose = { readonly kind: 'refile' } | { readonly kind: 'read-ahead'; readonly reading: Reading };
@@ -23,13 +24,23 @@ const LOOK_EVERY_MS = 60_000;
 const FIRST_PAUSE_MS = 1_000;
 /** Between two pages, so that the store serves others too. */
 const PAGE_PAUSE_MS = 5;
+/** What is made due is filed a millisecond apart from so long ago on, which keeps its order. */
+const BACKDATED_MS = 60_000;
+const MARKS_MAX = 64;
 const LANE = 'refile';
 
 /** Executions may have been filed at this time of the cluster. Where that is still to come, they are looked for. */
 export function noteFiledAt(context: DispatcherContext, state: DispatcherState, filedMs: number): void {
-  if (!isSurelyAfter(filedMs, clusterMs(context, state))) return;
-  const { latestMs = 0, reading = null } = state.refiling ?? {};
-  state.refiling = { latestMs: Math.max(latestMs, filedMs), pauseMs: FIRST_PAUSE_MS, reading };
+  const nowMs = clusterMs(context, state);
+  if (!isSurelyAfter(filedMs, nowMs)) return;
+  const { latestMs = 0, reading = null, marks = [], nextDueMs = Infinity } = state.refiling ?? {};
+  state.refiling = {
+    latestMs: Math.max(latestMs, filedMs),
+    pauseMs: FIRST_PAUSE_MS,
+    reading,
+    marks,
+    nextDueMs: nextDueMs <= nowMs ? nextDueMs : Math.max(1, nowMs - BACKDATED_MS),
+  };
   resumeRefiling(context, state);
 }
 
@@ -44,7 +55,7 @@ export function lookForFiledAhead(context: DispatcherContext, state: DispatcherS
   );
   for (const entry of [...entriesOf(store, MIRRORS.due).values(), ...inQueues]) {
     const execution = isAhead(entry, nowMs) ? decodePlaced(entry)?.value.execution : undefined;
-    if (execution === undefined || dueAnewMs(execution, nowMs) === undefined) continue;
+    if (execution === undefined || !isSurelyAfter(filedMsOf(execution), nowMs + waitMsOf(execution, nowMs))) continue;
     noteFiledAt(context, state, execution.notBeforeMs);
   }
 }
@@ -76,14 +87,17 @@ export function aheadRead(
   if (refiling === null || settled.kind === 'failed') return;
   const nowMs = clusterMs(context, state);
   const { entries, rest } = turnPage(reading, settled.results);
+  const { marks } = refiling;
   for (const entry of entries) {
     const before = isAhead(entry, nowMs) ? decodePlaced(entry) : undefined;
-    const notBeforeMs = before && dueAnewMs(before.value.execution, nowMs);
-    if (before === undefined || notBeforeMs === undefined) continue;
-    transactTogether(context, state.store, LANE, refile(before, notBeforeMs, guard), { kind: 'refile' });
+    const seenMs = marks.find(({ revision }) => revision >= entry.modRevision)?.atMs ?? context.nowMs();
+    if (before === undefined || context.nowMs() - seenMs < waitMsOf(before.value.execution, nowMs)) continue;
+    const dueMs = Math.min(refiling.nextDueMs++, nowMs);
+    transactTogether(context, state.store, LANE, refile(before, dueMs, guard), { kind: 'refile' });
   }
   refiling.reading = rest === undefined ? null : withinSpan(rest, nowMs, 2 * refiling.latestMs - nowMs);
   if (rest !== undefined) return goOnIn(context, PAGE_PAUSE_MS);
+  if (marks.push({ revision: settled.revision, atMs: context.nowMs() }) > MARKS_MAX) marks.splice(1, 1);
   if (nowMs >= refiling.latestMs) state.refiling = null;
   else goOnIn(context, Math.min(refiling.pauseMs, refiling.latestMs - nowMs));
   refiling.pauseMs *= 2;
@@ -97,17 +111,11 @@ function withinSpan(reading: Reading, fromMs: number, untilMs: number): Reading 
   return dueMs < fromMs ? { ...reading, after: queue + inKey(fromMs) } : reading;
 }
 
-/**
- * For one that was filed by a time that is still to come: when it is due if its wait begins anew. A time that the user
- * has named stays, since the clocks may be wrong now as well, and what runs early cannot be taken back.
- */
-function dueAnewMs(execution: Execution, nowMs: number): number | undefined {
-  const { task, history, nominalMs, notBeforeMs } = execution;
-  const filedMs = filedMsOf(execution);
-  const waitMs = notBeforeMs - filedMs;
-  const isNamed = history.length === 0 && task.schedule.kind !== 'now' && (waitMs > 0 || nominalMs > nowMs);
-  // Once it is filed anew it is due before it was filed, and is then left alone.
-  return isNamed || waitMs < 0 || !isSurelyAfter(filedMs, nowMs + waitMs) ? undefined : nowMs + waitMs;
+/** How long it was to wait from when it was filed. A tick whose time has not come waits for that. */
+function waitMsOf(execution: Execution, nowMs: number): number {
+  const { task, attempt, nominalMs, notBeforeMs } = execution;
+  const isEarlyTick = attempt === 0 && task.schedule.kind !== 'now' && nominalMs > nowMs;
+  return isEarlyTick ? Infinity : Math.max(0, notBeforeMs - filedMsOf(execution));
 }
 
 function filedMsOf({ history, createdMs }: Execution): number {

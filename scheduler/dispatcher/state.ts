@@ -247,6 +247,10 @@ interface Refiling {
   pauseMs: number;
   /** null between two passes. */
   reading: Reading | null;
+  /** Revisions that the store had when passes ended, and when that was (monotonic): they tell how long each has waited. */
+  readonly marks: { readonly revision: number; readonly atMs: number }[];
+  /** The time under which the next one is filed. */
+  nextDueMs: number;
 }
 
 /** The search for executions that workers used to claim. */

@@ -1,11 +1,11 @@
 import type { Plain } from '../../runtime/data.js';
-import { endOfSpanMs } from '../clock/cluster-time-user.js';
 import type { Route } from '../definitions/route.js';
 import type { Step } from '../definitions/task.js';
 import type { Demand } from '../routing/offer.js';
 import { narrowed } from './scope.js';
 import { findFailure, hasFailed, isOpen, shortened, type ElementRun, type StepRun } from './steps.js';
 import { branchesOf } from './tree.js';
+import type { Turn } from './turn.js';
 
 /** What a worker must be able to do for a step with this route: of a sub-workflow, all of it. */
 export function demandsOf({ executor }: Step, route: Route | undefined): readonly Demand[] {
@@ -21,13 +21,12 @@ export function followWorker(
   element: ElementRun,
   live: ReadonlySet<string>,
   graceMs: number,
-  nowMs: number,
+  { nowMs, spans }: Turn,
 ): ElementRun {
   if (!isOpen(element) || element.stopping !== undefined) return element;
-  const { awaitedUntilMs: notedMs = Infinity, ...rest } = element;
+  const { awaitedUntilMs = nowMs + graceMs, ...rest } = element;
   if (live.has(element.node ?? '')) return rest;
-  const awaitedUntilMs = endOfSpanMs(notedMs, graceMs, nowMs);
-  return nowMs < awaitedUntilMs ? { ...rest, awaitedUntilMs } : { ...rest, stopping: 'left' };
+  return spans.isOver(awaitedUntilMs, graceMs) ? { ...rest, stopping: 'left' } : { ...rest, awaitedUntilMs };
 }
 
 /** A worker that has left is no failure of the broadcast, which is for those that are there. A step that has failed on it remains one. */

@@ -100,3 +100,22 @@ test('lists that would not fit into the record of their run together wait for ro
   driven.move({ l: wrote(Array.from({ length: 1_000 }, (_, n) => n).join('\n')) });
   expect(driven.open.size).toBe(300);
 });
+
+test.each([
+  ['a run', 'timeout: 10s, steps: [{ id: b, RUN }]'],
+  ['a sub-workflow', 'steps: [{ id: a, timeout: 10s, steps: [{ id: b, RUN }] }]'],
+])('the time-out of %s ends although the clocks are put back, and not early where that is undone', (_, flow) => {
+  const statesAfter = (epochsMs: readonly number[]): readonly unknown[] => {
+    const node = new NodeWithRun(flow, 'conductor', () => ({}));
+    for (const epochMs of epochsMs) {
+      node.node.tell('n1/conductor', { type: 'cluster-time', epochMs } as Message, { from: 'n1/clock' });
+      node.passMs(1_000, 20);
+    }
+    return [6_000, 5_000].map((ms) => {
+      node.passMs(ms, 20);
+      return (node.run as { readonly execution: { readonly state: string } }).execution.state;
+    });
+  };
+  expect(statesAfter([-3_600_000])).toEqual(['RUNNING', 'FAILED']);
+  expect(statesAfter([-3_600_000, 0])).toEqual(['RUNNING', 'FAILED']);
+});

@@ -52,10 +52,8 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
     ...storeHandlers<ConductorState, ConductorContext>(onStore),
     ...officeHandlers(candidate),
     'cluster-time'(context, state, { epochMs }) {
-      const isPutBack = state.epochMs !== null && epochMs < state.epochMs;
+      if (epochMs < (state.epochMs ?? -Infinity)) timePutBack(context, state);
       state.epochMs = epochMs;
-      // Their deadlines may be too far off now.
-      if (isPutBack) for (const key of entriesOf(state.store, MIRRORS.runs).keys()) state.toLookAt.add(lastPartOf(key));
       if (state.office !== null) reviewRuns(context, state);
     },
     'review-runs'(context, state) {
@@ -81,6 +79,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
 /** Begins with nothing but what the store holds. */
 function takeOffice(context: ConductorContext, state: ConductorState, office: Office): void {
   state.office = office;
+  state.steadySinceMs = context.nowMs();
   context.observe(observed.conductorActive(office.token));
   openMirror(context, state.store, MIRRORS.runs, KEYS.runs);
   openMirror(context, state.store, MIRRORS.news, KEYS.workflowNews);
@@ -111,6 +110,12 @@ function onStore(context: ConductorContext, state: ConductorState, event: StoreE
   if (event.mirror === WORKERS_MIRROR) for (const runId of state.broadcasting) state.toLookAt.add(runId);
   for (const change of event.changes) noteChange(state, event.mirror, change);
   reviewRuns(context, state);
+}
+
+/** The deadlines that runs have noted may be too far off now. */
+function timePutBack(context: ConductorContext, state: ConductorState): void {
+  state.steadySinceMs = context.nowMs();
+  for (const key of entriesOf(state.store, MIRRORS.runs).keys()) state.toLookAt.add(lastPartOf(key));
 }
 
 function noteChange(state: ConductorState, mirror: string, { key, after }: Change): void {

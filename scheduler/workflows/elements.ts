@@ -77,7 +77,7 @@ function withWorkers(
   const nodes = turn.liveWorkers(demandsOf(definition, scope.route));
   if (nodes === undefined) return elements;
   const live = new Set(nodes);
-  return elements.map((element) => followWorker(element, live, broadcast.graceMs, turn.nowMs));
+  return elements.map((element) => followWorker(element, live, broadcast.graceMs, turn));
 }
 
 function beginElement(

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { inNamespace, namespaceOf } from '../namespaces/names.js';
 import { CANCELLED, done, DrivenRun, failed, flowOf } from '../../service/scheduler/driven-run.fixture.js';
-import { followWorker } from './broadcasts.js';
 import { nextDeadlineMsOf } from './progress.js';
 import { stepsToRetry } from './retrying.js';
 import { openExecutionsOf } from './steps.js';
@@ -74,9 +73,4 @@ test('a step that has failed on a worker fails the broadcast, also where that wo
   expect(withWorkers(driven, 2_000, 'n1')).toEqual(['flow=1+worker+2+clean']);
   driven.move({ 'worker+1+clean': done(), 'worker+2+clean': CANCELLED });
   expect([driven.run.state, driven.reason]).toEqual(['FAILED', 'step worker: worker n2: step deploy: exit code 3']);
-});
-
-test('a worker that left while the clocks were ahead has its grace from when they are put right', () => {
-  const element = { state: 'RUNNING', result: null, reason: '', node: 'n2', awaitedUntilMs: 3_600_000 } as const;
-  expect(followWorker(element, new Set(), 10_000, 1_000)).toMatchObject({ awaitedUntilMs: 11_000 });
 });

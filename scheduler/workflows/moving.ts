@@ -15,9 +15,9 @@ import { NESTING_VERSION } from '../upgrade/versions.js';
 import { cancelOpenSteps, clearUp } from './clearing.js';
 import { liveWorkersFor } from './live-workers.js';
 import { workflowNewsType } from './news.js';
-import { beginRun, moveRun, succeededInTime, type EndedStep } from './progress.js';
-import { deadlineMsOf } from './scope.js';
+import { beginRun, isOverdue, moveRun, nextDeadlineMsOf, succeededInTime, type EndedStep } from './progress.js';
 import { sendMove, type MovePurpose } from './sending.js';
+import { Spans } from './spans.js';
 import type { Progress } from './starting.js';
 import { isReady, MIRRORS, WORKERS_MIRROR, type ConductorContext, type ConductorState } from './state.js';
 
@@ -87,9 +87,10 @@ function lookAt(context: ConductorContext, state: ConductorState, office: Office
   const run = before.value.execution;
   cancelOpenSteps(context, state, run);
   const workers = liveWorkersFor(context, state, runId);
-  const isOverdue = run.undo === undefined && nowMs >= deadlineMsOf(run);
-  const inTime = isOverdue ? succeededInTime(run, endsIn(allNews), nowMs) : undefined;
-  const progress = inTime ?? moveRun(run, endsIn(news), nowMs, context.random('retry-jitter'), workers);
+  const spans = new Spans(nowMs, Math.floor(context.nowMs() - state.steadySinceMs));
+  const inTime = isOverdue(run, spans) ? succeededInTime(run, endsIn(allNews), nowMs) : undefined;
+  const progress = inTime ?? moveRun(run, endsIn(news), nowMs, context.random('retry-jitter'), workers, spans);
+  if (spans.nextEndMs < Infinity) setDue(state.deadlines, runId, Math.min(spans.nextEndMs, nextDeadlineMsOf(run)));
   if (progress !== undefined) move(context, state, office, before, progress, news);
 }
 

@@ -1,12 +1,12 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Random } from '../../runtime/ports.js';
-import { isSurelyAfter } from '../clock/cluster-time-user.js';
 import { stepsIn } from '../definitions/sub-workflows.js';
 import { attemptFailed, claimed, succeeded, undoing } from '../store/execution.js';
 import type { Execution } from '../store/records.js';
 import { moveSteps } from './judging.js';
 import { Room, withinRecord } from './room.js';
 import { deadlineMsOf, scopeOfRun } from './scope.js';
+import { Spans } from './spans.js';
 import { Started, type Progress } from './starting.js';
 import { findFailure, hasGoneWell, isOpen, notBegun, openExecutionsOf, type StepEnd, type StepRun } from './steps.js';
 import { branchesOf, mapBranches } from './tree.js';
@@ -45,6 +45,10 @@ export function nextDeadlineMsOf(run: Execution): number {
   return nextMs;
 }
 
+export function isOverdue(run: Execution, spans: Spans): boolean {
+  return run.undo === undefined && spans.isOver(deadlineMsOf(run), run.task.timeoutMs);
+}
+
 /**
  * Moves a run on by the ends of its steps (by their executions), by the time, and by the workers that there are.
  * Undefined where nothing changes. The same wherever it is asked for.
@@ -55,10 +59,11 @@ export function moveRun(
   nowMs: number,
   random: Random,
   liveWorkers: LiveWorkers = () => undefined,
+  spans = new Spans(nowMs),
 ): Progress | undefined {
   const room = new Room(before);
   const known = withEnds(before, ends, room);
-  if (before.undo === undefined && nowMs >= deadlineMsOf(before)) {
+  if (isOverdue(before, spans)) {
     const detail = `took longer than ${before.task.timeoutMs} ms; its steps were cancelled`;
     return {
       run: withinRecord(notSucceeded({ ...before, steps: known }, 'timed-out', nowMs, detail, random)),
@@ -67,23 +72,14 @@ export function moveRun(
   }
   const open = openExecutionsOf(before.executionId, known).length;
   const started = new Started(room.canGrow ? NESTED_OPEN_MAX - open : Infinity);
-  const turn: Turn = { nowMs, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
-  const begun = begunBy(before, nowMs);
-  const moved = { ...begun, steps: moveSteps(turn, scopeOfRun(begun), stepsIn(before.task), known) };
+  const turn: Turn = { nowMs, spans, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
+  const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : moveUndoing(turn, moved);
   if (!plainEqual(run, before)) return { run: withinRecord(run), started: started.executions };
   // Nothing runs whose end could make room.
   return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }
     : undefined;
-}
-
-/** A run that has begun by clocks that were ahead counts its time from now. */
-function begunBy(run: Execution, nowMs: number): Execution {
-  const { claim } = run;
-  return claim !== null && isSurelyAfter(claim.claimedMs, nowMs)
-    ? { ...run, claim: { ...claim, claimedMs: nowMs } }
-    : run;
 }
 
 /**
@@ -98,6 +94,7 @@ export function succeededInTime(
   const room = new Room(before);
   const turn: Turn = {
     nowMs,
+    spans: new Spans(nowMs),
     started: new Started(0),
     room,
     liveWorkers: () => undefined,

@@ -46,6 +46,8 @@ export interface ConductorState extends KnowsTime {
   readonly news: Map<string, Map<string, KeyValue>>;
   /** When each run under way, or the next part of it, is to have ended. */
   readonly deadlines: DueTimes;
+  /** When it took office, or the time was last put back (monotonic). */
+  steadySinceMs: number;
   /** Steps of ended runs that are being cancelled, by run. */
   readonly cancelling: Map<string, Set<string>>;
   /** Steps of runs under way that the door was asked to cancel, by run. */
@@ -64,6 +66,7 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     moves: new Map(),
     news: new Map(),
     deadlines: newDueTimes(),
+    steadySinceMs: 0,
     cancelling: new Map(),
     stopping: new Map(),
     broadcasting: new Set(),

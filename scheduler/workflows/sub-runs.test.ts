@@ -54,19 +54,6 @@ test('at its deadline a sub-workflow begins nothing more, and has failed once it
   expect(driven.reason).toBe('step shop: element 1: took longer than 10000 ms; its steps were cancelled');
 });
 
-test.each([
-  ['a sub-workflow', 'steps: [{ id: a, timeout: 10s, steps: [{ id: b, RUN }] }]'],
-  ['a run', 'timeout: 10s, steps: [{ id: b, RUN }]'],
-])('%s that has begun by clocks that were ahead has its time from when they are put right', (_, flow) => {
-  const driven = new DrivenRun(flowOf(flow));
-  const deadlinesMs = [-3_000, -3_600_000, -3_599_000].map((nowMs) => {
-    driven.nowMs = nowMs;
-    driven.move();
-    return nextDeadlineMsOf(driven.run);
-  });
-  expect(deadlinesMs).toEqual([11_000, -3_590_000, -3_590_000]);
-});
-
 test('an attempt has only the time that the earliest deadline above leaves, and none follows after that', () => {
   const { open } = new DrivenRun(flowOf('timeout: 5s, steps: [{ id: a, timeout: 1h, steps: [{ id: b, RUN }] }]'));
   const running = claimed(open.get('a+b')!, { worker: 'n1', session: 's', leaseId: '', claimedMs: 4_000 });

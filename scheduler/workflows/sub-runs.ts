@@ -1,5 +1,4 @@
 import type { Plain } from '../../runtime/data.js';
-import { endOfSpanMs } from '../clock/cluster-time-user.js';
 import { hasUndo, stepsIn } from '../definitions/sub-workflows.js';
 import type { Step } from '../definitions/task.js';
 import { withinLength } from './news.js';
@@ -44,18 +43,18 @@ export function beginSubRun<B extends Branch>(
 
 /** Moves its steps on. It ends when none of them is open, also at its deadline, so what comes after it meets none. */
 export function moveSubRun<B extends Branch>(turn: Turn, outer: Scope, definition: Step, branch: B): B {
-  const { steps: before = [], deadlineMs: notedMs = outer.deadlineMs } = branch;
-  const deadlineMs = endOfSpanMs(notedMs, definition.timeoutMs, turn.nowMs);
+  const { steps: before = [], deadlineMs = outer.deadlineMs } = branch;
   const move = (inTurn: Turn, isStopping: boolean): readonly StepRun[] =>
     turn.moveSteps(inTurn, { ...outer, deadlineMs, isStopping }, definitionsBelow(definition, before), before);
-  const isLate = turn.nowMs >= deadlineMs && !outer.isStopping && branch.stopping === undefined;
+  const isLate =
+    !outer.isStopping && branch.stopping === undefined && turn.spans.isOver(deadlineMs, definition.timeoutMs);
   // What is left may need no work: steps that are skipped, and sub-workflows whose steps have succeeded.
   const unaided = isLate ? move({ ...turn, started: new Started(0) }, false) : [];
   const isInTime = isLate && unaided.every(hasGoneWell);
   const stopping = branch.stopping ?? (isLate && !isInTime ? 'deadline' : undefined);
   const isStopping = outer.isStopping || stopping !== undefined;
   const steps = isInTime ? unaided : move(turn, isStopping);
-  const moved: B = { ...branch, steps, deadlineMs, ...(stopping === undefined ? {} : { stopping }) };
+  const moved: B = { ...branch, steps, ...(stopping === undefined ? {} : { stopping }) };
   if (steps.some(isOpen)) return moved;
   const failure = findFailure(steps);
   if (failure === undefined && steps.every(({ state }) => state !== 'UNREACHED'))

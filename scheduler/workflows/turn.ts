@@ -2,6 +2,7 @@ import type { Step } from '../definitions/task.js';
 import type { Demand } from '../routing/offer.js';
 import type { Room } from './room.js';
 import type { Scope } from './scope.js';
+import type { Spans } from './spans.js';
 import type { Started } from './starting.js';
 import type { StepRun } from './steps.js';
 
@@ -11,6 +12,7 @@ export type LiveWorkers = (demands: readonly Demand[]) => readonly string[] | un
 /** What all steps of a run share while it is moved on once. */
 export interface Turn {
   readonly nowMs: number;
+  readonly spans: Spans;
   readonly started: Started;
   readonly room: Room;
   readonly liveWorkers: LiveWorkers;
