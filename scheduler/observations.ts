@@ -175,7 +175,7 @@ export type ExecutionChanged = {
   readonly handOvers?: number;
   /** It has been moved into the queue of its class, which is a write and no step; absent otherwise. */
   readonly isSetAside?: boolean;
-  /** When it was made, if it has been filed anew since because the clocks were ahead; no step either. */
+  /** When it was made, if the clocks were ahead then and it has been filed under an earlier time since; absent otherwise. */
   readonly createdMs?: number;
   readonly executionId: string;
   readonly taskId: string;

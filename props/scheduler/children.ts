@@ -59,11 +59,11 @@ function judgingChildren(setup: Setup, findFault: (child: Child, nowMs: number) 
         offsetsMs.most = Math.max(offsetsMs.most, offsetMs);
         return undefined;
       }
-      const { executionId, notBeforeMs, revision } = fact;
+      const { executionId, notBeforeMs, createdMs = notBeforeMs, revision } = fact;
       // What undoes a step is meant to run after the deadline.
       if (isUndoId(executionId) || notBeforeMs === 0) return undefined;
       for (const { branchId } of ancestryOf(tasks, fact).slice(0, -1)) {
-        begunMs.set(branchId, Math.min(begunMs.get(branchId) ?? Infinity, notBeforeMs));
+        begunMs.set(branchId, Math.min(begunMs.get(branchId) ?? Infinity, createdMs));
         if (revision > (newest.get(executionId)?.revision ?? 0)) newest.set(executionId, fact);
       }
       return undefined;

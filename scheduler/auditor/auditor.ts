@@ -251,15 +251,15 @@ function tellExecution(
     generation,
     notBeforeMs,
     ...(execution.isSetAside === true && { isSetAside: true }),
-    ...(isRefiled(execution) && { createdMs: execution.createdMs }),
+    ...(isDueBeforeMade(execution) && { createdMs: execution.createdMs }),
   };
   context.observe(observed.executionChanged(withHandOvers(fields, execution)));
 }
 
-/** Of one that waits for its first attempt. Ticks are due before they are made without that. */
-function isRefiled({ state, attempt, task, nominalMs, notBeforeMs, createdMs }: Execution): boolean {
+/** Because the clocks were put back. Ticks are so without that, and what is left of a removed one has no time. */
+function isDueBeforeMade({ task, nominalMs, notBeforeMs, createdMs }: Execution): boolean {
   const isTick = nominalMs > 0 && task.schedule.kind !== 'now';
-  return state === 'PENDING' && attempt === 0 && !isTick && notBeforeMs < createdMs;
+  return !isTick && notBeforeMs > 0 && notBeforeMs < createdMs;
 }
 
 /**
