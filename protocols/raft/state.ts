@@ -51,7 +51,9 @@ export interface Transfer {
 export interface Replica {
   machine: unknown;
   /** First result of each request applied outside of sessions, oldest first; see `applyEntry`. */
-  requests: Map<string, Applied>;
+  readonly requests: Map<string, Applied>;
+  /** Their ids once more, from when the first had to go. No image holds this. */
+  requestRing?: { readonly ids: string[]; oldest: number };
   sessions: SessionTable;
   /** Digests in order every request applied, its result and how much is remembered, and what came of each proposal in a session. */
   stateHash: number;

@@ -96,15 +96,15 @@ describe('§8: clients', () => {
     expect(leader.state.replica.machine).toEqual({ total: 5 });
   });
 
-  it('remembers a bounded number of requests', () => {
-    const leader = new MemberUnderTest(['n1'], undefined, { maxWaiting: 20_000 }).lead([]);
-    for (let i = 0; i < REQUEST_WINDOW + 10; i++) {
+  it.each([10, REQUEST_WINDOW + 10])('remembers a bounded number of requests, and so forgets %i', (more) => {
+    const leader = new MemberUnderTest(['n1'], undefined, { maxWaiting: 30_000 }).lead([]);
+    for (let i = 0; i < REQUEST_WINDOW + more; i++) {
       leader.ask(i + 1, { type: 'propose', requestId: `r${i}`, command: 1 });
     }
     leader.sync();
     expect(leader.state.replica.requests.size).toBe(REQUEST_WINDOW);
-    expect(leader.state.replica.requests.has('r9')).toBe(false);
-    expect(leader.state.replica.requests.has('r10')).toBe(true);
+    expect(leader.state.replica.requests.has(`r${more - 1}`)).toBe(false);
+    expect(leader.state.replica.requests.has(`r${more}`)).toBe(true);
   });
 
   it('a leader that steps down answers what it has not committed: it may have happened', () => {

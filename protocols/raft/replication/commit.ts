@@ -18,16 +18,13 @@ import {
   type Refusal,
   type SessionOperation,
 } from '../sessions/sessions.js';
-import type { RaftState, RaftTurn } from '../state.js';
+import type { RaftState, RaftTurn, Replica } from '../state.js';
 
 /**
  * How many requests a replica remembers to recognise a repetition. Part of the replicated state's meaning, hence no parameter:
  * all members must forget at the same entry.
  */
 export const REQUEST_WINDOW = 10_000;
-
-/** The way to the oldest entry of a Map leads over the places of those deleted before. A copy has none, and is made so often. */
-const REQUESTS_COPIED_EVERY = 1_024;
 
 /**
  * Leader: commits what a majority holds durably. Only entries of the leader's own term are committed by counting; earlier ones are
@@ -123,9 +120,7 @@ function applyEntry(turn: RaftTurn, entry: LogEntry, index: number, notices: Pla
   const first = replica.requests.get(requestId);
   if (first !== undefined) return first;
   const outcome = { index, result: effectOf(turn, entry, index, notices) };
-  replica.requests.set(requestId, outcome);
-  if (replica.requests.size > REQUEST_WINDOW) forgetOldest(replica.requests);
-  if (index % REQUESTS_COPIED_EVERY === 0) replica.requests = new Map(replica.requests);
+  remember(replica, requestId, outcome);
   const digest = new Digest(replica.stateHash);
   digest.text(requestId);
   digest.plain(outcome.result);
@@ -174,9 +169,14 @@ function effectOf({ state, machine }: RaftTurn, entry: LogEntry, index: number, 
   return result;
 }
 
-function forgetOldest(requests: Map<string, unknown>): void {
-  for (const requestId of requests.keys()) {
-    requests.delete(requestId);
-    return;
+/** The way to the oldest entry of a Map leads over the places of all deleted before, so a full one has its order in a ring. */
+function remember(replica: Replica, requestId: string, outcome: Applied): void {
+  const { requests } = replica;
+  if (requests.size >= REQUEST_WINDOW) {
+    const ring = (replica.requestRing ??= { ids: [...requests.keys()], oldest: 0 });
+    requests.delete(ring.ids[ring.oldest]!);
+    ring.ids[ring.oldest] = requestId;
+    ring.oldest = (ring.oldest + 1) % ring.ids.length;
   }
+  requests.set(requestId, outcome);
 }
