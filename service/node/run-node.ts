@@ -1,5 +1,6 @@
 import { drainRunner } from '../scheduler/draining.js';
 import { isMember, readConfig, type NodeConfig } from './config.js';
+import { collectSeldom } from './heap-growth.js';
 import { lineLog, type Log } from './log.js';
 import { OrphanCollector } from './orphans.js';
 import { startConfiguredNode, type ConfiguredNode } from './configured-node.js';
@@ -19,6 +20,7 @@ export async function runNode(configFile: string): Promise<number> {
   let config = readConfig(configFile);
   const log = lineLog(config.node);
   outliveReaders();
+  collectSeldom();
   const exit = process.exit.bind(process);
   surviveUserErrors({ log, stopAtOnce: () => exit(1) });
   new OrphanCollector(log).start();
