@@ -53,7 +53,7 @@ export interface Replica {
   /** First result of each request applied outside of sessions, oldest first; see `applyEntry`. */
   readonly requests: Map<string, Applied>;
   /** Their ids once more, from when the first had to go. No image holds this. */
-  requestRing?: { readonly ids: string[]; oldest: number };
+  requestRing?: { readonly ids: string[]; oldest: number } | undefined;
   sessions: SessionTable;
   /** Digests in order every request applied, its result and how much is remembered, and what came of each proposal in a session. */
   stateHash: number;

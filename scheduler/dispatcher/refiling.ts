@@ -97,10 +97,18 @@ export function aheadRead(
   }
   refiling.reading = rest === undefined ? null : withinSpan(rest, nowMs, 2 * refiling.latestMs - nowMs);
   if (rest !== undefined) return goOnIn(context, PAGE_PAUSE_MS);
-  if (marks.push({ revision: settled.revision, atMs: context.nowMs() }) > MARKS_MAX) marks.splice(1, 1);
+  if (marks.push({ revision: settled.revision, atMs: context.nowMs() }) > MARKS_MAX) thinOut(marks, context.nowMs());
   if (nowMs >= refiling.latestMs) state.refiling = null;
   else goOnIn(context, Math.min(refiling.pauseMs, refiling.latestMs - nowMs));
   refiling.pauseMs *= 2;
+}
+
+/** Drops the mark whose neighbours are closest for its age, so that no wait seems much shorter than it was. */
+function thinOut(marks: { readonly atMs: number }[], nowMs: number): void {
+  const losses = marks
+    .slice(0, -1)
+    .map(({ atMs }, n) => (marks[n + 1]!.atMs - (marks[n - 1]?.atMs ?? -Infinity)) / (nowMs - atMs + 1));
+  marks.splice(losses.indexOf(Math.min(...losses)), 1);
 }
 
 /** Skips what is due in a queue, and what waits for longer than the clocks were wrong. */

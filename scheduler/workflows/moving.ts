@@ -90,7 +90,9 @@ function lookAt(context: ConductorContext, state: ConductorState, office: Office
   const spans = new Spans(nowMs, Math.floor(context.nowMs() - state.steadySinceMs));
   const inTime = isOverdue(run, spans) ? succeededInTime(run, endsIn(allNews), nowMs) : undefined;
   const progress = inTime ?? moveRun(run, endsIn(news), nowMs, context.random('retry-jitter'), workers, spans);
-  if (spans.nextEndMs < Infinity) setDue(state.deadlines, runId, Math.min(spans.nextEndMs, nextDeadlineMsOf(run)));
+  if (spans.nextEndMs < Infinity) {
+    setDue(state.deadlines, runId, Math.min(spans.nextEndMs, Math.max(nextDeadlineMsOf(run), nowMs + AGAIN_MS)));
+  }
   if (progress !== undefined) move(context, state, office, before, progress, news);
 }
 

@@ -57,6 +57,8 @@ export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 
         ? restoring.restore(decoded.machine, split.parts)
         : (machine.ofImage ?? stateFromPlain)(decoded.machine),
     requests: new Map(decoded.requests.map(([requestId, index, result]) => [requestId, { index, result }])),
+    // A member that installs this must not keep its own.
+    requestRing: undefined,
     sessions: sessionsOfImage(decoded.sessions),
     stateHash: decoded.stateHash,
   };

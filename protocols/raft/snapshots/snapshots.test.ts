@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MemberUnderTest } from '../member.fixture.js';
 import type { RaftMessage, RaftMessageOf } from '../messages.js';
+import { REQUEST_WINDOW } from '../replication/commit.js';
 
 type Install = RaftMessageOf<'install-snapshot'>;
 const SMALL = Object.freeze({ compactAfterEntries: 6, keepEntries: 1, snapshotChunkBytes: 30 });
@@ -348,4 +349,23 @@ describe('§7: InstallSnapshot', () => {
     expect(member.state).toMatchObject({ commit: 7, log: { firstIndex: 7 } });
     expect(member.last('n2', 'append-accepted').index).toBe(7);
   });
+});
+
+it('a member that had begun to forget requests forgets those of the snapshot that it has installed', () => {
+  const count = REQUEST_WINDOW + 20;
+  const parameters = { compactAfterEntries: count, keepEntries: 1, maxWaiting: 2 * count, snapshotStepBytes: 2 ** 24 };
+  const leader = new MemberUnderTest(undefined, undefined, parameters).lead();
+  for (let n = 1; n <= count; n++) leader.ask(n, { type: 'propose', requestId: `of-leader-${n}`, command: 1 });
+  leader.sync();
+  leader.accept('n2', count + 1);
+  const member = new MemberUnderTest(undefined, undefined, parameters);
+  member.append('n2', 1, [0, 0], Array<number>(count - 10).fill(1), count - 10);
+  expect(member.state.replica.requests.size).toBe(REQUEST_WINDOW);
+  const { head, image } = leader.state.snapshot!;
+  member.from('n2', { type: 'install-snapshot', term: 1, head, offset: 0, data: image, round: 0 });
+  member.sync();
+  member.append('n2', 1, [head.index, 1], [1], head.index + 1);
+  expect(member.state.applied).toBe(head.index + 1);
+  expect(member.state.replica.requests.size).toBe(REQUEST_WINDOW);
+  expect(member.state.replica.requests.has('of-leader-21')).toBe(false);
 });
