@@ -15,7 +15,7 @@ function filesOf(project: string): readonly string[] {
 
 // Layers, lint and the order of tests take from the two projects which folders may meet the machine.
 it('every source is pure, of the edge or of the page of the debugger', () => {
-  const all = ts.sys.readDirectory(repository, ['.ts'], OUTPUTS);
+  const all = ts.sys.readDirectory(repository, ['.ts', '.cts'], OUTPUTS);
   const page = ts.sys.readDirectory(resolve(repository, 'web/debugger/page'), ['.ts']);
   const projects = [...page, ...filesOf('tsconfig.pure.json'), ...filesOf('tsconfig.edge.json')];
   const names = (files: readonly string[]): string[] => files.map((file) => relative(repository, file)).sort();
