@@ -7,6 +7,9 @@ import { factOf } from './facts.js';
 
 type Judged = NonNullable<Properties['always']>;
 
+/** These compare attempts with sums that name no execution, and in which a second life counts like a first. */
+const OF_ALL_LIVES: ReadonlySet<string> = new Set(['outcomes-count-once']);
+
 /**
  * A submission is one execution for as long as history keeps that. Where a run has drawn less than the declared minute,
  * a copy that the network replays may come later, and is then rightly a new one under the same id. The properties hear nothing
@@ -25,6 +28,7 @@ function withoutSecondLives(properties: Judged): Judged {
       const { retentionMs, retentionLeastMs } = optionsOf(setup);
       const keptMs = Math.min(retentionMs, retentionLeastMs);
       if (keptMs >= DEFAULT_SCHEDULER_OPTIONS.retentionLeastMs || monitor.observe === undefined) return monitor;
+      if (OF_ALL_LIVES.has(name)) return monitor;
       const lives = shared.the(SecondLives);
       return {
         ...monitor,
