@@ -71,7 +71,7 @@ it('manages the schedules of a node, whose file says which there are', async () 
   defines(['report', 10], ['weekly', 1]);
   const diff = await schedule('diff', 'tasks.yaml');
   expect(diff.stdout.split('\n').slice(0, 3)).toEqual([
-    'report changes schedule.expression',
+    'report changes schedule.cron',
     'weekly is new',
     'backup is in no file any more: `prune: true` removes it',
   ]);

@@ -87,7 +87,7 @@ test('a member takes up its changed files when it is told to, nothing of a wrong
   };
   expect(await draft(defined)).toEqual([]);
   expect(await draft(defined.replace('0 0 1', '0 0 2'))).toEqual([
-    { taskId: 'filed', change: 'change', fields: ['schedule.expression'] },
+    { taskId: 'filed', change: 'change', fields: ['schedule.cron'] },
   ]);
   expect(await draft('tasks: [{ id: once, schedule: now, run: { function: greet } }]')).toEqual([
     { taskId: 'once', change: 'once', fields: [] },

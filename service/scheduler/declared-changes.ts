@@ -1,7 +1,7 @@
 import type { KnownSchedule, SchedulerRequest } from '../../scheduler/api/messages.js';
 import { executionIdOf } from '../../scheduler/api/submissions.js';
+import { changedFields } from '../../scheduler/definitions/changed-fields.js';
 import { isSameTask } from '../../scheduler/definitions/same-task.js';
-import type { Step } from '../../scheduler/definitions/task.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { inNamespace } from '../../scheduler/namespaces/names.js';
 import { allSchedules, orphans, resultOf } from './declared-schedules.js';
@@ -17,7 +17,7 @@ export interface DeclaredChange {
    * also ends a schedule of its id.
    */
   readonly change: 'add' | 'change' | 'run' | 'once' | 'remove';
-  /** The fields that differ, such as `schedule.expression`. */
+  /** The fields that differ, as a file names them, such as `schedule.cron` or `steps.load.timeout`. */
   readonly fields: readonly string[];
 }
 
@@ -55,30 +55,10 @@ function changesOf(
       return toRun.has(task) ? [{ taskId, change: 'once', fields: [] }] : [];
     }
     if (before === undefined) return [{ taskId, change: 'add', fields: [] }];
-    return isSameTask(before, task) ? [] : [{ taskId, change: 'change', fields: differences(before, task, '') }];
+    return isSameTask(before, task) ? [] : [{ taskId, change: 'change', fields: changedFields(before, task) }];
   });
   const removed = orphans(schedules, tasks).map(
     ({ task }) => ({ taskId: task.id, change: 'remove', fields: [] }) as const,
   );
   return [...changes, ...removed];
-}
-
-function differences(before: unknown, after: unknown, path: string): readonly string[] {
-  if (JSON.stringify(before) === JSON.stringify(after)) return [];
-  if (areSteps(before, path) && areSteps(after, path)) return differences(byId(before), byId(after), path);
-  if (!isRecord(before) || !isRecord(after)) return [path];
-  const names = new Set([...Object.keys(before), ...Object.keys(after)]);
-  return [...names].flatMap((name) => differences(before[name], after[name], path === '' ? name : `${path}.${name}`));
-}
-
-function areSteps(value: unknown, path: string): value is readonly Step[] {
-  return Array.isArray(value) && path.endsWith('executor.steps') && value.every(isRecord);
-}
-
-function byId(steps: readonly Step[]): object {
-  return Object.fromEntries(steps.map((step) => [step.id, step]));
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,0 +1,80 @@
+import { fannedStepOf } from './fan-out.js';
+import type { Work } from './read-steps.js';
+import type { Executor, Schedule, Step, TaskDefinition } from './task.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * The fields in which two definitions differ, named as a file names them: `timeout`, `run.shell`, `steps.load.retry.max`.
+ * A list counts as one field. A definition does not keep whether it said `crontab` or `json`, so those are `cron` and `body`.
+ */
+export function changedFields(before: TaskDefinition, after: TaskDefinition): readonly string[] {
+  return differences(writtenTask(before), writtenTask(after), []);
+}
+
+function differences(before: unknown, after: unknown, path: readonly string[]): readonly string[] {
+  if (JSON.stringify(before) === JSON.stringify(after)) return [];
+  if (!isRecord(before) || !isRecord(after)) return [path.join('.')];
+  const names = new Set([...Object.keys(before), ...Object.keys(after)]);
+  return [...names].flatMap((name) => differences(before[name], after[name], [...path, name]));
+}
+
+function writtenTask(task: TaskDefinition): Fields {
+  const { schedule, attributes, ...work } = task;
+  const fanned = fannedStepOf(task);
+  return {
+    schedule: writtenSchedule(schedule),
+    ...writtenWork(work),
+    // The work of a sharded or broadcast task is kept as its only step, which no file names.
+    ...(fanned === undefined
+      ? {}
+      : { steps: undefined, ...writtenStep(fanned), id: task.id, after: undefined, when: undefined }),
+    attributes,
+  };
+}
+
+function writtenSchedule(schedule: Schedule): Fields {
+  if (schedule.kind !== 'cron') return withoutUnits(schedule);
+  const { expression, rules = {}, ...policies } = schedule;
+  const { onlyDays: only, exceptDays: except, ...times } = rules;
+  const way = /^@(every|at) /.exec(expression)?.[1] ?? 'cron';
+  return { [way]: expression, ...withoutUnits({ ...policies, ...times }), only, except };
+}
+
+function writtenStep({ undo, if: condition, ...work }: Step): Fields {
+  return { ...writtenWork(work), if: JSON.stringify(condition), undo: undo && writtenWork(undo) };
+}
+
+function writtenWork({ executor, simulate, ...rest }: { executor: Executor; simulate: Work['simulate'] }): Fields {
+  const { minDurationMs: duration, ...simulated } = simulate;
+  return { ...writtenExecutor(executor), ...withoutUnits({ ...rest, simulate: { duration, ...simulated } }) };
+}
+
+function writtenExecutor(executor: Executor): Fields {
+  switch (executor.kind) {
+    case 'workflow':
+      return { steps: Object.fromEntries(executor.steps.map((step) => [step.id, writtenStep(step)])) };
+    case 'function':
+      return { run: { function: executor.name, input: executor.input } };
+    case 'shell':
+      return { run: { shell: executor.command } };
+    case 'http':
+    case 'script':
+    case 'grpc':
+      return { run: { [executor.kind]: executor } };
+  }
+}
+
+/** A file writes the unit into the value. No data of the user's may be among `fields`: its names are the user's. */
+function withoutUnits(fields: Fields): Fields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name.replace(/Ms$/, ''),
+      isRecord(value) ? withoutUnits(value) : value,
+    ]),
+  );
+}
+
+function isRecord(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
