@@ -5,6 +5,7 @@ import type { Cursor } from './records.js';
 import {
   adoptedSchedule,
   endedSchedule,
+  isAstray,
   isEnded,
   isFromFile,
   newSchedule,
@@ -31,7 +32,7 @@ const removed = workedOff(endedSchedule(paused, RESTS_AT_MS - 1_000));
 test.each([
   ['a little behind', RESTS_AT_MS - 2_000, RESTS_AT_MS],
   ['right', RESTS_AT_MS + 2_000, RESTS_AT_MS + 2_000],
-  ['put back by a minute', RESTS_AT_MS - 60_000, RESTS_AT_MS - 60_000],
+  ['behind by a minute', RESTS_AT_MS - 60_000, RESTS_AT_MS],
 ])('a schedule that has rested goes on where it should, by a clock that is %s', (_, nowMs, startMs) => {
   const goneOn = [
     resumedSchedule(paused, nowMs),
@@ -39,6 +40,14 @@ test.each([
     nextGeneration(removed, TASK, nowMs, 'again'),
   ];
   expect(goneOn.map((cursor) => cursor?.startMs)).toEqual([startMs, startMs, startMs]);
+});
+
+test('a change by a clock far behind repeats no tick, and leaves it to the planner to begin anew', () => {
+  const [plannedMs, nowMs] = [100_000, 40_000];
+  const next = nextGeneration(newSchedule(TASK, plannedMs, 's'), { ...TASK, description: 'another' }, nowMs, 'c')!;
+  // Nothing is owed, so that frequent changes do not make the planner wait from the beginning.
+  expect(next).toMatchObject({ generation: 2, startMs: plannedMs, replaced: null });
+  expect([next, resumedSchedule(paused, nowMs)!].map((cursor) => isAstray(cursor, nowMs))).toEqual([true, true]);
 });
 
 test("a schedule that a node of the first release has brought back is no file's until one declares it, and then lives on", () => {

@@ -92,10 +92,13 @@ export function resumedSchedule(cursor: Cursor, nowMs: number): Cursor | undefin
   return { ...begunAnew(cursor, goesOnFromMs(cursor, nowMs)), submissions: commandsOf(cursor) };
 }
 
-/** A wall clock that is a little behind must not give the next generation ticks that an earlier one has recorded. */
+/**
+ * A member whose time is behind must not give the next generation ticks that an earlier one has recorded, however far
+ * behind it is: it may just have been cut off. Whether the time was put back only the planner decides, which waits to see.
+ */
 function goesOnFromMs(cursor: Cursor, nowMs: number): number {
   const reachedMs = restsSinceMs(cursor) ?? cursor.throughMs;
-  return isToCome(reachedMs, nowMs) ? nowMs : Math.max(nowMs, reachedMs);
+  return reachedMs >= NEVER_MS ? nowMs : Math.max(nowMs, reachedMs);
 }
 
 function restsSinceMs({ submissions }: Cursor): number | undefined {
