@@ -278,3 +278,60 @@ describe('a candidate', () => {
     expect([member.toldTypes(), watches()]).toEqual([['elected', 'deposed'], 0]);
   });
 });
+
+describe.each(['unknown', 'unavailable'] as const)('a member whose own change ends as %s', (error) => {
+  /** Answers the last transaction on such a key so, and lets the member ask anew. */
+  function leaveInDoubt(member: LonelyMember, key: string): void {
+    const requestId = member.requestIdOf('txn', key);
+    const asked = member.commands().findLast((command) => 'requestId' in command && command.requestId === requestId);
+    member.store({ type: 'store-executed', requestId, outcome: { kind: 'failed', error, detail: '' } });
+    expect(member.requestIdOf('txn', key), 'it pauses first').toBe(requestId);
+    member.passMs(600);
+    const anew = member.requestIdOf('txn', key);
+    expect(anew).not.toBe(requestId);
+    expect(member.commands()).toContainEqual({ ...asked, requestId: anew });
+  }
+
+  /** Its key was put at revision 5, which it learns by putting it again at 8. */
+  function enteredTwice(meanwhile?: (member: LonelyMember) => void): { member: LonelyMember; key: string } {
+    const member = new LonelyMember();
+    member.beginSession();
+    member.ask({ type: 'campaign', election: 'e', candidate: 'me' });
+    const key = member.state.candidacies.get('e')?.key ?? '';
+    meanwhile?.(member);
+    leaveInDoubt(member, key);
+    const found = [{ ...rival(5), key, modRevision: 8 }, rival(6)];
+    const results = [{ kind: 'put' as const }, { kind: 'range' as const, found, more: false }];
+    const outcome = { kind: 'txn-done', succeeded: true, revision: 8, results } as const;
+    member.store({ type: 'store-executed', requestId: member.requestIdOf('txn', key), outcome });
+    return { member, key };
+  }
+
+  it('puts its candidate’s key again, and keeps the place that it had', () => {
+    const { member } = enteredTwice();
+    expect(member.state.candidacies.get('e')).toMatchObject({ phase: 'checking', token: 5 });
+    expect(member.answers()).toEqual([]);
+  });
+
+  it('takes the key away where the candidate has withdrawn', () => {
+    const { member, key } = enteredTwice((one) => one.ask({ type: 'resign', election: 'e', token: 0 }));
+    expect(member.commands().at(-1)).toMatchObject({ compare: [{ key, operand: 5 }], then: [{ kind: 'delete', key }] });
+  });
+
+  it('deletes its key again before it says that it has resigned', () => {
+    const member = new Candidate(2);
+    const { key } = member;
+    member.ask({ type: 'resign', election: 'e', token: 0 });
+    leaveInDoubt(member, key);
+    expect(member.toldTypes()).toEqual([]);
+    const outcome = { kind: 'txn-done', succeeded: true, revision: 8, results: [] } as const;
+    member.store({ type: 'store-executed', requestId: member.requestIdOf('txn', key), outcome });
+    expect(member.toldTypes()).toEqual(['resigned']);
+  });
+
+  it('says again that it is a member', () => {
+    const member = new LonelyMember();
+    member.beginSession();
+    leaveInDoubt(member, 'members/');
+  });
+});

@@ -130,20 +130,19 @@ export function settleEntry(
     return true;
   }
   const session = liveSession(member);
+  if (session === undefined) return true;
+  const key = candidacyKey(member.options.namespace, election, session.leaseId, serial);
+  const keys = keysOf(outcome.results[1]);
+  // A key that was put a second time, since nobody knew of the first, keeps its place.
+  const token = keys.find((entry) => entry.key === key)?.createRevision ?? outcome.revision;
   if (candidacy === undefined) {
-    // Withdrawn while the answer was on its way. The key stands where this session put it.
-    if (session !== undefined) {
-      const key = candidacyKey(member.options.namespace, election, session.leaseId, serial);
-      deleteOwnKey(context, member, { election, key, token: outcome.revision }, []);
-    }
+    // It was withdrawn while the answer was on its way.
+    deleteOwnKey(context, member, { election, key, token }, []);
     return true;
   }
-  candidacy.token = outcome.revision;
-  if (candidacy.isTry && findOlder(keysOf(outcome.results[1]), candidacy) !== undefined) {
-    withdrawTry(context, member, candidacy, keysOf(outcome.results[1]));
-    return true;
-  }
-  standInQueue(context, member, candidacy, outcome.revision, keysOf(outcome.results[1]));
+  candidacy.token = token;
+  if (candidacy.isTry && findOlder(keys, candidacy) !== undefined) withdrawTry(context, member, candidacy, keys);
+  else standInQueue(context, member, candidacy, outcome.revision, keys);
   return true;
 }
 

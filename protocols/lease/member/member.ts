@@ -37,7 +37,7 @@ import { proclaim, readLeader, settleLeader, settleProclaim } from './leadership
 import { listLeases, readTimeToLive, settleLeaseReading, type LeaseReading } from './lease-requests.js';
 import { callRoll, settleRegistration, settleRollCall, takeMemberEvents, watchMembers } from './membership.js';
 import { memberOptions } from './options.js';
-import { retryDue, sendAgain, takePending } from './requests.js';
+import { askAnewInDoubt, retryDue, sendAgain, takePending } from './requests.js';
 import { followRedirection, leadingServer, noteAnswer, noteWatching, spreadWatches } from './servers.js';
 import {
   beginSession,
@@ -232,13 +232,14 @@ function settleExecuted(
   { requestId, outcome, isFull = false }: Extract<StoreAnswer, { type: 'store-executed' }>,
 ): void {
   const pending = takePending(member, requestId);
-  const purpose = pending?.purpose;
-  switch (purpose?.for) {
+  if (pending === undefined || askAnewInDoubt(context, member, pending, outcome)) return;
+  const { purpose } = pending;
+  switch (purpose.for) {
     case 'client':
       if (!settleProclaim(context, purpose, outcome)) settleChange(context, member, purpose, outcome, isFull);
       return;
     case 'session':
-      return settleSession(context, member, pending as NonNullable<typeof pending>, outcome);
+      return settleSession(context, member, pending, outcome);
     case 'registration':
       if (!settleRegistration(context, member, outcome)) loseSession(context, member, 'gone');
       return;

@@ -1,5 +1,5 @@
 import { assert } from '../../../runtime/assert.js';
-import type { StoreCommand } from '../../store/index.js';
+import type { Outcome, StoreCommand } from '../../store/index.js';
 import type { StoreRequest } from '../messages.js';
 import { addresseeOf, noteUnanswered } from './servers.js';
 import { nextRequestId, type Member, type MemberContext, type Pending, type Purpose } from './state.js';
@@ -45,6 +45,24 @@ export function executeOwn(
   const requestId = nextRequestId(member);
   const message: StoreRequest = { type: 'store-execute', command: command(requestId) };
   request(context, member, requestId, message, purpose, giveUpAfterMs);
+}
+
+/**
+ * The member's own keys live as long as its session, so one that it has lost sight of would stand in an election for ever. Where an outcome
+ * leaves open whether such a key was put or deleted, the same transaction is asked for under a new id: none of them does harm a second time.
+ * False where the outcome is the last word.
+ */
+export function askAnewInDoubt(context: MemberContext, member: Member, pending: Pending, outcome: Outcome): boolean {
+  const isInDoubt = outcome.kind === 'failed' && (outcome.error === 'unknown' || outcome.error === 'unavailable');
+  if (!isInDoubt || pending.purpose.for === 'client' || pending.request.type !== 'store-execute') return false;
+  const { command } = pending.request;
+  if (command.kind !== 'txn') return false;
+  const id = nextRequestId(member);
+  const again: StoreRequest = { type: 'store-execute', command: { ...command, requestId: id } };
+  const nextSendMs = Math.ceil(context.nowMs() + pending.retryAfterMs);
+  member.pending.set(id, { ...pending, id, request: again, nextSendMs, attempts: 0 });
+  armRetry(context, member, nextSendMs);
+  return true;
 }
 
 /** Reads all keys under a prefix for the member's own use. */
