@@ -8,7 +8,7 @@ import { decodeExecution } from '../store/stored-execution.js';
 import { settledRanges, ticksIn, type SettledRange } from './audit.js';
 import { findForeign, isToCome } from '../store/schedule.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
-import { isPlace, KEYS, tickKey } from '../store/keys.js';
+import { isPlace, KEYS, scheduleKey, tickKey } from '../store/keys.js';
 import { closeMirror, entriesOf, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import { decodePlaced, placeIn, tokenOf } from '../store/places.js';
 import { decode, decodeCursor, tickType, type AttemptOutcome, type Cursor, type Execution } from '../store/records.js';
@@ -50,7 +50,7 @@ export interface AuditorState extends KnowsTime {
   readonly missing: Map<string, MissingTick>;
   /** Ticks by schedule that were recorded after its cursor was last looked at. */
   readonly recorded: Map<string, Map<string, TickIdentity>>;
-  /** Schedules whose cursor has moved since the last audit was told. */
+  /** Schedules whose cursor has moved, or whose count of missing ticks has changed, since the last audit was told. */
   readonly moved: Map<string, { readonly generation: number; readonly throughMs: number }>;
   /** Why a schedule cannot be audited here, as it was told. */
   readonly foreign: Map<string, string>;
@@ -165,7 +165,8 @@ function tellSchedule(
   const earlier = before === undefined ? undefined : decodeCursor(before)?.value;
   if (isForeign(context, state, cursor) || (earlier !== undefined && isForeign(context, state, earlier))) return;
   state.moved.set(task.id, { generation, throughMs });
-  expectTicks(context, state, earlier, cursor);
+  const hasMissedChanges = before !== undefined && after.version > before.version + 1;
+  expectTicks(context, state, earlier, cursor, hasMissedChanges);
 }
 
 /** Tells once, on each member that it is true of, that it cannot work out the ticks of a schedule. */
@@ -179,14 +180,22 @@ function isForeign(context: AuditorContext, state: AuditorState, cursor: Cursor)
   return true;
 }
 
-function expectTicks(context: AuditorContext, state: AuditorState, before: Cursor | undefined, after: Cursor): void {
+function expectTicks(
+  context: AuditorContext,
+  state: AuditorState,
+  before: Cursor | undefined,
+  after: Cursor,
+  hasMissedChanges: boolean,
+): void {
   const ledger = ledgerOf(state);
   const taskId = after.task.id;
   const nowMs = clusterMs(context, state);
   // A clock that is ahead of this one has planned, and nobody knows what was too old by it to be kept.
   if (before === undefined && isToCome(after.throughMs, nowMs)) return;
   const oldestMs = Math.max(nowMs, after.throughMs) - Math.floor(state.options.retentionMs / 2);
-  for (const range of settledRanges(before, after, oldestMs)) {
+  for (const settled of settledRanges(before, after, oldestMs)) {
+    // Old ticks may have come and been pruned while this copy was out of date.
+    const range = hasMissedChanges ? { ...settled, afterMs: Math.max(settled.afterMs, oldestMs) } : settled;
     const { generation, isInferred = false } = range;
     const expected = ticksIn(context.calendar, range, TICKS_AUDITED);
     for (const nominalMs of expected) {
@@ -204,6 +213,20 @@ function ledgerOf({ store, options }: AuditorState): ReadonlyMap<string, KeyValu
   return entriesOf(store, options.auditsExecutions ? 'all' : 'ticks');
 }
 
+/** Has the next audit tell of a schedule although its cursor stands still, as that of a paused one does for good. */
+function auditAgain({ store, options, moved }: AuditorState, taskId: string): void {
+  if (moved.has(taskId)) return;
+  const entry = entriesOf(store, options.auditsExecutions ? 'all' : 'schedules').get(scheduleKey(taskId));
+  const cursor = entry === undefined ? undefined : decodeCursor(entry)?.value;
+  if (cursor !== undefined) moved.set(taskId, { generation: cursor.generation, throughMs: cursor.throughMs });
+}
+
+function stopMissing(state: AuditorState, key: string): void {
+  const tick = state.missing.get(key);
+  state.missing.delete(key);
+  if (tick?.isTold === true) auditAgain(state, tick.taskId);
+}
+
 function isOfEarlierGeneration(state: AuditorState, { taskId, generation, nominalMs }: MissingTick): boolean {
   const ledger = ledgerOf(state);
   for (let earlier = Math.max(1, generation - GENERATIONS_ASKED); earlier < generation; earlier++) {
@@ -213,7 +236,7 @@ function isOfEarlierGeneration(state: AuditorState, { taskId, generation, nomina
 }
 
 function tellTick(context: AuditorContext, state: AuditorState, after: KeyValue): void {
-  state.missing.delete(after.key);
+  stopMissing(state, after.key);
   const tick = decode(tickType, after)?.value;
   if (tick === undefined) return context.observe(observed.recordDamaged(after.key));
   const { taskId, nominalMs, generation, outcome, executionId, plannerToken } = tick;
@@ -281,13 +304,14 @@ function auditNow(context: AuditorContext, state: AuditorState): void {
   const unaccounted = new Map<string, number>();
   for (const [key, tick] of state.missing) {
     if (tick.isInferred && isOfEarlierGeneration(state, tick)) {
-      state.missing.delete(key);
+      stopMissing(state, key);
       continue;
     }
     if (context.nowMs() - tick.sinceMs < state.options.auditGraceMs) continue;
     unaccounted.set(tick.taskId, (unaccounted.get(tick.taskId) ?? 0) + 1);
     if (tick.isTold) continue;
     tick.isTold = true;
+    auditAgain(state, tick.taskId);
     context.observe(observed.tickUnaccounted(tick.taskId, tick.generation, tick.nominalMs));
   }
   for (const [taskId, { generation, throughMs }] of state.moved) {
