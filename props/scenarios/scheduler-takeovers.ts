@@ -18,6 +18,8 @@ function drawTasks(random: Random): readonly TaskDefinition[] {
   return [
     ...DEFAULT_TASKS.filter(({ schedule }) => schedule.kind === 'cron'),
     { ...task('paced', { schedule: NOW }), limit },
+    // The door makes these with a slot, of a dispatcher that may be gone when the transaction arrives.
+    task('prompt', { schedule: NOW }),
     { ...task('order', { schedule: NOW, maxAttempts: 1, timeoutMs: 60_000 }), executor: { kind: 'workflow', steps } },
   ];
 }
