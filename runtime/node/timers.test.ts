@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { SystemTimers } from './timers.js';
+import { ROUNDS_AT_ONCE, SystemTimers } from './timers.js';
 
 describe('timers', () => {
   let nowUs = 0;
@@ -161,5 +161,28 @@ describe('timers', () => {
     expect(() => pass(5)).toThrow('of the first');
     pass(1);
     expect(fired).toEqual([1, 2]);
+  });
+});
+
+describe('a timer without delay that sets itself anew', () => {
+  /** How often it has rung after each of three turns of the real event loop. */
+  async function ringsByTurn(ringsMax: number): Promise<number[]> {
+    let rings = 0;
+    const timers = new SystemTimers({ monotonicUs: () => 0, wallUs: () => 0 }, (token) => {
+      if (++rings < ringsMax) timers.set(token, 0);
+    });
+    timers.set(1, 0);
+    const counts: number[] = [];
+    while (counts.length < 3) counts.push(await new Promise((resolve) => setImmediate(() => resolve(rings))));
+    timers.cancelAll();
+    return counts;
+  }
+
+  it('rings again before the event loop goes on', async () => {
+    expect(await ringsByTurn(2)).toEqual([2, 2, 2]);
+  });
+
+  it('leaves others their turn, however long it goes on', async () => {
+    expect(await ringsByTurn(1_000)).toEqual([1, 2, 3].map((turns) => turns * ROUNDS_AT_ONCE));
   });
 });

@@ -5,6 +5,11 @@ import { ShortLivedMap } from '../short-lived-map.js';
 const LONGEST_PIECE_MS = 2 ** 31 - 1;
 /** So many cancelled timers may wait in the heap besides as many as are armed. */
 const MOST_IDLE = 64;
+/**
+ * Timers without delay that set others ring in so many rounds before the event loop goes on. What they write then shares one
+ * sync, as it does in simulation; and those that set themselves for ever keep nothing else from its turn.
+ */
+export const ROUNDS_AT_ONCE = 4;
 
 interface Armed {
   readonly token: number;
@@ -62,8 +67,11 @@ export class SystemTimers implements Timers {
 
   #wakeAtOnce(): void {
     this.#immediate ??= setImmediate(() => {
-      this.#immediate = undefined;
-      this.#wake();
+      for (let round = 0; round < ROUNDS_AT_ONCE && this.#immediate !== undefined; round++) {
+        clearImmediate(this.#immediate);
+        this.#immediate = undefined;
+        this.#wake();
+      }
     });
   }
 
@@ -81,7 +89,7 @@ export class SystemTimers implements Timers {
 
   #wake(): void {
     const nowUs = this.clock.monotonicUs();
-    // What is set meanwhile waits for the next time, or timers without delay would keep everything else from its turn.
+    // What is set meanwhile waits for the next round, or this one might never end.
     const before = this.#order;
     try {
       for (let first = this.#first(); first !== undefined; first = this.#first()) {
