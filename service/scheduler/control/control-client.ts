@@ -1,13 +1,8 @@
 import { connect, type Socket } from 'node:net';
 import { REQUEST_TIMEOUT_MS } from '../scheduler-client.js';
 import { controlPath } from './control-server.js';
-import {
-  LineReader,
-  LineWriter,
-  type ControlAnswer,
-  type ControlQuestion,
-  type ControlResult,
-} from './control-protocol.js';
+import { type ControlAnswer, type ControlQuestion, type ControlResult } from './control-protocol.js';
+import { LineReader, LineWriter } from './lines.js';
 
 /** A request failed. `mayHaveHappened` says whether what was asked for may have taken place all the same. */
 export class ControlError extends Error {

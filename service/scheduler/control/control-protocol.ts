@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net';
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { isNodeId } from '../../../runtime/address.js';
@@ -189,50 +188,4 @@ export function parseRequest(
 
 function foundAt(value: unknown, path: readonly PropertyKey[]): unknown {
   return path.reduce<unknown>((found, part) => (found as Record<PropertyKey, unknown> | null)?.[part], value);
-}
-
-/** Cuts what comes over a connection into lines, within a limit. */
-export class LineReader {
-  #rest: Buffer = Buffer.alloc(0);
-
-  constructor(
-    private readonly maxBytes: number,
-    private readonly line: (text: string) => void,
-  ) {}
-
-  /** False where a line is over the limit; nothing more is read then. */
-  push(chunk: Buffer): boolean {
-    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
-    let start = 0;
-    for (let end = bytes.indexOf(0x0a); end >= 0; end = bytes.indexOf(0x0a, start)) {
-      if (end - start > this.maxBytes) return false;
-      this.line(bytes.toString('utf8', start, end));
-      start = end + 1;
-    }
-    this.#rest = bytes.subarray(start);
-    return this.#rest.length <= this.maxBytes;
-  }
-}
-
-/** Writes documents as lines. Those of one turn of the event loop leave in one piece. */
-export class LineWriter {
-  #lines = '';
-
-  constructor(private readonly socket: Socket) {}
-
-  /** About the bytes that the other end has yet to take. */
-  get waitingBytes(): number {
-    return this.#lines.length + this.socket.writableLength;
-  }
-
-  write(document: object): void {
-    const line = `${JSON.stringify(document)}\n`;
-    if (this.#lines === '') setImmediate(() => this.flush());
-    this.#lines += line;
-  }
-
-  flush(): void {
-    if (this.#lines !== '' && this.socket.writable) this.socket.write(this.#lines);
-    this.#lines = '';
-  }
 }

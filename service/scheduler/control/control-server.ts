@@ -6,8 +6,6 @@ import type { NodeStatus } from '../../node/node-status.js';
 import type { NodePart } from '../../node/part.js';
 import {
   CONTROL_SOCKET,
-  LineReader,
-  LineWriter,
   MAX_CONNECTIONS,
   MAX_LINE_BYTES,
   MAX_REQUESTS_UNDER_WAY,
@@ -16,6 +14,7 @@ import {
   type ControlReply,
 } from './control-protocol.js';
 import { ControlVerbs } from './control-verbs.js';
+import { LineReader, LineWriter } from './lines.js';
 
 /** The longest path that a socket can have on all systems. */
 const MAX_SOCKET_PATH_BYTES = 103;
@@ -110,7 +109,8 @@ class ControlSession {
     private readonly socket: Socket,
     private readonly verbs: ControlVerbs,
   ) {
-    this.#writer = new LineWriter(socket);
+    // The node hands its answers over together. They leave before it works on, so that the client works meanwhile.
+    this.#writer = new LineWriter(socket, (flush) => process.nextTick(flush));
     const reader = new LineReader(MAX_LINE_BYTES, (line) => this.#serve(line));
     socket.on('data', (chunk) => {
       if (!reader.push(chunk)) this.#hangUp(`a request is longer than ${MAX_LINE_BYTES} bytes`);
