@@ -29,7 +29,7 @@ export function compactWhenDue(turn: RaftTurn): void {
 
 /** Where a snapshot is larger, the next is taken when the log has grown by a good part of it: otherwise most of the work would be snapshots. A start replays that log. */
 const LARGE_BYTES = 4 * 1024 * 1024;
-const GROWTH_PER_SIZE = 1 / 4;
+const GROWTH_PER_SIZE = 1 / 2;
 /** Only the next one shows whether a state that seems nearly full has room. */
 const NEARLY_FULL = 0.9;
 const GROWTH_PER_SIZE_WHEN_FULL = 1 / 32;

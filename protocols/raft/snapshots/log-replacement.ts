@@ -31,13 +31,16 @@ export function withoutBase({ head, image, parts, partsAt = 0 }: StoredSnapshot)
 
 /** The first entry of the log that stays beside a snapshot up to `index`. */
 export function firstToKeep(turn: RaftTurn, index: number): number {
-  const { log, parameters } = turn.state;
-  const keptAfter = Math.max(index - parameters.keepEntries, lowestIndexWithin(log, BEHIND_BYTES_MAX, index));
+  const { log, parameters, peers } = turn.state;
+  const bytesMax = peers.length === 0 ? BEHIND_BYTES_MAX_ALONE : BEHIND_BYTES_MAX;
+  const keptAfter = Math.max(index - parameters.keepEntries, lowestIndexWithin(log, bytesMax, index));
   return Math.max(log.firstIndex, Math.min(keptAfter, sendingFrom(turn)) + 1);
 }
 
 /** Of large entries fewer than `keepEntries` are kept: 2,000 of a megabyte each would outweigh any state. */
 const BEHIND_BYTES_MAX = 32 * 1024 * 1024;
+/** Nobody is behind a member that is alone, and each checkpoint of its node copies what it keeps. */
+const BEHIND_BYTES_MAX_ALONE = 4 * 1024 * 1024;
 
 /** Whoever looks after the group has time to do something when its state has come to so much of what it may. */
 const WARNED_FROM = 0.7;

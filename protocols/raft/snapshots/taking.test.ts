@@ -85,15 +85,21 @@ describe('a snapshot that is too large for a turn', () => {
   });
 });
 
-it('a log of few large entries is bounded by its bytes', () => {
-  const member = new MemberUnderTest(['n1']).lead([]);
+it.each([
+  { followers: [], bytesMax: 40_000_000, keptEntries: 4 },
+  { followers: ['n2'], bytesMax: 68_000_000, keptEntries: 33 },
+])('a log of few large entries is bounded by its bytes, with followers $followers', (group) => {
+  const { followers, bytesMax, keptEntries } = group;
+  const member = new MemberUnderTest(['n1', ...followers]).lead(followers);
   const command = '1'.padEnd(1_000_000);
   for (let n = 1; n <= 110; n++) {
     member.ask(n, { type: 'propose', requestId: `r${n}`, command });
     member.sync();
+    for (const follower of followers) member.accept(follower, n + 1);
     if (member.state.taking !== undefined) diskHas(member, 'ready');
-    expect(member.state.log.bytes).toBeLessThan(68_000_000);
+    expect(member.state.log.bytes).toBeLessThan(bytesMax);
   }
   expect(member.observed('raft-compacted')).toHaveLength(3);
+  expect(member.state.snapshot?.head.index).toBe(member.state.log.firstIndex + keptEntries - 1);
   expect(totalOf(member)).toBe(110);
 });
