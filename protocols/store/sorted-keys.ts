@@ -108,15 +108,13 @@ export function leastOf({ prefix, from }: Span): string {
 export function keysWithin(keys: SortedKeys, span: Span, limit = 0): string[] {
   const found: string[] = [];
   const least = leastOf(span);
-  const { prefix, end } = span;
+  const most = limit === 0 ? Infinity : limit;
   for (let blockIndex = blockOf(keys, least); blockIndex < keys.blocks.length; blockIndex++) {
     const block = keys.blocks[blockIndex] as string[];
-    for (let index = lowerBound(block, least); index < block.length; index++) {
-      const key = at(block, index);
-      const isBeyond = !key.startsWith(prefix) || (end !== undefined && key >= end);
-      if (isBeyond || (limit > 0 && found.length === limit)) return found;
-      found.push(key);
-    }
+    const first = lowerBound(block, least);
+    const beyond = Math.min(firstBeyond(block, first, span), first + most - found.length);
+    for (let index = first; index < beyond; index++) found.push(at(block, index));
+    if (beyond < block.length) break;
   }
   return found;
 }

@@ -197,6 +197,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
     return round.reading === undefined ? void state.rounds.delete(of) : goOn(context, state, round);
   }
   const { entries, rest } = turnPage(reading, settled.results);
+  const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
   const changes = entries.flatMap((entry) => changeOf(state, round, entry) ?? []);
   round.changes.push(...changes);
   round.reading = rest;
@@ -204,19 +205,22 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   else context.setTimer(`read-on/${of}`, Math.max(PAUSE_MS, entries.length / READ_PER_MS), { type: 'read-on', of });
 }
 
-/** What is to be done about a record; one that cannot be read stays. */
-function changeOf({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+/** Of a dedupe key, a schedule or a tick whose time is over; one that cannot be read stays. */
+function removalOfOther({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { key } = entry;
   if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(entry, round.nowMs - options.retentionLeastMs);
   if (key.startsWith(KEYS.schedules)) {
     // So long a late repetition of the command that made it changes nothing, and its ticks may be in the ledger.
     return removalOfEnded(entry, round.nowMs - Math.max(options.dedupeKeyMs, options.retentionMs));
   }
-  if (key.startsWith(KEYS.ticks)) {
-    const tick = decode(tickType, entry)?.value;
-    const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
-    return isOld ? { kind: 'delete', key } : undefined;
-  }
+  const tick = decode(tickType, entry)?.value;
+  const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
+  return isOld ? { kind: 'delete', key } : undefined;
+}
+
+/** What is to be done about an execution that has ended; one that cannot be read stays. */
+function changeOfExecution({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+  const { key } = entry;
   const execution = executionIn(entry)?.value;
   if (execution === undefined) return undefined;
   const left = leftOf(options, round, execution);
