@@ -1,7 +1,7 @@
 import type { Observation } from '../../runtime/observation.js';
 import { Cluster, type CoordinatorName } from './cluster.js';
 import type { Member } from './member.js';
-import type { Waiting } from './orders.js';
+import type { Order, Waiting } from './orders.js';
 
 export interface Plan {
   readonly coordinator: CoordinatorName;
@@ -78,8 +78,8 @@ async function measureWork(
 ): Promise<Omit<Figures, 'pending' | 'memoryBytes' | keyof Deaths>> {
   const first = cluster.members[0]!;
   const runFor = (lengthSeconds: number): Promise<[number, number | undefined]> => {
-    const order = { kind: 'run', inFlight, isQueued, seconds: lengthSeconds } as const;
-    return Promise.all([first.order(order), control?.members[0]?.order(order)]);
+    const order = { kind: 'run', inFlight, atOnce: isQueued ? inFlight : undefined, seconds: lengthSeconds } as const;
+    return Promise.all([runOnAll(cluster, order), control && runOnAll(control, order)]);
   };
   await runFor(WARM_UP_SECONDS);
   const lossesBefore = cluster.count(isLoss);
@@ -96,6 +96,15 @@ async function measureWork(
     snapshots: cluster.count(isSnapshot) - snapshotsBefore,
     losses: cluster.count(isLoss) - lossesBefore,
   };
+}
+
+/** Each member submits its share. If one submitted all, the speed would tell mostly whether that one happens to lead. */
+async function runOnAll({ members }: Cluster, order: Extract<Order, { kind: 'run' }>): Promise<number> {
+  const shareOf = (place: number): number => Math.floor((order.inFlight + place) / members.length);
+  const speeds = await Promise.all(
+    members.map((member, place) => member.order({ ...order, inFlight: shareOf(place) })),
+  );
+  return speeds.reduce((sum, speed) => sum + speed, 0);
 }
 
 /** What `work` comes to, and how late the event loops were meanwhile. */

@@ -35,12 +35,12 @@ async function fill({ from, count, waiting, inputBytes }: Extract<Order, { kind:
   }
 }
 
-async function tasksPerSecond({ inFlight, seconds, isQueued }: Extract<Order, { kind: 'run' }>): Promise<number> {
+async function tasksPerSecond({ inFlight, seconds, atOnce }: Extract<Order, { kind: 'run' }>): Promise<number> {
   const untilMs = performance.now() + 1000 * seconds;
   let done = 0;
   const submitOn = async (): Promise<void> => {
     while (performance.now() < untilMs) {
-      await (await now.submit(null, isQueued ? priorityAndLimitOf(done, inFlight) : {})).result();
+      await (await now.submit(null, atOnce === undefined ? {} : priorityAndLimitOf(done, atOnce))).result();
       done += 1;
     }
   };

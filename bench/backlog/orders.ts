@@ -11,8 +11,8 @@ export type Order =
       readonly waiting: Waiting;
       readonly inputBytes: number;
     }
-  /** Keeps so many tasks in flight; answers how many it did in a second. */
-  | { readonly kind: 'run'; readonly inFlight: number; readonly seconds: number; readonly isQueued: boolean }
+  /** Keeps so many tasks in flight, with priorities and limits where `atOnce` is given; answers how many it did in a second. */
+  | { readonly kind: 'run'; readonly inFlight: number; readonly seconds: number; readonly atOnce: number | undefined }
   /** Submits a task every moment until one of them has its result; answers how many it submitted. */
   | { readonly kind: 'probe' }
   /** Collects garbage; answers the id of the process. */
