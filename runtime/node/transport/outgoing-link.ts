@@ -229,11 +229,11 @@ export class OutgoingLink {
     this.#redial = setTimeout(() => this.dial(), waitMs);
   }
 
-  /** One write for all that a burst of turns sent. */
+  /** One write for all that the turns of one event sent. It does not wait for other events, so the peer works beside them. */
   #scheduleFlush(): void {
     if (this.#flushScheduled || !this.#isOpen) return;
     this.#flushScheduled = true;
-    setImmediate(() => {
+    process.nextTick(() => {
       this.#flushScheduled = false;
       this.#flush();
     });
