@@ -4,7 +4,9 @@ import type { Plain } from './data.js';
 /** The most fields of one object that the head of its map can count. */
 const FIELDS_MAX = 0xffff;
 /** A longer text is encoded by the engine. */
-const SHORT_TEXT = 512;
+const SHORT_TEXT = 64;
+/** Texts come here in so many inner forms that the engine would look this method up anew for each character. */
+const { charCodeAt } = String.prototype;
 
 /** What cannot be written here: an object of more fields than `FIELDS_MAX`, or what is no plain data. */
 export class NotWritable extends Error {}
@@ -80,7 +82,7 @@ export class MessagePackWriter extends ByteWriter {
     const startAt = this.at;
     this.#head(length, 0xa0, 0x20, 0xd9, 0xda);
     this.reserve(length);
-    if (length > SHORT_TEXT ? this.#longAscii(value) : this.#shortAscii(value)) {
+    if (length > SHORT_TEXT ? this.#longAscii(value, length) : this.#shortAscii(value, length)) {
       this.at += length;
       return;
     }
@@ -89,18 +91,18 @@ export class MessagePackWriter extends ByteWriter {
   }
 
   /** These two answer false where a character takes more than a byte. */
-  #shortAscii(value: string): boolean {
+  #shortAscii(value: string, length: number): boolean {
     const { bytes, at } = this;
-    for (let i = 0; i < value.length; i++) {
-      const unit = value.charCodeAt(i);
+    for (let i = 0; i < length; i++) {
+      const unit = charCodeAt.call(value, i);
       if (unit >= 0x80) return false;
       bytes[at + i] = unit;
     }
     return true;
   }
 
-  #longAscii(value: string): boolean {
-    return this.#encoder.encodeInto(value, this.bytes.subarray(this.at, this.at + value.length)).read === value.length;
+  #longAscii(value: string, length: number): boolean {
+    return this.#encoder.encodeInto(value, this.bytes.subarray(this.at, this.at + length)).read === length;
   }
 
   #encoded(value: string): void {

@@ -4,7 +4,7 @@ import type { KeyValue } from '../coordinator/index.js';
 import { packEntry, unpackEntry, type PackedEntry } from './packing/packed-entry.js';
 import { skimPage } from './packing/skimmed-page.js';
 import { plainSizeBytes } from './plain-value.js';
-import { addKey, isWithin, leastOf, removeKey, type Span } from './sorted-keys.js';
+import { addKey, isWithin, leastOf, removeKeys, type Span } from './sorted-keys.js';
 import type { Page, Store } from './store.js';
 
 /*
@@ -67,10 +67,9 @@ export function addPage(store: Store, page: Page): void {
 
 /** Puts a page in the place of its entries. */
 export function sealPage(store: Store, page: Page, entries: readonly KeyValue[]): void {
-  for (const { key } of entries) {
-    store.entries.delete(key);
-    removeKey(store.keys, key);
-  }
+  const keys = entries.map(({ key }) => key);
+  for (const key of keys) store.entries.delete(key);
+  removeKeys(store.keys, keys);
   addPage(store, page);
 }
 

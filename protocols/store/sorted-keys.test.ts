@@ -1,6 +1,15 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { addKey, countWithin, emptyKeys, isWithin, keysWithin, removeKey, type Span } from './sorted-keys.js';
+import {
+  addKey,
+  countWithin,
+  emptyKeys,
+  isWithin,
+  keysWithin,
+  removeKey,
+  removeKeys,
+  type Span,
+} from './sorted-keys.js';
 
 it('holds what a sorted set holds', () => {
   const change = fc.record({ add: fc.boolean(), key: fc.nat(3000).map(String) });
@@ -33,5 +42,20 @@ it('holds what a sorted set holds', () => {
       },
     ),
     { numRuns: 40 },
+  );
+});
+
+it('removes many keys as it removes them one by one', () => {
+  fc.assert(
+    fc.property(fc.nat(500), fc.nat(500), fc.integer({ min: 1, max: 3 }), (from, count, step) => {
+      const all = Array.from({ length: 500 }, (_, n) => String(n));
+      const together = emptyKeys();
+      for (const key of all) addKey(together, key);
+      const oneByOne = structuredClone(together);
+      const removed = all.sort().filter((_, n) => n >= from && n < from + count && n % step === 0);
+      removeKeys(together, removed);
+      for (const key of removed) removeKey(oneByOne, key);
+      expect(together).toEqual(oneByOne);
+    }),
   );
 });

@@ -79,6 +79,22 @@ export function removeKey(keys: SortedKeys, key: string): void {
   if (block.length === 0) keys.blocks.splice(blockIndex, 1);
 }
 
+/** Removes keys that are all there, given in order. Each block is gone through once, however many of them it has. */
+export function removeKeys(keys: SortedKeys, removed: readonly string[]): void {
+  for (let next = 0; next < removed.length;) {
+    const blockIndex = blockOf(keys, at(removed, next));
+    const block = keys.blocks[blockIndex] ?? [];
+    const left: string[] = [];
+    for (const key of block) {
+      if (key === removed[next]) next++;
+      else left.push(key);
+    }
+    assert(left.length < block.length, 'a key that is removed is there');
+    if (left.length === 0) keys.blocks.splice(blockIndex, 1);
+    else keys.blocks[blockIndex] = left;
+  }
+}
+
 /** Within the keys of a prefix those in `from` <= key < `end`; a bound that is absent does not bound. */
 export interface Span {
   readonly prefix: string;

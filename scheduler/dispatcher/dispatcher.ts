@@ -56,6 +56,7 @@ import {
   noStarts,
   noWave,
   newSearch,
+  renewBusyMaps,
   type DispatcherContext,
   type DispatcherMessage,
   type DispatcherState,
@@ -109,6 +110,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         takeBackAbandoned(context, state);
         closeIdleBreakers(context, state);
         lookForFiledAhead(context, state);
+        renewBusyMaps(state);
       },
       'reserve-slots': askedForSlots,
       'answer-slot-questions': answerSlotQuestions,

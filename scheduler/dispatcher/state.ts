@@ -133,9 +133,9 @@ export interface StartCounts {
   /** Those whose way to their worker the copy of the store may not show yet, by id. */
   readonly starting: Map<string, Starting>;
   /** Those that doors are about to make, by id. */
-  readonly atDoors: Map<string, ReservedStart>;
+  atDoors: Map<string, ReservedStart>;
   /** What those count under that the copy shows, by their keys in the store; it saves unpacking them again. */
-  readonly shown: Map<string, readonly string[]>;
+  shown: Map<string, readonly string[]>;
   /** When the last ones began, by the key of a limit with a rate (monotonic; Infinity: it is being given out). */
   readonly begun: Map<string, { readonly times: number[]; readonly most: number; readonly longestMs: number }>;
   /** With more of them, old ones are forgotten. */
@@ -193,7 +193,7 @@ export interface Breakers {
 /** Slots that go to the doors together. Times are monotonic. */
 interface Wave {
   /** When the slots were given that have not come back, by execution, the oldest first. */
-  readonly away: Map<string, number>;
+  away: Map<string, number>;
   /** So long free slots wait for those; 0 once they have gone. */
   untilMs: number;
 }
@@ -204,7 +204,7 @@ export interface DispatcherState extends KnowsTime {
   office: Office | null;
   assignments: Assignments;
   /** Slots of executions that are about to be made, by the id of the execution. */
-  readonly reserved: Map<string, Reservation>;
+  reserved: Map<string, Reservation>;
   fence: Fence;
   /** The more urgent first, then whose first submission has waited the longest. */
   readonly slotQuestions: SlotQuestion[];
@@ -222,7 +222,7 @@ export interface DispatcherState extends KnowsTime {
   /** How many executions the mirror shows with each worker. */
   readonly held: Map<string, number>;
   /** Attempts whose work has ended, as their workers say, by key; `revision` is that at which each was given out. */
-  readonly ended: Map<string, { readonly worker: string; readonly revision: number }>;
+  ended: Map<string, { readonly worker: string; readonly revision: number }>;
   /** Executions whose worker is not there, by key, since when (monotonic). */
   readonly abandoned: Map<string, number>;
   /** Those that are being taken back, by key. */
@@ -351,4 +351,14 @@ export const MIRRORS = Object.freeze({ due: 'due', work: 'work', workers: 'worke
 
 export function isReady({ office, store, epochMs }: DispatcherState): boolean {
   return office !== null && epochMs !== null && Object.values(MIRRORS).every((name) => isFilled(store, name));
+}
+
+/** Every attempt passes through these maps. Copies keep that out of the old generation: see `runtime/short-lived-map.ts`. */
+export function renewBusyMaps(state: DispatcherState): void {
+  const { starts, wave } = state;
+  state.reserved = new Map(state.reserved);
+  state.ended = new Map(state.ended);
+  starts.atDoors = new Map(starts.atDoors);
+  starts.shown = new Map(starts.shown);
+  wave.away = new Map(wave.away);
 }

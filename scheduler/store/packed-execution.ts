@@ -111,7 +111,7 @@ export function namesOnlyLimit(text: string, key: string): boolean {
 
 /** False where its limit certainly has no breaker and no budget. */
 export function mayHeedOutcomes(text: string): boolean {
-  return text.includes('"breaker":') || text.includes('"retryBudget":');
+  return /"(?:breaker|retryBudget)":/.test(text);
 }
 
 function taskRow(task: TaskDefinition): TaskRow {
