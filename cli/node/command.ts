@@ -10,7 +10,7 @@ A configuration, with everything that it needs (see examples/cluster/n1.yaml):
   cluster: shop                   nodes of other clusters are turned away
   listen: 127.0.0.1:7101
   peers: { n2: 127.0.0.1:7102, n3: 127.0.0.1:7103 }
-  coordinator: raft               or lease, gossip
+  coordinator: raft               or gossip; lease also needs "stores", etcd "etcd"
   dataDirectory: data/n1
   executors: { shell: { enabled: true, directory: work } }
 

@@ -7,6 +7,7 @@ import { makeDirectory, syncDirectory } from '../../runtime/node/durable-directo
 import { NodeSetupError, openDirectoryDisk } from '../../runtime/node/index.js';
 import { writeAheadLog, type NodeStorage, type StorageWrite } from '../../runtime/storage/index.js';
 import { membersOf, type NodeConfig } from '../node/config.js';
+import { recordCoordinator } from '../node/recorded-coordinator.js';
 import { readBackup } from './backed-up-store.js';
 
 /** A log that is not whole yet. */
@@ -49,6 +50,7 @@ export async function restoreBackup(file: string, config: NodeConfig): Promise<R
   await writeLog(draft, writes);
   renameSync(draft, join(dataDirectory, 'log'));
   syncDirectory(dataDirectory);
+  recordCoordinator(config);
   return { entries: store.entries.size, takenMs, members };
 }
 

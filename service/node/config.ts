@@ -320,7 +320,10 @@ function findContradictions(config: NodeConfig): ConfigFault[] {
     found.push({ path: ['members'], message: `${node} is neither a member nor a store, so it would do nothing` });
   }
   if (coordinator === 'lease' && stores.length === 0) {
-    found.push({ path: ['stores'], message: 'the lease coordinator needs a node that holds its store' });
+    found.push({
+      path: ['stores'],
+      message: `the lease coordinator needs a node that holds its store; add "stores: [${[...known].sort().join(', ')}]", or some of these, the same at every node`,
+    });
   }
   if ((coordinator === 'etcd') !== (config.etcd !== undefined)) {
     const message =
@@ -343,6 +346,11 @@ function mayFoundersBeGone(config: NodeConfig): boolean {
   const { coordinator, node, dataDirectory } = config;
   const hasRun = statOrNothing(resolve(dataDirectory, MEMBERS_FILE)) !== undefined;
   return coordinator === 'raft' && (hasRun || !membersOf(config).includes(node));
+}
+
+/** With what all keys of the cluster begin in an etcd. */
+export function etcdPrefixOf({ etcd, cluster }: NodeConfig): string {
+  return etcd?.prefix ?? `orrery/${cluster}/`;
 }
 
 /** Whether a dispatcher gives the node work. */

@@ -20,6 +20,7 @@ import { Membership } from './membership.js';
 import { StatusPart } from './node-status.js';
 import type { NodePart } from './part.js';
 import { quorumPart } from './quorum-part.js';
+import { recordedCoordinatorPart } from './recorded-coordinator.js';
 import { peersPart, Reloader, type ConfigChanges } from './reloading.js';
 import { ROUTINE_OBSERVATIONS } from './routine-observations.js';
 import { newestVersionOf, upgradePart } from './upgrade-part.js';
@@ -56,6 +57,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const { log, halted } = options;
   const findOutage = (): string | undefined =>
     parts.map((part) => part.outage?.()).find((reason) => reason !== undefined);
+  const recordedCoordinator = recordedCoordinatorPart(config);
   const membership = config.coordinator === 'raft' ? new Membership(config, log) : undefined;
   const status = new StatusPart(config, findOutage, membership);
   const healing = new HealingPart(config, { ...options, recoveries: status.recoveries });
@@ -75,6 +77,8 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     upgradePart(config, log, membership),
     healing,
     ...control,
+    // It comes last, so that a start that fails records nothing.
+    recordedCoordinator,
   ];
   const work = parts.find((part) => part.work !== undefined)?.work;
   const observers = parts.filter((part) => part.observed !== undefined);
@@ -109,13 +113,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       halted(reason);
     },
   });
-  try {
-    for (const part of parts) await part.started?.(node);
-  } catch (error) {
-    endWork(parts);
-    await close(node, parts);
-    throw error;
-  }
+  await startParts(node, parts);
   const reloader = new Reloader(config, parts);
   return {
     node,
@@ -136,8 +134,22 @@ async function clusterPartsOf(
   if (isMember(config)) {
     parts.push(memberPart(config, log), definitionsPart(config, log), await schedulerPart(config, functions, log));
     if (config.etcd !== undefined) parts.push(scoutingPart());
+  } else if (config.tasks !== undefined) {
+    const reason = `${config.node} only holds the store; give "tasks" to a member, or name this node under "members"`;
+    log('warn', 'tasks-not-read', { file: config.tasks.file, reason });
   }
   return parts;
+}
+
+/** Where one of them fails, all are closed, and the node with them. */
+async function startParts(node: RunningNode, parts: readonly NodePart[]): Promise<void> {
+  try {
+    for (const part of parts) await part.started?.(node);
+  } catch (error) {
+    endWork(parts);
+    await close(node, parts);
+    throw error;
+  }
 }
 
 async function stop(node: RunningNode, parts: readonly NodePart[], log: Log, hasHalted: boolean): Promise<void> {

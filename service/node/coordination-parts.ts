@@ -4,7 +4,7 @@ import type { Plain, PlainObject } from '../../runtime/data.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/observation.js';
 import { changeRelayActor } from '../backup/change-relay.js';
-import { membersOf, type NodeConfig } from './config.js';
+import { etcdPrefixOf, membersOf, type NodeConfig } from './config.js';
 import { coordinatorOf } from './coordinators.js';
 import type { Log } from './log.js';
 import type { NodePart } from './part.js';
@@ -42,13 +42,12 @@ const HEAP_PER_STATE = 8;
 function coordinationOf(config: NodeConfig): Parameters<Coordinator['memberActors']> {
   const cluster = { members: membersOf(config), stores: config.stores };
   const options = (config.coordinatorOptions ?? null) as Plain;
-  const { etcd, cluster: name } = config;
   const maxStateBytes = Math.floor(getHeapStatistics().heap_size_limit / HEAP_PER_STATE);
   if (config.coordinator === 'raft') return [config.node, cluster, { maxStateBytes, ...(options as object | null) }];
   if (config.coordinator === 'lease') {
     const given = options as { readonly store?: PlainObject | null } | null;
     return [config.node, cluster, { ...given, store: { maxStateBytes, ...given?.store } }];
   }
-  if (etcd === undefined) return [config.node, cluster, options];
-  return [config.node, cluster, { ...(options as object | null), prefix: etcd.prefix ?? `orrery/${name}/` }];
+  if (config.etcd === undefined) return [config.node, cluster, options];
+  return [config.node, cluster, { ...(options as object | null), prefix: etcdPrefixOf(config) }];
 }

@@ -116,6 +116,7 @@ export class SchedulerClient {
     if (waiting === undefined) return;
     if (message.type === 'dead-letter') {
       const { reason, detail } = message as DeadLetterAnswer;
+      if (reason === 'no-such-actor') return waiting.reply(failure(NO_SCHEDULER, false));
       return waiting.reply(failure(`the scheduler of this node did not take it: ${detail || reason}`, false));
     }
     const result = message as SchedulerAnswer;
@@ -175,4 +176,6 @@ function failure(error: string, mayHaveHappened: boolean): RequestFailure {
   return { ok: false, error, mayHaveHappened };
 }
 
+const NO_SCHEDULER =
+  'no scheduler runs at this node (no-such-actor): it only holds the store, or is stopping; ask a member that serves';
 const REFUSED = 'the store of the cluster refuses it: a record is too large for this coordinator, or the store is full';
