@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import type { NodeStatus } from '../../service/node/node-status.js';
 import type { ControlQuestion } from '../../service/scheduler/control/control-protocol.js';
 import { EXIT } from '../exit-code.js';
 import { speaksWithNode, type TaskFlags } from '../task/flags.js';
@@ -16,6 +15,8 @@ Examples, at any member that serves:
 
 Each node that joins is running, with "members" as the others have it, and the others have it among their "peers".
 Ends with 0 once the cluster has agreed on the change, 1 where it does not, 2 where no such node runs on this machine.`;
+
+const NO_LIST = 'only a cluster that is coordinated by raft keeps a list of members; "orrery status" names the nodes';
 
 /** `orrery member`. */
 export function registerMemberCommands(program: Command): void {
@@ -47,9 +48,11 @@ export function registerMemberCommands(program: Command): void {
 }
 
 async function listMembers(flags: TaskFlags): Promise<void> {
-  const { withNode } = await import('../task/with-node.js');
+  const { statusOf, withNode } = await import('../task/with-node.js');
+  const { ControlError } = await import('../../service/scheduler/control/control-client.js');
   process.exitCode = await withNode(flags, async (client, output) => {
-    const { members = [], learners = [] } = (await client.ask({ verb: 'status' })) as NodeStatus;
+    const { coordinator, members = [], learners = [] } = await statusOf(client);
+    if (coordinator !== 'raft') throw new ControlError(NO_LIST, false);
     const lines = members.map((node) => (learners.includes(node) ? `${node}\tlearner` : node));
     output.print(flags.json === true ? JSON.stringify(members) : lines.join('\n'));
     return EXIT.fine;

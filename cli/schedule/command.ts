@@ -56,6 +56,7 @@ export function registerScheduleCommands(program: Command): void {
     .option('-c, --config <file>', 'configuration of a node that runs on this machine: compares with what is in force')
     .option('--against <file>', 'other definitions to compare with, or what --json printed under other zone data')
     .option('--task <id>', 'only the schedule of this task')
+    .option('--namespace <name>', 'as tasks of this namespace', namespaceValue)
     .option('--from <time>', 'ticks after this time, such as 2026-03-28T12:00Z (default: now)', calendarTimeMs)
     .option(
       '-n, --count <number>',

@@ -1,11 +1,10 @@
 import { createCalendar } from '../../runtime/node/index.js';
-import { findOtherNamespace } from '../../scheduler/namespaces/names.js';
 import { readChanges, type DeclaredChange } from '../../service/scheduler/declared-changes.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { EXIT } from '../exit-code.js';
 import type { NamespaceFlags } from '../task/flags.js';
-import { namespaceOfToken, withNode } from '../task/with-node.js';
-import { UsageError } from '../usage-error.js';
+import { asTasksOf } from '../task/namespaced-tasks.js';
+import { statusOf, withNode } from '../task/with-node.js';
 import { askingOf } from './list-schedules.js';
 import { noteZoneDoubts } from './zone-doubts.js';
 
@@ -15,16 +14,17 @@ const WORDS: Readonly<Record<DeclaredChange['change'], string>> = Object.freeze(
   run: 'ends, since its task is to run once',
   once: 'runs once',
   remove: 'is in no file any more: `prune: true` removes it',
+  reject: 'would be rejected, since gossip cannot keep to',
 });
 
 /** Answers the exit code. */
 export async function diffSchedules(file: string, flags: NamespaceFlags): Promise<number> {
-  const tasks = readDefinitionsFile(file, createCalendar(), { mayBeEmpty: true });
-  const conflict = findOtherNamespace(tasks, flags.namespace);
-  if (conflict !== undefined) throw new UsageError(`--${conflict}`);
+  const defined = readDefinitionsFile(file, createCalendar(), { mayBeEmpty: true });
   return withNode(flags, async (client, output) => {
-    const namespace = flags.namespace ?? (await namespaceOfToken(client));
-    const changes = (await readChanges(askingOf(client), tasks, namespace)) ?? [];
+    const { confinedTo, coordinator } = await statusOf(client);
+    const namespace = flags.namespace ?? confinedTo;
+    const tasks = asTasksOf(namespace, defined);
+    const changes = (await readChanges(askingOf(client), tasks, { namespace, coordinator })) ?? [];
     if (flags.json === true) output.print(JSON.stringify(changes, null, 2));
     else if (changes.length === 0) output.print('nothing changes');
     else for (const { taskId, change, fields } of changes) output.print([taskId, WORDS[change], ...fields].join(' '));

@@ -3,13 +3,15 @@ import { createCalendar } from '../../runtime/node/index.js';
 import type { Calendar } from '../../runtime/ports.js';
 import type { KnownSchedule } from '../../scheduler/api/messages.js';
 import { LIMITS, readDefinitions, type TaskDefinition } from '../../scheduler/index.js';
+import { isIn, namespaceOf, qualified } from '../../scheduler/namespaces/names.js';
 import { readSource, valueOf } from '../../service/files/source-text.js';
 import { FileFaultsError } from '../../service/files/yaml-text.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
 import { EXIT } from '../exit-code.js';
 import { processOutput, type Output } from '../output.js';
 import { namesNode, withDefaultNode, type NodeFlags } from '../task/flags.js';
-import { withNode } from '../task/with-node.js';
+import { asTasksOf } from '../task/namespaced-tasks.js';
+import { namespaceOfToken, withNode } from '../task/with-node.js';
 import { UsageError } from '../usage-error.js';
 import { readSchedules } from './list-schedules.js';
 import { compareTicks, previewOf, type Preview, type PreviewedSchedule } from './preview.js';
@@ -19,6 +21,7 @@ import { noteZoneDoubts } from './zone-doubts.js';
 export interface PreviewFlags extends NodeFlags {
   readonly against?: string;
   readonly task?: string;
+  readonly namespace?: string;
   readonly from?: number;
   readonly count: number;
   readonly json?: true;
@@ -40,7 +43,7 @@ const previewDocument: z.ZodType<Preview> = z.strictObject({
 
 /** Shows the next ticks of a file's schedules, or of those in force, and what is different in another version of them. */
 export async function previewSchedules(file: string | undefined, flags: PreviewFlags): Promise<number> {
-  const { against, json, count, task, ...named } = flags;
+  const { against, json, count, ...named } = flags;
   const node = file === undefined ? withDefaultNode(named) : named;
   if (file === undefined && !namesNode(node)) {
     throw new UsageError('name a file of definitions, or with --config a node whose schedules are to be shown');
@@ -50,11 +53,14 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   const earlierMs = earlier !== undefined && 'from' in earlier ? Date.parse(earlier.from) : undefined;
   const fromMs = flags.from ?? earlierMs ?? Date.now();
   const preview = (tasks: readonly TaskDefinition[]): Preview => previewOf(calendar, tasks, fromMs, count);
-  const known = namesNode(node) ? await schedulesInForce(node) : undefined;
+  const { known, namespace = flags.namespace } = namesNode(node) ? await readInForce(node, flags.namespace) : {};
+  const task = flags.task && qualified(namespace ?? '', flags.task);
   const inForce = known && preview(known.map((schedule) => schedule.task));
-  const defined = file === undefined ? [] : readDefinitionsFile(file, calendar, { mayBeEmpty: true });
+  const defined =
+    file === undefined ? [] : asTasksOf(namespace, readDefinitionsFile(file, calendar, { mayBeEmpty: true }));
   const now = file === undefined ? inForce! : preview(defined);
-  const otherwise = earlier === undefined ? undefined : 'from' in earlier ? earlier : preview(earlier);
+  const otherwise =
+    earlier && ('from' in earlier ? asPreviewOf(namespace, earlier) : preview(asTasksOf(namespace, earlier)));
   const before = otherwise ?? (file === undefined ? undefined : inForce);
   const shown = { ...now, schedules: now.schedules.filter((schedule) => task === undefined || schedule.task === task) };
   if (task !== undefined && shown.schedules.length === 0) throw new UsageError(`there is no schedule ${task}`);
@@ -76,14 +82,18 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   return EXIT.fine;
 }
 
-async function schedulesInForce(node: NodeFlags): Promise<readonly KnownSchedule[]> {
-  let known: readonly KnownSchedule[] | undefined;
+type InForce = { readonly known: readonly KnownSchedule[]; readonly namespace: string | undefined };
+
+/** The schedules of the namespace that was named, or else of that of the token, or else all. */
+async function readInForce(node: NodeFlags, named: string | undefined): Promise<InForce> {
+  let inForce: InForce | undefined;
   await withNode(node, async (client) => {
-    known = await readSchedules(client);
+    const namespace = named ?? (await namespaceOfToken(client));
+    inForce = { known: await readSchedules(client, namespace), namespace };
     return EXIT.fine;
   });
-  if (known === undefined) throw new UsageError('the node did not tell its schedules; ask again');
-  return known;
+  if (inForce === undefined) throw new UsageError('the node did not tell its schedules; ask again');
+  return inForce;
 }
 
 /** Definitions, or what `--json` printed, perhaps with other zone data. */
@@ -99,6 +109,15 @@ function readEarlier(file: string, calendar: Calendar): readonly TaskDefinition[
   const { tasks, faults } = readDefinitions(file, source, calendar);
   if (faults.length > 0) throw new FileFaultsError(faults);
   return tasks;
+}
+
+/** A preview that names the namespace is cut down to it. Any other was of a file, whose tasks are put there. */
+function asPreviewOf(namespace: string | undefined, saved: Preview): Preview {
+  if (namespace === undefined) return saved;
+  const own = saved.schedules.filter(({ task }) => isIn(namespace, task));
+  if (own.length > 0) return { ...saved, schedules: own };
+  const ofFile = saved.schedules.filter(({ task }) => namespaceOf(task) === '');
+  return { ...saved, schedules: ofFile.map((one) => ({ ...one, task: qualified(namespace, one.task) })) };
 }
 
 function printPreview(output: Output, now: Preview, before: Preview | undefined): void {

@@ -8,13 +8,13 @@ import { RemoteClient } from '../../service/scheduler/control/remote-client.js';
 import { EXIT } from '../exit-code.js';
 import { renderTable, type Output } from '../output.js';
 import type { TaskFlags } from '../task/flags.js';
-import { REFUSED, withNode, type NodeClient, type Result } from '../task/with-node.js';
+import { REFUSED, statusOf, withNode, type NodeClient } from '../task/with-node.js';
 import { readDiagnosis } from './read-diagnosis.js';
 
 /** Answers the exit code. */
 export async function showStatus(flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const { type: _type, ...status } = (await client.ask({ verb: 'status' })) as Result<'status'>;
+    const { type: _type, ...status } = await statusOf(client);
     const diagnosis = await readDiagnosis(client);
     const code = status.outage === undefined ? EXIT.fine : REFUSED;
     if (flags.json === true) {

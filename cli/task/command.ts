@@ -36,7 +36,11 @@ export function registerTaskCommands(program: Command): void {
     .option('--attribute <name=value>', 'by which a version is chosen; may be given several times', addAttribute)
     .option('--once', 'nothing happens for definitions that were submitted so before, unchanged')
     .option('--submission-id <key>', 'makes it safe to repeat this command: the same key counts once')
-    .option('--priority <n>', 'of these submissions alone: 9 goes first, 1 last', wholeNumber(1, LIMITS.priority))
+    .option(
+      '--priority <n>',
+      'in place of that in the file, and a schedule keeps it: 9 goes first, 1 last',
+      wholeNumber(1, LIMITS.priority),
+    )
     .action(async (file: string, flags: SubmitFlags) => {
       process.exitCode = await (await import('./submit-tasks.js')).submitTasks(file, flags);
     });

@@ -3,7 +3,7 @@ import { EXIT } from '../exit-code.js';
 import { renderTable } from '../output.js';
 import type { TaskFlags } from './flags.js';
 import { shownText } from './shown-text.js';
-import { withNode, type Result } from './with-node.js';
+import { statusOf, withNode, type Result } from './with-node.js';
 
 /** Answers the exit code. */
 export function listWorkers(flags: TaskFlags): Promise<number> {
@@ -16,6 +16,9 @@ export function listWorkers(flags: TaskFlags): Promise<number> {
     ]);
     const heads = ['WORKER', 'SLOTS', 'QUEUES', 'LABELS', 'WORK'];
     output.print(flags.json === true ? JSON.stringify(workers, null, 2) : renderTable(output, heads, rows, [1]));
+    if (workers.length === 0 && (await statusOf(client)).coordinator === 'gossip') {
+      output.note('on gossip no worker announces itself: each member takes work, and "orrery status" names them');
+    }
     return EXIT.fine;
   });
 }

@@ -6,7 +6,7 @@ import { ownerOf, ringOf } from '../../scheduler/routing/ring.js';
 import { isRouted } from '../../scheduler/routing/route-class.js';
 import { ROUTING_VERSION } from '../../scheduler/upgrade/versions.js';
 import { shownText } from './shown-text.js';
-import type { NodeClient, Result } from './with-node.js';
+import { statusOf, type NodeClient, type Result } from './with-node.js';
 
 type Workers = Result<'workers'>['workers'];
 
@@ -24,7 +24,7 @@ export async function readRoutingWaits(
   const waits = new Map<string, string>();
   const forWorkers = due.filter(({ task }) => task.executor.kind !== 'workflow');
   if (forWorkers.length === 0) return waits;
-  const { version = 1, coordinator } = (await client.ask({ verb: 'status' })) as Result<'status'>;
+  const { version = 1, coordinator } = await statusOf(client);
   if (version < ROUTING_VERSION || coordinator === 'gossip') return waits;
   const { workers } = (await client.ask({ verb: 'workers' })) as Result<'workers'>;
   const running = forWorkers.some(({ task }) => isRouted(task)) ? await readRunning() : [];

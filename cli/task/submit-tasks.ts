@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { createCalendar } from '../../runtime/node/index.js';
 import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../scheduler/index.js';
-import { findOtherNamespace, inNamespace } from '../../scheduler/namespaces/names.js';
 import { ControlError } from '../../service/scheduler/control/control-client.js';
 import type { ControlResult } from '../../service/scheduler/control/control-protocol.js';
 import { readDefinitionsFile } from '../../service/scheduler/definitions-file.js';
@@ -16,16 +15,15 @@ import { noteZoneDoubts } from '../schedule/zone-doubts.js';
 import { UsageError } from '../usage-error.js';
 import { withAttributes } from './attributes.js';
 import type { SubmitFlags } from './flags.js';
+import { asTasksOf } from './namespaced-tasks.js';
 import { isOfFirstRelease, REFUSED, withNode, type NodeClient } from './with-node.js';
 
 /** Answers the exit code. */
 export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
   const defined = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only);
-  const conflict = findOtherNamespace(defined, flags.namespace);
-  if (conflict !== undefined) throw new UsageError(`--${conflict}`);
-  const tasks = defined
-    .map((task) => withAttributes(task, flags.attribute))
-    .map((task) => withPriority(inNamespace(task, flags.namespace), flags.priority));
+  const tasks = asTasksOf(flags.namespace, defined).map((task) =>
+    withPriority(withAttributes(task, flags.attribute), flags.priority),
+  );
   const idOf = submissionIds(flags);
   return withNode(flags, async (client, output) => {
     const trace = traceOfProcess();
@@ -102,5 +100,9 @@ function submitRow(task: TaskDefinition | undefined, result: ControlResult): rea
   if (result.type === 'rejected') return [taskId, `rejected: ${result.reason}`, ''];
   if (result.type !== 'accepted') return [taskId, result.type, ''];
   const what = result.isDuplicate ? 'known already' : 'accepted';
-  return [taskId, what, result.executionId === '' ? `schedule, generation ${result.generation}` : result.executionId];
+  return [
+    result.taskId,
+    what,
+    result.executionId === '' ? `schedule, generation ${result.generation}` : result.executionId,
+  ];
 }

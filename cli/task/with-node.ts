@@ -47,12 +47,16 @@ async function connect(flags: NodeFlags): Promise<NodeClient> {
   return client;
 }
 
+export async function statusOf(client: NodeClient): Promise<Result<'status'>> {
+  return (await client.ask({ verb: 'status' })) as Result<'status'>;
+}
+
 /** The namespace into which the node puts all that this client submits, if there is one. */
 export async function namespaceOfToken(client: NodeClient): Promise<string | undefined> {
-  return ((await client.ask({ verb: 'status' })) as Result<'status'>).confinedTo;
+  return (await statusOf(client)).confinedTo;
 }
 
 /** A node of 0.1.0 refuses verbs and fields that it does not know. */
 export async function isOfFirstRelease(client: NodeClient): Promise<boolean> {
-  return ((await client.ask({ verb: 'status' })) as Result<'status'>).version === undefined;
+  return (await statusOf(client)).version === undefined;
 }

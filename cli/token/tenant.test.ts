@@ -36,6 +36,38 @@ it('a dry run takes a file as its submission would', async () => {
   expect(stdout.match(/^\S*nightly\t.*?\t/gm)).toEqual(['acme:nightly\t7\t']);
 });
 
+it('a preview compares a file with the schedules of its tenant', async () => {
+  writeFileSync(
+    node.file('later.yaml'),
+    "tasks: [{ id: nightly, schedule: { cron: '0 4 * * *' }, run: { function: count } }]",
+  );
+  const preview = 'schedule preview later.yaml --task nightly --from 2030-01-01T00:00Z';
+  const { stdout } = await asTenant(preview);
+  expect(stdout).toMatch(/^acme:nightly +0 3 .* becomes 0 4 /m);
+  expect((await orrery(`${preview} --config orrery.yaml --namespace acme`)).stdout).toBe(stdout);
+  writeFileSync(
+    node.file('saved.json'),
+    (await orrery('schedule preview tasks.yaml --json --from 2030-01-01T00:00Z')).stdout,
+  );
+  expect((await asTenant(`${preview} --against saved.json`)).stdout).toBe(stdout);
+});
+
+it.each(['diff', 'preview'])('%s refuses a file of another tenant', async (verb) => {
+  writeFileSync(
+    node.file('zeta.yaml'),
+    '{ namespace: zeta, tasks: [{ id: a, schedule: now, run: { function: count } }] }',
+  );
+  expect(await asTenant(`schedule ${verb} zeta.yaml`)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('into zeta'),
+  });
+});
+
+it('a tenant is told the whole ids of its tasks', async () => {
+  expect((await asTenant('task submit tasks.yaml')).stdout).toMatch(/^acme:nightly\t/m);
+  expect((await asTenant('schedule pause nightly')).stderr).toContain('ids begin with "acme:"');
+});
+
 it.each([
   ['GET', 'openapi.json', 200],
   ['GET', 'orrery.proto', 200],

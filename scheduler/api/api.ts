@@ -29,7 +29,7 @@ import { listSchedules, schedulesSettled, type SchedulesPurpose } from './known-
 import { retryRun, retrySettled, type RetryPurpose } from './retried-run.js';
 import { changeSchedule, changeSettled, runSchedule, type ChangePurpose } from './schedule-changes.js';
 import { finishRegistration, register, type SchedulePurpose } from './schedules.js';
-import { createOne, createTraced, finishSubmission, refuseMore, refuseWorkflow } from './submissions.js';
+import { createOne, createTraced, finishSubmission, refuseMore } from './submissions.js';
 
 /** What a request to the store was made for. Plain data. */
 export type ApiPurpose =
@@ -84,7 +84,6 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
         return context.reply({ type: 'rejected', submissionId, reason });
       }
       if (state.epochMs === null || (state.options.assigns && !isVersionKnown(state.store))) return putOff(context);
-      if (task.executor.kind === 'workflow' && !state.options.assigns) return refuseWorkflow(context, submissionId);
       if (awaitsVersion(context, state, submissionId, task)) return;
       if (task.schedule.kind === 'cron') register(context, state, submissionId, task);
       else if (context.nowMs() < state.store.fullUntilMs) refuseMore(context, submissionId);

@@ -1,8 +1,7 @@
 import { neededVersion } from '../definitions/first-release.js';
-import { findOrderedField, NEEDS_ORDER } from '../definitions/ordered-fields.js';
+import { findFieldNeedingOrder } from '../definitions/ordered-fields.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
-import { isRouted } from '../routing/route-class.js';
 import { followVersion, isVersionKnown, knownVersion, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import { NESTING_VERSION } from '../upgrade/versions.js';
 import type { ApiContext, ApiState } from './messages.js';
@@ -11,6 +10,9 @@ import type { ApiContext, ApiState } from './messages.js';
 const PATIENCE_MS = 15_000;
 /** The next version is awaited so long after the last: a node may have waited for the others long before the first. */
 const STEP_MS = 5_000;
+
+const NEEDS_DISPATCHER =
+  'nobody here could keep to it, since workers claim for themselves; leave it out, or use the coordinator raft, lease or etcd, with a dispatcher';
 
 /** The version of the cluster, or undefined as long as that has not been read. */
 function reachedVersion(context: ApiContext, { store }: ApiState): number | undefined {
@@ -43,19 +45,9 @@ export function awaitsVersion(
 ): boolean {
   const needed = neededVersion(task);
   if (needed === 1) return false;
-  const routed = task.route === undefined ? 'namespace' : 'route';
-  if (((task.priority ?? task.limit) !== undefined || isRouted(task)) && !state.options.assigns) {
-    const reason =
-      `${isRouted(task) ? routed : task.limit === undefined ? 'priority' : 'limit'}: nobody here could keep to it, since workers claim for ` +
-      'themselves; leave it out, or use the ' +
-      'coordinator raft, lease or etcd, with a dispatcher';
-    context.observe(observed.taskRejected(submissionId, reason));
-    context.reply({ type: 'rejected', submissionId, reason });
-    return true;
-  }
-  const ordered = state.options.assigns ? undefined : findOrderedField(task);
+  const ordered = state.options.assigns ? undefined : findFieldNeedingOrder(task);
   if (ordered !== undefined) {
-    const reason = `${ordered}: ${NEEDS_ORDER}`;
+    const reason = `${ordered}: ${NEEDS_DISPATCHER}`;
     context.observe(observed.taskRejected(submissionId, reason));
     context.reply({ type: 'rejected', submissionId, reason });
     return true;

@@ -61,14 +61,6 @@ export function refuseMore(context: ApiContext, submissionId: string): void {
   context.reply({ type: 'rejected', submissionId, reason });
 }
 
-/** Without transactions that all see in one order two members could begin the same step. */
-export function refuseWorkflow(context: ApiContext, submissionId: string): void {
-  const reason =
-    'executor: a workflow needs a coordinator that keeps one order of all changes; use raft, lease or etcd instead of gossip';
-  context.observe(observed.taskRejected(submissionId, reason));
-  context.reply({ type: 'rejected', submissionId, reason });
-}
-
 /**
  * The execution was created, or is there already: a repetition. Either way it is accepted. Else there is a schedule of
  * that task, or another submission has taken its key.

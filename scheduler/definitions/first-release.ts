@@ -14,7 +14,7 @@ import {
   WORKFLOWS_VERSION,
 } from '../upgrade/versions.js';
 import { namesClasses } from './failure-classes.js';
-import { findOrderedField } from './ordered-fields.js';
+import { findFieldSinceRollouts } from './ordered-fields.js';
 import { allSteps, needsNesting, stepsIn } from './sub-workflows.js';
 import type { Retry, TaskDefinition } from './task.js';
 
@@ -56,7 +56,7 @@ const firstReleaseType = t.object({
 /** The version that a cluster must have reached before all its nodes can read a definition. */
 export function neededVersion(task: TaskDefinition): number {
   if (allSteps(stepsIn(task)).some(({ forEach }) => forEach?.path !== undefined)) return LIST_PATHS_VERSION;
-  if (findOrderedField(task) !== undefined) return ROLLOUTS_VERSION;
+  if (findFieldSinceRollouts(task) !== undefined) return ROLLOUTS_VERSION;
   if (isRouted(task)) return ROUTING_VERSION;
   const { schedule, executor, priority, limit } = task;
   if (needsNesting(task)) return NESTING_VERSION;

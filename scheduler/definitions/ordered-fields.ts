@@ -1,11 +1,20 @@
+import { isRouted } from '../routing/route-class.js';
+import { fannedStepOf } from './fan-out.js';
 import { readServiceUrl } from './service-url.js';
 import type { Executor, TaskDefinition } from './task.js';
 
-export const NEEDS_ORDER =
-  'needs a coordinator that keeps one order of all changes; use raft, lease or etcd instead of gossip';
+/** The first field, as a file names it, that nobody could keep to where workers claim for themselves, as on gossip. */
+export function findFieldNeedingOrder(task: TaskDefinition): string | undefined {
+  const fanned = fannedStepOf(task);
+  if (fanned !== undefined) return fanned.shards === undefined ? 'broadcast' : 'shards';
+  if (task.executor.kind === 'workflow') return 'steps';
+  if (isRouted(task)) return task.route === undefined ? 'namespace' : 'route';
+  if (task.limit !== undefined) return 'limit';
+  return task.priority === undefined ? findFieldSinceRollouts(task) : 'priority';
+}
 
-/** The first field of a task that came with `ROLLOUTS_VERSION`. None of them can be kept to on gossip. */
-export function findOrderedField(task: TaskDefinition): string | undefined {
+/** The first field of a task that came with `ROLLOUTS_VERSION`. */
+export function findFieldSinceRollouts(task: TaskDefinition): string | undefined {
   if (task.rollout !== undefined) return 'rollout';
   if (task.attributes !== undefined) return 'attributes';
   if (task.dedupeForMs !== undefined) return 'dedupeFor';

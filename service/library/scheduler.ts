@@ -88,8 +88,13 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs = new Runs(() => this.#connected());
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
-  readonly schedules = new Schedules(() => this.#connected(), this.#runs);
+  readonly schedules = new Schedules(
+    () => this.#connected(),
+    this.#runs,
+    () => this.#coordinator,
+  );
   readonly #settings: SchedulerSettings;
+  #coordinator = '';
   #node: ConfiguredNode | undefined;
   #client: SchedulerClient | undefined;
   #starting: Promise<void> | undefined;
@@ -217,6 +222,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     const settings = this.#settings;
     if ('folder' in settings) requireNoFile(settings.folder);
     const config = configOf(settings);
+    this.#coordinator = config.coordinator;
     const log = settings.log ?? warningsOf(lineLog(config.node));
     this.#node = await startConfiguredNode(config, {
       log,

@@ -43,6 +43,7 @@ export class Schedules {
   constructor(
     private readonly client: () => SchedulerClient,
     private readonly runs: Runs,
+    private readonly coordinator: () => string,
   ) {}
 
   /** All, or those of a namespace, in the order of their ids. They are read page by page. */
@@ -85,7 +86,7 @@ export class Schedules {
       return { ok: true, result: await answerOf(this.client(), request, answerType) };
     };
     // Where the cluster does not answer, `ask` has thrown.
-    return (await readChanges(ask, tasks, undefined))!;
+    return (await readChanges(ask, tasks, { coordinator: this.coordinator() }))!;
   }
 
   /** No tick takes place until `resume`, also where a program says the schedule again. What runs goes on. */

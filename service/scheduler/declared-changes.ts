@@ -1,6 +1,7 @@
 import type { KnownSchedule, SchedulerRequest } from '../../scheduler/api/messages.js';
 import { executionIdOf } from '../../scheduler/api/submissions.js';
 import { changedFields } from '../../scheduler/definitions/changed-fields.js';
+import { findFieldNeedingOrder } from '../../scheduler/definitions/ordered-fields.js';
 import { isSameTask } from '../../scheduler/definitions/same-task.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { inNamespace } from '../../scheduler/namespaces/names.js';
@@ -14,10 +15,10 @@ export interface DeclaredChange {
   readonly taskId: string;
   /**
    * A schedule is added, changed, or removed if the file is pruned. A task that is no schedule runs `once`; with `run` it
-   * also ends a schedule of its id.
+   * also ends a schedule of its id. A cluster on gossip would `reject` what it cannot keep to.
    */
-  readonly change: 'add' | 'change' | 'run' | 'once' | 'remove';
-  /** The fields that differ, as a file names them, such as `schedule.cron` or `steps.load.timeout`. */
+  readonly change: 'add' | 'change' | 'run' | 'once' | 'remove' | 'reject';
+  /** The fields that differ, or the one that is rejected, as a file names them, such as `schedule.cron` or `steps.load.timeout`. */
   readonly fields: readonly string[];
 }
 
@@ -28,7 +29,7 @@ export interface DeclaredChange {
 export async function readChanges(
   ask: (request: Extract<SchedulerRequest, { type: 'schedules' | 'show' }>) => Promise<SchedulerReply>,
   defined: readonly TaskDefinition[],
-  namespace: string | undefined,
+  { namespace, coordinator }: { readonly namespace?: string | undefined; readonly coordinator: string },
 ): Promise<readonly DeclaredChange[] | undefined> {
   const tasks = defined.map((task) => inNamespace(task, namespace));
   const schedules = await allSchedules(ask, namespace);
@@ -38,18 +39,21 @@ export async function readChanges(
     resultOf(await ask({ type: 'show', executionId: executionIdOf(task, submissionIdOf(task)) }), 'shown'),
   );
   if (shown.includes(undefined)) return undefined;
-  return changesOf(schedules, tasks, new Set(once.filter((_, n) => shown[n]?.execution === null)));
+  return changesOf(schedules, tasks, new Set(once.filter((_, n) => shown[n]?.execution === null)), coordinator);
 }
 
 function changesOf(
   schedules: readonly KnownSchedule[],
   tasks: readonly TaskDefinition[],
   toRun: ReadonlySet<TaskDefinition>,
+  coordinator: string,
 ): readonly DeclaredChange[] {
   const known = new Map(schedules.map(({ task }) => [task.id, task]));
   const changes = tasks.flatMap((task): readonly DeclaredChange[] => {
     const before = known.get(task.id);
     const taskId = task.id;
+    const rejected = coordinator === 'gossip' ? findFieldNeedingOrder(task) : undefined;
+    if (rejected !== undefined) return [{ taskId, change: 'reject', fields: [rejected] }];
     if (task.schedule.kind !== 'cron') {
       if (before !== undefined) return [{ taskId, change: 'run', fields: [] }];
       return toRun.has(task) ? [{ taskId, change: 'once', fields: [] }] : [];

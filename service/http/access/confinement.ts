@@ -12,7 +12,10 @@ const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\}|rollou
 const DESCRIPTIONS = /^\/api\/v1\/(openapi\.json|orrery\.proto)$/;
 
 export function outsideOf(namespace: string): Page {
-  return plainText(403, `this token is confined to the tasks and schedules of the namespace ${namespace}`);
+  return plainText(
+    403,
+    `this token is confined to the tasks and schedules of the namespace ${namespace}, whose ids begin with "${namespace}:"`,
+  );
 }
 
 /** The request as it may be answered, or the page that refuses it. */

@@ -101,7 +101,7 @@ async function showSchedule({ scheduler }: ControlVerbs, task: string, count: nu
 }
 
 async function diffSchedules(
-  { scheduler }: ControlVerbs,
+  { scheduler, status }: ControlVerbs,
   definitions: DefinitionsReader,
   asked: Asked,
   namespace: string | undefined,
@@ -110,7 +110,8 @@ async function diffSchedules(
   if ('status' in tasks) return tasks;
   const conflict = findOtherNamespace(tasks, namespace);
   if (conflict !== undefined) return plainText(400, conflict);
-  const changes = await readChanges((request) => scheduler.ask(request), tasks, namespace);
+  const { coordinator } = status();
+  const changes = await readChanges((request) => scheduler.ask(request), tasks, { namespace, coordinator });
   if (changes === undefined) return plainText(503, 'the cluster does not answer; /api/v1/status says what is wrong');
   return jsonPage({ changes });
 }
