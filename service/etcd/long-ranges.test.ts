@@ -3,12 +3,14 @@ import { expect, test } from 'vitest';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { applyCommand, emptyStore, readStore } from '../../protocols/store/index.js';
 import { endOfQueue, queueOf } from '../../scheduler/store/keys.js';
+import { EtcdFailure } from './failures.js';
 import { LONG_KEYS, LongRanges, type CountedReading } from './long-ranges.js';
 
 /** A store that counts as etcd does. */
 class CountingStore {
   readonly #store = emptyStore();
   keysCounted = 0;
+  keysSent = 0;
   questions = 0;
   /** In one question. */
   mostCounted = 0;
@@ -24,33 +26,49 @@ class CountingStore {
     this.keysCounted += counts.reduce((sum, count) => sum + count, 0);
     this.mostCounted = Math.max(this.mostCounted, ...counts);
     this.questions++;
-    return { revision: this.#store.revision, results: readStore(this.#store, operations), counts };
+    const results = readStore(this.#store, operations);
+    for (const result of results) {
+      if (result.kind === 'refused') throw new EtcdFailure(result.error, result.detail);
+      if (result.kind === 'range') this.keysSent += result.found.length;
+    }
+    return { revision: this.#store.revision, results, counts };
   };
+
+  compact(): void {
+    applyCommand(this.#store, { kind: 'compact', requestId: '', revision: this.#store.revision });
+  }
 }
 
 function keysOf({ results: [page] }: CountedReading): readonly string[] {
   return page?.kind === 'range' ? page.found.map(({ key }) => key) : [];
 }
 
-test('pages are those of the whole range, whatever has changed since the last', async () => {
+test('pages are those of the whole range at one moment, whatever changes before and while they are read', async () => {
   const key = fc.string({ unit: fc.constantFrom('a', 'b', '/'), minLength: 1, maxLength: 6 });
   const step = fc.record({
     changes: fc.array(fc.tuple(key, fc.boolean()), { minLength: 5 }),
     limit: fc.integer({ min: 1, max: 5 }),
     goesOn: fc.boolean(),
+    meanwhile: fc.array(fc.tuple(key, fc.boolean())),
+    isCompacted: fc.boolean(),
   });
   const property = fc.asyncProperty(fc.array(step, { minLength: 10 }), async (steps) => {
     const store = new CountingStore();
     const ranges = new LongRanges(store.ask, 3);
     let last = '';
-    for (const { changes, limit, goesOn } of steps) {
+    for (const { changes, limit, goesOn, meanwhile, isCompacted } of steps) {
       for (const change of changes) store.change(...change);
       const pages: Operation[] = [
         { kind: 'range', prefix: '', limit, ...(goesOn && { from: `${last}\0` }) },
         { kind: 'range', prefix: 'a', limit },
       ];
-      const reading = await ranges.read(pages);
-      expect(reading.results).toEqual((await store.ask(pages)).results);
+      const before = await store.ask(pages);
+      const underWay = ranges.read(pages);
+      for (const change of meanwhile) store.change(...change);
+      if (isCompacted) store.compact();
+      const reading = await underWay;
+      const whole = reading.revision === before.revision ? before : await store.ask(pages);
+      expect(reading.results).toEqual(whole.results);
       last = keysOf(reading).at(-1) ?? '';
     }
   });
@@ -70,6 +88,16 @@ function waitingKey(n: number): string {
   return `00${1_790_000_012_345 + (n >> 2)}/mail=${n.toString(36)}`;
 }
 
+async function walk(store: CountingStore, first: Extract<Operation, { kind: 'range' }>): Promise<readonly string[]> {
+  const ranges = new LongRanges(store.ask);
+  const all: string[] = [];
+  for (let keys = keysOf(await ranges.read([first])); keys.length > 0;) {
+    all.push(...keys);
+    keys = keysOf(await ranges.read([{ ...first, from: `${keys.at(-1)}\0` }]));
+  }
+  return all;
+}
+
 test('a backlog is counted once, however many ask for its first page', async () => {
   const store = backlog();
   const ranges = new LongRanges(store.ask);
@@ -79,17 +107,21 @@ test('a backlog is counted once, however many ask for its first page', async () 
 
 test('a walk through a backlog does not have all the rest counted for each page', async () => {
   const store = backlog();
-  const ranges = new LongRanges(store.ask);
-  let read = 0;
-  for (let keys = keysOf(await ranges.read([FIRST_PAGE])); keys.length > 0;) {
-    read += keys.length;
-    keys = keysOf(await ranges.read([{ ...FIRST_PAGE, from: `${keys.at(-1)}\0` }]));
-  }
-  expect(read).toBe(BACKLOG);
+  expect(await walk(store, FIRST_PAGE)).toHaveLength(BACKLOG);
   const pages = BACKLOG / FIRST_PAGE.limit;
   const countedWithoutEnds = (pages * BACKLOG) / 2;
   expect(store.keysCounted).toBeLessThan(countedWithoutEnds / 10);
   expect(store.questions).toBeLessThan(2 * pages);
+});
+
+test('a walk has each key sent once, also where the keys change their kind', async () => {
+  const store = new CountingStore();
+  const keys = ['JrbgYVROnfbS', 'TjPSUCdpb9Nv', 'q3E_TNcU4erA'].flatMap((submitter) =>
+    Array.from({ length: 6_000 }, (_, n) => `done/mail=${submitter}${n.toString(36).padStart(6, '0')}`),
+  );
+  for (const key of keys) store.change(key);
+  expect(await walk(store, { kind: 'range', prefix: 'done/', limit: 1_024 })).toEqual(keys);
+  expect(store.keysSent).toBe(keys.length);
 });
 
 test('after a look such as a scout takes, the first page has little counted', async () => {

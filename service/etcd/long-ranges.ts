@@ -1,13 +1,16 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Operation, OperationResult } from '../../protocols/coordinator/index.js';
+import { failureOf } from './failures.js';
 
 /*
  * However few keys are asked for, etcd counts all keys of a range, and no write goes on meanwhile: a third of a second for
  * a million. So a page of a long range is asked for with an end close behind it. Where etcd has `more` before that end, the
- * page is what the whole range would have given; otherwise it is asked again with a later end, and at last with none.
+ * page is what the whole range would have given; otherwise its rest is asked for, at the same revision, with a later end,
+ * and at last with none.
  */
 
 type Range = Extract<Operation, { kind: 'range' }>;
+type RangeResult = Extract<OperationResult, { kind: 'range' }>;
 
 /** What was read at one moment. */
 export interface CountedReading {
@@ -15,6 +18,11 @@ export interface CountedReading {
   readonly results: readonly OperationResult[];
   /** How many keys etcd has counted for each operation. */
   readonly counts: readonly number[];
+}
+
+interface CountedPage {
+  readonly result: RangeResult;
+  readonly count: number;
 }
 
 /** A page is expected to end among the keys that share their first `depth` characters with `key`. */
@@ -57,16 +65,34 @@ export class LongRanges {
 
   async #readPages(operations: readonly Operation[]): Promise<CountedReading> {
     const guesses = operations.map((operation) => (isPage(operation) ? this.#guessesFor(operation) : []));
-    for (;;) {
-      const reading = await this.ask(operations.map((operation, at) => endingAt(operation, guesses[at]![0])));
-      const tooNear = [...guesses.keys()].filter((at) => guesses[at]!.length > 0 && !hasMore(reading.results[at]!));
-      for (const at of tooNear) this.#forgetUpTo(operations[at] as Range, guesses[at]!.shift()!);
-      if (tooNear.length > 0) continue;
-      operations.forEach((operation, at) => {
-        if (isPage(operation)) this.#learn(operation, reading.results[at]!, reading.counts[at]!, guesses[at]![0]);
-      });
-      return reading;
+    const first = await this.ask(operations.map((operation, at) => endingAt(operation, guesses[at]![0])));
+    const parts = operations.map(async (operation, at) => {
+      const [result, count] = [first.results[at]!, first.counts[at]!];
+      if (!isPage(operation) || result.kind !== 'range') return { result, count };
+      return this.#complete({ ...operation, revision: first.revision }, { result, count }, guesses[at]!);
+    });
+    try {
+      const whole = await Promise.all(parts);
+      return { ...first, results: whole.map(({ result }) => result), counts: whole.map(({ count }) => count) };
+    } catch (thrown) {
+      if (failureOf(thrown).isOutage) throw thrown;
+      // The revision is gone, as after a compaction.
+      return this.ask(operations);
     }
+  }
+
+  /** Adds what is missing to a page that was read up to the first of the guesses. */
+  async #complete(page: Range, { result, count }: CountedPage, guesses: Landmark[]): Promise<CountedPage> {
+    while (guesses.length > 0 && !result.more) {
+      this.#forgetUpTo(page, guesses.shift()!);
+      const { results, counts } = await this.ask([endingAt(restOf(page, result), guesses[0])]);
+      const rest = results[0] as RangeResult;
+      const found = [...result.found, ...rest.found];
+      count = result.found.length + counts[0]!;
+      result = { kind: 'range', found: found.slice(0, page.limit), more: rest.more || found.length > page.limit };
+    }
+    this.#learn(page, { result, count }, guesses[0]);
+    return { result, count };
   }
 
   /**
@@ -89,9 +115,9 @@ export class LongRanges {
   }
 
   /** The end of a page tells where the same page will end the next time, and where the next page will. */
-  #learn(page: Range, result: OperationResult, count: number, guess: Landmark | undefined): void {
+  #learn(page: Range, { result, count }: CountedPage, guess: Landmark | undefined): void {
     this.#landmarks.delete(startOf(page));
-    if (!hasMore(result)) return;
+    if (!result.more) return;
     const { key } = result.found.at(-1)!;
     // The first keys of a page may be of another kind than the many behind it.
     const middle = result.found[(result.found.length - 1) >> 1]!;
@@ -119,6 +145,12 @@ function startOf({ prefix, from = '' }: Range): string {
   return `${prefix}\n${from}`;
 }
 
+/** Behind a full page one key is asked for, which tells whether there are more. */
+function restOf(page: Range, { found }: RangeResult): Range {
+  const last = found.at(-1);
+  return last === undefined ? page : { ...page, from: `${last.key}\0`, limit: Math.max(1, page.limit - found.length) };
+}
+
 function endingAt(operation: Operation, landmark: Landmark | undefined): Operation {
   if (landmark === undefined || operation.kind !== 'range') return operation;
   return { ...operation, end: endOf(landmark) };
@@ -144,10 +176,6 @@ function isIn({ prefix, from = '' }: Range, { key }: Landmark): boolean {
 function inOrder(landmarks: readonly Landmark[]): Landmark[] {
   const byEnd = new Map(landmarks.map((landmark) => [endOf(landmark), landmark]));
   return [...byEnd.keys()].sort().map((end) => byEnd.get(end)!);
-}
-
-function hasMore(result: OperationResult): result is Extract<OperationResult, { kind: 'range' }> {
-  return result.kind === 'range' && result.more;
 }
 
 function sharedLength(left: string, right: string): number {
