@@ -1,6 +1,8 @@
 import { createRequire } from 'node:module';
+import type * as Grpc from '@grpc/grpc-js';
 import type * as Library from 'etcd3';
 import type { Etcd3, IOptions } from 'etcd3';
+import { withoutAddressAsServerName } from '../grpc/server-name.js';
 import { EtcdFailure, failureOf } from './failures.js';
 
 export interface EtcdOptions {
@@ -15,6 +17,8 @@ type CallOptions = Exclude<NonNullable<IOptions['defaultCallOptions']>, (context
 type Interceptor = NonNullable<CallOptions['interceptors']>[number];
 type Call = ReturnType<Parameters<Interceptor>[1]>;
 type Policy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
+
+const require = createRequire(import.meta.url);
 
 /** The status of a call, in gRPC. */
 const CANCELLED = 1;
@@ -118,7 +122,18 @@ const GRPC_OPTIONS: NonNullable<IOptions['grpcOptions']> = {
   // etcd does not bear more than one in five seconds.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 3000,
+  channelFactoryOverride: openChannel,
 };
+
+/** The channel has to be of the very copy of gRPC that etcd3 uses. */
+function openChannel(
+  address: string,
+  credentials: Grpc.ChannelCredentials,
+  options: Grpc.ChannelOptions,
+): Grpc.Channel {
+  const { Channel } = createRequire(require.resolve('etcd3'))('@grpc/grpc-js') as typeof Grpc;
+  return new Channel(address, withoutAddressAsServerName(credentials), options);
+}
 
 function credentialsOf({ ca, cert, key }: NonNullable<EtcdOptions['tls']>): NonNullable<IOptions['credentials']> {
   return {
@@ -136,7 +151,7 @@ const asItComes = {
 /** Loaded when a store is opened: only who uses etcd needs the library. */
 export function loadEtcd3(): typeof Library {
   try {
-    return createRequire(import.meta.url)('etcd3') as typeof Library;
+    return require('etcd3') as typeof Library;
   } catch (cause) {
     throw new Error('a store in etcd needs the library etcd3, which is not installed: npm install etcd3', { cause });
   }

@@ -8,6 +8,7 @@ import type { AttemptResult, WorkInput } from '../../../../scheduler/worker/work
 import { answerIn, isObject, type Answer } from '../../../../scheduler/workflows/answers.js';
 import { DOUBT } from '../../../../scheduler/workflows/doubt.js';
 import { loadLibraries, type Libraries } from '../../../grpc/libraries.js';
+import { withoutAddressAsServerName } from '../../../grpc/server-name.js';
 import { thrownText } from '../../../node/user-code.js';
 import type { GrpcConfig } from '../executors-config.js';
 import { failureText } from '../failure-text.js';
@@ -54,7 +55,8 @@ export class GrpcExecutor implements Executor {
     const read = (file: string | undefined): Buffer | null => (file === undefined ? null : readFileSync(file));
     this.#grpc = libraries.grpc;
     this.#methods = loadedFor('protos', () => loadMethods(libraries, config.protos));
-    this.#tls = loadedFor('tls', () => libraries.grpc.credentials.createSsl(read(ca), read(key), read(cert)));
+    const tls = loadedFor('tls', () => libraries.grpc.credentials.createSsl(read(ca), read(key), read(cert)));
+    this.#tls = withoutAddressAsServerName(tls);
   }
 
   run(input: WorkInput, done: (result: AttemptResult) => void): RunningWork {
