@@ -174,5 +174,10 @@ async function membersIn(
 
 /** No power fails here, so nothing need reach the disk. Older versions do not know the flag, and take longer. */
 function durability(): readonly string[] {
-  return spawnSync('etcd', ['--unsafe-no-fsync', '--version']).status === 0 ? ['--unsafe-no-fsync'] : [];
+  return ['--unsafe-no-fsync'].filter(isFlagOfEtcd);
+}
+
+/** Whether the etcd that is installed takes `--name` or `--name=value`. */
+export function isFlagOfEtcd(flag: string): boolean {
+  return spawnSync('etcd', [flag, '--version']).status === 0;
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sized } from '../../checks/long-run.fixture.js';
@@ -34,6 +35,7 @@ describe.skipIf(!hasPrograms('a store in etcd beside the embedded one', 'etcd'))
   it('answers as the embedded one', async () => {
     const watching = new WatchingMember(asked, 's', { prefix: '', previous: true }, 2);
     const rounds = setInterval(() => watching.sendRound(), 200);
+    const comparable = tellsLeasesOfKeysOnly() ? <T>(told: T): T => told : withoutLeasesOfKeysOnly;
     let count = 0;
     await fc.assert(
       fc.asyncProperty(sequence, async (steps) => {
@@ -41,13 +43,31 @@ describe.skipIf(!hasPrograms('a store in etcd beside the embedded one', 'etcd'))
         const { revision: base } = (await asked.read()) as { readonly revision: number };
         await watching.reach(base + 1);
         watching.changes.length = 0;
-        await compareWithEmbedded(asked, watching, { namespace: `${count}/`, base }, ownLeases(steps, count));
+        await compareWithEmbedded(
+          asked,
+          watching,
+          { namespace: `${count}/`, base },
+          ownLeases(steps, count),
+          comparable,
+        );
       }),
       { numRuns: SEQUENCES },
     );
     clearInterval(rounds);
   });
 });
+
+/** From 3.7 on etcd answers these from its index, which knows no leases. */
+function tellsLeasesOfKeysOnly(): boolean {
+  return /^etcd Version: 3\.[456]\./.test(execFileSync('etcd', ['--version'], { encoding: 'utf8' }));
+}
+
+function withoutLeasesOfKeysOnly<T>(told: T): T {
+  if (Array.isArray(told)) return told.map(withoutLeasesOfKeysOnly) as T;
+  if (typeof told !== 'object' || told === null) return told;
+  if ('value' in told) return told.value === null ? { ...told, leaseId: '' } : told;
+  return Object.fromEntries(Object.entries(told).map(([name, field]) => [name, withoutLeasesOfKeysOnly(field)])) as T;
+}
 
 /** Leases are the whole store's: each sequence has its own ids, as long as all others. */
 function ownLeases<T>(drawn: T, count: number): T {
@@ -65,6 +85,7 @@ async function compareWithEmbedded(
   watching: WatchingMember,
   place: Place,
   steps: readonly Step[],
+  comparable: <T>(told: T) => T,
 ): Promise<void> {
   const store = emptyStore();
   const told: Change[] = [];
@@ -74,14 +95,14 @@ async function compareWithEmbedded(
       const answer = await asked.read(...readInto(place, step.read));
       if (answer.type === 'store-read-failed') throw new Error(answer.detail);
       const results = readOutOf(place, answer.results).map(withoutDetail);
-      expect({ revision: answer.revision - place.base, results }).toEqual(expected);
+      expect(comparable({ revision: answer.revision - place.base, results })).toEqual(comparable(expected));
       continue;
     }
     // What a compaction takes away is told as absent.
     if (step.command.kind === 'compact') await watching.reach(place.base + store.revision + 1);
     const { outcome, revision, events } = applyCommand(store, step.command);
     const answered = outcomeOutOf(place, await asked.execute(commandInto(place, step.command)));
-    expect(reasonless(step.command, answered)).toEqual(reasonless(step.command, outcome));
+    expect(comparable(reasonless(step.command, answered))).toEqual(comparable(reasonless(step.command, outcome)));
     if (events.length > 0) told.push({ revision, events: events.map((event) => withPrevious(store, event)) });
   }
   await watching.reach(place.base + store.revision + 1);

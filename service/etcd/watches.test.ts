@@ -1,4 +1,5 @@
 import { afterAll, assert, beforeAll, describe, expect, it } from 'vitest';
+import { isFlagOfEtcd } from '../../examples/cluster/etcd-cluster.js';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { AskedStore, WatchingMember } from './asked-store.fixture.js';
 import { hasPrograms, startEtcd, type EtcdCluster } from './etcd-cluster.fixture.js';
@@ -10,7 +11,8 @@ describe.skipIf(!hasPrograms('watches of a store in etcd', 'etcd'))('a watch in 
   let etcd: EtcdCluster;
   let asked: AskedStore;
   beforeAll(async () => {
-    etcd = await startEtcd({ flags: ['--experimental-watch-progress-notify-interval', '200ms'] });
+    const flag = 'watch-progress-notify-interval=200ms';
+    etcd = await startEtcd({ flags: [isFlagOfEtcd(`--${flag}`) ? `--${flag}` : `--experimental-${flag}`] });
     asked = new AskedStore({ endpoints: etcd.endpoints });
   });
   afterAll(async () => {
