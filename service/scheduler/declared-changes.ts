@@ -4,7 +4,6 @@ import { changedFields } from '../../scheduler/definitions/changed-fields.js';
 import { findFieldNeedingOrder } from '../../scheduler/definitions/ordered-fields.js';
 import { isSameTask } from '../../scheduler/definitions/same-task.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
-import { inNamespace } from '../../scheduler/namespaces/names.js';
 import { allSchedules, orphans, resultOf } from './declared-schedules.js';
 import type { SchedulerReply } from './scheduler-client.js';
 import { submissionIdOf } from './submit-definitions.js';
@@ -24,14 +23,13 @@ export interface DeclaredChange {
 
 /**
  * The schedules that a file adds, changes and, where it is pruned, removes; and its tasks that would run once: `run` for
- * those that are schedules so far. Undefined where the cluster does not answer.
+ * those that are schedules so far. The tasks are those of `namespace` already. Undefined where the cluster does not answer.
  */
 export async function readChanges(
   ask: (request: Extract<SchedulerRequest, { type: 'schedules' | 'show' }>) => Promise<SchedulerReply>,
-  defined: readonly TaskDefinition[],
+  tasks: readonly TaskDefinition[],
   { namespace, coordinator }: { readonly namespace?: string | undefined; readonly coordinator: string },
 ): Promise<readonly DeclaredChange[] | undefined> {
-  const tasks = defined.map((task) => inNamespace(task, namespace));
   const schedules = await allSchedules(ask, namespace);
   if (schedules === undefined) return undefined;
   const once = tasks.filter(({ schedule }) => schedule.kind !== 'cron');

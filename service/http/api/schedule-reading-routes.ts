@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { createCalendar } from '../../../runtime/node/index.js';
 import { ID_FORM, type SchedulerAnswer } from '../../../scheduler/index.js';
 import { LAST_TICKS_MAX } from '../../../scheduler/api/messages.js';
-import { findOtherNamespace } from '../../../scheduler/namespaces/names.js';
+import { findOtherNamespace, inNamespace } from '../../../scheduler/namespaces/names.js';
 import { namespaceName, taskId } from '../../scheduler/control/control-protocol.js';
 import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
 import { readChanges } from '../../scheduler/declared-changes.js';
@@ -106,10 +106,11 @@ async function diffSchedules(
   asked: Asked,
   namespace: string | undefined,
 ): Promise<Page> {
-  const tasks = await definitions.read({ ...asked, mayBeEmpty: true });
-  if ('status' in tasks) return tasks;
-  const conflict = findOtherNamespace(tasks, namespace);
+  const defined = await definitions.read({ ...asked, mayBeEmpty: true });
+  if ('status' in defined) return defined;
+  const conflict = findOtherNamespace(defined, namespace);
   if (conflict !== undefined) return plainText(400, conflict);
+  const tasks = defined.map((task) => inNamespace(task, namespace));
   const { coordinator } = status();
   const changes = await readChanges((request) => scheduler.ask(request), tasks, { namespace, coordinator });
   if (changes === undefined) return plainText(503, 'the cluster does not answer; /api/v1/status says what is wrong');
