@@ -176,7 +176,6 @@ const DETAILS_LENGTH = 20_000;
 const REASON_LENGTH = 500;
 
 function withinLength(history: readonly Attempt[]): readonly Attempt[] {
-  if (history.length === 1) return history;
   let length = 0;
   return history
     .toReversed()
