@@ -74,6 +74,11 @@ it('what a tenant submits is within its quota, which only an admin sets', async 
   await expect
     .poll(() => asTenant('task show acme:report=a'), PATIENCE)
     .toContain('held back by the quota of acme: 0 of 0 run');
+  const heldBack = (id: string) => node.fetch(tenantToken, `tasks/${id}/held-back`);
+  expect(await (await heldBack('acme:report=a')).json()).toEqual({
+    reason: 'held back by the quota of acme: 0 of 0 run',
+  });
+  expect([(await heldBack('acme:report=z')).status, (await heldBack('typo=s')).status]).toEqual([404, 403]);
   expect((await asTenant('task list --state pending --before acme:report=a')).match(/\S+=\w/g)).toEqual([
     'acme:report=b',
   ]);

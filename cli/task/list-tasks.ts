@@ -8,7 +8,7 @@ import { calendarTimeMs, durationMs } from '../option-values.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
 import { UsageError } from '../usage-error.js';
 import type { ListFlags } from './flags.js';
-import { readHeldBack } from './held-back.js';
+import { shownHeldBack } from './shown-held-back.js';
 import { shownText } from './shown-text.js';
 import { withNode, type NodeClient, type Result } from './with-node.js';
 
@@ -17,7 +17,7 @@ export async function listTasks(flags: ListFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
     const listed = await askForList(client, flags);
     if (flags.json === true) output.print(JSON.stringify(listed, null, 2));
-    else printList(output, listed, await readHeldBack(client, listed.open, Date.now()));
+    else printList(output, listed, await shownHeldBack(client, listed.open));
     if (listed.schedules.length === flags.limit) output.note('there may be more schedules: orrery schedule list');
     return EXIT.fine;
   });

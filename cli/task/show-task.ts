@@ -6,7 +6,7 @@ import { reasonOf } from '../../scheduler/store/execution.js';
 import { EXIT } from '../exit-code.js';
 import { formatDuration, renderTable, type Output } from '../output.js';
 import type { TaskFlags } from './flags.js';
-import { readHeldBack } from './held-back.js';
+import { shownHeldBack } from './shown-held-back.js';
 import { colouredState, dueOf } from './list-tasks.js';
 import { shownProgress, shownText, shownWork } from './shown-text.js';
 import { REFUSED, withNode, type Result } from './with-node.js';
@@ -17,7 +17,7 @@ export async function showTask(executionId: string, flags: TaskFlags): Promise<n
     const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
     if (flags.json === true) output.print(JSON.stringify(execution, null, 2));
     else if (execution !== null) {
-      const heldBack = await readHeldBack(client, [execution], Date.now());
+      const heldBack = await shownHeldBack(client, [execution]);
       printExecution(output, execution, heldBack.get(executionId) ?? dueOf(execution));
     }
     if (execution !== null) return EXIT.fine;

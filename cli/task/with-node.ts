@@ -1,6 +1,6 @@
 import { readConfig } from '../../service/node/config.js';
 import { ControlClient, ControlError } from '../../service/scheduler/control/control-client.js';
-import type { ControlResult } from '../../service/scheduler/control/control-protocol.js';
+import type { Result } from '../../service/scheduler/control/control-protocol.js';
 import { RemoteClient } from '../../service/scheduler/control/remote-client.js';
 import { EXIT } from '../exit-code.js';
 import { processOutput, type Output } from '../output.js';
@@ -9,7 +9,7 @@ import { remoteNode } from './remote-node.js';
 
 export type NodeClient = ControlClient | RemoteClient;
 
-export type Result<K extends ControlResult['type']> = Extract<ControlResult, { type: K }>;
+export type { Result };
 
 export const REFUSED = EXIT.propertyFailed;
 

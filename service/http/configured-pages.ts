@@ -15,6 +15,7 @@ import { Tokens } from './access/tokens.js';
 import { changingRoutes } from './api/changing-routes.js';
 import { backupRoute, memberRoutes } from './api/cluster-routes.js';
 import type { DescribedRoute } from './api/described-route.js';
+import { heldBackRoute } from './api/held-back-route.js';
 import { nodeOverview } from './api/node-overview.js';
 import { openApiRoute } from './api/openapi.js';
 import { readingRoutes } from './api/reading-routes.js';
@@ -75,6 +76,7 @@ function apiRoutes(
   const client = (): SchedulerClient => verbs().scheduler;
   return [
     ...readingRoutes({ client, overview: () => nodeOverview(config, verbs().node, verbs().status()) }),
+    heldBackRoute(verbs),
     ...scheduleReadingRoutes(verbs, definitions),
     ...changingRoutes(client, definitions),
     ...rolloutRoutes(client),

@@ -1,4 +1,5 @@
 import { element } from './elements.js';
+import { read } from './node-api.js';
 import { duration } from './times.js';
 
 /**
@@ -6,19 +7,31 @@ import { duration } from './times.js';
  */
 
 /**
- * The result of an execution or else its progress, and its attempts, the last first.
+ * What holds an execution back, its result or else its progress, and its attempts, the last first.
  *
- * @param {{ history: readonly Attempt[], result: unknown, progress?: { attempt: number, value: unknown }, versions?: readonly string[] }} execution
- * @returns {readonly Node[]}
+ * @param {{ executionId: string, state: string, history: readonly Attempt[], result: unknown,
+ *   progress?: { attempt: number, value: unknown }, versions?: readonly string[] }} execution
+ * @returns {Promise<readonly Node[]>}
  */
-export function attemptsOf({ history, result, progress, versions = [] }) {
+export async function attemptsOf({ executionId, state, history, result, progress, versions = [] }) {
   return [
+    ...(state === 'PENDING' ? await heldBackOf(executionId) : []),
     ...(result === null ? [] : titled('Result', result)),
     ...(result !== null || progress === undefined
       ? []
       : titled(`Progress of attempt ${progress.attempt}`, progress.value)),
     ...history.toReversed().flatMap((one) => attemptOf(one, versions[one.attempt - 1])),
   ];
+}
+
+/**
+ * The attempts are worth showing also where the reason cannot be had.
+ *
+ * @param {string} executionId
+ */
+async function heldBackOf(executionId) {
+  const { reason } = await read(`tasks/${encodeURIComponent(executionId)}/held-back`).catch(() => ({ reason: null }));
+  return reason === null ? [] : [element('h3', '', 'Why it waits'), element('p', 'said', reason)];
 }
 
 /**

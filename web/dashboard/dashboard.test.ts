@@ -115,6 +115,17 @@ describe.skipIf(program === undefined)('the page of a node', () => {
     await shown('#tasks-none').toBe('There are none here.');
   });
 
+  it('tells why a task waits, until it waits no more', async () => {
+    await submit('tasks: [{ id: render, schedule: now, route: { labels: [gpu] }, run: { function: held } }]');
+    await type('render');
+    await shown('#tasks').toMatch(/^pending\s+render/);
+    await browser.value("document.querySelector('#tasks summary').click()");
+    await shown('#tasks .inside').toMatch(/Why it waits\s+no worker fits: n1 .*gpu/);
+    const executionId = String(await textOf('#tasks .inside .said'));
+    await fetch(`${origin}/api/v1/tasks/${executionId}/cancel`, { method: 'POST' });
+    await shown('#tasks .inside').toBe(executionId);
+  });
+
   it('shows what became of the ticks of a schedule', async () => {
     await submit("tasks: [{ id: annual, schedule: { cron: '0 3 1 1 *' }, run: { function: held } }]");
     const span = `fromMs=${Date.UTC(2024, 0)}&toMs=${Date.UTC(2024, 1)}`;

@@ -78,8 +78,8 @@ function insideOf(executionId, actions) {
   let run;
   const versionOf = (/** @type {TaskRow} */ { state, attempt }) => `${state} ${attempt}`;
   const show = async (/** @type {TaskRow} */ row) => {
-    // Steps and progress go on while the state stays the same.
-    if (shown === versionOf(row) && row.state !== 'RUNNING') return;
+    // Steps, progress and the reason to wait change while the state stays the same.
+    if (shown === versionOf(row) && row.endedMs !== null) return;
     try {
       const execution = await read(`tasks/${encodeURIComponent(executionId)}`);
       const { steps } = execution.task.executor;
@@ -87,7 +87,12 @@ function insideOf(executionId, actions) {
         head.replaceChildren(element('p', 'said', executionId), ...buttonsFor(execution, steps !== undefined, actions));
       }
       shown = versionOf(execution);
-      if (steps === undefined) return showParts(body, attemptsOf(execution));
+      if (steps === undefined) {
+        const parts = await attemptsOf(execution);
+        // A later state may have been shown meanwhile.
+        if (shown === versionOf(execution)) showParts(body, parts);
+        return;
+      }
       if (run === undefined) {
         run = runView(executionId, steps);
         body.append(...run.parts);

@@ -55,6 +55,7 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['get /api/v1/status', 'status'],
   ['get /api/v1/tasks', 'tasks?state=pending&limit=5'],
   ['get /api/v1/tasks/{id}', 'tasks/later=s'],
+  ['get /api/v1/tasks/{id}/held-back', 'tasks/later=s/held-back'],
   ['post /api/v1/tasks/{id}/cancel', 'tasks/later=s/cancel'],
   ['get /api/v1/schedules', 'schedules?limit=5'],
   ['post /api/v1/schedules/{task}/pause', 'schedules/report/pause'],

@@ -189,3 +189,5 @@ export function parseRequest(
 function foundAt(value: unknown, path: readonly PropertyKey[]): unknown {
   return path.reduce<unknown>((found, part) => (found as Record<PropertyKey, unknown> | null)?.[part], value);
 }
+
+export type Result<K extends ControlResult['type']> = Extract<ControlResult, { type: K }>;

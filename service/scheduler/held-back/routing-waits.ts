@@ -1,12 +1,12 @@
-import { formatDuration } from '../../runtime/duration.js';
-import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
-import { namespaceOf } from '../../scheduler/namespaces/names.js';
-import { findLack, fits } from '../../scheduler/routing/offer.js';
-import { ownerOf, ringOf } from '../../scheduler/routing/ring.js';
-import { isRouted } from '../../scheduler/routing/route-class.js';
-import { ROUTING_VERSION } from '../../scheduler/upgrade/versions.js';
-import { shownText } from './shown-text.js';
-import { statusOf, type NodeClient, type Result } from './with-node.js';
+import { formatDuration } from '../../../runtime/duration.js';
+import type { Execution, Quota, TaskDefinition } from '../../../scheduler/index.js';
+import { namespaceOf } from '../../../scheduler/namespaces/names.js';
+import { findLack, fits } from '../../../scheduler/routing/offer.js';
+import { ownerOf, ringOf } from '../../../scheduler/routing/ring.js';
+import { isRouted } from '../../../scheduler/routing/route-class.js';
+import { ROUTING_VERSION } from '../../../scheduler/upgrade/versions.js';
+import type { Result } from '../control/control-protocol.js';
+import type { Ask } from './asking.js';
 
 type Workers = Result<'workers'>['workers'];
 
@@ -17,26 +17,26 @@ const LACKS_TOLD = 5;
 
 /** Why executions that are due wait for a worker or for their namespace, by their ids. */
 export async function readRoutingWaits(
-  client: NodeClient,
+  ask: Ask,
   due: readonly Execution[],
   readRunning: () => Promise<readonly Execution[]>,
 ): Promise<Map<string, string>> {
   const waits = new Map<string, string>();
   const forWorkers = due.filter(({ task }) => task.executor.kind !== 'workflow');
   if (forWorkers.length === 0) return waits;
-  const { version = 1, coordinator } = await statusOf(client);
+  const { version = 1, coordinator } = (await ask({ verb: 'status' })) as Result<'status'>;
   if (version < ROUTING_VERSION || coordinator === 'gossip') return waits;
-  const { workers } = (await client.ask({ verb: 'workers' })) as Result<'workers'>;
+  const { workers } = (await ask({ verb: 'workers' })) as Result<'workers'>;
   const running = forWorkers.some(({ task }) => isRouted(task)) ? await readRunning() : [];
   const byNamespace = new Map<string, string | undefined>([['', undefined]]);
   for (const { executionId, task } of forWorkers) {
     const namespace = namespaceOf(task.id);
     if (!byNamespace.has(namespace)) {
-      const { quotas } = (await client.ask({ verb: 'quotas', namespace })) as Result<'quotas'>;
+      const { quotas } = (await ask({ verb: 'quotas', namespace })) as Result<'quotas'>;
       byNamespace.set(namespace, toldQuota(namespace, quotas[0]?.quota ?? {}, running));
     }
     const reason = toldLacks(task, workers) ?? byNamespace.get(namespace) ?? toldRoute(task, workers, running);
-    if (reason !== undefined) waits.set(executionId, shownText(reason).replace(/\s+/g, ' '));
+    if (reason !== undefined) waits.set(executionId, reason);
   }
   return waits;
 }

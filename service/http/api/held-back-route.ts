@@ -1,0 +1,39 @@
+import { ControlError } from '../../scheduler/control/control-client.js';
+import type { Result } from '../../scheduler/control/control-protocol.js';
+import type { ControlVerbs } from '../../scheduler/control/control-verbs.js';
+import type { Ask } from '../../scheduler/held-back/asking.js';
+import { readHeldBack } from '../../scheduler/held-back/held-back.js';
+import { jsonPage, plainText, type Page } from '../route.js';
+import { failurePage } from './answer-page.js';
+import { heldBackAnswer } from './answer-schemas.js';
+import { describedRoute, type DescribedRoute } from './described-route.js';
+import { sharedAnswers } from './shared-answers.js';
+
+/** The reason has a route of its own because all that runs is read for it, which nobody who polls for a result should cause. */
+export function heldBackRoute(verbs: () => ControlVerbs): DescribedRoute {
+  const summary = 'Why an execution that is due does not begin';
+  return sharedAnswers(
+    describedRoute(
+      'read',
+      'tasks/{id}/held-back',
+      { name: 'showHeldBack', summary, answer: heldBackAnswer },
+      ({ named: { id = '' } }) => heldBackPage(verbs(), id),
+    ),
+  );
+}
+
+async function heldBackPage(verbs: ControlVerbs, executionId: string): Promise<Page> {
+  const ask: Ask = async (question) => {
+    const reply = await verbs.ask(question);
+    if (!reply.ok) throw new ControlError(reply.error, false);
+    return reply.result;
+  };
+  try {
+    const { execution } = (await ask({ verb: 'show', executionId })) as Result<'shown'>;
+    if (execution === null) return plainText(404, `there is no execution ${executionId}`);
+    return jsonPage({ reason: (await readHeldBack(ask, [execution], Date.now())).get(executionId) ?? null });
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return failurePage({ error: error.message, mayHaveHappened: false });
+  }
+}
