@@ -16,7 +16,11 @@ const SLOTS = 48;
 /** Long texts take hardly more of a heap than of a snapshot, so a member holds more of them than by default. */
 const STATE_BYTES = 1_500_000_000;
 /** As docs/operating/cluster.md advises. */
-const ETCD_FLAGS = Object.freeze(['--auto-compaction-retention', '5m', '--snapshot-count', '2000']);
+const ETCD_FLAGS = Object.freeze([
+  '--auto-compaction-retention=5m',
+  '--snapshot-count=2000',
+  '--backend-batch-limit=400',
+]);
 
 /** Members and whatever coordinates them, as processes on this machine. */
 export class Cluster {

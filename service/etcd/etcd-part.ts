@@ -33,7 +33,10 @@ export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): No
     },
     unreachable(reason) {
       outage = { reason, sinceMs: performance.now() };
-      log('error', 'etcd-unreachable', { reason, remedy: `${node} asks again by itself; see that etcd runs` });
+      log('error', 'etcd-unreachable', {
+        reason,
+        remedy: `${node} asks again by itself; see that etcd runs, and that "etcd" in the configuration fits it`,
+      });
     },
     unfit(unfitness) {
       whyUnfit = unfitness?.reason;
