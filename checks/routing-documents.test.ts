@@ -133,3 +133,21 @@ it('the token of a tenant reaches nothing of others', async () => {
   }
   expect(await submit(OF_ANYBODY, 'd --namespace zeta', asTenant)).toContain('confined');
 });
+
+it('a rate is named as the reason to wait only where nothing else is certain', async () => {
+  const rated = `namespace: slow\ntasks: [{ id: rated, schedule: now, limit: { starts: 1, per: 1h }, run: { shell: 'true' } }]`;
+  await orrery('quota set slow --at-once 0');
+  for (const key of ['a', 'b']) await submit(rated, key);
+  const shown = () => expect.poll(() => orrery('task show slow:rated=b'), PATIENCE);
+  await shown().toContain('held back by the quota of slow: 0 of 0 run');
+  await orrery('quota set slow --at-once 5 --starts 9 --per 1m');
+  await shown().toMatch(/limit slow:rated lets 1 begin in 1h, or .* the quota of slow lets 9 begin in 1m/);
+});
+
+it('a workflow tells what its steps wait for', async () => {
+  await submit(
+    `tasks: [{ id: tour, schedule: now, steps: [{ id: far, route: { node: n9 }, run: { shell: 'true' } }] }]`,
+    's',
+  );
+  await expect.poll(() => orrery('workflow show tour=s'), PATIENCE).toMatch(/^far\t.*no worker fits: n9 is not there/m);
+});

@@ -21,7 +21,7 @@ export function shownWork(executor: Executor): string {
     case 'http':
       return `${executor.method} ${executor.url}`;
     case 'workflow':
-      return `workflow of ${executor.steps.length} steps`;
+      return `workflow of ${executor.steps.length} ${executor.steps.length === 1 ? 'step' : 'steps'}`;
   }
 }
 

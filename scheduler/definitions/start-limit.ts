@@ -1,4 +1,3 @@
-import { formatDuration } from '../../runtime/duration.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import type { Field, FieldReader } from './field-reader.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from './limits.js';
@@ -110,16 +109,4 @@ function readBudget(reader: FieldReader, field: Field): RetryBudget {
     floor: reader.integer(fields.get('floor'), DEFAULT_BUDGET.floor, RANGES['retryBudget.floor']),
     perMs: reader.durationMs(fields.get('per'), DEFAULT_BUDGET.perMs, RANGES['retryBudget.perMs']),
   };
-}
-
-/** Why a limit lets no more begin, where so many run, of an execution that has had so many attempts. */
-export function toldLimit(
-  { key, atOnce, starts, perMs, retryBudget }: StartLimit,
-  running: number,
-  attempts = 0,
-): string | undefined {
-  if (atOnce !== undefined && running >= atOnce) return `held back by limit ${key}: ${running} of ${atOnce} run`;
-  if (retryBudget !== undefined && attempts > 0) return `waits for the retry budget of limit ${key}`;
-  if (starts === undefined || perMs === undefined) return undefined;
-  return `waits for its turn: limit ${key} lets ${starts} begin in ${formatDuration(perMs)}`;
 }

@@ -1,9 +1,15 @@
-import { toldLimit } from '../../../scheduler/definitions/start-limit.js';
-import type { Execution } from '../../../scheduler/index.js';
-import { awaitsRetry } from '../../../scheduler/store/hand-over.js';
-import type { Result } from '../control/control-protocol.js';
-import { readRunning, type Ask } from './asking.js';
-import { NONE_FITS, readRoutingWaits } from './routing-waits.js';
+import type { Execution, Quota, TaskDefinition } from '../../../scheduler/index.js';
+import { namespaceOf } from '../../../scheduler/namespaces/names.js';
+import { isRouted } from '../../../scheduler/routing/route-class.js';
+import { ROUTING_VERSION } from '../../../scheduler/upgrade/versions.js';
+import type { ControlQuestion, ControlResult, Result } from '../control/control-protocol.js';
+import { reasonToWait, type Circumstances } from './reasons.js';
+
+/** Asks a node, in this process or another; rejects where it does not answer. */
+export type Ask = (question: ControlQuestion) => Promise<ControlResult>;
+
+/** Executions listed at once. */
+const PAGE = 1_000;
 
 /** Why executions that are due do not run, by their ids: a limit, a quota, or the workers that fit. */
 export async function readHeldBack(
@@ -11,32 +17,67 @@ export async function readHeldBack(
   executions: readonly Execution[],
   nowMs: number,
 ): Promise<ReadonlyMap<string, string>> {
-  const due = executions.filter(({ state, notBeforeMs }) => state === 'PENDING' && notBeforeMs <= nowMs);
-  let reading: Promise<readonly Execution[]> | undefined;
-  const readRunningOnce = (): Promise<readonly Execution[]> => (reading ??= readRunning(ask));
-  const held = await readRoutingWaits(ask, due, readRunningOnce);
-  const limited = due.filter(
-    ({ executionId, task }) =>
-      task.limit !== undefined && (task.route === undefined || held.get(executionId)?.startsWith(NONE_FITS) !== true),
+  const due = executions
+    .filter(isForWorker)
+    .filter(({ state, notBeforeMs }) => state === 'PENDING' && notBeforeMs <= nowMs);
+  const held = new Map<string, string>();
+  if (due.length === 0) return held;
+  const circumstances = await readCircumstances(
+    ask,
+    due.map(({ task }) => task),
   );
-  if (limited.length === 0) return held;
-  const running = countByLimit(await readRunningOnce());
-  const open = new Set(((await ask({ verb: 'diagnose' })) as Result<'diagnosis'>).openBreakers);
-  for (const execution of limited) {
-    const { executionId, task, attempt } = execution;
-    const { key } = task.limit!;
-    const reason = open.has(key)
-      ? `held back by limit ${key}: its circuit breaker is open`
-      : toldLimit(task.limit!, running.get(key) ?? 0, awaitsRetry(execution) ? attempt : 0);
-    if (reason !== undefined) held.set(executionId, reason);
+  for (const execution of due) {
+    const reason = reasonToWait(execution, circumstances);
+    if (reason !== undefined) held.set(execution.executionId, reason);
   }
   return held;
 }
 
-function countByLimit(running: readonly Execution[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const { task } of running) {
-    if (task.limit !== undefined) counts.set(task.limit.key, (counts.get(task.limit.key) ?? 0) + 1);
+/** Of a workflow it is the steps that run. */
+function isForWorker({ task }: Execution): boolean {
+  return task.executor.kind !== 'workflow';
+}
+
+/** Asks only what concerns these tasks, so an older node gets no question that it does not know. */
+async function readCircumstances(ask: Ask, tasks: readonly TaskDefinition[]): Promise<Circumstances> {
+  const { version = 1, coordinator } = (await ask({ verb: 'status' })) as Result<'status'>;
+  const routes = version >= ROUTING_VERSION && coordinator !== 'gossip';
+  const areLimited = tasks.some(({ limit }) => limit !== undefined);
+  const running = areLimited || tasks.some(isRouted) ? await readRunning(ask) : [];
+  return {
+    workers: routes ? ((await ask({ verb: 'workers' })) as Result<'workers'>).workers : undefined,
+    quotas: await readQuotas(ask, routes ? tasks : []),
+    openBreakers: new Set(areLimited ? ((await ask({ verb: 'diagnose' })) as Result<'diagnosis'>).openBreakers : []),
+    runningByLimit: countEach(running.flatMap(({ task }) => task.limit?.key ?? [])),
+    runningByNamespace: countEach(running.map(({ task }) => namespaceOf(task.id))),
+    runningShards: running.filter(({ task }) => task.route?.shard !== undefined),
+  };
+}
+
+async function readQuotas(ask: Ask, tasks: readonly TaskDefinition[]): Promise<ReadonlyMap<string, Quota>> {
+  const byNamespace = new Map<string, Quota>();
+  for (const namespace of new Set(tasks.map(({ id }) => namespaceOf(id)))) {
+    if (namespace === '') continue;
+    const { quotas } = (await ask({ verb: 'quotas', namespace })) as Result<'quotas'>;
+    byNamespace.set(namespace, quotas[0]?.quota ?? {});
   }
+  return byNamespace;
+}
+
+async function readRunning(ask: Ask): Promise<readonly Execution[]> {
+  const running: Execution[] = [];
+  let before: Result<'listed'>['next'];
+  do {
+    const page = { limit: PAGE, state: 'RUNNING', ...(before === undefined ? {} : { before }) } as const;
+    const { open, next } = (await ask({ verb: 'list', ...page })) as Result<'listed'>;
+    running.push(...open.filter(isForWorker));
+    before = next;
+  } while (before !== undefined);
+  return running;
+}
+
+function countEach(names: readonly string[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
   return counts;
 }
