@@ -18,8 +18,6 @@ type Interceptor = NonNullable<CallOptions['interceptors']>[number];
 type Call = ReturnType<Parameters<Interceptor>[1]>;
 type Policy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
 
-const require = createRequire(import.meta.url);
-
 /** The status of a call, in gRPC. */
 const CANCELLED = 1;
 
@@ -131,7 +129,8 @@ function openChannel(
   credentials: Grpc.ChannelCredentials,
   options: Grpc.ChannelOptions,
 ): Grpc.Channel {
-  const { Channel } = createRequire(require.resolve('etcd3'))('@grpc/grpc-js') as typeof Grpc;
+  const etcd3File = createRequire(import.meta.url).resolve('etcd3');
+  const { Channel } = createRequire(etcd3File)('@grpc/grpc-js') as typeof Grpc;
   return new Channel(address, withoutAddressAsServerName(credentials), options);
 }
 
@@ -151,7 +150,7 @@ const asItComes = {
 /** Loaded when a store is opened: only who uses etcd needs the library. */
 export function loadEtcd3(): typeof Library {
   try {
-    return require('etcd3') as typeof Library;
+    return createRequire(import.meta.url)('etcd3') as typeof Library;
   } catch (cause) {
     throw new Error('a store in etcd needs the library etcd3, which is not installed: npm install etcd3', { cause });
   }
