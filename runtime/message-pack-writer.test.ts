@@ -46,6 +46,19 @@ it('writes the same bytes as msgpackr on both sides of each length that changes 
   }
 });
 
+it('leaves what it has given out as it is, and in a buffer that is hardly longer', () => {
+  const text = fc.tuple(fc.constantFrom('a', 'b', 'é'), fc.nat(100_000)).map(([unit, count]) => unit.repeat(count));
+  fc.assert(
+    fc.property(fc.array(text, { maxLength: 6 }), (texts) => {
+      const writer = new MessagePackWriter();
+      for (const [place, bytes] of texts.map((one) => writer.encode(one)).entries()) {
+        expect(Buffer.compare(bytes, packr.pack(texts[place]))).toBe(0);
+        expect(bytes.buffer.byteLength).toBeLessThan(1.04 * bytes.length);
+      }
+    }),
+  );
+});
+
 it('refuses what it cannot write, and writes on', () => {
   const writer = new MessagePackWriter();
   const wide = Object.fromEntries(Array.from({ length: 0x10000 }, (_, n) => [`f${n}`, n]));

@@ -1,5 +1,6 @@
 import { ByteWriter } from './byte-writer.js';
 import type { Plain } from './data.js';
+import { estimatedBytes } from './message-pack-size.js';
 
 /** The most fields of one object that the head of its map can count. */
 const FIELDS_MAX = 0xffff;
@@ -21,9 +22,11 @@ export class MessagePackWriter extends ByteWriter {
 
   /** Throws NotWritable. What it gives out stays as it is. */
   encode(value: Plain): Uint8Array {
-    this.clear();
+    this.at = 0;
+    // Many a writer serves once, and would otherwise grow to that size by doubling.
+    if (this.bytes.length === 0) this.reserve(estimatedBytes(value));
     this.#any(value);
-    return this.bytes.slice(0, this.at);
+    return this.take();
   }
 
   #any(value: unknown): void {

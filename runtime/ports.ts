@@ -91,6 +91,8 @@ export interface Disk {
   length(file: string, done: DiskDone<number>): void;
   /** Adds at the end; creates the file where there is none. */
   append(file: string, bytes: Uint8Array, done: DiskDone): void;
+  /** One `append` of all pieces, for a disk that can do so without copying them together. */
+  appendPieces?(file: string, pieces: readonly Uint8Array[], done: DiskDone): void;
   /** What was appended to the file before survives a crash. */
   sync(file: string, done: DiskDone): void;
   /** Replaces `to` where it exists, atomically. */

@@ -12,6 +12,7 @@ import {
   unlink,
   write,
   writeSync,
+  writev,
 } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -22,6 +23,7 @@ import { lockDirectory } from './directory-lock.js';
 const openFile = promisify(open);
 const closeFile = promisify(close);
 const writeBytes = promisify(write);
+const writePieces = promisify(writev);
 const syncData = promisify(fdatasync);
 const syncAll = promisify(fsync);
 const readWhole = promisify(readFile);
@@ -104,11 +106,11 @@ class NodeDisk implements DirectoryDisk {
   append(file: string, bytes: Uint8Array, done: DiskDone): void {
     const idle = this.idleFile(file);
     if (idle !== undefined && bytes.length <= WRITTEN_AT_ONCE_BYTES) return this.appendAtOnce(file, idle, bytes, done);
-    this.perform('append', [file], done, async () => {
-      const opened = await this.openForAppend(file);
-      opened.isDirty = true;
-      await writeAll(opened.descriptor, bytes);
-    });
+    this.appendInTurn(file, done, (descriptor) => writeAll(descriptor, bytes));
+  }
+
+  appendPieces(file: string, pieces: readonly Uint8Array[], done: DiskDone): void {
+    this.appendInTurn(file, done, (descriptor) => writeAllPieces(descriptor, pieces));
   }
 
   sync(file: string, done: DiskDone): void {
@@ -164,6 +166,14 @@ class NodeDisk implements DirectoryDisk {
   /** An open file on which nothing is under way, as a log is between two batches: nothing has to be waited for. */
   private idleFile(file: string): OpenFile | undefined {
     return this.isClosed || this.lanes.has(file) ? undefined : this.openFiles.get(file);
+  }
+
+  private appendInTurn(file: string, done: DiskDone, writeTo: (descriptor: number) => Promise<void>): void {
+    this.perform('append', [file], done, async () => {
+      const opened = await this.openForAppend(file);
+      opened.isDirty = true;
+      await writeTo(opened.descriptor);
+    });
   }
 
   private appendAtOnce(file: string, opened: OpenFile, bytes: Uint8Array, done: DiskDone): void {
@@ -258,6 +268,15 @@ function toDiskError(doing: string, error: unknown): DiskError {
 async function writeAll(descriptor: number, bytes: Uint8Array): Promise<void> {
   if (bytes.length <= WRITTEN_AT_ONCE_BYTES) return writeAllSync(descriptor, bytes);
   for (let at = 0; at < bytes.length;) at += (await writeBytes(descriptor, bytes, at, bytes.length - at)).bytesWritten;
+}
+
+/** A disk that is filling up takes a part without an error; the attempt at the rest then tells why. */
+async function writeAllPieces(descriptor: number, pieces: readonly Uint8Array[]): Promise<void> {
+  let { bytesWritten } = await writePieces(descriptor, pieces);
+  for (const piece of pieces) {
+    if (bytesWritten < piece.length) await writeAll(descriptor, piece.subarray(bytesWritten));
+    bytesWritten = Math.max(0, bytesWritten - piece.length);
+  }
 }
 
 function writeAllSync(descriptor: number, bytes: Uint8Array): void {

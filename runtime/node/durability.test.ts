@@ -19,6 +19,8 @@ const power = vi.hoisted(() => {
     atRisk,
     /** Whether each sync of a file fails. */
     syncFails: false,
+    /** So many bytes are taken of pieces that are written together. */
+    takenBytes: Infinity,
     opened: (path: unknown, descriptor: number): void => void paths.set(descriptor, String(path)),
     wrote: (descriptor: unknown): void => touched(paths.get(descriptor as number)),
     synced: (descriptor: unknown): void => void atRisk.delete(paths.get(descriptor as number) ?? ''),
@@ -61,6 +63,12 @@ vi.mock('node:fs', async (original) => {
     openSync: noting(real.openSync, opened),
     write: noting(real.write, wrote),
     writeSync: noting(real.writeSync, wrote),
+    writev: Object.assign(real.writev.bind(undefined), {
+      async [Symbol.for('nodejs.util.promisify.custom')](descriptor: number, pieces: readonly Uint8Array[]) {
+        power.wrote(descriptor);
+        return { bytesWritten: real.writeSync(descriptor, Buffer.concat(pieces).subarray(0, power.takenBytes)) };
+      },
+    }),
     fsync: noting(real.fsync, synced),
     fsyncSync: noting(real.fsyncSync, synced),
     fdatasync: (descriptor: number, done: (error: Error | null) => void) =>
@@ -80,6 +88,7 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'orrery-durable-'));
   power.atRisk.clear();
   power.syncFails = false;
+  power.takenBytes = Infinity;
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
@@ -161,6 +170,14 @@ it('a disk has synced what it says it has, also of files that it had closed mean
   expect(atRisk()).toEqual([]);
   await disk.close();
   expect(openFiles()).toEqual([]);
+});
+
+it.each([0, 1, 2, 3, 5, 6])('a disk writes the rest where the system takes %i bytes of its pieces', async (taken) => {
+  power.takenBytes = taken;
+  const disk = openDirectoryDisk(directory);
+  await ask((done) => disk.appendPieces!('a', [Uint8Array.of(1, 2), Uint8Array.of(3, 4, 5), Uint8Array.of(6)], done));
+  await disk.close();
+  expect([...readFileSync(join(directory, 'a'))]).toEqual([1, 2, 3, 4, 5, 6]);
 });
 
 it('a disk keeps a file open until it is synced, since nobody else hears of a write that fails late', async () => {

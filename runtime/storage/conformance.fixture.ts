@@ -182,6 +182,17 @@ export const DISK_ORDER: readonly OrderCase[] = [
     reads: { 2: [1, 2, 3], 5: [1, 2, 3, 4] },
   },
   {
+    name: 'pieces between appends',
+    requests: [
+      { op: 'appendPieces', file: 'a', pieces: [bytes(1), bytes(), bytes(9, 2, 9).subarray(1, 2)] },
+      { op: 'append', file: 'a', bytes: bytes(3) },
+      { op: 'appendPieces', file: 'a', pieces: [] },
+      { op: 'appendPieces', file: 'a', pieces: [bytes(4, 5)] },
+      { op: 'read', file: 'a' },
+    ],
+    reads: { 4: [1, 2, 3, 4, 5] },
+  },
+  {
     name: 'a rename between appends to both names',
     requests: [
       { op: 'append', file: 'a', bytes: bytes(1) },

@@ -1,3 +1,4 @@
+import { concatenated } from '../concatenated.js';
 import type { Disk, DiskDone } from '../ports.js';
 
 /** One operation of a disk, as a value. */
@@ -6,6 +7,7 @@ export type DiskRequest =
   | { readonly op: 'read'; readonly file: string }
   | { readonly op: 'length'; readonly file: string }
   | { readonly op: 'append'; readonly file: string; readonly bytes: Uint8Array }
+  | { readonly op: 'appendPieces'; readonly file: string; readonly pieces: readonly Uint8Array[] }
   | { readonly op: 'sync'; readonly file: string }
   | { readonly op: 'rename'; readonly from: string; readonly to: string }
   | { readonly op: 'remove'; readonly file: string }
@@ -28,6 +30,9 @@ export function* length(file: string): DiskScript<number> {
 }
 export function* append(file: string, bytes: Uint8Array): DiskScript<void> {
   yield { op: 'append', file, bytes };
+}
+export function* appendPieces(file: string, pieces: readonly Uint8Array[]): DiskScript<void> {
+  yield { op: 'appendPieces', file, pieces };
 }
 export function* sync(file: string): DiskScript<void> {
   yield { op: 'sync', file };
@@ -75,6 +80,9 @@ export function requestOf(disk: Disk, asked: DiskRequest, done: DiskDone<unknown
       return disk.length(asked.file, done);
     case 'append':
       return disk.append(asked.file, asked.bytes, done);
+    case 'appendPieces':
+      if (disk.appendPieces === undefined) return disk.append(asked.file, concatenated(asked.pieces), done);
+      return disk.appendPieces(asked.file, asked.pieces, done);
     case 'sync':
       return disk.sync(asked.file, done);
     case 'rename':

@@ -2,13 +2,13 @@ import type { Plain } from '../data.js';
 import type { Lsn } from '../envelope.js';
 import type { Disk } from '../ports.js';
 import { crc32c, joinedCrc32c } from './crc32c.js';
-import { append, remove, runDiskScript, sync, syncDirectory, type DiskScript } from './disk-script.js';
+import { append, appendPieces, remove, runDiskScript, sync, syncDirectory, type DiskScript } from './disk-script.js';
 import { FILE_HEADER_BYTES, putFileHeader } from './file-format.js';
 import { snapshotName } from './file-names.js';
 import type { PreparedState } from './prepared-state.js';
 import type { RecordCodec } from './record-codec.js';
 import { putRecordHeader, putUint32, RECORD_HEADER_BYTES, ZERO_SECTORS_UNKNOWN } from './record-header.js';
-import { concatenated, inPartsOf, LARGE_BYTES, payloadInPieces } from './snapshot-payload.js';
+import { inPartsOf, LARGE_BYTES, payloadInPieces } from './snapshot-payload.js';
 
 /** What is handed to the disk at once: the node does other things between two of them. */
 const PART_BYTES = 262_144;
@@ -119,9 +119,8 @@ function* writeInParts(
   for (const ofPart of inPartsOf(PART_BYTES, pieces)) {
     if (!isWanted()) return;
     for (const piece of ofPart) crc = checksums.after(crc, piece);
-    const part = ofPart.length === 1 ? ofPart[0]! : concatenated(ofPart);
-    yield* append(file, part);
-    unsyncedBytes += part.length;
+    yield* appendPieces(file, ofPart);
+    for (const piece of ofPart) unsyncedBytes += piece.length;
     if (unsyncedBytes < SYNC_EVERY_BYTES) continue;
     yield* sync(file);
     unsyncedBytes = 0;

@@ -56,13 +56,3 @@ export function* inPartsOf(partBytes: number, pieces: readonly Uint8Array[]): Ge
   }
   if (gathered.length > 0) yield gathered;
 }
-
-export function concatenated(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
-}

@@ -1,7 +1,7 @@
 import { listHead } from '../../../runtime/message-pack-heads.js';
 import { MessagePackReader } from '../../../runtime/message-pack-reader.js';
 import { RecordCodec } from '../../../runtime/storage/record-codec.js';
-import { concatenated } from '../../../runtime/storage/snapshot-payload.js';
+import { concatenated } from '../../../runtime/concatenated.js';
 
 /** A part ends with so many items, or bytes. */
 const PART_ITEMS = 128;

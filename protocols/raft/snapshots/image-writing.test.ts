@@ -74,6 +74,21 @@ it('keeps its steps short where a list of heavy items follows one of light ones'
   expect(Math.max(...writing.pieces.map((step) => Buffer.concat(step).length))).toBeLessThan(131_000);
 });
 
+it('keeps its steps short where the items of one list become heavy', () => {
+  const heavy = 'x'.repeat(300_000);
+  fc.assert(
+    fc.property(fc.integer({ min: 0, max: 300 }), (light) => {
+      const history = Array.from({ length: light + 30 }, (_, n) => (n < light ? n : { events: [heavy] }));
+      const writing = beginImage({ entries: [] }, { name: 'entries', length: 0 }, { history });
+      while (!continueImage(writing, machine, emptyStore(), 100_000));
+      expect(Math.max(...writing.pieces.map((step) => Buffer.concat(step).length))).toBeLessThan(1_400_000);
+      const whole = new RecordCodec().encodePlain({ machine: { entries: [] }, history });
+      expect(Buffer.concat(writing.pieces.flat()).equals(whole)).toBe(true);
+    }),
+    { numRuns: 10 },
+  );
+});
+
 it.each([
   [1, 0],
   [PACKING_VERSION, 3],

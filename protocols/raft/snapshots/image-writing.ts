@@ -1,6 +1,7 @@
 import { assert } from '../../../runtime/assert.js';
 import type { Plain, PlainObject } from '../../../runtime/data.js';
 import { listHead, objectHead } from '../../../runtime/message-pack-heads.js';
+import { estimatedBytes } from '../../../runtime/message-pack-size.js';
 import { RecordCodec } from '../../../runtime/storage/record-codec.js';
 import type { AnyStateMachine } from '../machine.js';
 
@@ -89,6 +90,8 @@ function addObjectHead(sections: ImageSection[], object: PlainObject): void {
 
 /** Items that are encoded together at most; more where they are small, so that a step does not go far beyond its bytes. */
 const ITEMS_MAX = 64;
+/** How many fit is guessed from those before them, but light items may be followed by heavy ones. */
+const GROUP_BYTES_MAX = 1024 * 1024;
 
 /** Encodes about `stepBytes` more, or less where the time is over before. Answers whether all is done. */
 export function continueImage(
@@ -146,7 +149,7 @@ function encodeNext(
     case 'value':
       return { bytes: codec.encodePlain(section.value), items: 1, isWhole: true };
     case 'items': {
-      const items = section.items.slice(section.next, section.next + most);
+      const items = firstWithin(GROUP_BYTES_MAX, section.items.slice(section.next, section.next + most));
       section.next += items.length;
       const bytes = withoutHead(codec.encodePlain(items), items.length);
       return { bytes, items: items.length, isWhole: section.next === section.items.length };
@@ -164,6 +167,13 @@ function encodeNext(
       return { bytes: withoutHead(list.bytes, items.length), items: items.length, isWhole: section.left === 0, list };
     }
   }
+}
+
+/** One at least. */
+function firstWithin(maxBytes: number, items: readonly Plain[]): readonly Plain[] {
+  let bytes = 0;
+  const beyond = items.findIndex((item) => (bytes += estimatedBytes(item)) > maxBytes);
+  return beyond < 0 ? items : items.slice(0, Math.max(1, beyond));
 }
 
 function withoutHead(list: Uint8Array, length: number): Uint8Array {
