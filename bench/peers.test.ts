@@ -1,18 +1,18 @@
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { measurePeer, type Plan } from './peers/measure.js';
+import { measureAlternately, measurePeer, type Plan } from './peers/measure.js';
 import { Place, type PeerKind } from './peers/peer.js';
 
 const PLAN: Plan = { warmUpSeconds: 0, seconds: 0.5, inFlight: [2, 5], pending: [10, 30], steadyPerSecond: 100 };
 
 /** Runs the tasks that are due. */
-function pretended(submitted: number[]): PeerKind {
+function pretended(submitted: (delayMs: number) => void): PeerKind {
   const start = (place: Place): ReturnType<PeerKind['start']> => {
     const client: Socket = connect(place.clientSocket);
     return Promise.resolve({
       submit(number, delayMs) {
-        submitted.push(delayMs);
+        submitted(delayMs);
         if (delayMs === 0) client.write(`${number}\n`);
         return new Promise((resolve) => setTimeout(resolve, 1));
       },
@@ -24,7 +24,11 @@ function pretended(submitted: number[]): PeerKind {
 
 it('measures each figure, with no more delayed tasks than are said to wait', async () => {
   const submitted: number[] = [];
-  const figures = await measurePeer(pretended(submitted), PLAN, () => undefined);
+  const figures = await measurePeer(
+    pretended((delayMs) => submitted.push(delayMs)),
+    PLAN,
+    () => undefined,
+  );
   expect(Object.keys(figures)).toEqual([
     'ms to start, half of them, 100/s',
     'ms to start, 99 %, 100/s',
@@ -37,6 +41,14 @@ it('measures each figure, with no more delayed tasks than are said to wait', asy
   ]);
   expect(Object.values(figures).every((value) => value > 0)).toBe(true);
   expect(submitted.filter((delayMs) => delayMs > 0)).toHaveLength(30);
+});
+
+it('gives peers that alternate the tasks of one second each, in turn', async () => {
+  let order = '';
+  const peers = ['a', 'b'].map((name) => pretended(() => (order += name)));
+  const figures = await measureAlternately(peers, { ...PLAN, steadyPerSecond: 3 }, () => undefined);
+  expect(order).toBe('aaabbbaaabbb');
+  expect(figures.map((own) => Object.values(own).filter((ms) => ms > 0).length)).toEqual([2, 2]);
 });
 
 it.runIf(process.platform === 'linux')('knows the processor time of all programs of a peer', async () => {

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { processOutput, renderTable } from '../../cli/output.js';
 import { wholeNumbers } from '../flags.js';
 import { bullMq } from './bullmq.js';
-import { measurePeer, type Figures, type Plan } from './measure.js';
+import { measureAlternately, measurePeer, type Figures, type Plan } from './measure.js';
 import { orrery } from './orrery.js';
 import type { PeerKind } from './peer.js';
 
@@ -14,6 +14,7 @@ const HELP = `Compares the scheduler with its peers, end to end: tasks that do n
   --pending N,N,...  delayed tasks that wait meanwhile (1000,10000)
   --queued           tasks have three priorities, and limits of how many run at once
   --control          with --queued: Orrery takes further turns without them
+  --alternate        only latencies: the peers take turns each second, so that they meet the same disk
   --only TEXT,...    only peers whose names have one of these in them
   --json             print one JSON document`;
 
@@ -25,6 +26,7 @@ const { values } = parseArgs({
     pending: { type: 'string', default: '1000,10000' },
     queued: { type: 'boolean', default: false },
     control: { type: 'boolean', default: false },
+    alternate: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
     json: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
@@ -44,13 +46,22 @@ function median(values: readonly number[]): number {
   return [...values].sort((left, right) => left - right)[Math.floor(values.length / 2)] ?? NaN;
 }
 
+async function measureRound(
+  peers: readonly PeerKind[],
+  plan: Plan,
+  tell: (what: string) => void,
+): Promise<readonly Figures[]> {
+  if (values.alternate) return measureAlternately(peers, plan, tell);
+  const figures: Figures[] = [];
+  for (const peer of peers) figures.push(await measurePeer(peer, plan, tell));
+  return figures;
+}
+
 async function measureInTurns(peers: readonly PeerKind[], rounds: number, plan: Plan): Promise<Map<string, Figures>> {
   const measured = new Map<string, Figures[]>(peers.map(({ name }) => [name, []]));
   for (let round = 0; round < rounds; round++) {
-    for (const peer of peers) {
-      const tell = (what: string): void => console.error(`round ${round + 1}: ${what}`);
-      measured.get(peer.name)?.push(await measurePeer(peer, plan, tell));
-    }
+    const figures = await measureRound(peers, plan, (what) => console.error(`round ${round + 1}: ${what}`));
+    for (const [place, { name }] of peers.entries()) measured.get(name)?.push(figures[place]!);
   }
   const medians = (all: readonly Figures[]): Figures =>
     Object.fromEntries(Object.keys(all[0] ?? {}).map((name) => [name, median(all.map((one) => one[name] ?? NaN))]));

@@ -49,7 +49,7 @@ async function start(place: Place, count: number, running: Running): Promise<Pee
     async submit(number, delayMs) {
       const turn = await turns.take();
       const client = clients[turn % clients.length] as ControlClient;
-      const task = { ...taskOf(number, delayMs), ...(running.isQueued && priorityAndLimitOf(number, running.slots)) };
+      const task = taskOf(number, delayMs, running);
       const request = { verb: 'submit', submissionId: `s${number}`, task } as const;
       // Repeated as it is, a submission counts once: so a client does that had no answer in time.
       const answer = await untilDone('the submission is taken', () => client.ask(request));
@@ -83,7 +83,7 @@ class Turns {
   }
 }
 
-function taskOf(number: number, delayMs: number): TaskDefinition {
+function taskOf(number: number, delayMs: number, { isQueued, slots }: Running): TaskDefinition {
   return {
     id: 'noop',
     description: '',
@@ -94,5 +94,6 @@ function taskOf(number: number, delayMs: number): TaskDefinition {
     leaseMs: DEFAULT_LEASE_MS,
     dedupeKey: '',
     simulate: DEFAULT_SIMULATE,
+    ...(isQueued && priorityAndLimitOf(number, slots)),
   };
 }

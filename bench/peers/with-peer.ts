@@ -1,0 +1,54 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Client } from './client.js';
+import { Place, type Peer, type PeerKind } from './peer.js';
+import { Starts } from './starts.js';
+
+/**
+ * Starts a peer in a folder of its own and ends it after `use`, also where this process is told to end.
+ */
+export async function withPeer<T>(
+  kind: PeerKind,
+  tell: (what: string) => void,
+  use: (client: Client, place: Place) => Promise<T>,
+): Promise<T> {
+  const directory = mkdtempSync(join(tmpdir(), 'orrery-peer-'));
+  const clientSocket = join(directory, 'client.sock');
+  const starts = await Starts.listen(clientSocket);
+  const place = new Place(directory, clientSocket);
+  const interruption = new Interruption();
+  let peer: Peer | undefined;
+  try {
+    peer = await interruption.race(kind.start(place));
+    const tellOfIt = (what: string): void => tell(`${kind.name}: ${what}`);
+    return await interruption.race(use(new Client(peer, starts, tellOfIt), place));
+  } finally {
+    interruption.close();
+    await peer?.close();
+    await place.stop();
+    starts.close();
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+
+/** Turns the signals that would end this process into an error, so that it can end first what it has started. */
+class Interruption {
+  #reject: (error: Error) => void = () => undefined;
+  readonly #interrupted = new Promise<never>((_, reject) => (this.#reject = reject));
+  readonly #onSignal = (signal: string): void => this.#reject(new Error(`ended by ${signal}`));
+
+  constructor() {
+    for (const signal of SIGNALS) process.on(signal, this.#onSignal);
+  }
+
+  race<T>(work: Promise<T>): Promise<T> {
+    return Promise.race([work, this.#interrupted]);
+  }
+
+  close(): void {
+    for (const signal of SIGNALS) process.off(signal, this.#onSignal);
+  }
+}
