@@ -39,19 +39,20 @@ const long: TaskDefinition = {
   retry: { ...quick.retry, maxAttempts: 10, initialMs: 200, maxMs: 1_000 },
 };
 
-const { runs } = new Command('npm run demo:recovery --')
+const { runs, queued } = new Command('npm run demo:recovery --')
   .description('Three nodes under load as processes, of which one is killed again and again: how soon does work go on?')
   .option('--runs <n>', 'how often', wholeNumber(1, 1_000), 20)
+  .option('--queued', 'the tasks have priorities, and limits of how many run at once', false)
   .allowExcessArguments(false)
   .showHelpAfterError()
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.fine : EXIT.wrongUse))
   .parse()
-  .opts<{ readonly runs: number }>();
+  .opts<{ readonly runs: number; readonly queued: boolean }>();
 
 await tryOut(async (trial) => {
   await trial.start();
   await trial.leader([]);
-  const load = new Load(trial, (number) => (number % 5 === 0 ? long : quick), BETWEEN_SUBMISSIONS_MS);
+  const load = new Load(trial, taskOf, BETWEEN_SUBMISSIONS_MS);
   const submitting = Promise.all(Array.from({ length: SUBMITTERS }, async () => load.run()));
   const deaths: Death[] = [];
   try {
@@ -67,6 +68,20 @@ await tryOut(async (trial) => {
   const isSoon = tellTimes(trial, deaths, records);
   return trial.tellVerdict(records) && isSoon;
 });
+
+/** The limits are so narrow that work would stop if they went on counting what dead nodes had. */
+function taskOf(number: number): TaskDefinition {
+  const task = number % 5 === 0 ? long : quick;
+  if (!queued) return task;
+  const customer = number % 3;
+  // The properties know one definition for each id.
+  return {
+    ...task,
+    id: `${task.id}-${customer}`,
+    priority: 4 + customer,
+    limit: { key: `customer-${customer}`, atOnce: 3 },
+  };
+}
 
 /** Kills the leader, or another node, when it has work under way; starts it again when that has gone on elsewhere. */
 async function killOne(trial: Trial, isLeader: boolean): Promise<Death> {
@@ -97,9 +112,11 @@ async function killOne(trial: Trial, isLeader: boolean): Promise<Death> {
 
 /** Long work that a node has under way, as another one knows. */
 async function runningOn({ processes }: Trial, asked: string, worker: string): Promise<readonly string[]> {
-  const answer = await processes.ask(asked, { verb: 'list', limit: 1000, state: 'RUNNING', task: long.id });
+  const answer = await processes.ask(asked, { verb: 'list', limit: 1000, state: 'RUNNING' });
   if (answer.type !== 'listed') throw new Error(`${asked} answers ${answer.type}`);
-  return answer.open.filter(({ claim }) => claim?.worker === worker).map(({ executionId }) => executionId);
+  return answer.open
+    .filter(({ task, claim }) => task.id.startsWith(long.id) && claim?.worker === worker)
+    .map(({ executionId }) => executionId);
 }
 
 /** Answers whether all was soon enough. */

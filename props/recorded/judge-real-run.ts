@@ -11,7 +11,7 @@ export interface RealRun {
   readonly coordinator: Pick<Coordinator, 'name' | 'guarantees'>;
   /** Every cause before its effects, with times of one clock. */
   readonly records: readonly ObservedRecord[];
-  /** The tasks whose limits and rules the run is held to. */
+  /** The tasks whose limits and rules the run is held to; of several with one id the last counts for all. */
   readonly tasks: readonly TaskDefinition[];
   /** A moment at which all work had ended and nothing had been stopped yet. Without one, no progress is owed. */
   readonly settledUs?: number | undefined;
