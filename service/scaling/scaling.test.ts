@@ -31,6 +31,25 @@ it.each([
 it('a cause must last', () =>
   expect(slotsAfter([HOT, BACKLOG, HOT, BACKLOG, BACKLOG, BACKLOG], 2)).toEqual([8, 8, 8, 8, 16, 16]));
 
+it('under any load slots stay within their bounds, grow only with room, and rest between two steps', () => {
+  const load = fc.constantFrom<Partial<Load>>(BACKLOG, HOT, FULL, IDLE, { cpuPercent: 80 }, { waiting: undefined });
+  const spells = fc.array(fc.tuple(load, fc.integer({ min: 1, max: 12 })));
+  fc.assert(
+    fc.property(spells, fc.integer({ min: 1, max: 4 }), (drawn, forSeconds) => {
+      const loads = drawn.flatMap(([one, seconds]) => new Array<Partial<Load>>(seconds).fill(one));
+      let last = { slots: 8, second: -1 };
+      for (const [second, slots] of slotsAfter(loads, forSeconds).entries()) {
+        if (slots === last.slots) continue;
+        expect(slots).toBe(Math.min(20, Math.max(4, slots)));
+        expect(second - last.second).toBeGreaterThanOrEqual(forSeconds);
+        const causes = slots > last.slots ? [BACKLOG] : [HOT, FULL, IDLE];
+        for (const one of loads.slice(second + 1 - forSeconds, second + 1)) expect(causes).toContain(one);
+        last = { slots, second };
+      }
+    }),
+  );
+});
+
 it('watermarks in the wrong order are refused', () => {
   expect(() => scalingOf({ cpuPercent: { low: 90, high: 70 } })).toThrow('scaling.cpuPercent: "low" must be below');
 });
