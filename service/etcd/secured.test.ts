@@ -1,10 +1,10 @@
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3, Range } from 'etcd3';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Operation } from '../../protocols/coordinator/index.js';
+import { selfSigned } from '../certificates/self-signed.fixture.js';
 import { AskedStore, WatchingMember } from './asked-store.fixture.js';
 import type { EtcdOptions } from './etcd-store.js';
 import { hasPrograms, startEtcd, type EtcdCluster } from './etcd-cluster.fixture.js';
@@ -96,15 +96,12 @@ describe.skipIf(!hasPrograms('a store in etcd over TLS', 'etcd', 'openssl'))('a 
     readonly keyFile: string;
   }
 
-  /** A certificate that vouches for itself. */
   function certify(folder: string, name: string): Identity {
-    const certFile = join(folder, `${name}.crt`);
-    const keyFile = join(folder, `${name}.key`);
-    const request = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-    const subject = ['-subj', `/CN=${name}`, '-addext', 'subjectAltName=IP:127.0.0.1', '-days', '2'];
-    const { status, stderr } = spawnSync('openssl', [...request, ...subject, '-keyout', keyFile, '-out', certFile]);
-    if (status !== 0) throw new Error(stderr.toString());
-    return { cert: readFileSync(certFile, 'utf8'), key: readFileSync(keyFile, 'utf8'), certFile, keyFile };
+    const { cert, key } = selfSigned(name, 'IP:127.0.0.1');
+    const [certFile, keyFile] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)];
+    writeFileSync(certFile, cert);
+    writeFileSync(keyFile, key);
+    return { cert, key, certFile, keyFile };
   }
 
   it('shows its certificate, and goes on with another one', async () => {

@@ -1,30 +1,23 @@
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { selfSigned } from '../certificates/self-signed.fixture.js';
 import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
 import { withoutAddressAsServerName } from './server-name.js';
 
-/** A key, and a certificate that vouches for itself. */
-function certify(subjectAltName: string): Buffer {
-  const request = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-  const subject = ['-subj', '/CN=server', '-addext', `subjectAltName=${subjectAltName}`];
-  return execFileSync('openssl', [...request, ...subject, '-keyout', '-'], { stdio: 'pipe' });
-}
-
 /** Calls a server that answers with the name by which it was asked. */
 async function call(host: string, subjectAltName: string): Promise<string | undefined> {
-  const pem = certify(subjectAltName);
-  const server = createSecureServer({ key: pem, cert: pem }).on('stream', (stream) => {
+  const { cert, key } = selfSigned('server', subjectAltName);
+  const server = createSecureServer({ cert, key }).on('stream', (stream) => {
     const name = (stream.session?.socket as TLSSocket).servername || 'none';
     stream.respond({ 'grpc-status': status.UNIMPLEMENTED, 'grpc-message': name }, { endStream: true });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const target = `${host}:${(server.address() as AddressInfo).port}`;
-  const client = new Client(target, withoutAddressAsServerName(credentials.createSsl(pem)), {
+  const client = new Client(target, withoutAddressAsServerName(credentials.createSsl(Buffer.from(cert))), {
     'grpc.enable_http_proxy': 0,
   });
   onTestFinished(() => {
