@@ -5,6 +5,7 @@ import { compileFunction } from 'node:vm';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Scheduler } from './index.js';
 
+const PATIENCE = { timeout: 20_000 };
 const folder = mkdtempSync(join(tmpdir(), 'orrery-routing-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -36,6 +37,27 @@ test('of many submissions at once exactly as many are taken as the quota has roo
 
   await expect(scheduler.setQuota('acme', { starts: 5 })).rejects.toThrow('both of starts and perMs');
   await expect(submit('', 1)).rejects.toThrow('namespace: use');
+});
+
+test('a run tells what holds it back, as long as something does', async () => {
+  const scheduler = new Scheduler({ folder });
+  onTestFinished(() => scheduler.close({ graceMs: 0 }));
+  const echo = scheduler.handle('echo', (text: string) => text);
+  const film = scheduler.workflow('film').step('render', [], () => null, { route: { labels: ['gpu'] } });
+  await scheduler.start();
+  await scheduler.setQuota('paused', { atOnce: 0 });
+  const paused = await echo.submit('', { namespace: 'paused' });
+  await expect.poll(() => paused.heldBack(), PATIENCE).toBe('held back by the quota of paused: 0 of 0 run');
+  const filming = await film.submit(null);
+  await expect.poll(() => filming.heldBack('render'), PATIENCE).toMatch(/^no worker fits: .*gpu/);
+  expect(await (await echo.submit('', { namespace: 'paused', delayMs: 3_600_000 })).heldBack()).toBeUndefined();
+  expect(await scheduler.run('unknown').heldBack()).toBeUndefined();
+
+  await scheduler.setQuota('paused', {});
+  await paused.result();
+  expect(await paused.heldBack()).toBeUndefined();
+  await scheduler.close();
+  await expect(filming.heldBack('render')).rejects.toThrow('the scheduler is closed');
 });
 
 test('a label that no route could name is refused', async () => {

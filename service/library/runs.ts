@@ -5,6 +5,7 @@ import type { ObservedRecord } from '../../runtime/observation.js';
 import { fannedStepOf } from '../../scheduler/definitions/fan-out.js';
 import { reasonOf } from '../../scheduler/store/execution.js';
 import { stepExecutionId } from '../../scheduler/store/keys.js';
+import { readHeldBack, type Ask } from '../scheduler/held-back/held-back.js';
 import type { SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskFailed } from './failures.js';
 import { retryRun, taken } from './submitting.js';
@@ -34,6 +35,11 @@ export interface Run<Result> {
    */
   progress(step?: string): Promise<RunProgress | undefined>;
   /**
+   * Why it, or that `step` of a workflow, is due and does not begin: a sentence for people. Undefined where it does not
+   * wait, or any free slot would do. All that runs is read for it, so it is not for polling. Rejects with `SchedulerUnavailable`.
+   */
+  heldBack(step?: string): Promise<string | undefined>;
+  /**
    * Ends it. An attempt that runs is told by its signal, and may have had its effect. False where it has ended already.
    */
   cancel(): Promise<boolean>;
@@ -56,13 +62,17 @@ export class Runs {
   readonly #new = new Set<string>();
   #isClosed = false;
 
-  constructor(private readonly client: () => SchedulerClient) {}
+  constructor(
+    private readonly client: () => SchedulerClient,
+    private readonly askNode: Ask,
+  ) {}
 
   of<Result>(id: string): Run<Result> {
     return {
       id,
       result: async () => (await this.#ended(id)) as Result,
-      progress: (step) => this.#progress(step === undefined ? id : stepExecutionId(id, step)),
+      progress: (step) => this.#progress(executionIdOf(id, step)),
+      heldBack: (step) => this.#heldBack(executionIdOf(id, step)),
       cancel: () => this.#cancel(id),
       retry: async (changes = {}) => {
         requireKnown(changes, { input: true });
@@ -133,15 +143,29 @@ export class Runs {
   }
 
   async #progress(executionId: string): Promise<RunProgress | undefined> {
-    const answer = taken(await this.client().ask({ type: 'show', executionId }));
-    const progress = answer.type === 'shown' ? answer.execution?.progress : undefined;
+    const progress = (await this.#find(executionId))?.progress;
     return progress && { value: progress.value, attempt: progress.attempt, at: new Date(progress.atMs) };
+  }
+
+  async #heldBack(executionId: string): Promise<string | undefined> {
+    const execution = await this.#find(executionId);
+    if (execution === null) return undefined;
+    return (await readHeldBack(this.askNode, [execution], Date.now())).get(executionId);
+  }
+
+  async #find(executionId: string): Promise<Execution | null> {
+    const answer = taken(await this.client().ask({ type: 'show', executionId }));
+    return answer.type === 'shown' ? answer.execution : null;
   }
 
   async #cancel(executionId: string): Promise<boolean> {
     const reply = await this.client().ask({ type: 'cancel', executionId });
     return taken(reply).type === 'cancelled';
   }
+}
+
+function executionIdOf(runId: string, step: string | undefined): string {
+  return step === undefined ? runId : stepExecutionId(runId, step);
 }
 
 export function whyFailed({ history }: Execution): string {

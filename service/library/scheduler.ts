@@ -9,6 +9,7 @@ import { startConfiguredNode, type ConfiguredNode } from '../node/configured-nod
 import { lineLog, type Log } from '../node/log.js';
 import { findVainQueues, routingSchema } from '../node/routing-config.js';
 import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
+import type { ControlQuestion, ControlResult } from '../scheduler/control/control-protocol.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { SchedulerClient } from '../scheduler/scheduler-client.js';
@@ -20,6 +21,7 @@ import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
 import { Schedules } from './schedules.js';
 import { Services } from './services.js';
+import { taken } from './submitting.js';
 import { checkedOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
 import type { WorkflowOptions } from './workflow-types.js';
@@ -86,7 +88,10 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** The registry of services of the cluster. */
   readonly services = new Services(() => this.#connected(this.#closing !== undefined));
   readonly #functions = new Map<string, TaskFunction>();
-  readonly #runs = new Runs(() => this.#connected());
+  readonly #runs = new Runs(
+    () => this.#connected(),
+    (question) => this.#askNode(question),
+  );
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
   readonly schedules = new Schedules(
     () => this.#connected(),
@@ -265,6 +270,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     if (isClosed) throw new SchedulerUnavailable(CLOSED, false);
     if (this.#client !== undefined) return this.#client;
     throw new SchedulerUnavailable('the scheduler has not been started; call start() and wait for it', false);
+  }
+
+  async #askNode(question: ControlQuestion): Promise<ControlResult> {
+    if (this.#node === undefined || this.#client?.isClosed !== false) throw new SchedulerUnavailable(CLOSED, false);
+    return taken(await this.#node.ask(question));
   }
 
   #observed(record: ObservedRecord): void {

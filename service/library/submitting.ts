@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { copyIfPlain, findNotPlain, NOT_PLAIN, type Plain } from '../../runtime/data.js';
 import { schedulerRequests, type SchedulerAnswer, type SchedulerRequest } from '../../scheduler/api/messages.js';
 import { LIMITS, type TaskDefinition } from '../../scheduler/index.js';
-import type { SchedulerClient, SchedulerReply } from '../scheduler/scheduler-client.js';
+import type { RequestFailure, SchedulerClient } from '../scheduler/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './failures.js';
 
 /** How often a submission is sent of which nobody knows whether it was taken. Its id makes it one. */
@@ -61,7 +61,7 @@ function requireWellFormed(name: string, request: SchedulerRequest): void {
 }
 
 /** What the scheduler answered. Throws SchedulerUnavailable where it did not. */
-export function taken(reply: SchedulerReply): Extract<SchedulerReply, { ok: true }>['result'] {
+export function taken<Result>(reply: { readonly ok: true; readonly result: Result } | RequestFailure): Result {
   if (!reply.ok) throw new SchedulerUnavailable(reply.error, reply.mayHaveHappened);
   return reply.result;
 }

@@ -7,7 +7,9 @@ import { scoutingPart } from '../etcd/scouting-part.js';
 import { HealingPart } from '../healing/healing-part.js';
 import { configuredPages } from '../http/configured-pages.js';
 import { recordingOptionsOf } from '../recording/recording-options.js';
+import type { ControlQuestion, ControlReply } from '../scheduler/control/control-protocol.js';
 import { ControlServer } from '../scheduler/control/control-server.js';
+import { ControlVerbs } from '../scheduler/control/control-verbs.js';
 import { definitionsPart } from '../scheduler/definitions-part.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
 import { schedulerPart } from '../scheduler/scheduler-part.js';
@@ -43,6 +45,8 @@ export interface ConfiguredNode {
   readonly node: RunningNode;
   /** Takes up a changed configuration as far as a running node can. Where it throws the reason, nothing has changed. */
   reload(config: NodeConfig): ConfigChanges;
+  /** Answers as it would answer the command line. Always resolves. */
+  ask(question: ControlQuestion): Promise<ControlReply>;
   /** To be called when `functions` has grown: only then is the node given tasks of the new ones. */
   functionsAdded(): void;
   /** Ends the work, takes leave of the others, resigns from office, closes everything. */
@@ -118,9 +122,14 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   return {
     node,
     reload: (changed) => reloader.reload(changed),
+    ask: (question) => askOnce(new ControlVerbs(node, () => status.status(), findOutage), question),
     functionsAdded: () => parts.forEach((part) => part.functionsAdded?.()),
     stop: () => stop(node, parts, log, hasHalted),
   };
+}
+
+function askOnce(verbs: ControlVerbs, question: ControlQuestion): Promise<ControlReply> {
+  return verbs.ask(question).finally(() => verbs.close());
 }
 
 /** What this node does for its cluster; each part may rest on those before it. */

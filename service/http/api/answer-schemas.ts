@@ -81,7 +81,7 @@ export const executionAnswer = z.looseObject({
   ),
 });
 export const heldBackAnswer = z.strictObject({
-  reason: z.string().nullable().describe('a sentence for people; null where it is not due, or only waits for a slot'),
+  reason: z.string().nullable().describe('a sentence for people; null where it is not due, or any free slot would do'),
 });
 export const runAnswer = executionAnswer.extend({
   steps: z.array(z.looseObject({ id: z.string(), state: z.string(), executionId: z.string(), reason: z.string() })),

@@ -92,7 +92,7 @@ function toldRate(what: string, { starts, perMs }: Pick<Quota, 'starts' | 'perMs
 function toldShard(task: TaskDefinition, workers: Workers, running: readonly Execution[]): string | undefined {
   const shard = task.route?.shard;
   if (shard === undefined) return undefined;
-  const owner = ownerOf(ringOf(fittingNodes(task, workers)), shard);
+  const owner = shardOwner(shard, task, workers);
   const isOfShard = ({ id, route }: TaskDefinition): boolean =>
     route?.shard === shard && namespaceOf(id) === namespaceOf(task.id);
   const former = running.find((other) => isOfShard(other.task) && other.claim?.worker !== owner)?.claim?.worker;
@@ -100,10 +100,14 @@ function toldShard(task: TaskDefinition, workers: Workers, running: readonly Exe
 }
 
 function toldSlot(task: TaskDefinition, workers: Workers): string | undefined {
-  const fitting = fittingNodes(task, workers);
   const shard = task.route?.shard;
-  if (shard !== undefined) return `waits for a slot of ${ownerOf(ringOf(fitting), shard)}, which owns shard ${shard}`;
+  if (shard !== undefined) return `waits for a slot of ${shardOwner(shard, task, workers)}, which owns shard ${shard}`;
+  const fitting = fittingNodes(task, workers);
   return fitting.length < workers.length ? `waits for a slot of ${fitting.join(' or ')}` : undefined;
+}
+
+function shardOwner(shard: string, task: TaskDefinition, workers: Workers): string | undefined {
+  return ownerOf(ringOf(fittingNodes(task, workers)), shard);
 }
 
 function fittingNodes(task: TaskDefinition, workers: Workers): readonly string[] {
