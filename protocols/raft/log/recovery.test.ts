@@ -102,7 +102,7 @@ describe('after a crash', () => {
   it('a member is what its disk says, and with the same entries committed what it was', () => {
     let compacted = 0;
     fc.assert(
-      fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), (steps) => {
+      fc.property(fc.array(step, { minLength: 5, maxLength: 40, size: 'max' }), (steps) => {
         let member = new MemberUnderTest(undefined, undefined, SMALL);
         member.from('n3', { type: 'introduce', disk: 'of n3' });
         for (const [id, taken] of [...steps, { kind: 'crash' } as const].entries()) {
