@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Compare, Coordinator } from '../../protocols/coordinator/index.js';
+import type { Compare, Coordinator, Operation } from '../../protocols/coordinator/index.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/data.js';
-import { execution, LonelyNode, taskOf } from '../lonely-node.fixture.js';
+import { execution, LonelyNode, taskOf, withCoordinatorHandlers } from '../lonely-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
@@ -157,6 +157,48 @@ it('executions do not wait for the end of a long ledger, and that is reached how
   expect(archive.read(last)).toHaveLength(1);
   askEvery100Ms(12);
   expect(archive.read(last)).toEqual([]);
+});
+
+describe.each([
+  ['nothing', () => false],
+  ['a record here and there', (n: number) => n % 100 === 0],
+  ['everything', () => true],
+])('where %s is to go', (_, isOld) => {
+  /** How many records are asked for at each moment, on a node that comes to its timers and its disk so often. */
+  function readAtOnce(everyMs: number): readonly number[] {
+    const asked = new Map<number, number>();
+    const counting = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
+      const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
+      if (page?.kind === 'range' && page.prefix === KEYS.ticks) {
+        asked.set(context.nowMs(), (asked.get(context.nowMs()) ?? 0) + page.limit);
+      }
+      handle(context);
+    });
+    const archive = new Archive(counting, MINUTE_MS, 50);
+    const minutesAgo = upTo(3_000).map((n) => (isOld(n) ? 2 : 0));
+    archive.tick(minutesAgo);
+    archive.removeOld(undefined, NOW_MS, 0);
+    archive.passMs(2_000, everyMs);
+    expect(archive.read(KEYS.ticks)).toHaveLength(minutesAgo.filter((ago) => ago === 0).length);
+    return [...asked.values()];
+  }
+
+  it('a node at ease reads little at once', () => {
+    expect(Math.max(...readAtOnce(1))).toBe(160);
+  });
+
+  it('a busy node reads more at once, to keep up', () => {
+    expect(Math.max(...readAtOnce(25))).toBe(1024);
+  });
+});
+
+it('a busy node removes more with each write to its disk than the 256 executions that can end with one', () => {
+  const archive = new Archive(raftCoordinator, MINUTE_MS, 50);
+  const writes = 20;
+  archive.end(Array<number>(2 * 256 * writes).fill(2));
+  archive.removeOld(undefined, NOW_MS, 0);
+  archive.passMs(40 * writes, 40);
+  expect(archive.left).toHaveLength(0);
 });
 
 it('the start of the newest is exact for few, and close to it for many', () => {

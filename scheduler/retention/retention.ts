@@ -29,6 +29,7 @@ import { decode, decodeCursor, tickType, type Execution } from '../store/records
 import { hadEndedBy } from '../store/schedule.js';
 import { executionIn } from '../store/stored-execution.js';
 import { newTimes, noteTime, shareBefore, startOfNewest, startWithin, type Times } from './newest.js';
+import { longestPage, pauseAfterMs } from './pace.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 
 /** The actor that removes old records on behalf of the elected planner of its node. */
@@ -71,8 +72,15 @@ type Round = {
   readonly from: Bounds;
   /** Undefined when all has been read. */
   reading: Reading | undefined;
+  /** By this node's clock, no page is asked for earlier. */
+  pauseEndMs: number;
+  /** When its last pause was to end, or its last transaction was sent: from then on it has waited for others. */
+  waitsSinceMs: number;
   /** What is still to be done about that which was read. */
   changes: Operation[];
+  transactionsUnderWay: number;
+  /** Another planner is in office, or the store does not serve: the next request begins anew. */
+  hasFailed: boolean;
   readonly kept: { readonly [K in keyof Bounds]: Times };
 };
 
@@ -88,15 +96,13 @@ interface RetentionState {
 
 /** Most records that one transaction changes. */
 const CHANGED_AT_ONCE = 100;
-/** Between two pages of which all stays, so that looking takes little from those who work. */
-const PAUSE_MS = 5;
-/** After a long page the pause is longer, so that no more records than these are looked at in a millisecond. */
-const READ_PER_MS = 32;
+/** One after the other they would remove less with each write to the disk than can end with one. */
+const TRANSACTIONS_AT_ONCE = 10;
 /** The share of a history that may wait for the next round, where the last minute alone has more than is kept. */
 const SURPLUS_UNDER_LOAD = 1 / 4;
 
 /**
- * Keeps the history of executions and ticks within bounds, beside the work: a page or a transaction at a time, and as
+ * Keeps the history of executions and ticks within bounds, beside the work: a page at a time, and as
  * long as there is something to remove.
  */
 export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions & Plain> = actor(retentionMessages, {
@@ -117,7 +123,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     },
     'read-on'(context, state, { of }) {
       const round = state.rounds.get(of);
-      if (round !== undefined) goOn(context, state, round);
+      if (round !== undefined) readPage(context, state, round);
     },
   },
   signals: {
@@ -136,18 +142,26 @@ function beginRound(
   const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
   const kept = { executionsMs: newTimes(), keysMs: newTimes() };
   const from = { executionsMs, keysMs };
-  const round: Round = { of, guard, nowMs, from, reading, changes: [], kept };
+  const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
+  const changing = { changes: [], transactionsUnderWay: 0, hasFailed: false };
+  const round: Round = { of, guard, nowMs, from, reading, ...pace, ...changing, kept };
   state.rounds.set(of, round);
   goOn(context, state, round);
 }
 
-/** Changes a batch where one is full or the last, else reads a page. */
+/** Changes the batches that are full, or the last, else reads a page. */
 function goOn(context: RetentionContext, state: RetentionState, round: Round): void {
-  const { of, guard, changes, reading } = round;
-  if (reading !== undefined && changes.length < CHANGED_AT_ONCE) {
-    return readStore(context, state.store, nextPage(reading), { kind: 'page', of });
-  }
+  const { changes, reading } = round;
+  if (reading !== undefined && changes.length < CHANGED_AT_ONCE) return readAfterPause(context, state, round);
   if (changes.length === 0) return endRound(context, state, round);
+  round.waitsSinceMs = context.nowMs();
+  do changeBatch(context, state, round);
+  while (changes.length >= CHANGED_AT_ONCE && round.transactionsUnderWay < TRANSACTIONS_AT_ONCE);
+}
+
+function changeBatch(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { of, guard, changes } = round;
+  round.transactionsUnderWay++;
   // Gossip knows no transaction within another one.
   const flatUpTo = state.options.assigns ? -1 : changes.findIndex(({ kind }) => kind === 'txn');
   const then = changes.splice(0, flatUpTo < 0 ? CHANGED_AT_ONCE : Math.min(Math.max(flatUpTo, 1), CHANGED_AT_ONCE));
@@ -157,6 +171,19 @@ function goOn(context: RetentionContext, state: RetentionState, round: Round): v
     return transact(context, state.store, removal, { kind: 'removal', of });
   }
   transact(context, state.store, { compare: [guard], then, else: [] }, { kind: 'change', of });
+}
+
+/** A store on this node answers at once, so without a pause page would follow page while everything else waits. */
+function readAfterPause(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { of, pauseEndMs } = round;
+  const leftMs = pauseEndMs - context.nowMs();
+  if (leftMs <= 0) return readPage(context, state, round);
+  round.waitsSinceMs = pauseEndMs;
+  context.setTimer(`read-on/${of}`, leftMs, { type: 'read-on', of });
+}
+
+function readPage(context: RetentionContext, { store }: RetentionState, { of, reading }: Round): void {
+  if (reading !== undefined) readStore(context, store, nextPage(reading), { kind: 'page', of });
 }
 
 /**
@@ -184,9 +211,10 @@ function onStore(context: RetentionContext, state: RetentionState, event: StoreE
   const round = state.rounds.get(of);
   if (round === undefined) return;
   if (kind === 'page') return pageSettled(context, state, round, settled);
-  // Another planner is in office, or the store does not serve: the next request begins anew.
-  if (settled.kind === 'done' || (kind === 'removal' && settled.kind === 'lost')) goOn(context, state, round);
-  else state.rounds.delete(of);
+  round.hasFailed ||= settled.kind === 'failed' || (kind === 'change' && settled.kind === 'lost');
+  if (--round.transactionsUnderWay > 0) return;
+  if (round.hasFailed) state.rounds.delete(of);
+  else goOn(context, state, round);
 }
 
 function pageSettled(context: RetentionContext, state: RetentionState, round: Round, settled: Settled): void {
@@ -197,12 +225,11 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
     return round.reading === undefined ? void state.rounds.delete(of) : goOn(context, state, round);
   }
   const { entries, rest } = turnPage(reading, settled.results);
+  round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
   const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
-  const changes = entries.flatMap((entry) => changeOf(state, round, entry) ?? []);
-  round.changes.push(...changes);
-  round.reading = rest;
-  if (changes.length > 0 || rest === undefined) goOn(context, state, round);
-  else context.setTimer(`read-on/${of}`, Math.max(PAUSE_MS, entries.length / READ_PER_MS), { type: 'read-on', of });
+  round.changes.push(...entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
+  round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);
+  goOn(context, state, round);
 }
 
 /** Of a dedupe key, a schedule or a tick whose time is over; one that cannot be read stays. */
