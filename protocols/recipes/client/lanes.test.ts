@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CoordinatorRequest, Operation } from '../../coordinator/index.js';
-import { applyCommand, emptyStore, type Store } from '../../store/index.js';
+import { applyCommand, emptyStore, packTransaction, type Store } from '../../store/index.js';
 import { newStoreClient, type Settled, type StoreContext, type Transaction } from './client.js';
 import { transactTogether } from './lanes.js';
 import { storeHandlers, type StoreEvent } from './routing.js';
@@ -38,7 +38,7 @@ class Owner {
     } as unknown as StoreContext;
   }
 
-  transact(key: string, purpose: number, value = 0): void {
+  transact(key: string, purpose: number, value: number | string = 0): void {
     const absent = { key, target: 'create', operator: '=', operand: 0 } as const;
     const then: readonly Operation[] = [{ kind: 'put', key, value, leaseId: '' }];
     const transaction: Transaction = { compare: [absent], then, else: [{ kind: 'get', key }] };
@@ -134,4 +134,16 @@ test('a transaction that the store refuses leaves the others of its batch alone'
     .sort((left, right) => left.purpose - right.purpose)
     .map(({ kind }) => kind);
   expect(kinds).toEqual(['done', 'done', 'done', 'failed', 'done']);
+});
+
+test('heavy transactions go in texts of less than 128 KiB, and the full ones do not wait for each other', () => {
+  const owner = new Owner(emptyStore());
+  for (let n = 0; n < 60; n++) owner.transact(`key-${n}`, n, 'x'.repeat(5_000));
+  owner.endMoment();
+  for (const { question } of owner.asked) {
+    expect(JSON.stringify(packTransaction(question)).length).toBeLessThan(128 * 1024);
+  }
+  expect(owner.asked).toHaveLength(3);
+  owner.answerAll();
+  expect(owner.settled.map(({ kind }) => kind)).toEqual(Array(60).fill('done'));
 });

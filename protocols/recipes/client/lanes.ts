@@ -16,8 +16,11 @@ import {
  * transactions.
  */
 export const TRANSACTIONS_MAX = 64;
-/** An etcd takes requests up to 1.5 MiB. */
-const BYTES_MAX = 512 * 1024;
+/**
+ * Two for a character. A log holds a batch as one text, and V8 gives a text of 128 KiB or more memory of its own, which it
+ * returns while everything stands still: 0.3 ms for each megabyte of a log that was compacted.
+ */
+const BYTES_MAX = 192 * 1024;
 /** Each batch costs every replica a write, so while one is under way the next waits unless it is full. */
 const UNDER_WAY_MAX = 4;
 
@@ -113,7 +116,12 @@ export function sendWaiting(context: StoreContext, client: StoreClient, name: st
 
 function isToBeSent({ waiting, batchesUnderWay }: Lane): boolean {
   if (batchesUnderWay === 0) return waiting.length > 0;
-  return waiting.length >= TRANSACTIONS_MAX && batchesUnderWay < UNDER_WAY_MAX;
+  return batchesUnderWay < UNDER_WAY_MAX && fillsBatch(waiting);
+}
+
+function fillsBatch(waiting: readonly Part[]): boolean {
+  if (waiting.length >= TRANSACTIONS_MAX) return true;
+  return waiting.reduce((bytes, { transaction }) => bytes + sizeOf(transaction.then), 0) >= BYTES_MAX;
 }
 
 function begin(context: StoreContext, client: StoreClient, name: string, parts: readonly Part[]): void {
