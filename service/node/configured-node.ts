@@ -119,17 +119,14 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   });
   await startParts(node, parts);
   const reloader = new Reloader(config, parts);
+  let verbs: ControlVerbs | undefined;
   return {
     node,
     reload: (changed) => reloader.reload(changed),
-    ask: (question) => askOnce(new ControlVerbs(node, () => status.status(), findOutage), question),
+    ask: (question) => (verbs ??= new ControlVerbs(node, () => status.status(), findOutage)).ask(question),
     functionsAdded: () => parts.forEach((part) => part.functionsAdded?.()),
-    stop: () => stop(node, parts, log, hasHalted),
+    stop: () => stop(node, parts, log, hasHalted).finally(() => verbs?.close()),
   };
-}
-
-function askOnce(verbs: ControlVerbs, question: ControlQuestion): Promise<ControlReply> {
-  return verbs.ask(question).finally(() => verbs.close());
 }
 
 /** What this node does for its cluster; each part may rest on those before it. */

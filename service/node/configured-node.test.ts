@@ -1,0 +1,19 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../examples/cluster/free-port.js';
+import { readConfig } from './config.js';
+import { startConfiguredNode } from './configured-node.js';
+
+test('a question that waits for the cluster ends when its node stops', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'orrery-asked-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const file = join(folder, 'n1.json');
+  const where = { listen: '127.0.0.1:0', peers: { n2: `127.0.0.1:${await freePort()}` }, dataDirectory: 'data' };
+  writeFileSync(file, JSON.stringify({ node: 'n1', cluster: 'test', coordinator: 'raft', ...where }));
+  const node = await startConfiguredNode(readConfig(file), { log: () => undefined, halted: () => undefined });
+  const reply = node.ask({ verb: 'list', limit: 1 });
+  await node.stop();
+  expect(await Promise.race([reply, Promise.resolve('still waiting')])).toMatchObject({ ok: false });
+}, 60_000);
