@@ -36,11 +36,16 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 /** Turns the signals that would end this process into an error, so that it can end first what it has started. */
 class Interruption {
+  /** Of peers that are up together the last is interrupted, and its error reaches the others when it has been ended. */
+  static readonly #open: Interruption[] = [];
   #reject: (error: Error) => void = () => undefined;
   readonly #interrupted = new Promise<never>((_, reject) => (this.#reject = reject));
-  readonly #onSignal = (signal: string): void => this.#reject(new Error(`ended by ${signal}`));
+  readonly #onSignal = (signal: string): void => {
+    if (Interruption.#open.at(-1) === this) this.#reject(new Error(`ended by ${signal}`));
+  };
 
   constructor() {
+    Interruption.#open.push(this);
     for (const signal of SIGNALS) process.on(signal, this.#onSignal);
   }
 
@@ -49,6 +54,7 @@ class Interruption {
   }
 
   close(): void {
+    Interruption.#open.splice(Interruption.#open.indexOf(this), 1);
     for (const signal of SIGNALS) process.off(signal, this.#onSignal);
   }
 }
