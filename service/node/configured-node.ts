@@ -119,13 +119,13 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   });
   await startParts(node, parts);
   const reloader = new Reloader(config, parts);
-  let verbs: ControlVerbs | undefined;
+  const verbs = new ControlVerbs(node, () => status.status(), findOutage);
   return {
     node,
     reload: (changed) => reloader.reload(changed),
-    ask: (question) => (verbs ??= new ControlVerbs(node, () => status.status(), findOutage)).ask(question),
+    ask: (question) => verbs.ask(question),
     functionsAdded: () => parts.forEach((part) => part.functionsAdded?.()),
-    stop: () => stop(node, parts, log, hasHalted).finally(() => verbs?.close()),
+    stop: () => stop(node, parts, log, hasHalted).finally(() => verbs.close()),
   };
 }
 
