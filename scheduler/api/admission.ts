@@ -1,6 +1,6 @@
 import type { Compare, Operation } from '../../protocols/coordinator/index.js';
 import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
-import { transactTogether } from '../../protocols/recipes/client/lanes.js';
+import { BATCH_BYTES, transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { qualified } from '../namespaces/names.js';
 import { quotaIn } from '../namespaces/quota.js';
@@ -25,7 +25,6 @@ export type AdmissionPurpose = { readonly kind: 'admission'; readonly namespace:
 
 /** All doors of a cluster must agree on this number. */
 const BATCH_MAX = 60;
-const BATCH_BYTES = 512 * 1024;
 /** A door that others were ahead of so often in a row tells its clients to try again. */
 const LOSSES_MAX = 20;
 

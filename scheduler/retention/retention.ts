@@ -227,7 +227,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   const { entries, rest } = turnPage(reading, settled.results);
   round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
   const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
-  round.changes.push(...entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
+  round.changes = round.changes.concat(entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
   round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);
   goOn(context, state, round);
 }

@@ -138,12 +138,14 @@ test('a transaction that the store refuses leaves the others of its batch alone'
 
 test('heavy transactions go in texts of less than 128 KiB, and the full ones do not wait for each other', () => {
   const owner = new Owner(emptyStore());
-  for (let n = 0; n < 60; n++) owner.transact(`key-${n}`, n, 'x'.repeat(5_000));
-  owner.endMoment();
+  for (let n = 0; n < 50; n++) {
+    owner.transact(`key-${n}`, n, 'x'.repeat(5_000));
+    owner.endMoment();
+  }
   for (const { question } of owner.asked) {
     expect(JSON.stringify(packTransaction(question)).length).toBeLessThan(128 * 1024);
   }
   expect(owner.asked).toHaveLength(3);
   owner.answerAll();
-  expect(owner.settled.map(({ kind }) => kind)).toEqual(Array(60).fill('done'));
+  expect(owner.settled.map(({ kind }) => kind)).toEqual(Array(50).fill('done'));
 });

@@ -17,10 +17,11 @@ import {
  */
 export const TRANSACTIONS_MAX = 64;
 /**
- * Two for a character. A log holds a batch as one text, and V8 gives a text of 128 KiB or more memory of its own, which it
- * returns while everything stands still: 0.3 ms for each megabyte of a log that was compacted.
+ * What the values of a batch may weigh, a character counting two. A log holds a batch as one text, and V8 gives a text of
+ * 128 KiB or more memory of its own, which it returns while everything stands still: 0.3 ms for each megabyte of a log
+ * that was compacted. A batch stays below that unless it has many escapes, or characters beyond Latin-1.
  */
-const BYTES_MAX = 192 * 1024;
+export const BATCH_BYTES = 192 * 1024;
 /** Each batch costs every replica a write, so while one is under way the next waits unless it is full. */
 const UNDER_WAY_MAX = 4;
 
@@ -38,8 +39,10 @@ export function transactTogether(
   purpose: object,
 ): void {
   if (isLaneFree(client, name)) context.setTimer(`lane/${name}`, 0, { type: 'send-lane', lane: name });
-  const count = laneOf(client, name).waiting.push({ transaction, purpose: purpose as Part['purpose'] });
-  if (count >= TRANSACTIONS_MAX) sendWaiting(context, client, name);
+  const { waiting } = laneOf(client, name);
+  const count = waiting.push({ transaction, purpose: purpose as Part['purpose'] });
+  const isHeavy = sizeOf(transaction.then) > BATCH_BYTES / TRANSACTIONS_MAX;
+  if (count >= TRANSACTIONS_MAX || (isHeavy && fillsBatch(waiting))) sendWaiting(context, client, name);
 }
 
 /** The same of several that are there at once, and need not wait for others. */
@@ -121,7 +124,7 @@ function isToBeSent({ waiting, batchesUnderWay }: Lane): boolean {
 
 function fillsBatch(waiting: readonly Part[]): boolean {
   if (waiting.length >= TRANSACTIONS_MAX) return true;
-  return waiting.reduce((bytes, { transaction }) => bytes + sizeOf(transaction.then), 0) >= BYTES_MAX;
+  return waiting.reduce((bytes, { transaction }) => bytes + sizeOf(transaction.then), 0) >= BATCH_BYTES;
 }
 
 function begin(context: StoreContext, client: StoreClient, name: string, parts: readonly Part[]): void {
@@ -138,7 +141,7 @@ function takeBatch(waiting: Part[]): readonly Part[] {
   for (const part of waiting) {
     const { then } = part.transaction;
     bytes += sizeOf(then);
-    const isFull = parts.length === TRANSACTIONS_MAX || (bytes > BYTES_MAX && parts.length > 0);
+    const isFull = parts.length === TRANSACTIONS_MAX || (bytes > BATCH_BYTES && parts.length > 0);
     if (isFull || then.some((operation) => 'key' in operation && keys.has(operation.key))) break;
     for (const operation of then) if ('key' in operation) keys.add(operation.key);
     parts.push(part);
