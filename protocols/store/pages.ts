@@ -4,7 +4,7 @@ import type { KeyValue } from '../coordinator/index.js';
 import { packEntry, unpackEntry, type PackedEntry } from './packing/packed-entry.js';
 import { skimPage } from './packing/skimmed-page.js';
 import { plainSizeBytes } from './plain-value.js';
-import { addKey, isWithin, leastOf, removeKeys, type Span } from './sorted-keys.js';
+import { addKeys, isWithin, leastOf, removeKeys, type Span } from './sorted-keys.js';
 import type { Page, Store } from './store.js';
 
 /*
@@ -51,8 +51,8 @@ export function pageOf(
 }
 
 /** A decoded text may be a view of a much longer one, which it keeps alive, and is then slow to compare. */
-function ownText(text: string): string {
-  return JSON.parse(JSON.stringify(text)) as string;
+function ownText<T extends string | string[]>(text: T): T {
+  return JSON.parse(JSON.stringify(text)) as T;
 }
 
 export function decodePage({ bytes }: Page): KeyValue[] {
@@ -77,10 +77,10 @@ export function sealPage(store: Store, page: Page, entries: readonly KeyValue[])
 export function openPage(store: Store, page: Page): void {
   store.pages.splice(pageIndexFrom(store, page.firstKey), 1);
   store.pagedCount -= page.keyHashes.length;
-  for (const entry of decodePage(page)) {
-    store.entries.set(entry.key, entry);
-    addKey(store.keys, entry.key);
-  }
+  const entries = decodePage(page);
+  const keys = ownText(entries.map(({ key }) => key));
+  for (const [index, key] of keys.entries()) store.entries.set(key, { ...entries[index]!, key });
+  addKeys(store.keys, keys);
 }
 
 /** The first page that has keys from this one on. */

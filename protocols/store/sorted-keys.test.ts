@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   addKey,
+  addKeys,
   countWithin,
   emptyKeys,
   isWithin,
@@ -42,6 +43,23 @@ it('holds what a sorted set holds', () => {
       },
     ),
     { numRuns: 40 },
+  );
+});
+
+it('adds many keys before, between and behind those that it has, in blocks that stay short', () => {
+  const run = fc.record({ from: fc.nat(2000), count: fc.nat(400), step: fc.integer({ min: 1, max: 7 }) });
+  fc.assert(
+    fc.property(fc.array(run, { maxLength: 8 }), (runs) => {
+      const keys = emptyKeys();
+      const model = new Set<string>();
+      for (const { from, count, step } of runs) {
+        const added = Array.from({ length: count }, (_, n) => String(from + n * step)).filter((key) => !model.has(key));
+        addKeys(keys, added.sort());
+        for (const key of added) model.add(key);
+      }
+      expect(keys.blocks.flat()).toEqual([...model].sort());
+      expect(keys.blocks.filter(({ length }) => length === 0 || length > 128)).toEqual([]);
+    }),
   );
 });
 

@@ -68,6 +68,35 @@ export function appendKey(keys: SortedKeys, key: string): void {
   else keys.blocks.push([key]);
 }
 
+/** Adds keys of which none is there, given in order. Each block is gone through once, however many of them it gets. */
+export function addKeys(keys: SortedKeys, added: readonly string[]): void {
+  const { blocks } = keys;
+  for (let next = 0; next < added.length;) {
+    const blockIndex = Math.min(blockOf(keys, at(added, next)), Math.max(0, blocks.length - 1));
+    const block = blocks[blockIndex] ?? [];
+    const end = blockIndex + 1 < blocks.length ? lowerBound(added, at(block, block.length - 1)) : added.length;
+    assert(end > next, 'a key that is added with others is not there');
+    blocks.splice(blockIndex, 1, ...asBlocks(merged(block, added.slice(next, end))));
+    next = end;
+  }
+}
+
+function merged(block: readonly string[], added: readonly string[]): string[] {
+  let next = lowerBound(block, at(added, 0));
+  const all = block.slice(0, next);
+  for (const key of added) {
+    while (next < block.length && at(block, next) < key) all.push(at(block, next++));
+    all.push(key);
+  }
+  return all.concat(block.slice(next));
+}
+
+function asBlocks(sorted: string[]): string[][] {
+  if (sorted.length <= BLOCK_MAX) return [sorted];
+  const half = sorted.length >>> 1;
+  return [...asBlocks(sorted.slice(0, half)), ...asBlocks(sorted.slice(half))];
+}
+
 /** Removes a key; does nothing where it is not there. */
 export function removeKey(keys: SortedKeys, key: string): void {
   const blockIndex = blockOf(keys, key);
