@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { processOutput, renderTable } from '../../cli/output.js';
 import { wholeNumbers } from '../flags.js';
+import { watchStealTime } from '../steal-time.js';
 import { bullMq } from './bullmq.js';
 import { measureAlternately, measurePeer, type Figures, type Plan } from './measure.js';
 import { orrery } from './orrery.js';
@@ -101,9 +102,14 @@ async function main(): Promise<void> {
     return missing === undefined;
   });
   const plan = { warmUpSeconds, seconds, inFlight: [50, 200], pending, steadyPerSecond: 300 };
+  const stealSinceStart = watchStealTime();
   const medians = await measureInTurns(peers, rounds, plan);
+  const stealPercent = stealSinceStart();
+  if (stealPercent !== null) console.error(`steal time: the host took ${stealPercent.toFixed(1)} % of the processors`);
   if (values.json)
-    console.log(JSON.stringify({ rounds, ...RUNNING, ...plan, medians: Object.fromEntries(medians) }, null, 2));
+    console.log(
+      JSON.stringify({ rounds, ...RUNNING, ...plan, stealPercent, medians: Object.fromEntries(medians) }, null, 2),
+    );
   else print(medians);
 }
 
