@@ -117,6 +117,8 @@ function findOperationFault(operation: Exclude<Operation, { kind: 'txn' }>, limi
 function findPutFault(put: Extract<Operation, { kind: 'put' }>, limits: StoreLimits): string | undefined {
   if (put.ignoreValue === true && put.value !== null) return 'value: is given together with ignoreValue; make it null';
   if (put.ignoreLease === true && put.leaseId !== '') return `leaseId: is given together with ignoreLease; make it ''`;
+  // A disk would give it back as another key.
+  if (!put.key.isWellFormed()) return 'key: has a lone surrogate; cut a text only between whole characters';
   return findKeyFault('key', put.key, limits) ?? findValueFault('value', put.value, limits);
 }
 

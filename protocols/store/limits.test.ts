@@ -55,6 +55,7 @@ const otherwise = (operations: Operation[]): StoreCommand => ({
 /** Of each limit the last command that keeps it and the first that does not. */
 const PAIRS: readonly (readonly [name: string, kept: StoreCommand, broken: StoreCommand])[] = [
   ['key', txn([put(KEY)]), txn([put(`${KEY}k`)])],
+  ['characters of a key', txn([put('\ud83d\ude00')]), txn([put('\ud83d')])],
   ['key of a read', txn([get(KEY)]), txn([get(`${KEY}k`)])],
   ['key of a deletion', txn([{ kind: 'delete', key: KEY }]), txn([{ kind: 'delete', key: '' }])],
   ['prefix', txn([{ kind: 'delete-prefix', prefix: KEY }]), txn([{ kind: 'delete-prefix', prefix: `${KEY}k` }])],
