@@ -1,5 +1,13 @@
 import type { Plain } from '../../../runtime/data.js';
 
+/** From this length on a text is read sooner as bytes than by its characters. */
+const LONG_TEXT = 4096;
+
+function asciiOf(text: string): Uint8Array | undefined {
+  const bytes = new Uint8Array(text.length);
+  return new TextEncoder().encodeInto(text, bytes).read === text.length ? bytes : undefined;
+}
+
 /**
  * A running digest of plain data: two 32-bit lanes, of which 53 bits are given out, so that a digest is itself plain data.
  * It tells apart what differs by a bug; it does not withstand somebody who looks for collisions.
@@ -38,6 +46,9 @@ export class Digest {
   text(value: string): void {
     const { length } = value;
     this.word(length);
+    this.bytes += 2;
+    const ascii = length >= LONG_TEXT ? asciiOf(value) : undefined;
+    if (ascii !== undefined) return this.octets(ascii);
     let { low, high } = this;
     for (let i = 0; i < length; i++) {
       const unit = value.charCodeAt(i);
@@ -46,7 +57,7 @@ export class Digest {
     }
     this.low = low;
     this.high = high;
-    this.bytes += length + 2;
+    this.bytes += length;
   }
 
   /** Adds plain data; the order of an object's keys counts, as it does in its encoding. */
