@@ -30,6 +30,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-schedules': { module: 'scheduler-schedules', export: 'schedulerSchedulesScenario' },
   'scheduler-takeovers': { module: 'scheduler-takeovers', export: 'schedulerTakeoversScenario' },
   'scheduler-limits': { module: 'scheduler-limits', export: 'schedulerLimitsScenario' },
+  'scheduler-prefetch': { module: 'scheduler-prefetch', export: 'schedulerPrefetchScenario' },
   'scheduler-features': { module: 'scheduler-features', export: 'schedulerFeaturesScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };

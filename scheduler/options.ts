@@ -6,6 +6,8 @@ export type SchedulerOptions = {
   readonly store: StoreOptions;
   /** Attempts that a worker runs at once. */
   readonly slots: number;
+  /** The most attempts that a worker takes beyond its slots while its work is brief. Needs a dispatcher. Default 0. */
+  readonly prefetch?: number;
   /** The labels of this node's worker, its queues and its types of work. Default: any work without a route. */
   readonly offer?: Offer;
   /**

@@ -2,6 +2,7 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { Message } from '../../runtime/data.js';
 import { DEFAULT_LEASE_MS } from '../definitions/task.js';
 import { LonelyNode, taskOf } from '../lonely-node.fixture.js';
+import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import { KEYS } from '../store/keys.js';
 import { put } from '../store/operations.js';
@@ -13,8 +14,8 @@ export const MAIL = { ...taskOf('mail'), leaseMs: DEFAULT_LEASE_MS };
 
 /** A member that has a dispatcher, and a worker. */
 export class Member extends LonelyNode {
-  constructor(slots = SLOTS, version = NEWEST_VERSION) {
-    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots }));
+  constructor(slots = SLOTS, version = NEWEST_VERSION, options: Partial<SchedulerOptions> = {}) {
+    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots, ...options }));
     this.write([put(KEYS.clusterVersion, { version })]);
     this.passMs(5_000, 20);
   }

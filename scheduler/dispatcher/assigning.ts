@@ -77,7 +77,7 @@ export function findFreeWorkers(state: DispatcherState): FreeWorker[] {
   const ended = countEnded(state);
   const free: FreeWorker[] = [];
   for (const { name, entry, announcement, plainTypes } of state.roster.workers) {
-    const { slots } = announcement;
+    const slots = announcement.slots + (announcement.prefetch ?? 0);
     // A worker whose reports do not get through would otherwise be given ever more that has to be done again.
     const running = (state.held.get(name) ?? 0) - Math.min(ended.get(name) ?? 0, slots);
     const slotsFree = slots - running - (promised.get(name) ?? 0);
@@ -97,10 +97,16 @@ export function takeSlot(
 ): FreeWorker | undefined {
   let freest: FreeWorker | undefined;
   for (const worker of workers) {
-    if (worker.slotsFree > (freest?.slotsFree ?? 0) && isFit?.(worker) !== false) freest = worker;
+    const isFreer = freest === undefined || idleSlotsOf(worker) > idleSlotsOf(freest);
+    if (isFreer && hasSlot(worker) && isFit?.(worker) !== false) freest = worker;
   }
   if (freest !== undefined) freest.slotsFree--;
   return freest;
+}
+
+/** Negative where attempts wait at the worker. So nobody prefetches what another could begin. */
+function idleSlotsOf({ slotsFree, announcement }: FreeWorker): number {
+  return slotsFree - (announcement.prefetch ?? 0);
 }
 
 function fitnessFor({ roster }: DispatcherState, task: TaskDefinition, queue: string): (worker: FreeWorker) => boolean {

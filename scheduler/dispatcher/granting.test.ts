@@ -15,3 +15,13 @@ it.each([
   const supply = supplyForLine(state, 0)!;
   expect(order.map(() => supply.take(supply.workers)?.name)).toEqual(order);
 });
+
+it('no worker prefetches while another has a slot free', () => {
+  const state = newDispatcherState(DEFAULT_SCHEDULER_OPTIONS);
+  const announcements = { n1: { slots: 1, prefetch: 3 }, n2: { slots: 2 } };
+  const workers = Object.entries(announcements).map(([name, announcement]) => ({ name, announcement }) as KnownWorker);
+  state.roster = { ...state.roster, workers };
+  const supply = supplyForLine(state, 0)!;
+  const order = ['n2', 'n1', 'n2', 'n1', 'n1', 'n1', undefined];
+  expect(order.map(() => supply.take(supply.workers)?.name)).toEqual(order);
+});

@@ -88,6 +88,7 @@ export interface KnownWorker {
 }
 
 export interface FreeWorker extends KnownWorker {
+  /** With what it would prefetch. */
   slotsFree: number;
 }
 

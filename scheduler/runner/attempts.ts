@@ -7,7 +7,16 @@ import type { Plain } from '../../runtime/data.js';
 import { renewed } from '../../runtime/short-lived-map.js';
 import { observed, type SchedulerObservation } from '../observations.js';
 import { beginVersion, tellJudge } from '../rollouts/attempts.js';
-import { attemptFailed, isSameEnd, isTerminal, lastOutcome, succeeded, withoutTexts } from '../store/execution.js';
+import {
+  attemptFailed,
+  givenBack,
+  isSameEnd,
+  isTerminal,
+  lastOutcome,
+  succeeded,
+  withoutTexts,
+  withTimeLeft,
+} from '../store/execution.js';
 import { lastPartOf, openKey } from '../store/keys.js';
 import { foundIn } from '../store/operations.js';
 import { decodePlaced, moveOn, placeOf, tokenOf, type StoredPlaced } from '../store/places.js';
@@ -15,6 +24,8 @@ import { isStorable, mayHaveLeftProgress, progressIn, readProgress, withProgress
 import type { Execution } from '../store/records.js';
 import type { RetryAdvice } from '../store/retry.js';
 import { executionIn } from '../store/stored-execution.js';
+import { hasReached } from '../upgrade/cluster-version.js';
+import { PREFETCH_VERSION } from '../upgrade/versions.js';
 import { failedOutcome, OVERDUE_GRACE_MS, workInput, type AttemptResult } from '../worker/work-input.js';
 import { countDelays } from './figures.js';
 import { freeSlot } from './freeing-slots.js';
@@ -56,12 +67,21 @@ function begin(context: RunnerContext, state: RunnerState, key: string, given: S
   const { executionId, attempt: number, task } = execution;
   const token = tokenOf(given);
   context.observe(observed.attemptClaimed(executionId, number, token, execution.claim?.dispatcherToken));
-  const attempt: AssignedAttempt = { phase: 'resuming', key, given, token, workId: 0, startedMs: 0, after: null };
+  const attempt: AssignedAttempt = {
+    phase: 'resuming',
+    key,
+    given,
+    token,
+    workId: 0,
+    startedMs: 0,
+    timeoutMs: task.timeoutMs,
+    after: null,
+  };
   state.attempts.set(executionId, attempt);
   state.busySlots = Math.max(state.busySlots, state.attempts.size);
   state.ttlMs = Math.min(state.ttlMs, task.leaseMs);
   if (mayHaveLeftProgress(execution)) readCheckpoint(context, state, { kind: 'checkpoint', executionId, token });
-  else startWork(context, state, attempt);
+  else admit(context, state, attempt);
 }
 
 function readCheckpoint(context: RunnerContext, state: RunnerState, purpose: CheckpointPurpose): void {
@@ -82,16 +102,28 @@ export function checkpointRead(
   const progress = progressIn(left);
   if (progress !== undefined) attempt.progress = progress;
   // Where the execution has moved on, so may its progress have.
-  if (open?.modRevision === attempt.given.revision) startWork(context, state, attempt);
+  if (open?.modRevision === attempt.given.revision) admit(context, state, attempt);
   else attempt.phase = 'over';
 }
 
-function startWork(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
+/** A worker that does not prefetch is given only what it has slots for. */
+function admit(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
+  const { depthMax, queue } = state.prefetch;
+  if (depthMax === 0 || !hasReached(state.store, PREFETCH_VERSION)) return startWork(context, state, attempt);
+  attempt.phase = 'prefetched';
+  attempt.startedMs = context.nowMs();
+  queue.push(attempt);
+}
+
+export function startWork(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, waitedMs = 0): void {
   const { given, token } = attempt;
   const { claim, deadlineMs = Infinity } = given.value.execution;
+  const leftMs = deadlineMs - (claim?.claimedMs ?? 0) - waitedMs;
   // After an outage the dispatcher may be quicker than the conductor, who is about to cancel it.
-  if ((claim?.claimedMs ?? 0) >= deadlineMs) return failed(context, state, attempt, 'failed', TOO_LATE);
-  const execution = withProgress(beginVersion(context, given), attempt.progress);
+  if (leftMs <= 0) return failed(context, state, attempt, 'failed', TOO_LATE);
+  const version = withProgress(beginVersion(context, given), attempt.progress);
+  const execution = leftMs < attempt.timeoutMs ? withTimeLeft(version, leftMs) : version;
+  attempt.timeoutMs = Math.min(attempt.timeoutMs, leftMs);
   const { executionId, attempt: number, task, progress } = execution;
   if (progress !== undefined) {
     const from = { fromAttempt: progress.attempt, sequence: progress.sequence };
@@ -101,6 +133,7 @@ function startWork(context: RunnerContext, state: RunnerState, attempt: Assigned
   attempt.workId = context.startWork(task.executor.kind, workInput(execution, token), { executionId, token });
   attempt.startedMs = context.nowMs();
   attempt.phase = 'running';
+  state.running++;
   watchTime(context, state, attempt, attempt.startedMs);
   context.observe(observed.attemptStarted(executionId, number, token));
   countDelays(context, state, execution);
@@ -109,7 +142,9 @@ function startWork(context: RunnerContext, state: RunnerState, attempt: Assigned
 /** The mirror no longer shows an attempt: it was reported, taken back or cancelled. */
 function gone(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { executionId } = attempt.given.value.execution;
+  if (attempt.phase === 'prefetched') attempt.phase = 'over';
   if (attempt.phase === 'running') {
+    state.running--;
     context.cancelWork(attempt.workId);
     observePreempted(context, attempt, 'the execution is no longer this attempt');
   }
@@ -133,14 +168,14 @@ export function workEnded(
   freeSlot(context, state, attempt);
   if (isStorable(result.progress)) noteProgress(context, state, attempt, result.progress);
   if (!result.ok) {
-    const outcome = result.outcome ?? failedOutcome(execution.task, context.nowMs() - attempt.startedMs);
+    const outcome = result.outcome ?? failedOutcome(attempt, context.nowMs() - attempt.startedMs);
     return failed(context, state, attempt, outcome, result.error, result);
   }
   finish(context, state, attempt, succeeded(execution, timeInAttemptMs(context, state, attempt), result.value));
 }
 
-function overdueMsOf({ given, startedMs }: AssignedAttempt): number {
-  return startedMs + given.value.execution.task.timeoutMs + OVERDUE_GRACE_MS;
+function overdueMsOf({ startedMs, timeoutMs }: AssignedAttempt): number {
+  return startedMs + timeoutMs + OVERDUE_GRACE_MS;
 }
 
 /** One timer serves all attempts, since nearly all end long before it rings. */
@@ -162,7 +197,7 @@ export function endOverdue(context: RunnerContext, state: RunnerState): void {
       continue;
     }
     context.cancelWork(attempt.workId);
-    failed(context, state, attempt, 'timed-out', `took longer than ${attempt.given.value.execution.task.timeoutMs} ms`);
+    failed(context, state, attempt, 'timed-out', `took longer than ${attempt.timeoutMs} ms`);
   }
 }
 
@@ -174,8 +209,9 @@ export function giveUpUnconfirmed(context: RunnerContext, state: RunnerState): v
   const silentMs = context.nowMs() - state.confirmedMs;
   let soonestMs = Infinity;
   for (const attempt of state.attempts.values()) {
-    if (attempt.phase !== 'running') continue;
     const leftMs = attempt.given.value.execution.task.leaseMs - silentMs;
+    if (attempt.phase === 'prefetched' && leftMs <= 0) giveBack(context, state, attempt);
+    if (attempt.phase !== 'running' && attempt.phase !== 'prefetched') continue;
     if (leftMs > 0) {
       soonestMs = Math.min(soonestMs, leftMs);
       continue;
@@ -186,6 +222,12 @@ export function giveUpUnconfirmed(context: RunnerContext, state: RunnerState): v
     failed(context, state, attempt, 'lost', reason);
   }
   if (soonestMs < Infinity) context.setTimer('review', Math.ceil(soonestMs), { type: 'review-attempts' });
+}
+
+/** Leaves a prefetched attempt to whoever has a slot for it. */
+export function giveBack(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
+  const atMs = timeInAttemptMs(context, state, attempt);
+  finish(context, state, attempt, givenBack(attempt.given.value.execution, atMs, context.random('retry-jitter')));
 }
 
 function failed(
@@ -209,6 +251,7 @@ function failed(
 function finish(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, after: Execution): void {
   tellJudge(context, after, context.nowMs() - attempt.startedMs);
   attempt.after = withProgress(after, attempt.progress);
+  if (attempt.phase === 'running') state.running--;
   attempt.phase = 'reporting';
   report(context, state, attempt, attempt.after);
 }

@@ -22,6 +22,7 @@ import {
 } from './attempts.js';
 import { tellFigures, tellLoad } from './figures.js';
 import { tellEnded } from './freeing-slots.js';
+import { countBrief, prefetchedDue, reviewDepth, startPrefetched } from './prefetch.js';
 import {
   announcementSettled,
   keepSession,
@@ -74,6 +75,8 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     },
     'end-overdue': endOverdue,
     'review-attempts': giveUpUnconfirmed,
+    'prefetched-due': prefetchedDue,
+    'review-depth': reviewDepth,
     'tell-ended': tellEnded,
     progress(context, state, { executionId, token, value }) {
       const attempt = attemptOf(state, { executionId, token });
@@ -102,6 +105,7 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     },
     drain(context, state) {
       const isClosed = takeNoMore(context, state);
+      startPrefetched(context, state);
       const left = [...state.attempts.values()].filter(({ phase }) => phase !== 'over');
       context.reply({ type: 'attempts-left', count: left.length, isClosed });
     },
@@ -112,7 +116,10 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     },
     workDone(context, state, { tag }, result) {
       const attempt = attemptOf(state, tag);
-      if (attempt !== undefined) workEnded(context, state, attempt, result);
+      if (attempt === undefined) return;
+      workEnded(context, state, attempt, result);
+      countBrief(context, state, attempt);
+      startPrefetched(context, state);
     },
     stopping: leave,
   },
@@ -136,4 +143,5 @@ function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent):
     followDispatcher(context, state.store);
     keepSession(context, state);
   } else if (event.mirror !== WHEREABOUTS_MIRROR) offerWork(context, state, state.offer);
+  startPrefetched(context, state);
 }

@@ -24,6 +24,7 @@ export type AnnouncePurpose = {
   readonly kind: 'announce';
   readonly leaseId: string;
   readonly slots: number;
+  readonly prefetch: number;
   readonly offer: Offer | null;
 };
 
@@ -36,14 +37,20 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   const slots = slotsToAnnounce(state);
   const offer = readableOffer(state);
   state.announcedOffer = offer;
-  const announcement: Announcement = offer === null ? { session, slots } : { session, slots, offer };
+  const prefetch = state.prefetch.depth;
+  const announcement: Announcement = {
+    session,
+    slots,
+    ...(offer !== null && { offer }),
+    ...(prefetch > 0 && { prefetch }),
+  };
   const put: Operation = { kind: 'put', key: workerKey(context.node), value: announcement, leaseId: lease.leaseId };
-  const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId, slots, offer };
+  const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId, slots, prefetch, offer };
   transact(context, state.store, { compare: [isNotOvertaken(context, state)], then: [put], else: [] }, purpose);
 }
 
 /** One at least: a worker without slots counts as gone, and what it alone can do would be failed by another. */
-function slotsToAnnounce({ slots, claimedSlots }: RunnerState): number {
+export function slotsToAnnounce({ slots, claimedSlots }: RunnerState): number {
   return Math.max(Math.min(1, slots), slots - claimedSlots);
 }
 
@@ -66,7 +73,7 @@ export function offerWork(context: RunnerContext, state: RunnerState, offer: Off
 export function announcementSettled(
   context: RunnerContext,
   state: RunnerState,
-  { leaseId, slots, offer }: AnnouncePurpose,
+  { leaseId, slots, prefetch, offer }: AnnouncePurpose,
   settled: Settled,
 ): void {
   if (settled.kind !== 'failed') state.announcedRevision = Math.max(state.announcedRevision, settled.revision);
@@ -74,7 +81,8 @@ export function announcementSettled(
   if (state.isDraining && slots === 0 && settled.kind === 'done') state.closedRevision ||= settled.revision;
   if (state.announcedUnder !== leaseId) return;
   // A newer one is under way, which is made again if this one has come between.
-  if (slots !== slotsToAnnounce(state) || !plainEqual(offer, state.announcedOffer)) return;
+  if (slots !== slotsToAnnounce(state) || prefetch !== state.prefetch.depth || !plainEqual(offer, state.announcedOffer))
+    return;
   if (settled.kind === 'done') return endOtherLeases(context, state, leaseId);
   state.announcedUnder = '';
   if (settled.kind === 'failed' && settled.error === 'lease-not-found') dropLease(state, leaseId);

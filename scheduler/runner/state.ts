@@ -54,7 +54,9 @@ export type RunnerAnswer<Type> = Extract<MessageOf<typeof runnerAnswers>, { type
 
 const runnerTimers = messages('runner', {
   'end-overdue': {},
+  'prefetched-due': {},
   'review-attempts': {},
+  'review-depth': {},
   'tell-ended': {},
   'write-progress': { executionId: t.string, token: t.int },
 });
@@ -73,11 +75,12 @@ export type RunnerContext = Context<RunnerMessage>;
 
 /**
  * - `resuming`: the attempt before was lost, and the progress that it may have left is being read.
+ * - `prefetched`: it waits for a slot.
  * - `running`: the work is under way.
  * - `reporting`: the end of the attempt is on its way to the store.
  * - `over`: reported, or somebody else's; kept until the mirror no longer shows it.
  */
-export type AttemptPhase = 'resuming' | 'running' | 'reporting' | 'over';
+export type AttemptPhase = 'resuming' | 'prefetched' | 'running' | 'reporting' | 'over';
 
 export interface AssignedAttempt {
   phase: AttemptPhase;
@@ -87,8 +90,10 @@ export interface AssignedAttempt {
   readonly given: StoredPlaced;
   readonly token: number;
   workId: number;
-  /** Monotonic. */
+  /** Monotonic. Of a prefetched attempt: since when it waits. */
   startedMs: number;
+  /** That of its task, or what was left until its deadline when it began. */
+  timeoutMs: number;
   /** What is to be reported, once the work has ended. */
   after: Execution | null;
   /** What is newer than the progress in `given`: told by the work, or left by a lost attempt. */
@@ -96,6 +101,17 @@ export interface AssignedAttempt {
   isWritingProgress?: boolean;
   /** At which the store has answered the last write of progress. */
   progressRevision?: number;
+}
+
+interface Prefetch {
+  readonly depthMax: number;
+  /** How many attempts the worker takes beyond its slots at present. */
+  depth: number;
+  /** In the order of arrival. One that has gone meanwhile stays until it is the first. */
+  readonly queue: AssignedAttempt[];
+  isWaitTimed: boolean;
+  /** Brief attempts that have ended since the depth was reviewed. */
+  briefEnds: number;
 }
 
 export interface RunnerState extends KnowsTime, HoldsLeases {
@@ -124,6 +140,9 @@ export interface RunnerState extends KnowsTime, HoldsLeases {
   /** The revision at which it was announced without slots as it drains; 0 until then. */
   closedRevision: number;
   attempts: Map<string, AssignedAttempt>;
+  /** How many of them are in the phase `running`. */
+  running: number;
+  readonly prefetch: Prefetch;
   /** When it next looks for attempts that are over their time (monotonic); Infinity for never. */
   overdueMs: number;
   /** Those of whose end the dispatcher is about to hear. */
@@ -152,6 +171,8 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     announcedUnder: '',
     closedRevision: 0,
     attempts: new Map(),
+    running: 0,
+    prefetch: { depthMax: options.prefetch ?? 0, depth: 0, queue: [], isWaitTimed: false, briefEnds: 0 },
     overdueMs: Infinity,
     ended: [],
     endedWorkMs: 0,

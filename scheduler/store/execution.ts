@@ -7,7 +7,7 @@ import { untilRetryMs, type RetryAdvice } from './retry.js';
 import { shortened, type StepRun } from '../workflows/steps.js';
 import { isAnyToUndo } from '../workflows/tree.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
-import { attemptsSpent, isHandOverFree } from './hand-over.js';
+import { attemptsSpent, hasHandOversLeft, isHandOverFree } from './hand-over.js';
 
 /** The state machine of an execution: which state may follow which. RUNNING to PENDING is a retry. */
 const FOLLOWERS: Readonly<Record<ExecutionState, readonly ExecutionState[]>> = Object.freeze({
@@ -62,7 +62,7 @@ export function claimed(execution: Execution, claim: Claim): Execution {
 }
 
 /** So the worker ends the attempt at its deadline, also where nobody can reach it to cancel. */
-function withTimeLeft(execution: Execution, leftMs: number): Execution {
+export function withTimeLeft(execution: Execution, leftMs: number): Execution {
   const { task } = execution;
   return { ...execution, task: { ...task, timeoutMs: Math.max(1, Math.min(task.timeoutMs, leftMs)) } };
 }
@@ -99,6 +99,13 @@ export function attemptFailed(
 export function workerLost(execution: Execution, atMs: number, random: Random): Execution {
   const detail = `the lease of worker ${execution.claim?.worker ?? 'unknown'} ended`;
   return attemptFailed(execution, 'lost', atMs, detail, random);
+}
+
+/** A prefetched attempt has not begun, so that even work with one attempt may have another. It stays due as it was. */
+export function givenBack(execution: Execution, atMs: number, random: Random): Execution {
+  const detail = 'it was prefetched, and given back before it began';
+  if (!hasHandOversLeft(execution)) return attemptFailed(execution, 'handed-over', atMs, detail, random);
+  return { ...ended(execution, 'PENDING', 'handed-over', atMs, detail), finishedMs: 0 };
 }
 
 /**

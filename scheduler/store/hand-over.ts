@@ -12,11 +12,15 @@ export function attemptsSpent(execution: Execution): number {
   return execution.attempt - handOversOf(execution);
 }
 
+export function hasHandOversLeft(execution: Execution): boolean {
+  return handOversOf(execution) < HAND_OVERS_MAX;
+}
+
 /** Whether the attempt that runs can be handed over at no cost. If not, that is a failure of the class `handed-over`. */
 export function isHandOverFree(execution: Execution): boolean {
   const { maxAttempts, never } = execution.task.retry;
   // Whoever allows one attempt means that the work must never begin twice.
-  return maxAttempts > 1 && handOversOf(execution) < HAND_OVERS_MAX && never?.includes('handed-over') !== true;
+  return maxAttempts > 1 && hasHandOversLeft(execution) && never?.includes('handed-over') !== true;
 }
 
 /** Whether the next attempt of an execution that waits is a retry. After a hand-over it only carries the last one on. */

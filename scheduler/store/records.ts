@@ -5,7 +5,7 @@ import { shardType, stepEndType, stepRunType } from '../workflows/steps.js';
 import { offerType } from '../routing/offer.js';
 import { traceHeadersType } from './trace.js';
 
-/** What became of one attempt. `lost`: its worker's lease ended before it could report. `handed-over`: its worker was stopped. */
+/** What became of one attempt. `lost`: its worker's lease ended before it could report. `handed-over`: its worker was stopped, or had no slot for it. */
 export const attemptOutcomeType = t.oneOf('succeeded', 'failed', 'timed-out', 'lost', 'cancelled', 'handed-over');
 export type AttemptOutcome = Infer<typeof attemptOutcomeType>;
 
@@ -153,6 +153,8 @@ export const announcementType = t.object({
   slots: t.int,
   /** From version 8 on. */
   offer: t.optional(offerType),
+  /** Attempts that it takes beyond its slots. From version 11 on. */
+  prefetch: t.optional(t.int),
 });
 export type Announcement = Infer<typeof announcementType>;
 

@@ -20,8 +20,9 @@
  *   then such tasks wait in their queues. A list of elements may be a part of a result.
  * - 10: a worker tells the dispatcher that work has ended, which frees its slot before the store knows; a door says
  *   how long it has waited for slots.
+ * - 11: a worker may announce that it prefetches.
  */
-export const NEWEST_VERSION = 10;
+export const NEWEST_VERSION = 11;
 /** From these on. */
 export const ASSIGNING_VERSION = 3;
 export const DEFINITIONS_VERSION = 4;
@@ -37,3 +38,4 @@ export const ROLLOUTS_VERSION = 8;
 export const RESERVING_VERSION = 9;
 export const LIST_PATHS_VERSION = 9;
 export const FREEING_VERSION = 10;
+export const PREFETCH_VERSION = 11;

@@ -14,7 +14,10 @@ import { shardType, stepEndType } from '../workflows/steps.js';
 export const OVERDUE_GRACE_MS = 1_000;
 
 /** How an attempt ended that has failed so long after its beginning. */
-export function failedOutcome({ timeoutMs }: TaskDefinition, tookMs: number): 'failed' | 'timed-out' {
+export function failedOutcome(
+  { timeoutMs }: Pick<TaskDefinition, 'timeoutMs'>,
+  tookMs: number,
+): 'failed' | 'timed-out' {
   return tookMs < timeoutMs ? 'failed' : 'timed-out';
 }
 

@@ -7,6 +7,7 @@ import { quotaType, type Quota } from '../../scheduler/namespaces/quota.js';
 import { readConfig, singleNodeConfig, type NodeConfig } from '../node/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import { lineLog, type Log } from '../node/log.js';
+import { prefetchOf } from '../node/prefetch-config.js';
 import { findVainQueues, routingSchema } from '../node/routing-config.js';
 import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
 import type { ControlQuestion, ControlResult } from '../scheduler/control/control-protocol.js';
@@ -31,6 +32,11 @@ import { Workflow } from './workflow.js';
 export type SchedulerSettings = {
   /** Attempts that run at once in this process. Default 32; with `config` what that says. */
   readonly slots?: number;
+  /**
+   * The most attempts, up to 1,024, that wait in this process for a slot while its tasks are brief. Where the process
+   * dies they are lost, and count against `maxAttempts`. Default 0; with `config` what that says.
+   */
+  readonly prefetch?: number;
   /** What the routes of tasks may ask for: up to 64, each `name` or `name=value`. Default none; with `config` what that says. */
   readonly labels?: readonly string[];
   /** This process takes work of these queues alone, up to 64. Default `['default']`; with `config` what that says. */
@@ -302,7 +308,8 @@ function configOf(settings: SchedulerSettings): NodeConfig {
       ? readConfig(settings.config)
       : singleNodeConfig(settings.folder, settings.slots ?? DEFAULT_SLOTS);
   const slots = settings.slots ?? config.slots;
-  return { ...config, ...routingOf(settings, config), slots, ...scalingOf(settings.scaling) };
+  const prefetch = prefetchOf(config, settings.prefetch);
+  return { ...config, ...routingOf(settings, config), slots, prefetch, ...scalingOf(settings.scaling) };
 }
 
 function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'labels' | 'queues'> {

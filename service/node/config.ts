@@ -16,6 +16,7 @@ import { EXECUTOR_FIELDS, optionalExecutors, withAbsoluteExecutors } from '../sc
 import { findOptionFaults, type ConfigFault } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint-text.js';
 import { PAGES_FIELDS, pagesSchema, withAbsolutePages } from './pages-config.js';
+import { findVainPrefetch, prefetchSchema } from './prefetch-config.js';
 import { findVainQueues, routingSchema } from './routing-config.js';
 
 const MAX_CONFIG_BYTES = 256 * 1024;
@@ -155,6 +156,8 @@ const configSchema = z.strictObject({
   executors: executorsSchema.prefault({}),
   /** Attempts that run at once on this node. */
   slots: z.int().min(1).max(1024).default(8),
+  /** The most attempts that it takes beyond its slots while its work is brief. Default 0. */
+  prefetch: prefetchSchema,
   ...routingSchema.shape,
   /** So long attempts that run may take to end after SIGTERM. */
   drainSeconds: z.number().min(0).max(86_400).default(5),
@@ -220,6 +223,7 @@ export function readConfig(file: string): NodeConfig {
     ...findExposure(config),
     ...findNoDirectory(config),
     ...findVainQueues(config),
+    ...findVainPrefetch(config),
   ];
   if (found.length > 0) throw new FileFaultsError(found.map(({ path, message }) => faultAt(source, path, message)));
   return config.recording === undefined ? config : { journal: 'written', ...config };

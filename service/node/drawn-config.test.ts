@@ -29,6 +29,7 @@ const RICH = {
     threads: 'threads.js',
   },
   labels: ['gpu'],
+  prefetch: 64,
   scaling: { cpuPercent: { low: 60, high: 80 } },
   healing: [{ when: 'heapPercent', above: 90, do: 'restart' }],
 };

@@ -35,6 +35,7 @@ export async function schedulerPart(
   return {
     actors: schedulerActors(coordinatorOf(config).guarantees, {
       slots: config.scaling?.minSlots ?? config.slots,
+      prefetch: config.prefetch ?? 0,
       offer: WorkerOffer.NOTHING,
       auditsExecutions: config.journal !== undefined,
       retentionMs: config.history.hours * 3_600_000,
