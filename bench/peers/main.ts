@@ -15,6 +15,8 @@ const HELP = `Compares the scheduler with its peers, end to end: tasks that do n
   --pending N,N,...  delayed tasks that wait meanwhile (1000,10000)
   --queued           tasks have three priorities, and limits of how many run at once
   --control          with --queued: Orrery takes further turns without them
+  --slots N          tasks that run at once, a multiple of 3 (48)
+  --prefetch N       Orrery takes further turns in which its nodes together prefetch up to so many
   --alternate        only latencies: the peers take turns each second, so that they meet the same disk
   --only TEXT,...    only peers whose names have one of these in them
   --json             print one JSON document`;
@@ -27,6 +29,8 @@ const { values } = parseArgs({
     pending: { type: 'string', default: '1000,10000' },
     queued: { type: 'boolean', default: false },
     control: { type: 'boolean', default: false },
+    slots: { type: 'string', default: '48' },
+    prefetch: { type: 'string', default: '0' },
     alternate: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
     json: { type: 'boolean', default: false },
@@ -34,13 +38,17 @@ const { values } = parseArgs({
   },
 });
 
-const RUNNING = { slots: 48, isQueued: values.queued };
-const PEERS = [...[1, 3].flatMap(withControl), bullMq(RUNNING)];
+const [slots = 48] = wholeNumbers('slots', values.slots, 3, 1023);
+if (slots % 3 !== 0) throw new RangeError('--slots: three nodes share them; give a multiple of 3');
+const [prefetch = 0] = wholeNumbers('prefetch', values.prefetch, 0, 1024);
+const RUNNING = { slots, isQueued: values.queued };
+const PEERS = [...[1, 3].flatMap(variantsOf), bullMq(RUNNING)];
 
-function withControl(nodes: number): readonly PeerKind[] {
+function variantsOf(nodes: number): readonly PeerKind[] {
   const peer = orrery(nodes, RUNNING);
-  if (!values.queued || !values.control) return [peer];
-  return [peer, { ...orrery(nodes, { ...RUNNING, isQueued: false }), name: `${peer.name}, plain` }];
+  const plain = { ...orrery(nodes, { ...RUNNING, isQueued: false }), name: `${peer.name}, plain` };
+  const prefetching = { ...orrery(nodes, { ...RUNNING, prefetch }), name: `${peer.name}, prefetching` };
+  return [peer, ...(values.queued && values.control ? [plain] : []), ...(prefetch > 0 ? [prefetching] : [])];
 }
 
 function median(values: readonly number[]): number {
@@ -108,7 +116,11 @@ async function main(): Promise<void> {
   if (stealPercent !== null) console.error(`steal time: the host took ${stealPercent.toFixed(1)} % of the processors`);
   if (values.json)
     console.log(
-      JSON.stringify({ rounds, ...RUNNING, ...plan, stealPercent, medians: Object.fromEntries(medians) }, null, 2),
+      JSON.stringify(
+        { rounds, ...RUNNING, prefetch, ...plan, stealPercent, medians: Object.fromEntries(medians) },
+        null,
+        2,
+      ),
     );
   else print(medians);
 }

@@ -26,7 +26,7 @@ export function orrery(nodes: number, running: Running): PeerKind {
 }
 
 async function start(place: Place, count: number, running: Running): Promise<Peer> {
-  const slots = running.slots / count;
+  const work = { slots: running.slots / count, prefetch: Math.floor((running.prefetch ?? 0) / count) };
   const ids = Array.from({ length: count }, (_, n) => `n${n + 1}`);
   const addresses = new Map<string, string>();
   for (const id of ids) addresses.set(id, `127.0.0.1:${await freePort()}`);
@@ -35,7 +35,10 @@ async function start(place: Place, count: number, running: Running): Promise<Pee
     const file = join(place.directory, `${node}.json`);
     const peers = Object.fromEntries([...addresses].filter(([id]) => id !== node));
     const where = { node, cluster: 'bench', listen: addresses.get(node), peers, dataDirectory: dataOf(node) };
-    writeFileSync(file, JSON.stringify({ ...where, coordinator: 'raft', slots, executors: { functions: FUNCTIONS } }));
+    writeFileSync(
+      file,
+      JSON.stringify({ ...where, coordinator: 'raft', ...work, executors: { functions: FUNCTIONS } }),
+    );
     place.run(process.execPath, MAIN, 'node', '--config', file);
   }
   const clients: ControlClient[] = [];

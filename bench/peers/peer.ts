@@ -38,6 +38,8 @@ export class Place {
 export interface Running {
   /** Tasks that run at once, on all its nodes together. */
   readonly slots: number;
+  /** Tasks that Orrery's nodes may take beyond their slots, all together. */
+  readonly prefetch?: number;
   /** Whether tasks have priorities and limits. The limits are counted, and so wide that they hold nothing back. */
   readonly isQueued: boolean;
 }
