@@ -14,7 +14,7 @@ import {
   type Store,
   type StoreCommand,
 } from './index.js';
-import { decodePage, PAGE_BYTES } from './pages.js';
+import { addPage, decodePage, PAGE_BYTES, pageOf } from './pages.js';
 import type { Page } from './store.js';
 
 const KEYS = 200;
@@ -111,3 +111,14 @@ it('keeps what nobody changes as the bytes of the last snapshot, whatever is lis
   expect(before.filter((page) => !store.pages.includes(page))).toHaveLength(1);
   expect(store.entries.size).toBe(0);
 });
+
+it.each([[['a', 'b\ufffd', 'b\ufffd']], [['a', 'b\ufffd', 'b\ue000']]])(
+  'opens an old page in which lone surrogates have left the keys %j',
+  (keys) => {
+    const store = emptyStore();
+    const fields = { value: '', createRevision: 1, modRevision: 1, version: 1, leaseId: '' };
+    addPage(store, pageOf(keys.map((key) => ({ key, ...fields }))));
+    applyCommand(store, txn(put('a', 'new')));
+    expect(store.keys.blocks.flat()).toEqual([...new Set(keys)].sort());
+  },
+);

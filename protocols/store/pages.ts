@@ -4,7 +4,7 @@ import type { KeyValue } from '../coordinator/index.js';
 import { packEntry, unpackEntry, type PackedEntry } from './packing/packed-entry.js';
 import { skimPage } from './packing/skimmed-page.js';
 import { plainSizeBytes } from './plain-value.js';
-import { addKeys, isWithin, leastOf, removeKeys, type Span } from './sorted-keys.js';
+import { addKey, addKeys, isWithin, leastOf, removeKeys, type Span } from './sorted-keys.js';
 import type { Page, Store } from './store.js';
 
 /*
@@ -79,8 +79,12 @@ export function openPage(store: Store, page: Page): void {
   store.pagedCount -= page.keyHashes.length;
   const entries = decodePage(page);
   const keys = ownText(entries.map(({ key }) => key));
+  const size = store.entries.size + keys.length;
   for (const [index, key] of keys.entries()) store.entries.set(key, { ...entries[index]!, key });
-  addKeys(store.keys, keys);
+  // Earlier builds took keys with lone surrogates, which encoding has made alike or put out of order.
+  const isSound = store.entries.size === size && keys.every((key, index) => index === 0 || keys[index - 1]! < key);
+  if (isSound) addKeys(store.keys, keys);
+  else for (const key of keys) addKey(store.keys, key);
 }
 
 /** The first page that has keys from this one on. */
