@@ -15,6 +15,7 @@ import { claimOf, decodePlaced, moveOn, POSITIONS, setAside, type StoredPlaced }
 import { assignmentOf, forgetAssignments, noteAssignment } from './assignments.js';
 import { countEnded } from './ended-work.js';
 import { countStart, startSettled, unsettledStart } from './limits.js';
+import { idleSlotsOf, suspendPrefetch } from './prefetching.js';
 import { placedAt, readQueue } from './queues.js';
 import { candidatesFor, fittingWorkers, releaseAwaiting, takesPlain, releaseGates } from './roster.js';
 import { isReady, MIRRORS, type DispatcherContext, type DispatcherState, type FreeWorker } from './state.js';
@@ -47,14 +48,18 @@ export function dispatch(context: DispatcherContext, state: DispatcherState): vo
   const due = beginTurns(state, clusterMs(context, state), workers, Math.min(slotsFree, ASSIGNED_MAX));
   const parts: Part[] = [];
   let turn = nextTurn(context, state, due);
+  let isPrefetchSuspended = false;
   for (let turns = 1; turn !== undefined && parts.length < ASSIGNED_MAX && workers.some(hasSlot); turns++) {
     if (turns === slotsFree + 1) extendTurns(state, due, ASSIGNED_MAX);
-    const entry = takeTurn(context, state, due, turn);
+    // With fewer slots it may be another's turn.
+    const hasFewerSlots = suspendPrefetch(state, workers, turn.queue);
+    isPrefetchSuspended ||= hasFewerSlots;
+    const entry = hasFewerSlots ? undefined : takeTurn(context, state, due, turn);
     const part = entry && giveOut(context, state, office, { entry, workers, queue: turn.queue });
     if (part !== undefined) parts.push(part);
     turn = nextTurn(context, state, due);
   }
-  state.isBehind = turn !== undefined;
+  state.isBehind = turn !== undefined || isPrefetchSuspended;
   const wakeInMs = untilNextMs(state, due);
   context.setTimer('dispatch', Math.max(1, Math.ceil(wakeInMs)), { type: 'dispatch-now' });
   if (parts.length === 0) return;
@@ -77,11 +82,12 @@ export function findFreeWorkers(state: DispatcherState): FreeWorker[] {
   const ended = countEnded(state);
   const free: FreeWorker[] = [];
   for (const { name, entry, announcement, plainTypes } of state.roster.workers) {
-    const slots = announcement.slots + (announcement.prefetch ?? 0);
+    const { prefetch = 0 } = announcement;
+    const slots = announcement.slots + prefetch;
     // A worker whose reports do not get through would otherwise be given ever more that has to be done again.
     const running = (state.held.get(name) ?? 0) - Math.min(ended.get(name) ?? 0, slots);
     const slotsFree = slots - running - (promised.get(name) ?? 0);
-    if (slotsFree > 0) free.push({ name, entry, announcement, plainTypes, slotsFree });
+    if (slotsFree > 0) free.push({ name, entry, announcement, plainTypes, slotsFree, prefetch });
   }
   return free;
 }
@@ -102,11 +108,6 @@ export function takeSlot(
   }
   if (freest !== undefined) freest.slotsFree--;
   return freest;
-}
-
-/** Negative where attempts wait at the worker. So nobody prefetches what another could begin. */
-function idleSlotsOf({ slotsFree, announcement }: FreeWorker): number {
-  return slotsFree - (announcement.prefetch ?? 0);
 }
 
 function fitnessFor({ roster }: DispatcherState, task: TaskDefinition, queue: string): (worker: FreeWorker) => boolean {

@@ -2,6 +2,7 @@ import { nodeOf } from '../../runtime/address.js';
 import type { Office } from '../store/offices.js';
 import { isUnchanged } from '../store/operations.js';
 import { findFreeWorkers, hasSlot, takeSlot } from './assigning.js';
+import { idleSlotsOf } from './prefetching.js';
 import { limitGuardOf, reserveStart } from './reserved-starts.js';
 import { takesPlain } from './roster.js';
 import { ASK_AGAIN, type Slots } from './slot-messages.js';
@@ -32,7 +33,7 @@ export function supplyForLine(state: DispatcherState, nowMs: number): Supply | u
 
 /** Where all slots go out anyway, a door has those of as few workers as can be: each then reports them in one batch. */
 function takeFirstSlot(workers: readonly FreeWorker[]): FreeWorker | undefined {
-  const first = workers.find(hasSlot);
+  const first = workers.find((worker) => idleSlotsOf(worker) > 0) ?? workers.find(hasSlot);
   if (first !== undefined) first.slotsFree--;
   return first;
 }

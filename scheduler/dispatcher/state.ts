@@ -90,6 +90,7 @@ export interface KnownWorker {
 export interface FreeWorker extends KnownWorker {
   /** With what it would prefetch. */
   slotsFree: number;
+  prefetch: number;
 }
 
 export interface Roster {

@@ -2,6 +2,7 @@ import { assert } from '../../runtime/assert.js';
 import type { Calendar } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
 import { newExecution } from '../store/execution.js';
+import { wasGivenBack } from '../store/hand-over.js';
 import { tickExecutionId } from '../store/keys.js';
 import type { CronSchedule } from '../definitions/task.js';
 import type { Cursor, Execution, Tick, TickOutcome } from '../store/records.js';
@@ -203,7 +204,7 @@ function executionOf(
  * that it was cancelled or gives it up since its lease is over; 0 where that does not matter.
  */
 function beginsMs(last: Execution | undefined, dueMs: number, stoppedMs: number): number {
-  if (last?.state === 'PENDING') return last.attempt === 0 ? last.notBeforeMs : dueMs;
+  if (last?.state === 'PENDING') return last.history.every(wasGivenBack) ? last.notBeforeMs : dueMs;
   return Math.max(dueMs, stoppedMs);
 }
 

@@ -8,6 +8,13 @@ import type { WorkInput } from '../worker/work-input.js';
 import { PREFETCH_WAIT_MS } from './prefetch.js';
 
 const LONG = { timeoutMs: 60_000 };
+const ONCE = { retry: { ...MAIL.retry, maxAttempts: 1 } };
+const WORK = { executor: MAIL.executor, leaseMs: MAIL.leaseMs, simulate: MAIL.simulate, ...ONCE, ...LONG };
+const STEP = { id: 'only', after: [], when: 'succeeded', ...WORK };
+
+function workflowOf(step: object, timeoutMs: number): object {
+  return { executor: { kind: 'workflow', steps: [step] }, ...ONCE, timeoutMs };
+}
 
 /** A member with one slot, which has just done 50 brief tasks a second. */
 class Busy extends Member {
@@ -52,7 +59,7 @@ it('begins the next attempt as the last one ends, with no write between them', (
 it('gives back what waits behind long work, which then has its one attempt, and its place in line', () => {
   const member = new Busy(1);
   member.send('long', LONG);
-  member.send('once', { retry: { ...MAIL.retry, maxAttempts: 1 } });
+  member.send('once', ONCE);
   member.send('later');
   member.passMs(PREFETCH_WAIT_MS);
   expect([member.depth, member.given]).toEqual([0, ['mail=long']]);
@@ -84,11 +91,34 @@ it.each([
 
 it('a step has as much less time before its deadline as it has waited', () => {
   const member = new Busy(2);
-  const { executor, retry, leaseMs, simulate } = MAIL;
-  const steps = [{ id: 'only', after: [], when: 'succeeded', executor, retry, leaseMs, simulate, ...LONG }];
   member.send('long', LONG);
-  member.send('run', { executor: { kind: 'workflow', steps }, retry: { ...retry, maxAttempts: 1 }, timeoutMs: 1_000 });
+  member.send('run', workflowOf(STEP, 1_000));
   member.passMs(300);
   member.endOldestWork();
   expect((member.node.works[0]!.input as WorkInput).timeoutMs).toBeCloseTo(700, -2);
+});
+
+it.each([
+  ['a rate', { starts: 1, perMs: 2_000 }],
+  ['a breaker', { breaker: { failures: 1, pauseMs: 20_000 } }],
+])('what is under %s waits for a slot in the store, and nothing is prefetched past it', (_, bound) => {
+  const member = new Busy(4);
+  member.send('long', LONG);
+  member.send('paced', { limit: { key: 'api', ...bound } });
+  member.send('later');
+  member.passMs(100);
+  expect(member.given).toEqual(['mail=long']);
+  member.endOldestWork();
+  expect(member.running).toEqual(['mail=paced']);
+});
+
+it('a saga does not undo a step that was given back, and has then failed for certain', () => {
+  const member = new Busy(2);
+  member.send('long', LONG);
+  member.send('run', workflowOf({ ...STEP, undo: WORK }, 60_000));
+  member.passMs(PREFETCH_WAIT_MS + 100);
+  member.endOldestWork();
+  member.node.node.workDone(member.node.works.shift()!.workId, { ok: false, error: 'no', mayHaveHappened: false });
+  member.passMs(100);
+  expect(member.show('mail=run')).toMatchObject({ execution: { state: 'FAILED' } });
 });

@@ -7,7 +7,7 @@ import { untilRetryMs, type RetryAdvice } from './retry.js';
 import { shortened, type StepRun } from '../workflows/steps.js';
 import { isAnyToUndo } from '../workflows/tree.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
-import { attemptsSpent, hasHandOversLeft, isHandOverFree } from './hand-over.js';
+import { attemptsSpent, GIVEN_BACK, hasHandOversLeft, isHandOverFree } from './hand-over.js';
 
 /** The state machine of an execution: which state may follow which. RUNNING to PENDING is a retry. */
 const FOLLOWERS: Readonly<Record<ExecutionState, readonly ExecutionState[]>> = Object.freeze({
@@ -103,9 +103,8 @@ export function workerLost(execution: Execution, atMs: number, random: Random): 
 
 /** A prefetched attempt has not begun, so that even work with one attempt may have another. It stays due as it was. */
 export function givenBack(execution: Execution, atMs: number, random: Random): Execution {
-  const detail = 'it was prefetched, and given back before it began';
-  if (!hasHandOversLeft(execution)) return attemptFailed(execution, 'handed-over', atMs, detail, random);
-  return { ...ended(execution, 'PENDING', 'handed-over', atMs, detail), finishedMs: 0 };
+  if (!hasHandOversLeft(execution)) return attemptFailed(execution, 'handed-over', atMs, GIVEN_BACK, random);
+  return { ...ended(execution, 'PENDING', 'handed-over', atMs, GIVEN_BACK), finishedMs: 0 };
 }
 
 /**

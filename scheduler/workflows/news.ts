@@ -3,6 +3,7 @@ import type { Plain } from '../../runtime/data.js';
 import { t, type Infer } from '../../runtime/schema.js';
 import { LIMITS } from '../definitions/limits.js';
 import { reasonOf } from '../store/execution.js';
+import { wasGivenBack } from '../store/hand-over.js';
 import { workflowNewsKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import type { Attempt, Execution } from '../store/records.js';
@@ -39,8 +40,8 @@ export function endOf({ state, result, history, canBeUndone }: Execution): Infer
 }
 
 /** Whoever says that he has failed has done nothing, or has undone it. */
-function mayHaveHappened({ outcome, detail }: Attempt): boolean {
-  return outcome !== 'failed' || isInDoubt(detail);
+function mayHaveHappened(attempt: Attempt): boolean {
+  return attempt.outcome === 'failed' ? isInDoubt(attempt.detail) : !wasGivenBack(attempt);
 }
 
 /** The whole result stays with the execution of the step. */

@@ -26,7 +26,8 @@ export class Recoveries {
 
   observed({ observation }: ObservedRecord): void {
     const told = observation as SchedulerObservation;
-    if (told.type === 'attempt-reported' && told.state === 'PENDING') this.count('an attempt failed', 'retry');
+    if (told.type === 'attempt-reported' && told.state === 'PENDING' && told.outcome !== 'handed-over')
+      this.count('an attempt failed', 'retry');
     else if (told.type === 'breaker-opened') this.count('attempts kept failing', 'break the circuit');
     else if (told.type === 'execution-taken-back' || told.type === 'execution-reaped')
       this.count('a worker was lost at work', 'migrate');

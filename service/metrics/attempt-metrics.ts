@@ -50,9 +50,10 @@ export class AttemptMetrics {
   /** An attempt ends once: one that was pre-empted may still be reported as lost. */
   end({ executionId }: AttemptFields, atUs: number, outcome: AttemptOutcome | 'preempted'): void {
     const sinceUs = this.#startedUs.get(executionId);
+    // What was prefetched may be handed over without having begun.
+    if (sinceUs !== undefined || outcome === 'handed-over') this.#ended[outcome]++;
     if (sinceUs === undefined) return;
     this.#startedUs.delete(executionId);
-    this.#ended[outcome]++;
     this.#countDuration((atUs - sinceUs) / 1e6);
   }
 }
