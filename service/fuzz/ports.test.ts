@@ -216,10 +216,13 @@ it('gRPC', async () => {
   writeFileSync(file, await page('/api/v1/orrery.proto'));
   const methods = Object.values(loadSync(file)['orrery.v1.Orrery'] as ServiceDefinition);
   const calls = apiCall(operations).chain(({ operation, values, body }) => {
-    const { path, requestSerialize } = methods.find(({ originalName }) => originalName === operation.operationId)!;
+    const { path, requestSerialize, requestType } = methods.find(
+      ({ originalName }) => originalName === operation.operationId,
+    )!;
+    const { field: fields } = requestType.type as { field: readonly { name: string; type: string }[] };
     const typed = Object.entries(values).map(([name, text]) => [
       name,
-      /^(limit|count|\w+Ms)$/.test(name) ? Number(text) : text,
+      fields.some((field) => field.name === name && field.type.includes('INT')) ? Number(text) : text,
     ]);
     const sound = fc.constant(requestSerialize({ ...Object.fromEntries(typed), definitions: body }));
     return fc.tuple(
