@@ -12,9 +12,12 @@ export function countDelays(context: RunnerContext, state: RunnerState, { notBef
   };
 }
 
-export function tellFigures(context: RunnerContext, { slots, ttlMs, confirmedMs, delays }: RunnerState): void {
+export function tellFigures(
+  context: RunnerContext,
+  { slots, prefetch, ttlMs, confirmedMs, delays }: RunnerState,
+): void {
   const leaseLeftMs = confirmedMs === 0 ? 0 : Math.max(0, Math.floor(confirmedMs + ttlMs - context.nowMs()));
-  context.reply({ type: 'runner-figures', slots, leaseLeftMs, delays });
+  context.reply({ type: 'runner-figures', slots, prefetch: prefetch.depth, leaseLeftMs, delays });
 }
 
 export function tellLoad(context: RunnerContext, state: RunnerState): void {

@@ -46,7 +46,7 @@ export const runnerAnswers = messages('runner-answer', {
     count: t.int,
     /** The store knows that it takes no more, and what was given before has arrived. */ isClosed: t.bool,
   },
-  'runner-figures': { slots: t.int, leaseLeftMs: t.int, delays: delaysType },
+  'runner-figures': { slots: t.int, prefetch: t.int, leaseLeftMs: t.int, delays: delaysType },
   /** The most slots that were taken at once since it was last asked, and the time of the cluster. */
   'runner-load': { busySlots: t.int, timeMs: t.int },
 });

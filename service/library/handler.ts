@@ -17,7 +17,7 @@ export interface TaskContext extends ProgressContext {
    * attempts that were given up.
    */
   readonly fencingToken: number;
-  /** 1 for the first. */
+  /** 1 for the first. With `prefetch`, earlier ones may never have begun. */
   readonly attempt: number;
   /** For a tick of a schedule: when it was due. */
   readonly dueAt: Date | undefined;

@@ -23,7 +23,7 @@ export interface ListedRun extends Run<unknown> {
   readonly task: string;
   /** Undefined for a workflow, and for work that is no function. */
   readonly input: Plain | undefined;
-  /** Those that have begun. */
+  /** Those that were given to a worker. */
   readonly attempts: number;
   /** Of one that has failed. */
   readonly reason: string | undefined;

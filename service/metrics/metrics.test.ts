@@ -64,6 +64,7 @@ it('a node tells Prometheus what it has done, and how many tasks wait in the clu
         orrery_peers: 0,
         orrery_breakers_open: 0,
         orrery_worker_slots: 4,
+        orrery_worker_prefetch: 0,
         orrery_worker_lease_left_seconds: isPositive,
         orrery_raft_apply_duration_seconds_sum: isPositive,
       });

@@ -20,6 +20,11 @@ export function runnerMetrics(metrics: ScrapedMetrics, node: RunningNode): void 
     figure(({ slots }) => slots),
   );
   metrics.gauge(
+    'orrery_worker_prefetch',
+    'Attempts that this worker takes beyond its slots, at present.',
+    figure(({ prefetch }) => prefetch),
+  );
+  metrics.gauge(
     'orrery_worker_lease_left_seconds',
     'Until this worker counts as lost, unless it renews its lease.',
     figure(({ leaseLeftMs }) => leaseLeftMs / 1000),
