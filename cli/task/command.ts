@@ -1,7 +1,14 @@
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import { wholeNumber } from '../option-values.js';
 import { LIMITS } from '../../scheduler/definitions/limits.js';
-import { namespaceValue, speaksWithNode, STATES, type ListFlags, type SubmitFlags, type TaskFlags } from './flags.js';
+import {
+  namespaceValue,
+  speaksWithNode,
+  stateOption,
+  type ListFlags,
+  type SubmitFlags,
+  type TaskFlags,
+} from './flags.js';
 import type { RetryFlags } from './retry-execution.js';
 import { addAttribute } from './attributes.js';
 
@@ -48,7 +55,7 @@ export function registerTaskCommands(program: Command): void {
     .summary('list executions and schedules')
     .description('Lists what runs, what waits (due next first), what has ended (newest first), and schedules.')
     .option('-n, --limit <n>', 'so many of each at most', wholeNumber(1, 1000), 100)
-    .addOption(new Option('--state <state>', 'only executions in this state').choices(STATES))
+    .addOption(stateOption('only executions in this state'))
     .option('--namespace <name>', 'only what is of this namespace', namespaceValue)
     .option('--task <id>', 'only executions of this task')
     .option('--before <place>', 'the next page: what comes after this execution, or is older than a time or a duration')

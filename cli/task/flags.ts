@@ -28,8 +28,16 @@ export interface SubmitFlags extends NamespaceFlags {
   readonly priority?: number;
 }
 
-/** Those of an execution, as `--state` takes them. */
-export const STATES = ['pending', 'running', 'succeeded', 'failed', 'cancelled'];
+const STATES = ['pending', 'running', 'succeeded', 'failed', 'cancelled'];
+
+/** `--state`, which also takes the capitals in which states are printed. */
+export function stateOption(description: string): Option {
+  return new Option('--state <state>', description).choices(STATES).argParser((text) => {
+    const state = text.toLowerCase();
+    if (STATES.includes(state)) return state;
+    throw new InvalidArgumentError(`Give one of ${STATES.join(', ')}.`);
+  });
+}
 
 export interface ListFlags extends NamespaceFlags {
   readonly limit: number;

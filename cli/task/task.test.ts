@@ -111,7 +111,7 @@ describe('orrery task', () => {
       /^EXECUTION\tSTATE\tATTEMPT\tWORKER\tCREATED\tENDED\tREASON\nlater=first\tPENDING\t0\t\t\d{4}-\S+Z\t\tdue at \S+Z\nhello=first\tSUCC/,
     );
     expect(listed.stdout).toContain('daily\t0 0 3 * * * (Europe/Berlin)\t1\t');
-    const pending = await orrery('task', 'list', '--state', 'pending', '--json', '--config', 'n1.yaml');
+    const pending = await orrery('task', 'list', '--state', 'PENDING', '--json', '--config', 'n1.yaml');
     expect(JSON.parse(pending.stdout)).toMatchObject({ open: [{ executionId: 'later=first' }], done: [] });
   });
 

@@ -1,6 +1,6 @@
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import { wholeNumber } from '../option-values.js';
-import { namespaceValue, speaksWithNode, STATES, type ListFlags, type TaskFlags } from '../task/flags.js';
+import { namespaceValue, speaksWithNode, stateOption, type ListFlags, type TaskFlags } from '../task/flags.js';
 import type { RetryFlags } from '../task/retry-execution.js';
 
 const EXAMPLES = `
@@ -27,7 +27,7 @@ export function registerWorkflowCommands(program: Command): void {
     .summary('list runs of workflows')
     .description('Lists what runs, what waits (due next first) and what has ended (newest first).')
     .option('-n, --limit <n>', 'so many of each at most', wholeNumber(1, 1000), 100)
-    .addOption(new Option('--state <state>', 'only runs in this state').choices(STATES))
+    .addOption(stateOption('only runs in this state'))
     .option('--task <id>', 'only runs of this workflow')
     .option('--namespace <name>', 'only runs of this namespace', namespaceValue)
     .option('--before <run>', 'the next page: what comes after this run, or is older than a time or a duration')
