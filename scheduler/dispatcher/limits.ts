@@ -15,7 +15,7 @@ import { countRetry } from './breakers/budgets.js';
 import { countProbe, untilProbeMs } from './breakers/circuits.js';
 import { knowsBreakers } from './breakers/stored.js';
 import { beginOne, hasBegun, paceOf } from './pace.js';
-import { namespaceGate, quotaAsLimit } from './quotas.js';
+import { limitsOf, namespaceGate } from './quotas.js';
 import { shardKeys } from './shards.js';
 import { MIRRORS, type DispatcherContext, type DispatcherState, type StartCounts } from './state.js';
 
@@ -94,11 +94,10 @@ export function countStart(
   const { limit } = task;
   if (limit === undefined && !isRouted(task)) return false;
   const { starts, breakers } = state;
-  const namespace = namespaceOf(task.id);
   const pacedKeys: string[] = [];
-  for (const bound of [limit, namespace === '' ? undefined : quotaAsLimit(state, namespace)]) {
-    const pace = bound && paceOf(bound);
-    if (bound === undefined || pace === undefined) continue;
+  for (const bound of limitsOf(state, task)) {
+    const pace = paceOf(bound);
+    if (pace === undefined) continue;
     beginOne(starts, bound.key, pace);
     pacedKeys.push(bound.key);
   }

@@ -1,6 +1,6 @@
-import { namespaceOf } from '../namespaces/names.js';
+import { paceOf } from './pace.js';
 import { placedAt } from './queues.js';
-import { quotaAsLimit } from './quotas.js';
+import { limitsOf } from './quotas.js';
 import type { DispatcherState, FreeWorker } from './state.js';
 
 /** Negative where attempts wait at the worker. */
@@ -27,7 +27,5 @@ function isFirstPaced(state: DispatcherState, prefix: string): boolean {
   const entry = queue?.entries[0];
   const task = queue && entry && placedAt(queue, entry)?.value.execution.task;
   if (task === undefined) return false;
-  const namespace = namespaceOf(task.id);
-  const quota = namespace === '' ? undefined : quotaAsLimit(state, namespace);
-  return (task.limit?.starts ?? task.limit?.breaker ?? quota?.starts) !== undefined;
+  return limitsOf(state, task).some((limit) => paceOf(limit) !== undefined || limit.breaker !== undefined);
 }

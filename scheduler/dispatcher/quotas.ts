@@ -1,5 +1,7 @@
 import { entriesOf, isFilled, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import type { StartLimit } from '../definitions/start-limit.js';
+import type { TaskDefinition } from '../definitions/task.js';
+import { namespaceOf } from '../namespaces/names.js';
 import { quotaIn } from '../namespaces/quota.js';
 import { KEYS, lastPartOf, quotaKey } from '../store/keys.js';
 import { releaseQueues } from './heads.js';
@@ -24,6 +26,13 @@ export function knowsQuotas(context: DispatcherContext, { store }: DispatcherSta
 
 export function quotaAsLimit({ store }: DispatcherState, namespace: string): StartLimit {
   return { ...quotaIn(entriesOf(store, QUOTAS_MIRROR).get(quotaKey(namespace))), key: namespaceGate(namespace) };
+}
+
+/** Its own limit, and the quota of its namespace, as far as it has them. */
+export function limitsOf(state: DispatcherState, { id, limit }: TaskDefinition): readonly StartLimit[] {
+  const own = limit === undefined ? [] : [limit];
+  const namespace = namespaceOf(id);
+  return namespace === '' ? own : [...own, quotaAsLimit(state, namespace)];
 }
 
 export function quotasChanged({ queues }: DispatcherState, changes: readonly Change[]): void {
