@@ -9,7 +9,16 @@ import type { Observation } from '../../runtime/observation.js';
 import { Member } from './member.js';
 
 export const COORDINATORS = ['raft', 'lease', 'etcd', 'gossip'] as const;
-export type CoordinatorName = (typeof COORDINATORS)[number];
+
+export interface ClusterPlan {
+  readonly coordinator: (typeof COORDINATORS)[number];
+  /** Those that run tasks. */
+  readonly nodes: number;
+  /** Of all members together. */
+  readonly prefetch: number;
+  /** Each task that waits has so much more input. */
+  readonly inputBytes: number;
+}
 
 const STORE = 'store';
 const SLOTS = 48;
@@ -45,13 +54,14 @@ export class Cluster {
     return { kill: () => etcd.kill(), start: () => etcd.start().then(() => etcd.untilHealthy()) };
   }
 
-  async start(coordinator: CoordinatorName, memberCount: number, hasLargeInputs: boolean): Promise<void> {
+  async start({ coordinator, nodes: memberCount, prefetch, inputBytes }: ClusterPlan): Promise<void> {
     if (coordinator === 'etcd')
       this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd'), flags: ETCD_FLAGS });
     const stores = coordinator === 'lease' ? [STORE] : [];
     const etcd = this.#etcd && { endpoints: this.#etcd.endpoints };
-    const coordinatorOptions = coordinator === 'raft' && hasLargeInputs ? { maxStateBytes: STATE_BYTES } : undefined;
-    const shared = { cluster: 'backlog', coordinator, coordinatorOptions, stores, etcd, slots: SLOTS / memberCount };
+    const coordinatorOptions = coordinator === 'raft' && inputBytes > 0 ? { maxStateBytes: STATE_BYTES } : undefined;
+    const work = { slots: SLOTS / memberCount, prefetch: Math.floor(prefetch / memberCount) };
+    const shared = { cluster: 'backlog', coordinator, coordinatorOptions, stores, etcd, ...work };
     const ids = [...Array.from({ length: memberCount }, (_, n) => `n${n + 1}`), ...stores];
     const addresses = new Map<string, string>();
     for (const id of ids) addresses.set(id, `127.0.0.1:${await freePort()}`);

@@ -9,6 +9,8 @@ const HELP = `Measures what tasks that wait cost those that run, memory, a resta
   --pending N,N,...  tasks that wait (10000,100000)
   --held             they are due, and held back by a limit; otherwise they are due in days
   --queued           the tasks that run have three priorities and ten limits
+  --in-flight N      tasks that have been submitted and have no result yet; there are 48 slots (50)
+  --prefetch N       the members together prefetch up to so many (0)
   --control          compare with a second cluster that has none pending and works at the same time
   --input-bytes N    so much more input each of them has (0)
   --seconds N,N,...  how long the speed of others is measured: with none pending, and so on; the last holds for the rest (10)
@@ -21,6 +23,8 @@ const { values } = parseArgs({
     pending: { type: 'string', default: '10000,100000' },
     held: { type: 'boolean', default: false },
     queued: { type: 'boolean', default: false },
+    'in-flight': { type: 'string', default: '50' },
+    prefetch: { type: 'string', default: '0' },
     control: { type: 'boolean', default: false },
     'input-bytes': { type: 'string', default: '0' },
     seconds: { type: 'string', default: '10' },
@@ -70,6 +74,8 @@ function planOfFlags(): Plan {
   const [inputBytes = 0] = wholeNumbers('input-bytes', values['input-bytes'], 0, 400_000);
   const seconds = wholeNumbers('seconds', values.seconds, 1, 600);
   const [nodes = 1] = wholeNumbers('nodes', values.nodes, 1, 3);
+  const [inFlight = 50] = wholeNumbers('in-flight', values['in-flight'], nodes, 1000);
+  const [prefetch = 0] = wholeNumbers('prefetch', values.prefetch, 0, 1024);
   return {
     coordinator,
     nodes,
@@ -77,7 +83,8 @@ function planOfFlags(): Plan {
     waiting: values.held ? 'held' : 'delayed',
     inputBytes,
     seconds,
-    inFlight: 50,
+    inFlight,
+    prefetch,
     isQueued: values.queued,
     hasControl: values.control,
   };

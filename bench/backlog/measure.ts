@@ -1,15 +1,12 @@
 import type { Observation } from '../../runtime/observation.js';
-import { Cluster, type CoordinatorName } from './cluster.js';
+import { Cluster, type ClusterPlan } from './cluster.js';
 import type { Member } from './member.js';
 import type { Order, Waiting } from './orders.js';
 
-export interface Plan {
-  readonly coordinator: CoordinatorName;
-  readonly nodes: number;
+export interface Plan extends ClusterPlan {
   /** Upwards. */
   readonly pending: readonly number[];
   readonly waiting: Waiting;
-  readonly inputBytes: number;
   /** With nothing pending, and with each number; the last holds for the rest. */
   readonly seconds: readonly number[];
   readonly inFlight: number;
@@ -52,7 +49,7 @@ export async function measureBacklog(plan: Plan, tell: (what: string) => void): 
   const cluster = new Cluster();
   const control = plan.hasControl ? new Cluster() : undefined;
   try {
-    for (const one of [cluster, control]) await one?.start(plan.coordinator, plan.nodes, plan.inputBytes > 0);
+    for (const one of [cluster, control]) await one?.start(plan);
     const figures: Figures[] = [];
     for (const pending of [0, ...plan.pending]) {
       const from = figures.at(-1)?.pending ?? 0;

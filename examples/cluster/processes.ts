@@ -19,6 +19,8 @@ export const top = dirname(dist);
 
 export const HOST = '127.0.0.1';
 export const NODES = ['n1', 'n2', 'n3'];
+/** Of each node: so few that work is left for whoever is slower to take it. */
+export const SLOTS = 2;
 
 /** The sink and the nodes, each a process of its own, with everything that they write under one directory. */
 export class Processes {
@@ -49,7 +51,7 @@ export class Processes {
   }
 
   /** The configurations of the example, on ports that are free and with this directory; on an etcd where its endpoints are given. */
-  async writeConfigs(etcd?: readonly string[]): Promise<void> {
+  async writeConfigs(etcd?: readonly string[], settings: object = {}): Promise<void> {
     const ports = new Map<string, number>();
     for (const node of NODES) ports.set(node, await freePort());
     for (const [at, node] of NODES.entries()) {
@@ -66,8 +68,8 @@ export class Processes {
         listen: address(node),
         peers: Object.fromEntries(NODES.filter((id) => id !== node).map((id) => [id, address(id)])),
         dataDirectory: this.dataDirectory(node),
-        // So few that work is left for whoever is slower to take it.
-        slots: 2,
+        slots: SLOTS,
+        ...settings,
         sink: this.sinkUrl,
         executors: {
           functions: join(here, 'functions.js'),

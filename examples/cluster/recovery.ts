@@ -10,15 +10,21 @@ import { factOf } from '../../props/scheduler/index.js';
 import { DEFAULT_LEASE_MS, isTerminal, type TaskDefinition } from '../../scheduler/index.js';
 import { nowUs } from './account.js';
 import { Load } from './load.js';
-import { NODES, until } from './processes.js';
+import { NODES, SLOTS, until } from './processes.js';
 import { definitions, LIMIT_MS, tryOut, type Trial } from './trial.js';
 
 /** After the death of a leader others work within so long; what a dead worker had is begun again within so long. */
 const GOES_ON_MS = 4_000;
 const TAKEN_OVER_MS = 10_000;
 const BETWEEN_SUBMISSIONS_MS = 200;
-/** Fewer than the slots that are left while a node is away: what waits in a queue says nothing of a recovery. */
-const SUBMITTERS = 2;
+/** Fewer submitters than the slots that are left while a node is away: what waits in a queue says nothing of a recovery. */
+const LIGHT_LOAD = { submitters: 2, longEvery: 5, settings: {} };
+/** A worker prefetches only while it ends many brief tasks. The history has to keep them all for the judge. */
+const BRIEF_LOAD = {
+  submitters: 16,
+  longEvery: 80,
+  settings: { prefetch: 16, history: { count: 1_000_000, megabytes: 1_000 } },
+};
 /** Between two deaths at least, so that each finds a cluster at work. */
 const QUIET_MS = 2_000;
 
@@ -26,7 +32,7 @@ interface Death {
   readonly node: string;
   readonly isLeader: boolean;
   readonly atUs: number;
-  /** What it had under way. */
+  /** The long work that it had under way. */
   readonly held: readonly string[];
 }
 
@@ -39,21 +45,23 @@ const long: TaskDefinition = {
   retry: { ...quick.retry, maxAttempts: 10, initialMs: 200, maxMs: 1_000 },
 };
 
-const { runs, queued } = new Command('npm run demo:recovery --')
+const { runs, queued, prefetch } = new Command('npm run demo:recovery --')
   .description('Three nodes under load as processes, of which one is killed again and again: how soon does work go on?')
   .option('--runs <n>', 'how often', wholeNumber(1, 1_000), 20)
   .option('--queued', 'the tasks have priorities, and limits of how many run at once', false)
+  .option('--prefetch', 'many brief tasks, and a node dies with more of them than it has slots', false)
   .allowExcessArguments(false)
   .showHelpAfterError()
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.fine : EXIT.wrongUse))
   .parse()
-  .opts<{ readonly runs: number; readonly queued: boolean }>();
+  .opts<{ readonly runs: number; readonly queued: boolean; readonly prefetch: boolean }>();
+const { submitters, longEvery, settings } = prefetch ? BRIEF_LOAD : LIGHT_LOAD;
 
 await tryOut(async (trial) => {
-  await trial.start();
+  await trial.start({ settings });
   await trial.leader([]);
   const load = new Load(trial, taskOf, BETWEEN_SUBMISSIONS_MS);
-  const submitting = Promise.all(Array.from({ length: SUBMITTERS }, async () => load.run()));
+  const submitting = Promise.all(Array.from({ length: submitters }, async () => load.run()));
   const deaths: Death[] = [];
   try {
     for (let run = 1; run <= runs; run++) deaths.push(await killOne(trial, run % 2 === 1));
@@ -71,7 +79,7 @@ await tryOut(async (trial) => {
 
 /** The limits are so narrow that work would stop if they went on counting what dead nodes had. */
 function taskOf(number: number): TaskDefinition {
-  const task = number % 5 === 0 ? long : quick;
+  const task = number % longEvery === 0 ? long : quick;
   if (!queued) return task;
   const customer = number % 3;
   // The properties know one definition for each id.
@@ -88,45 +96,51 @@ async function killOne(trial: Trial, isLeader: boolean): Promise<Death> {
   const { processes } = trial;
   const leader = await trial.leader([]);
   const node = isLeader ? leader : NODES.find((id) => id !== leader)!;
-  const held = await until(`${node} has work that lasts`, LIMIT_MS, async () => {
+  const held = await until(`${node} has work to lose`, LIMIT_MS, async () => {
     const running = await runningOn(trial, node, node);
-    return running.length === 0 ? undefined : running;
+    const isBusy = prefetch ? running.length > SLOTS : running.some(isLong);
+    return isBusy ? running : undefined;
   });
   processes.kill(node, 'SIGKILL');
   const atUs = nowUs();
   trial.deaths.push({ node, atUs });
   trial.account.tell(
-    `KILL -9 of ${node}, which ${isLeader ? 'leads' : 'does not lead'} and runs ${held.join(', ')}`,
+    `KILL -9 of ${node}, which ${isLeader ? 'leads' : 'does not lead'} and has ${held.join(', ')}`,
     atUs,
   );
   const survivor = NODES.find((id) => id !== node)!;
   await until('its work is taken over', LIMIT_MS, async () => {
     const left = await runningOn(trial, survivor, node).catch(() => held);
-    return left.some((id) => held.includes(id)) ? undefined : true;
+    return left.length > 0 ? undefined : true;
   });
   processes.startNode(node);
   await until(`${node} takes part again`, LIMIT_MS, async () => (await trial.isConnected(node)) || undefined);
   await new Promise((done) => setTimeout(done, QUIET_MS));
-  return { node, isLeader, atUs, held };
+  return { node, isLeader, atUs, held: held.filter(isLong) };
 }
 
-/** Long work that a node has under way, as another one knows. */
+function isLong(executionId: string): boolean {
+  return executionId.startsWith(long.id);
+}
+
+/** Work that a node has been given, as another one knows. */
 async function runningOn({ processes }: Trial, asked: string, worker: string): Promise<readonly string[]> {
   const answer = await processes.ask(asked, { verb: 'list', limit: 1000, state: 'RUNNING' });
   if (answer.type !== 'listed') throw new Error(`${asked} answers ${answer.type}`);
-  return answer.open
-    .filter(({ task, claim }) => task.id.startsWith(long.id) && claim?.worker === worker)
-    .map(({ executionId }) => executionId);
+  return answer.open.filter(({ claim }) => claim?.worker === worker).map(({ executionId }) => executionId);
 }
 
 /** Answers whether all was soon enough. */
 function tellTimes({ account }: Trial, deaths: readonly Death[], records: readonly ObservedRecord[]): boolean {
   account.heading('After a death: when work that came later was begun, and when its own was begun again (ms)');
-  account.line(['run', 'killed', 'next work', 'its own work'].map((head) => head.padEnd(14)).join(''));
-  const times = deaths.map((death) => timesOf(death, records));
-  for (const [index, { nextMs, ownMs }] of times.entries()) {
+  account.line(['run', 'killed', 'next work', 'its own work', 'taken back'].map((head) => head.padEnd(14)).join(''));
+  const times = deaths.map((death, index) => {
+    const lost = takenBack(records, death.atUs, deaths[index + 1]?.atUs ?? Infinity);
+    return { ...timesOf(death.atUs, [...death.held, ...lost], records), lostCount: lost.length };
+  });
+  for (const [index, { nextMs, ownMs, lostCount }] of times.entries()) {
     const { node, isLeader } = deaths[index]!;
-    const cells = [index + 1, isLeader ? `${node}, leader` : node, nextMs, ownMs];
+    const cells = [index + 1, isLeader ? `${node}, leader` : node, nextMs, ownMs, lostCount];
     account.line(cells.map((cell) => String(cell).padEnd(14)).join(''));
   }
   const worst = (of: 'nextMs' | 'ownMs'): number => Math.max(...times.map((time) => time[of]));
@@ -134,7 +148,18 @@ function tellTimes({ account }: Trial, deaths: readonly Death[], records: readon
   return worst('nextMs') <= GOES_ON_MS && worst('ownMs') <= TAKEN_OVER_MS;
 }
 
-function timesOf({ atUs, held }: Death, records: readonly ObservedRecord[]): { nextMs: number; ownMs: number } {
+/** Brief work comes and goes too fast to be listed before a death. */
+function takenBack(records: readonly ObservedRecord[], fromUs: number, untilUs: number): readonly string[] {
+  return records
+    .filter(({ atUs }) => atUs > fromUs && atUs < untilUs)
+    .flatMap((record) => factOf(record, 'execution-taken-back')?.executionId ?? []);
+}
+
+function timesOf(
+  atUs: number,
+  held: readonly string[],
+  records: readonly ObservedRecord[],
+): { nextMs: number; ownMs: number } {
   const accepted = new Set<string>();
   const own = new Map<string, number>();
   const ended = new Set<string>();
@@ -151,5 +176,5 @@ function timesOf({ atUs, held }: Death, records: readonly ObservedRecord[]): { n
   const sinceMs = (us: number): number => Math.round((us - atUs) / 1000);
   // What ended without another attempt had been reported just before the death: nothing of it was left to begin.
   const begunUs = (id: string): number => own.get(id) ?? (ended.has(id) ? atUs : Infinity);
-  return { nextMs: sinceMs(nextUs), ownMs: sinceMs(Math.max(...held.map(begunUs))) };
+  return { nextMs: sinceMs(nextUs), ownMs: sinceMs(Math.max(atUs, ...held.map(begunUs))) };
 }

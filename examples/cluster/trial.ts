@@ -17,6 +17,15 @@ export const LIMIT_MS = 90_000;
 const ALL_ENDED_LIMIT_MS = 180_000;
 export const definitions = readDefinitionsFile(TASKS, createCalendar());
 
+interface StartOptions {
+  /** Where the nodes' build of Orrery is; this one where it is not given. */
+  readonly build?: string;
+  /** Endpoints of the etcd that coordinates the nodes; they do so themselves where it is not given. */
+  readonly etcd?: readonly string[];
+  /** Further fields of each node's configuration. */
+  readonly settings?: object;
+}
+
 /** Three nodes and a sink at work: what any of the demonstrations does to them, this tells of and judges. */
 export class Trial {
   readonly account = new Account();
@@ -27,14 +36,10 @@ export class Trial {
 
   constructor(readonly processes: Processes) {}
 
-  /**
-   * @param build where the nodes' build of Orrery is; this one where it is not given.
-   * @param etcd endpoints of the etcd that coordinates the nodes; they do so themselves where it is not given.
-   */
-  async start({ build, etcd }: { readonly build?: string; readonly etcd?: readonly string[] } = {}): Promise<void> {
+  async start({ build, etcd, settings }: StartOptions = {}): Promise<void> {
     if (etcd !== undefined) this.#coordinator = 'etcd';
     await this.processes.startSink();
-    await this.processes.writeConfigs(etcd);
+    await this.processes.writeConfigs(etcd, settings);
     for (const node of NODES) this.processes.startNode(node, build);
     const pids = [...NODES, 'sink'].map((name) => `${name} ${this.processes.pidOf(name)}`).join(', ');
     this.account.tell(`three nodes and a sink are started (processes: ${pids})`);
