@@ -54,6 +54,8 @@ export type SchedulerObservation =
       readonly revision: number;
       readonly executionId: string;
       readonly attempt: number;
+      /** FAILED where no attempt follows, else PENDING. Journals of 0.1.0 lack it. */
+      readonly state?: ExecutionState;
     }
   /** `dispatcherToken`: who gave it to this worker, where its record says so. */
   | ({ readonly type: 'attempt-claimed'; readonly dispatcherToken?: number } & AttemptFields)
@@ -103,6 +105,9 @@ export type SchedulerObservation =
 
 /** Which attempt it was, with its fencing token. */
 export type AttemptFields = { readonly executionId: string; readonly attempt: number; readonly token: number };
+
+/** An attempt whose worker is gone, and the state in which that leaves its execution. */
+export type LostAttempt = { readonly executionId: string; readonly attempt: number; readonly state: ExecutionState };
 
 /** The dispatcher has opened or closed the circuit breaker of a limit. `openedMs` is by its own monotonic clock. */
 export type BreakerChanged =
@@ -241,17 +246,11 @@ export const observed = Object.freeze({
     sentMs,
   }),
   breakersStored: (open: readonly string[]): SchedulerObservation => ({ type: 'breakers-stored', open }),
-  executionTakenBack: (
-    token: number,
-    revision: number,
-    executionId: string,
-    attempt: number,
-  ): SchedulerObservation => ({
+  executionTakenBack: (token: number, revision: number, lost: LostAttempt): SchedulerObservation => ({
     type: 'execution-taken-back',
     token,
     revision,
-    executionId,
-    attempt,
+    ...lost,
   }),
   planCommitted: (
     token: number,
@@ -261,12 +260,11 @@ export const observed = Object.freeze({
     caughtUp: number,
   ): SchedulerObservation => ({ type: 'plan-committed', token, revision, taskId, tickCount, caughtUp }),
   planRefused: (token: number, taskId: string): SchedulerObservation => ({ type: 'plan-refused', token, taskId }),
-  executionReaped: (token: number, revision: number, executionId: string, attempt: number): SchedulerObservation => ({
+  executionReaped: (token: number, revision: number, lost: LostAttempt): SchedulerObservation => ({
     type: 'execution-reaped',
     token,
     revision,
-    executionId,
-    attempt,
+    ...lost,
   }),
 
   attemptClaimed: (

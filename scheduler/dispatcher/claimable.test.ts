@@ -3,6 +3,7 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { ActorSpec } from '../../runtime/actor.js';
 import { execution, intercepted, LonelyNode } from '../lonely-node.fixture.js';
+import { schedulerObservation } from '../observations.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import { SlowReadings } from '../slow-readings.fixture.js';
@@ -55,6 +56,10 @@ test('attempts that were claimed before the step are awaited without reading all
   pagesRead = 0;
   endClaims(['runs=9']);
   expect([member.read(KEYS.due).length, pagesRead]).toEqual([301, 0]);
+  const takenBack = member.node.observed.flatMap(
+    (record) => schedulerObservation(record, 'execution-taken-back') ?? [],
+  );
+  expect(takenBack).toMatchObject([{ executionId: 'runs=9', attempt: 1, state: 'PENDING' }]);
   expect(member.read(KEYS.allAssigned)).toEqual([]);
 
   endClaims(idsOf('runs', 9));

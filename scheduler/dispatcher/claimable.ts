@@ -2,6 +2,7 @@ import type { KeyValue, Operation, OperationResult } from '../../protocols/coord
 import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import { isLaneFree, transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
+import { observed, type LostAttempt } from '../observations.js';
 import { workerLost } from '../store/execution.js';
 import { claimKey, KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
@@ -18,7 +19,10 @@ import { newSearch, readingOfClaimable, type DispatcherContext, type DispatcherS
  * of. So once a search has found none there are none, and that is noted for good.
  */
 
-export type PlacePurpose = { readonly kind: 'place' | 'end-search' } | SearchPurpose;
+export type PlacePurpose = { readonly kind: 'place' | 'end-search' } | PlaceLostPurpose | SearchPurpose;
+
+/** The move also ends an attempt whose worker is gone. `token` is that of the office. */
+type PlaceLostPurpose = { readonly kind: 'place'; readonly token: number; readonly lost: LostAttempt };
 
 /** `turn` is how many readings had been answered when this one was asked for. */
 type SearchPurpose = {
@@ -110,7 +114,7 @@ function isClaimable(entry: KeyValue): boolean {
 }
 
 /** Answers whether it is sure to move: one that runs does so only if its worker is gone, a damaged one never. */
-function place(context: DispatcherContext, state: DispatcherState, { guard }: Office, entry: KeyValue): boolean {
+function place(context: DispatcherContext, state: DispatcherState, { guard, token }: Office, entry: KeyValue): boolean {
   const before = decodeExecution(entry);
   if (before === undefined) return false;
   const { value } = before;
@@ -118,10 +122,19 @@ function place(context: DispatcherContext, state: DispatcherState, { guard }: Of
   const after = isWaiting ? value : workerLost(value, clusterMs(context, state), context.random('retry-jitter'));
   const compare = isWaiting ? [guard] : [guard, isAbsent(claimKey(value.executionId))];
   const transaction = placeClaimable(before, entry.version, after, compare);
-  transactTogether(context, state.store, 'place', transaction, { kind: 'place' });
+  const lost = { executionId: value.executionId, attempt: value.attempt, state: after.state };
+  const purpose: PlacePurpose = isWaiting ? { kind: 'place' } : { kind: 'place', token, lost };
+  transactTogether(context, state.store, 'place', transaction, purpose);
   return isWaiting;
 }
 
-export function searchSettled(state: DispatcherState, purpose: PlacePurpose, settled: Settled): void {
-  if (purpose.kind === 'end-search' && settled.kind === 'done') state.search.isOver = true;
+export function searchSettled(
+  context: DispatcherContext,
+  state: DispatcherState,
+  purpose: PlacePurpose,
+  settled: Settled,
+): void {
+  if (settled.kind !== 'done') return;
+  if (purpose.kind === 'end-search') state.search.isOver = true;
+  if ('lost' in purpose) context.observe(observed.executionTakenBack(purpose.token, settled.revision, purpose.lost));
 }

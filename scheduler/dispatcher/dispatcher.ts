@@ -275,7 +275,7 @@ function onSettled(context: DispatcherContext, state: DispatcherState, settled: 
       return whereaboutsTold(context, state, office, settled);
     case 'place':
     case 'end-search':
-      return searchSettled(state, purpose, settled);
+      return searchSettled(context, state, purpose, settled);
   }
 }
 

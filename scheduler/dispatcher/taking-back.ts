@@ -4,7 +4,7 @@ import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { DEFAULT_LEASE_MS } from '../definitions/task.js';
-import { observed } from '../observations.js';
+import { observed, type LostAttempt } from '../observations.js';
 import { workerLost } from '../store/execution.js';
 import { workerKey } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
@@ -17,8 +17,7 @@ import { isReady, MIRRORS, type DispatcherContext, type DispatcherState } from '
 export type TakeBackPurpose = {
   readonly kind: 'take-back';
   readonly key: string;
-  readonly executionId: string;
-  readonly attempt: number;
+  readonly lost: LostAttempt;
 };
 
 /** Takes executions from workers that are gone: they are tried again, or have failed. */
@@ -73,7 +72,7 @@ function takeBack(
   const after = workerLost(execution, clusterMs(context, state), context.random('retry-jitter'));
   const isStillGone = isUnchanged(workerKey(claim?.worker ?? ''), workerEntry?.modRevision ?? 0);
   const key = placeOf(execution);
-  const purpose: TakeBackPurpose = { kind: 'take-back', key, executionId, attempt };
+  const purpose: TakeBackPurpose = { kind: 'take-back', key, lost: { executionId, attempt, state: after.state } };
   state.returning.add(key);
   transactTogether(context, state.store, 'take-back', moveOn(before, after, 0, [guard, isStillGone]), purpose);
 }
@@ -82,10 +81,10 @@ export function takenBack(
   context: DispatcherContext,
   state: DispatcherState,
   { token }: Office,
-  { key, executionId, attempt }: TakeBackPurpose,
+  { key, lost }: TakeBackPurpose,
   settled: Settled,
 ): void {
   state.returning.delete(key);
   if (settled.kind !== 'done') return;
-  context.observe(observed.executionTakenBack(token, settled.revision, executionId, attempt));
+  context.observe(observed.executionTakenBack(token, settled.revision, lost));
 }

@@ -1,4 +1,4 @@
-import { observed } from '../observations.js';
+import { observed, type LostAttempt } from '../observations.js';
 import { transact, type Transaction } from '../../protocols/recipes/client/client.js';
 import { workerLost } from '../store/execution.js';
 import { claimKey, lastPartOf, openKey } from '../store/keys.js';
@@ -12,8 +12,7 @@ import { isReady, MIRRORS, type Mandate, type PlannerContext, type PlannerState 
 
 export interface ReapPurpose {
   readonly kind: 'reap';
-  readonly executionId: string;
-  readonly attempt: number;
+  readonly lost: LostAttempt;
 }
 
 /** Takes running executions from workers whose claim has been gone for a while: they are retried, or have failed. */
@@ -52,7 +51,7 @@ function reapOne(context: PlannerContext, state: PlannerState, mandate: Mandate,
   const otherClaim = entriesOf(state.store, MIRRORS.claims).get(claimKey(executionId))?.modRevision ?? 0;
   const transaction = reapExecution(before, after, otherClaim);
   const guarded: Transaction = { ...transaction, compare: [mandate.guard, ...transaction.compare] };
-  const purpose: ReapPurpose = { kind: 'reap', executionId, attempt };
+  const purpose: ReapPurpose = { kind: 'reap', lost: { executionId, attempt, state: after.state } };
   state.reaping.add(executionId);
   transact(context, state.store, guarded, purpose);
 }
@@ -61,13 +60,10 @@ export function reapSettled(
   context: PlannerContext,
   state: PlannerState,
   mandate: Mandate,
-  purpose: ReapPurpose,
+  { lost }: ReapPurpose,
   doneRevision: number | undefined,
 ): void {
-  const { executionId, attempt } = purpose;
-  state.reaping.delete(executionId);
-  state.orphans.delete(executionId);
-  if (doneRevision !== undefined) {
-    context.observe(observed.executionReaped(mandate.token, doneRevision, executionId, attempt));
-  }
+  state.reaping.delete(lost.executionId);
+  state.orphans.delete(lost.executionId);
+  if (doneRevision !== undefined) context.observe(observed.executionReaped(mandate.token, doneRevision, lost));
 }

@@ -29,7 +29,7 @@ export class Recoveries {
     if (told.type === 'attempt-reported' && told.state === 'PENDING' && told.outcome !== 'handed-over')
       this.count('an attempt failed', 'retry');
     else if (told.type === 'breaker-opened') this.count('attempts kept failing', 'break the circuit');
-    else if (told.type === 'execution-taken-back' || told.type === 'execution-reaped')
+    else if ((told.type === 'execution-taken-back' || told.type === 'execution-reaped') && told.state === 'PENDING')
       this.count('a worker was lost at work', 'migrate');
   }
 

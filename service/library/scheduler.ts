@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { statSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { ObservedRecord } from '../../runtime/observation.js';
-import { schedulerObservation, type AttemptOutcome } from '../../scheduler/index.js';
+import type { AttemptOutcome } from '../../scheduler/index.js';
 import { quotaType, type Quota } from '../../scheduler/namespaces/quota.js';
 import { readConfig, singleNodeConfig, type NodeConfig } from '../node/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
@@ -10,6 +10,7 @@ import { lineLog, type Log } from '../node/log.js';
 import { prefetchOf } from '../node/prefetch-config.js';
 import { findVainQueues, routingSchema } from '../node/routing-config.js';
 import { scalingOf, type ScalingSettings } from '../scaling/scaling-config.js';
+import { attemptEndIn } from '../scheduler/attempt-end.js';
 import type { ControlQuestion, ControlResult } from '../scheduler/control/control-protocol.js';
 import { drainRunner } from '../scheduler/draining.js';
 import type { TaskFunction } from '../scheduler/executors/function-executor.js';
@@ -56,7 +57,7 @@ export type SchedulerSettings = {
     }
 );
 
-/** An attempt that this process has made. */
+/** An attempt that this process has made, or has found `lost` with the process that made it. */
 export interface AttemptEnd {
   /** As `Run.id`; of a step of a workflow that of its run, `+` and that of the step. */
   readonly runId: string;
@@ -88,7 +89,7 @@ const CLOSED = 'the scheduler is closed';
 
 /**
  * A scheduler within a program: durable tasks and schedules, whose handlers are functions of this process. Say what it
- * handles, then `start` it. Its events tell of the work of this process.
+ * handles, then `start` it. Its events tell of the work of this process, and of lost work that it has found.
  */
 export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** The registry of services of the cluster. */
@@ -285,9 +286,9 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   #observed(record: ObservedRecord): void {
     this.#runs.observed(record);
-    const report = schedulerObservation(record, 'attempt-reported');
-    if (report === undefined) return;
-    const { executionId: runId, attempt, outcome, state } = report;
+    const end = attemptEndIn(record);
+    if (end === undefined) return;
+    const { executionId: runId, attempt, outcome, state } = end;
     const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
     this.emit(event, { runId, attempt, outcome });
   }

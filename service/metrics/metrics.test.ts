@@ -96,6 +96,17 @@ it('an attempt ends once, also where its report is refused or follows its pre-em
   });
 });
 
+it.each([
+  ['execution-taken-back', { state: 'FAILED' }, { orrery_executions_failed_total: 1 }],
+  ['execution-reaped', { state: 'FAILED' }, { orrery_executions_failed_total: 1 }],
+  ['execution-taken-back', { state: 'PENDING' }, { orrery_executions_failed_total: 0 }],
+  ['attempt-reported', { outcome: 'handed-over' }, { 'orrery_attempts_total{outcome="handed-over"}': 1 }],
+])('of what has not begun on this node, %s with %j gives %j', async (type, fields, samples) => {
+  const register = new prometheus.Registry();
+  schedulerMetrics(prometheus, register)(recordOf(['n1', 0, type, { executionId: 'a', attempt: 1, ...fields }]));
+  expect(Object.fromEntries(samplesOf(await register.metrics()))).toMatchObject(samples);
+});
+
 it('a histogram reads as that of the library', async () => {
   const [own, theirs] = [new prometheus.Registry(), new prometheus.Registry()];
   const count = new ScrapedMetrics(prometheus, own).histogram('took', 'How long.', [0.5, 1]);

@@ -14,7 +14,10 @@ function countersOf(metrics: ScrapedMetrics) {
       'orrery_attempts_refused_total',
       'Outcomes that the store did not take, as the execution was another node’s by then.',
     ),
-    failed: counter('orrery_executions_failed_total', 'Executions whose last attempt has failed on this node.'),
+    failed: counter(
+      'orrery_executions_failed_total',
+      'Executions whose last attempt has failed on this node, or was found lost by it.',
+    ),
     takenBack: counter('orrery_executions_taken_back_total', 'Executions that this node took from a lost worker.'),
     leasesLost: counter('orrery_worker_leases_lost_total', 'Leases that this worker could not renew in time.'),
     ticks: counter('orrery_ticks_planned_total', 'Ticks of schedules that this node has recorded as planner.'),
@@ -59,6 +62,7 @@ export function schedulerMetrics(library: Prometheus, register: Registry): (reco
         return attempts.end(told, record.atUs, 'preempted');
       case 'execution-taken-back':
       case 'execution-reaped':
+        add(counters.failed, told.state === 'FAILED' ? 1 : 0);
         return add(counters.takenBack);
       case 'report-refused':
         add(counters.refused);

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { recordOf } from '../../props/scheduler/told.fixture.js';
 import type { WorkInput } from '../../scheduler/worker/work-input.js';
 import { FailureLog } from './failure-log.js';
 
@@ -26,4 +27,17 @@ it('tells of each failure with the beginning and the end of its reason, and coun
   failures.attemptFailed(work(1_001), 'later');
   failures.close();
   expect(lines.slice(11).map(([message]) => message)).toEqual(['attempt-failed']);
+});
+
+it('tells of a lost last attempt also in a flood of those that are retried', () => {
+  const failures = new FailureLog((_level, message, fields) => void lines.push([message, fields]));
+  const lose = (executionId: string, state: string): void =>
+    failures.observed(recordOf(['n1', 0, 'execution-taken-back', { executionId, attempt: 1, state }]));
+  for (let n = 0; n < 100; n++) lose(`mail=${n}`, 'PENDING');
+  lose('mail=once', 'FAILED');
+  failures.close();
+  expect(lines.slice(10)).toEqual([
+    ['attempt-lost', { execution: 'mail=once', attempt: 1, state: 'FAILED' }],
+    ['more-attempts-failed', expect.objectContaining({ count: 90 })],
+  ]);
 });

@@ -1,11 +1,13 @@
+import type { ObservedRecord } from '../../runtime/observation.js';
 import type { WorkInput } from '../../scheduler/worker/work-input.js';
 import { LogSampler } from '../node/log-sampler.js';
 import type { Log } from '../node/log.js';
+import { attemptEndIn } from './attempt-end.js';
 
 const REASON_LENGTH = 1_000;
 const TOLD_IN_10_S = 10;
 
-/** Tells of attempts that failed on this node. */
+/** Tells of attempts that failed on this node, and of those that it has found lost. */
 export class FailureLog {
   readonly #sampler = new LogSampler(TOLD_IN_10_S, (_kind, count) =>
     this.log('warn', 'more-attempts-failed', { count, remedy: 'orrery task list --state failed' }),
@@ -21,6 +23,13 @@ export class FailureLog {
       attempt,
       reason: withinLength(reason),
     });
+  }
+
+  observed(record: ObservedRecord): void {
+    const end = attemptEndIn(record);
+    // Those that will be retried must not crowd out those that will not.
+    if (end?.outcome !== 'lost' || !this.#sampler.passes(`attempt-lost ${end.state}`)) return;
+    this.log('warn', 'attempt-lost', { execution: end.executionId, attempt: end.attempt, state: end.state });
   }
 
   /** Tells what is left. */

@@ -48,6 +48,7 @@ export async function schedulerPart(
     observed(record) {
       offer.observed(record);
       link.observed(record);
+      failures.observed(record);
       logNotUnderstood(log, record);
       logBreaker(log, record);
       logRollout(log, record);
