@@ -162,7 +162,8 @@ export function overlapsSkipped(setup: Setup): Monitor {
     }),
     end() {
       for (const ofTask of spans.values()) {
-        const ordered = [...ofTask].sort(([, a], [, b]) => a.from - b.from);
+        // Of one that was replaced an auditor may see only the end, at the revision that makes its successor.
+        const ordered = [...ofTask].sort(([, a], [, b]) => a.from - b.from || a.to - b.to);
         for (const [index, [later, { from }]] of ordered.entries()) {
           const earlier = ordered[index - 1];
           if (earlier !== undefined && from < earlier[1].to)

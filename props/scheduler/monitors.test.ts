@@ -109,6 +109,12 @@ const cases: readonly PropertyCase[] = [
     [changed(PENDING), changed(DONE), changed({ ...PENDING, executionId: 'f', revision: 5 })],
     [changed(PENDING), changed(DONE), changed({ ...PENDING, executionId: 'f', revision: 3 })],
   ],
+  [
+    'overlaps-skipped',
+    overlapsSkipped,
+    [changed({ ...PENDING, executionId: 'f', revision: 5 }), changed({ ...DONE, revision: 5 })],
+    [changed({ ...PENDING, executionId: 'f', revision: 5 }), changed({ ...PENDING, revision: 5 })],
+  ],
   ['records-readable', recordsReadable, [changed(PENDING)], [['n1', 0, 'record-damaged', { key: 'k' }]]],
   [
     'effect-at-most-once',
