@@ -22,7 +22,7 @@ const LIGHT_LOAD = { submitters: 2, longEvery: 5, settings: {} };
 /** A worker prefetches only while it ends many brief tasks. The history has to keep them all for the judge. */
 const BRIEF_LOAD = {
   submitters: 16,
-  longEvery: 80,
+  longEvery: 160,
   settings: { prefetch: 16, history: { count: 1_000_000, megabytes: 1_000 } },
 };
 /** Between two deaths at least, so that each finds a cluster at work. */
@@ -43,6 +43,13 @@ const long: TaskDefinition = {
   id: 'long-total',
   executor: { kind: 'function', name: 'summariseSlowly', input: { numbers: [1, 2], waitMs: 1_500 } },
   retry: { ...quick.retry, maxAttempts: 10, initialMs: 200, maxMs: 1_000 },
+};
+
+/** Lasts just so long that the slots of a node are often all taken. */
+const brief: TaskDefinition = {
+  ...long,
+  id: 'brief-total',
+  executor: { kind: 'function', name: 'summariseSlowly', input: { numbers: [1, 2], waitMs: 25 } },
 };
 
 const { runs, queued, prefetch } = new Command('npm run demo:recovery --')
@@ -79,7 +86,8 @@ await tryOut(async (trial) => {
 
 /** The limits are so narrow that work would stop if they went on counting what dead nodes had. */
 function taskOf(number: number): TaskDefinition {
-  const task = number % longEvery === 0 ? long : quick;
+  const usual = prefetch ? brief : quick;
+  const task = number % longEvery === 0 ? long : usual;
   if (!queued) return task;
   const customer = number % 3;
   // The properties know one definition for each id.
