@@ -31,6 +31,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-takeovers': { module: 'scheduler-takeovers', export: 'schedulerTakeoversScenario' },
   'scheduler-limits': { module: 'scheduler-limits', export: 'schedulerLimitsScenario' },
   'scheduler-prefetch': { module: 'scheduler-prefetch', export: 'schedulerPrefetchScenario' },
+  'scheduler-prefetch-raft': { module: 'scheduler-prefetch', export: 'schedulerPrefetchRaftScenario' },
   'scheduler-features': { module: 'scheduler-features', export: 'schedulerFeaturesScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },
 };

@@ -1,5 +1,6 @@
 import { entriesOf } from '../../protocols/recipes/client/mirror.js';
 import type { AuditorState } from '../../scheduler/auditor/auditor.js';
+import { wasGivenBack } from '../../scheduler/store/hand-over.js';
 import { KEYS, lastPartOf, openKey, taskIdOf } from '../../scheduler/store/keys.js';
 import { revisionOfToken } from '../../scheduler/store/places.js';
 import { executionIn } from '../../scheduler/store/stored-execution.js';
@@ -81,8 +82,9 @@ function handOversCostNoAttempt(): Monitor {
       if (execution === undefined) continue;
       const { executionId, state, history, task } = execution;
       const allowed = task.retry.maxAttempts;
+      const begun = history.filter((attempt) => !wasGivenBack(attempt));
       // Work with one attempt never begins twice.
-      const spent = history.filter(({ outcome }) => allowed === 1 || outcome !== 'handed-over').length;
+      const spent = begun.filter(({ outcome }) => allowed === 1 || outcome !== 'handed-over').length;
       if (state === 'FAILED' ? spent !== allowed : spent > allowed)
         return `${executionId} is ${state} after ${spent} of ${allowed} attempts`;
     }

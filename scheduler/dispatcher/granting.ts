@@ -1,6 +1,8 @@
 import { nodeOf } from '../../runtime/address.js';
 import type { Office } from '../store/offices.js';
 import { isUnchanged } from '../store/operations.js';
+import { hasReached } from '../upgrade/cluster-version.js';
+import { RESERVING_VERSION } from '../upgrade/versions.js';
 import { findFreeWorkers, hasSlot, takeSlot } from './assigning.js';
 import { idleSlotsOf } from './prefetching.js';
 import { limitGuardOf, reserveStart } from './reserved-starts.js';
@@ -60,8 +62,14 @@ export function grantSlots(
     for (const executionId of given.splice(0, count)) state.reserved.set(executionId, { worker: name, untilMs });
   }
   const reserved = [...counts].map(([worker, count]) => slotsOf(office, worker, count));
-  const ofLimits = question.limits.length > 0 && { heldBack, limitGuard: limitGuardOf(state) };
-  context.answer(question.replyTo, { type: 'slots-reserved', reserved, pauseMs: ASK_AGAIN, ...ofLimits });
+  const isLimited = question.limits.length > 0;
+  context.answer(question.replyTo, {
+    type: 'slots-reserved',
+    reserved,
+    pauseMs: ASK_AGAIN,
+    ...((isLimited || heldBack.length > 0) && { heldBack }),
+    ...(isLimited && { limitGuard: limitGuardOf(state) }),
+  });
   // While the executions are being made.
   if (context.faultPoint('dispatcher.resign-early')) context.setTimer('resign', 1, { type: 'resign-now' });
   return true;
@@ -76,12 +84,18 @@ function takeSlots(
 ): { readonly counts: Map<FreeWorker, number>; readonly given: string[]; readonly heldBack: number[] } {
   const counts = new Map<FreeWorker, number>();
   const given: string[] = [];
+  const named = new Set<string>();
   const heldBack: number[] = [];
   const nowMs = context.nowMs();
+  const mayHoldBack = hasReached(state.store, RESERVING_VERSION);
   for (let place = 0; place < executionIds.length && workers.some(hasSlot); place++) {
     const executionId = executionIds[place]!;
     const limit = limits[place] ?? null;
-    const worker = limit === null || reserveStart(state, executionId, limit, nowMs) ? take(workers) : undefined;
+    // Slots are counted by execution, so a second one would make the first seem free.
+    const isRepeated = mayHoldBack && (named.has(executionId) || state.reserved.has(executionId));
+    named.add(executionId);
+    const mayStart = !isRepeated && (limit === null || reserveStart(state, executionId, limit, nowMs));
+    const worker = mayStart ? take(workers) : undefined;
     if (worker === undefined) {
       heldBack.push(place);
       continue;

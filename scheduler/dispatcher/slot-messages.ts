@@ -74,9 +74,9 @@ export type SlotRequest = MessageOf<typeof slotRequests>;
 
 export const slotAnswers = messages('slot-answer', {
   /**
-   * Slots for the first of the executions, in their order. For `pauseMs` there is no use in asking for more. Where the
-   * question named limits, `heldBack` has the places of those among the first that have to wait in their queues, and
-   * `limitGuard` what must hold as well when one with a limit is made.
+   * Slots for the first of the executions, in their order. For `pauseMs` there is no use in asking for more. From
+   * version 9 on, `heldBack` has the places of those among the first that get none: their limit is full, or they have one
+   * already. `limitGuard` is what must hold as well when one with a limit is made.
    */
   'slots-reserved': {
     reserved: t.array(slotsType),

@@ -25,33 +25,38 @@ function busyMember(waiting = 2 * SLOTS): Member {
   return member;
 }
 
-/** The runner says that the work of these has ended. Answers how many others have begun a moment later. */
-function begunAfter(member: Member, places: readonly number[], workMs: number): number {
+/** How many of the waiting submissions have reached the worker. */
+function countGiven(member: Member): number {
+  return member.node.types().filter((type) => type === 'attempt-claimed').length - 1 - SLOTS;
+}
+
+/** The runner says that the work of these has ended. Answers how many others it has been given a moment later. */
+function givenAfter(member: Member, places: readonly number[], workMs: number): number {
   const attempts = places.map((place) => {
     const { executionId, fencingToken } = member.node.works[place]!.input as WorkInput;
     return { executionId, token: fencingToken };
   });
   member.node.tell('n1/dispatcher', { type: 'work-ended', attempts, workMs } as Message, { from: 'n1/runner' });
   member.passMs(3);
-  return member.running.length - SLOTS;
+  return countGiven(member);
 }
 
 describe('a slot that comes free while doors wait', () => {
   it('waits for most of those that went out with it, where work is brief', () => {
     const member = busyMember();
-    expect([[0], [1, 2, 3], [4]].map((places) => begunAfter(member, places, 1))).toEqual([0, 0, 5]);
+    expect([[0], [1, 2, 3], [4]].map((places) => givenAfter(member, places, 1))).toEqual([0, 0, 5]);
   });
 
   it('waits no longer than it was away', () => {
     const member = busyMember();
-    expect(begunAfter(member, [0], 1)).toBe(0);
+    expect(givenAfter(member, [0], 1)).toBe(0);
     member.passMs(10);
-    expect(member.running).toHaveLength(SLOTS + 1);
+    expect(countGiven(member)).toBe(1);
   });
 
-  it('goes on at once where work takes longer', () => expect(begunAfter(busyMember(), [0], 5)).toBe(1));
+  it('goes on at once where work takes longer', () => expect(givenAfter(busyMember(), [0], 5)).toBe(1));
 
-  it('goes on at once where there are enough for all', () => expect(begunAfter(busyMember(2), [0, 1], 1)).toBe(2));
+  it('goes on at once where there are enough for all', () => expect(givenAfter(busyMember(2), [0, 1], 1)).toBe(2));
 });
 
 it('whenever work comes and ends, no more runs than there are slots, and none lies idle for long', () => {

@@ -106,10 +106,15 @@ export function checkpointRead(
   else attempt.phase = 'over';
 }
 
-/** A worker that does not prefetch is given only what it has slots for. */
+/**
+ * Even a worker that does not prefetch may be given too much: a door's write can land after the dispatcher has forgotten
+ * its slot. One that drains has no slots to go by, and still runs what was on its way.
+ */
 function admit(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { depthMax, queue } = state.prefetch;
-  if (depthMax === 0 || !hasReached(state.store, PREFETCH_VERSION)) return startWork(context, state, attempt);
+  const hasRoom = state.isDraining || state.running + queue.length < state.slots;
+  if ((depthMax === 0 && hasRoom) || !hasReached(state.store, PREFETCH_VERSION))
+    return startWork(context, state, attempt);
   attempt.phase = 'prefetched';
   attempt.startedMs = context.nowMs();
   queue.push(attempt);

@@ -25,7 +25,10 @@ const EARLIEST_MS = 4_000;
 const WAVES = 20;
 const BETWEEN_WAVES_MS = 150;
 
-/** Waves of brief tasks, which make workers prefetch. A late wave is of slow ones, behind which others wait in vain. */
+/**
+ * Waves of brief tasks, which make workers prefetch. A late wave is of slow ones, behind which others wait in vain.
+ * Some of those are submitted twice at once, so that doors ask for two slots for them.
+ */
 export function drawStream(random: Random, client: string, faultMs: number): readonly WorkItem[] {
   const fromMs = random.between(EARLIEST_MS, faultMs - WAVES * BETWEEN_WAVES_MS);
   const slowWave = random.between(WAVES / 2, WAVES - 2);
@@ -33,7 +36,8 @@ export function drawStream(random: Random, client: string, faultMs: number): rea
     Array.from({ length: random.between(6, 14) }, (_, place) => {
       const drawn = wave === slowWave ? SLOW : BRIEF[random.between(0, BRIEF.length - 1)]!;
       const message = { type: 'submit-task', submissionId: `stream-${wave}-${place}`, task: drawn };
-      return { atMs: fromMs + wave * BETWEEN_WAVES_MS, to: `${client}/client`, message };
+      const item = { atMs: fromMs + wave * BETWEEN_WAVES_MS, to: `${client}/client`, message };
+      return wave === slowWave && random.between(0, 1) === 0 ? [item, item] : [item];
     }),
-  ).flat();
+  ).flat(2);
 }
