@@ -10,7 +10,7 @@ describe('what is to run now', () => {
     for (const id of ['a', 'b', 'c']) expect(member.submit(id)).toMatchObject({ type: 'accepted' });
     member.passMs(100);
     expect(member.firstStates).toEqual(['RUNNING', 'RUNNING', 'PENDING']);
-    expect(member.node.works).toHaveLength(SLOTS);
+    expect(member.claimed).toBe(SLOTS);
   });
 
   it('gives its slot back where it was there already', () => {
@@ -159,7 +159,7 @@ describe('no slot lies idle', () => {
     member.passMs(200);
     member.node.tell('n1/scheduler', { type: 'submit', submissionId: 'a', task: MAIL } as Message);
     member.send('b');
-    expect(member.node.works).toHaveLength(1);
+    expect(member.claimed).toBe(2);
   });
 
   it.each([
@@ -169,7 +169,7 @@ describe('no slot lies idle', () => {
     const member = new Member(1);
     for (const message of messages) member.node.tell('n1/dispatcher', message, { correlation: 7 });
     member.send('a');
-    expect(member.node.works).toHaveLength(1);
+    expect(member.claimed).toBe(1);
   });
 });
 

@@ -35,6 +35,10 @@ export class Member extends LonelyNode {
   get running(): readonly string[] {
     return this.node.works.map(({ input }) => (input as { readonly executionId: string }).executionId);
   }
+  /** How many attempts have reached the worker, which begins no more of them than it has slots. */
+  get claimed(): number {
+    return this.node.types().filter((type) => type === 'attempt-claimed').length;
+  }
   /** The state of each execution when it was first seen. */
   get firstStates(): readonly string[] {
     const states = new Map<string, string>();

@@ -47,3 +47,24 @@ it.each([0, 2 * PREFETCH_WAIT_MS])(
     expect(member.running).toEqual(['mail=b']);
   },
 );
+
+it('what waits at an overbooked worker begins as soon as that has more slots', () => {
+  const member = overbooked();
+  member.node.tell('n1/runner', { type: 'offer-slots', slots: 2 } as Message, { correlation: 7 });
+  member.node.advance(0);
+  expect(member.running).toEqual(['mail=a', 'mail=b']);
+});
+
+it.each([
+  [{ type: 'offer-slots', slots: 0 }, []],
+  [{ type: 'drain' }, ['mail=a']],
+])('where a worker hears %j while an attempt is on its way, it runs %j', (message, running) => {
+  const member = new Member(1);
+  member.node.tell('n1/scheduler', { type: 'submit', submissionId: 'a', task: MAIL } as Message);
+  // The assignment gets into the log, and waits for its sync.
+  for (let ms = 0; ms < 5; ms++) member.node.advance(1_000);
+  expect(member.claimed).toBe(0);
+  member.ask('n1/runner', message);
+  member.passMs(20);
+  expect([member.claimed, member.running]).toEqual([1, running]);
+});

@@ -27,7 +27,7 @@ function busyMember(waiting = 2 * SLOTS): Member {
 
 /** How many of the waiting submissions have reached the worker. */
 function countGiven(member: Member): number {
-  return member.node.types().filter((type) => type === 'attempt-claimed').length - 1 - SLOTS;
+  return member.claimed - 1 - SLOTS;
 }
 
 /** The runner says that the work of these has ended. Answers how many others it has been given a moment later. */
@@ -59,7 +59,7 @@ describe('a slot that comes free while doors wait', () => {
   it('goes on at once where there are enough for all', () => expect(givenAfter(busyMember(2), [0, 1], 1)).toBe(2));
 });
 
-it('whenever work comes and ends, no more runs than there are slots, and none lies idle for long', () => {
+it('whenever work comes and ends, no more is given than there are slots, and none lies idle for long', () => {
   const fields = fc.record(
     { priority: fc.constantFrom(3, 5, 8), limit: fc.constant({ key: 'wide', atOnce: 2 * SLOTS }) },
     { requiredKeys: [] },
@@ -69,10 +69,11 @@ it('whenever work comes and ends, no more runs than there are slots, and none li
     fc.property(fc.array(step, { minLength: 8, maxLength: 20 }), (steps) => {
       const member = new Member(SLOTS);
       let open = 0;
+      let done = 0;
       const pass = (ms: number): void => {
         for (let passed = 0; passed < ms; passed++) {
           member.passMs(1);
-          expect(member.running.length).toBeLessThanOrEqual(SLOTS);
+          expect(member.claimed - done).toBeLessThanOrEqual(SLOTS);
         }
       };
       steps.forEach(({ fields: own, comes, ends, pauseMs }, n) => {
@@ -80,6 +81,7 @@ it('whenever work comes and ends, no more runs than there are slots, and none li
         const ended = member.node.works.splice(0, ends);
         for (const { workId } of ended) member.node.node.workDone(workId, { ok: true, value: null });
         open += comes - ended.length;
+        done += ended.length;
         pass(pauseMs);
       });
       pass(30);

@@ -31,7 +31,7 @@ import { countDelays } from './figures.js';
 import { freeSlot } from './freeing-slots.js';
 import { droppingProgress, noteProgress } from './progress.js';
 import { timeInAttemptMs } from './attempt-time.js';
-import { WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
+import { slotsToAnnounce, WORK_MIRROR, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 
 export type ReportPurpose = {
   readonly kind: 'report';
@@ -112,7 +112,7 @@ export function checkpointRead(
  */
 function admit(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { depthMax, queue } = state.prefetch;
-  const hasRoom = state.isDraining || state.running + queue.length < state.slots;
+  const hasRoom = state.isDraining || state.running + queue.length < slotsToAnnounce(state);
   if ((depthMax === 0 && hasRoom) || !hasReached(state.store, PREFETCH_VERSION))
     return startWork(context, state, attempt);
   attempt.phase = 'prefetched';

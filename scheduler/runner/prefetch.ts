@@ -1,8 +1,8 @@
 import { hasReached } from '../upgrade/cluster-version.js';
 import { PREFETCH_VERSION } from '../upgrade/versions.js';
 import { giveBack, startWork } from './attempts.js';
-import { offerSlots, slotsToAnnounce } from './session.js';
-import type { AssignedAttempt, RunnerContext, RunnerState } from './state.js';
+import { offerSlots } from './session.js';
+import { slotsToAnnounce, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
 
 /*
  * A slot lies idle while its next attempt is written, which takes longer than brief work does. So a worker may take

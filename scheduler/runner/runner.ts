@@ -73,7 +73,10 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
-    'end-overdue': endOverdue,
+    'end-overdue'(context, state) {
+      endOverdue(context, state);
+      startPrefetched(context, state);
+    },
     'review-attempts': giveUpUnconfirmed,
     'prefetched-due': prefetchedDue,
     'review-depth': reviewDepth,
@@ -92,12 +95,14 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     'tell-figures': tellFigures,
     'offer-slots'(context, state, { slots }) {
       if (!state.isDraining && slots !== state.slots) offerSlots(context, state, slots);
+      startPrefetched(context, state);
       tellFigures(context, state);
     },
     'slots-claimed'(context, state, { count }) {
       if (count === state.claimedSlots) return;
       state.claimedSlots = count;
       offerSlots(context, state, state.slots);
+      startPrefetched(context, state);
     },
     'offer-work'(context, state, { offer }) {
       offerWork(context, state, offer);

@@ -18,7 +18,7 @@ import {
   type LeaseTag,
 } from '../worker/leases.js';
 import { giveUpUnconfirmed } from './attempts.js';
-import { WORK_MIRROR, type RunnerContext, type RunnerState } from './state.js';
+import { slotsToAnnounce, WORK_MIRROR, type RunnerContext, type RunnerState } from './state.js';
 
 export type AnnouncePurpose = {
   readonly kind: 'announce';
@@ -47,11 +47,6 @@ export function keepSession(context: RunnerContext, state: RunnerState): void {
   const put: Operation = { kind: 'put', key: workerKey(context.node), value: announcement, leaseId: lease.leaseId };
   const purpose: AnnouncePurpose = { kind: 'announce', leaseId: lease.leaseId, slots, prefetch, offer };
   transact(context, state.store, { compare: [isNotOvertaken(context, state)], then: [put], else: [] }, purpose);
-}
-
-/** One at least: a worker without slots counts as gone, and what it alone can do would be failed by another. */
-export function slotsToAnnounce({ slots, claimedSlots }: RunnerState): number {
-  return Math.max(Math.min(1, slots), slots - claimedSlots);
 }
 
 /** An announcement that reaches the store late must not replace a newer one: what that offers would wait for ever. */

@@ -181,3 +181,8 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
 
 /** Name of the mirror of what this worker was given. */
 export const WORK_MIRROR = 'work';
+
+/** One at least: a worker without slots counts as gone, and what it alone can do would be failed by another. */
+export function slotsToAnnounce({ slots, claimedSlots }: RunnerState): number {
+  return Math.max(Math.min(1, slots), slots - claimedSlots);
+}
