@@ -16,7 +16,7 @@ import { readBack, readsBack, settledAtLast, type ReadBackPurpose } from './read
 import { listWorkers, workersRead, type WorkersPurpose } from './workers.js';
 import { answerFailure } from './answers.js';
 import { followDispatcher } from '../dispatcher/whereabouts.js';
-import { askForSlots, countGiven, slotsAnswered, slotsTimedOut } from './at-once.js';
+import { askForSlots, slotsAnswered, slotsTimedOut } from './at-once.js';
 import { awaitsVersion, noteVersion } from './awaited-version.js';
 import { backfill, backfillSettled, type BackfillPurpose } from './backfill.js';
 import { cancel, executionSettled, show, type ExecutionPurpose } from './executions.js';
@@ -29,7 +29,7 @@ import { listSchedules, schedulesSettled, type SchedulesPurpose } from './known-
 import { retryRun, retrySettled, type RetryPurpose } from './retried-run.js';
 import { changeSchedule, changeSettled, runSchedule, type ChangePurpose } from './schedule-changes.js';
 import { finishRegistration, register, type SchedulePurpose } from './schedules.js';
-import { createOne, createTraced, finishSubmission, refuseMore } from './submissions.js';
+import { createOne, createTraced, refuseMore, submissionSettled } from './submissions.js';
 
 /** What a request to the store was made for. Plain data. */
 export type ApiPurpose =
@@ -61,6 +61,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     startedMs: 0,
     version: { seen: 0, sinceMs: 0 },
     slotLines: new Map(),
+    repetitions: new Map(),
     admissions: new Map(),
     position: 0,
     given: { count: 0, token: 0 },
@@ -165,15 +166,13 @@ function onSettled(context: ApiContext, state: ApiState, settled: Settled): void
     const ends = admissionSettled(context, state, purpose, settled);
     return ends.forEach((end) => onSettled(context, state, end));
   }
-  if (purpose.kind === 'create') countGiven(context, state, purpose, settled);
+  if (purpose.kind === 'create') return submissionSettled(context, state, purpose, settled);
   if (purpose.kind === 'list') return listingSettled(context, state, purpose, settled);
   if (purpose.kind === 'schedules') return schedulesSettled(context, state, purpose, settled);
   if (purpose.kind === 'ticks') return ticksSettled(context, state, purpose, settled);
   if (settled.kind === 'failed') return answerFailure(context, purpose, settled.error, settled.mayHaveHappened);
   const isDone = settled.kind === 'done';
   switch (purpose.kind) {
-    case 'create':
-      return finishSubmission(context, state, purpose, isDone, settled.results);
     case 'dedupe':
       return keySettled(context, state, purpose, isDone, settled.results);
     case 'quota':

@@ -9,6 +9,7 @@ import type { Execution } from '../store/records.js';
 import { isAssigning, isVersionUnchanged, recordFormOf } from '../upgrade/cluster-version.js';
 import { applyForAdmission } from './admission.js';
 import type { ApiContext, ApiState, SubmissionPurpose } from './messages.js';
+import { joinsWrite } from './repetitions.js';
 
 /** Creates an execution together with what becomes of the schedule of its task: there must be none where nothing is said. */
 export function create(
@@ -33,7 +34,7 @@ export function create(
   const namespace = namespaceOf(execution.task.id);
   if (namespace !== '') applyForAdmission(context, state, namespace, { transaction, purpose });
   else if (isPlaced) transactTogether(context, store, 'submissions', transaction, purpose);
-  else transact(context, store, transaction, purpose);
+  else if (!options.assigns || !joinsWrite(state, purpose)) transact(context, store, transaction, purpose);
 }
 
 /** What shows why an execution was not created: itself, open or done, and then the schedule of its task. */

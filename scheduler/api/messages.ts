@@ -227,6 +227,8 @@ export interface ApiState extends KnowsTime {
   readonly slotLines: Map<number, SlotLine>;
   /** By namespace. */
   readonly admissions: Map<string, AdmissionLine>;
+  /** By submission, those that share a write which is under way. */
+  readonly repetitions: Map<string, SubmissionPurpose[]>;
   /** That of the last execution that was made with its worker; see `Placed.position`. */
   position: number;
   /** How many of the batch whose end is being told were given to workers, and by which dispatcher. */

@@ -1,4 +1,4 @@
-import type { OperationResult } from '../../protocols/coordinator/index.js';
+import type { Settled } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import type { TaskDefinition } from '../definitions/task.js';
 import { observed } from '../observations.js';
@@ -9,11 +9,12 @@ import { traceIn, type TraceHeaders } from '../store/trace.js';
 import { TRACING_VERSION } from '../upgrade/versions.js';
 import { accept, endingOfSchedule } from './accepting.js';
 import { answerFailure } from './answers.js';
-import { createNow } from './at-once.js';
+import { countGiven, createNow } from './at-once.js';
 import { standingTo } from './awaited-version.js';
 import { create } from './creating.js';
 import { createUnlessHeld } from './expiring-keys.js';
 import type { ApiContext, ApiState, SchedulerRequest, SubmissionPurpose } from './messages.js';
+import { takeRepetitions } from './repetitions.js';
 
 type Submission = Extract<SchedulerRequest, { type: 'submit' }>;
 
@@ -61,19 +62,31 @@ export function refuseMore(context: ApiContext, submissionId: string): void {
   context.reply({ type: 'rejected', submissionId, reason });
 }
 
+/** The write of a submission has ended, for it and for the repetitions that have joined it. */
+export function submissionSettled(
+  context: ApiContext,
+  state: ApiState,
+  purpose: SubmissionPurpose,
+  settled: Settled,
+): void {
+  countGiven(context, state, purpose, settled);
+  const repetitions = takeRepetitions(state, purpose);
+  finishSubmission(context, state, purpose, settled);
+  for (const repetition of repetitions) {
+    if (settled.kind === 'done') accept(context, repetition, purpose.execution.executionId, true);
+    else finishSubmission(context, state, repetition, settled);
+  }
+}
+
 /**
  * The execution was created, or is there already: a repetition. Either way it is accepted. Else there is a schedule of
  * that task, or another submission has taken its key.
  */
-export function finishSubmission(
-  context: ApiContext,
-  state: ApiState,
-  purpose: SubmissionPurpose,
-  isDone: boolean,
-  results: readonly OperationResult[],
-): void {
+function finishSubmission(context: ApiContext, state: ApiState, purpose: SubmissionPurpose, settled: Settled): void {
+  if (settled.kind === 'failed') return answerFailure(context, purpose, settled.error, settled.mayHaveHappened);
+  const isDone = settled.kind === 'done';
   const { execution, triesLeft } = purpose;
-  const [open, done, schedule] = results.map(foundIn);
+  const [open, done, schedule] = settled.results.map(foundIn);
   if (isDone || (open ?? done) !== undefined) return accept(context, purpose, execution.executionId, !isDone);
   if (execution.task.dedupeForMs !== undefined) return createUnlessHeld(context, state, purpose);
   const ending = endingOfSchedule(purpose, schedule, clusterMs(context, state));
