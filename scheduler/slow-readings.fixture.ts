@@ -12,6 +12,13 @@ export class SlowReadings {
   readonly #keptBack: Answer[] = [];
   readonly #released: Answer[] = [];
 
+  /** @param kinds a reading is concerned if its first result is of one of these. */
+  constructor(private readonly kinds: readonly OperationResult['kind'][] = ['range']) {}
+
+  get hasKeptBack(): boolean {
+    return this.#keptBack.length > 0;
+  }
+
   /** The same coordinator, with such answers. */
   of(coordinator: Coordinator): Coordinator {
     return withCoordinatorHandlers(coordinator, (handle, context) => {
@@ -36,7 +43,8 @@ export class SlowReadings {
     const answer = (...[replyTo, message]: Answer): void => {
       const [result] = (message as { readonly results?: readonly OperationResult[] }).results ?? [];
       const isOfActor = message.type === 'read-done' && replyTo.to.startsWith(`${context.node}/`);
-      if (isOfActor && result?.kind === 'range' && this.isKeptBack(result.found))
+      const isConcerned = isOfActor && result !== undefined && this.kinds.includes(result.kind);
+      if (isConcerned && this.isKeptBack(result.kind === 'range' ? result.found : []))
         this.#keptBack.push([replyTo, message]);
       else context.answer(replyTo, message);
     };

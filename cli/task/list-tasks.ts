@@ -1,5 +1,5 @@
 import { reasonOf as whyEnded } from '../../scheduler/store/execution.js';
-import { placeInList } from '../../scheduler/api/listing.js';
+import { placeInList } from '../../scheduler/api/lists/order.js';
 import { isTerminal, type Execution, type ExecutionState, type TaskDefinition } from '../../scheduler/index.js';
 import { isPaused } from '../../scheduler/store/schedule.js';
 import type { PlaceInList } from '../../scheduler/api/messages.js';

@@ -23,7 +23,7 @@ import { cancel, executionSettled, show, type ExecutionPurpose } from './executi
 import { keySettled, type KeyPurpose } from './expiring-keys.js';
 import { forwardTo } from './forwarding.js';
 import { listTicks, ticksSettled, type TicksPurpose } from './last-ticks.js';
-import { list, listingSettled, type ListingPurpose } from './listing.js';
+import { list, listingSettled, type ListingPurpose } from './lists/listing.js';
 import { apiMessages, type ApiContext, type ApiMessage, type ApiState, type SubmissionPurpose } from './messages.js';
 import { listSchedules, schedulesSettled, type SchedulesPurpose } from './known-schedules.js';
 import { retryRun, retrySettled, type RetryPurpose } from './retried-run.js';

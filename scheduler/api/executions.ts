@@ -1,12 +1,12 @@
 import { readStore, transact, type Settled, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { cancelled } from '../store/execution.js';
-import { findExecution, readingOf, type Found } from '../store/finding.js';
+import { findExecution, LOOKS_MAX, readingOf, type Found } from '../store/finding.js';
 import { cancelExecution, foundIn } from '../store/operations.js';
 import { decodePlaced, moveOn } from '../store/places.js';
 import type { Execution } from '../store/records.js';
 import { executionIn } from '../store/stored-execution.js';
-import { answer, type Asked } from './answers.js';
+import { answer, answerFailure, type Asked } from './answers.js';
 import type { ApiContext, ApiState } from './messages.js';
 import { progressIn, readProgress, withProgress } from '../store/progress.js';
 
@@ -16,15 +16,12 @@ export type ExecutionPurpose = Asked & {
   readonly triesLeft: number;
 };
 
-/** An execution may change its place between two readings. */
-const TRIES = 10;
-
 export function show(context: ApiContext, state: ApiState, executionId: string): void {
-  look(context, state, { kind: 'show', executionId, triesLeft: TRIES, replyTo: context.replyTo() });
+  look(context, state, { kind: 'show', executionId, triesLeft: LOOKS_MAX, replyTo: context.replyTo() });
 }
 
 export function cancel(context: ApiContext, state: ApiState, executionId: string): void {
-  look(context, state, { kind: 'cancel', executionId, triesLeft: TRIES, replyTo: context.replyTo() });
+  look(context, state, { kind: 'cancel', executionId, triesLeft: LOOKS_MAX, replyTo: context.replyTo() });
 }
 
 function look(
@@ -53,6 +50,7 @@ export function executionSettled(
   const found = findExecution(results);
   if (found.movedTo !== undefined && triesLeft > 0) return look(context, state, again, found.movedTo);
   if (purpose.kind === 'cancel') return cancelFound(context, state, purpose, found);
+  if (found.movedTo !== undefined) return answerFailure(context, purpose, 'unavailable', false);
   const [, , , progress] = results.map(foundIn);
   const execution = found.execution && withProgress(found.execution, progressIn(progress));
   answer(context, purpose, { type: 'shown', execution: execution ?? null });

@@ -4,6 +4,7 @@ import { isLaneFree, transactTogether } from '../../protocols/recipes/client/lan
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { observed, type LostAttempt } from '../observations.js';
 import { workerLost } from '../store/execution.js';
+import { LOOKS_AT_ONCE } from '../store/finding.js';
 import { claimKey, KEYS } from '../store/keys.js';
 import type { Office } from '../store/offices.js';
 import { foundIn, isAbsent, put } from '../store/operations.js';
@@ -35,8 +36,6 @@ type SearchPurpose = {
 const AGAIN_MS = 500;
 /** Pause while the moves of the last page are written. */
 const WRITING_MS = 5;
-/** So many records of the largest size fit into a message. */
-const LOOKS_AT_ONCE = 4;
 
 /** Reads the next page, or the next few of those that are awaited. */
 export function placeNext(context: DispatcherContext, state: DispatcherState): void {

@@ -4,6 +4,11 @@ import { decodePlaced, placeIn } from './places.js';
 import type { Execution } from './records.js';
 import { executionIn } from './stored-execution.js';
 
+/** An execution may change its place between two readings; so often it is looked for again. */
+export const LOOKS_MAX = 10;
+/** So many records of the largest size fit into a message. */
+export const LOOKS_AT_ONCE = 4;
+
 /** What lies under the id of an execution among the open and the done ones, and at the place to which the first may point. */
 export interface Found {
   readonly open: KeyValue | undefined;

@@ -53,15 +53,18 @@ export function isTooShort(reading: Reading, [result]: readonly OperationResult[
   return isNewestFirst(reading) && result?.kind === 'range' && result.more && result.found.length <= reading.made.count;
 }
 
-/** The records of a page, and the reading from there on; undefined where it has come to the end. */
+/**
+ * The records of a page, and the reading from there on; undefined where it has come to the end. Where the newest come first,
+ * some were on the page before: to count them off would skip others if one has been removed since.
+ */
 export function turnPage(
   reading: Reading,
   [result]: readonly OperationResult[],
 ): { readonly entries: readonly KeyValue[]; readonly rest: Reading | undefined } {
-  const { after, isWhole, size, made } = reading;
+  const { after, isWhole, size } = reading;
   const { found, more } = result?.kind === 'range' ? result : { found: [], more: false };
   const isSorted = isNewestFirst(reading);
-  const entries = isWhole ? found.filter(({ key }) => key > after) : found.slice(isSorted ? made.count : 0);
+  const entries = isWhole ? found.filter(({ key }) => key > after) : found;
   const last = entries.at(-1);
   if (more && last !== undefined) {
     const next = nextPageSize(size, entries.length, weighBytes(entries));

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { placeInList } from '../../../scheduler/api/listing.js';
-import type { PlaceInList } from '../../../scheduler/api/messages.js';
+import { placeInList } from '../../../scheduler/api/lists/order.js';
+import type { ListWishes, PlaceInList, SchedulerAnswer } from '../../../scheduler/api/messages.js';
 import { isTerminal, type Execution, type ExecutionState } from '../../../scheduler/index.js';
 import { EXECUTION_STATES } from '../../../scheduler/store/records.js';
 import type { SchedulerClient, SchedulerReply } from '../../scheduler/scheduler-client.js';
@@ -33,6 +33,9 @@ type Rest = {
 export type TaskList = Rest & { readonly tasks: readonly TaskRow[] };
 export type WorkflowList = Rest & { readonly workflows: readonly WorkflowRow[] };
 type Found = Rest & { readonly found: readonly Execution[] };
+type Client = Pick<SchedulerClient, 'ask'>;
+type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
+type Failure = Extract<SchedulerReply, { ok: false }>;
 
 /**
  * So many that have ended are looked through for those in one state, or for workflows: whoever looks for the few that failed must not
@@ -47,77 +50,86 @@ const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, execu
  * where there is one.
  */
 export async function findExecutions(
-  client: SchedulerClient,
+  client: Client,
   query: ListQuery & { readonly workflows?: true },
-): Promise<Found | Extract<SchedulerReply, { ok: false }>> {
-  const { state, before } = query;
-  const wanted = state?.toUpperCase() as ExecutionState | undefined;
-  const states: readonly (ExecutionState | undefined)[] =
-    wanted === undefined && before === undefined ? ['RUNNING', 'PENDING', undefined] : [wanted];
-  const pages: Found[] = [];
-  for (const part of states) {
-    const page =
-      part === undefined || isTerminal(part) ? await ended(client, query, part) : await open(client, query, part);
-    if ('ok' in page) return page;
-    pages.push(page);
-  }
-  // What has moved on between two of the readings is met twice.
-  const found = new Map(pages.flatMap((page) => page.found).map((one) => [one.executionId, one]));
-  const [nextRunning = null, nextPending = null] = pages.slice(0, -1).map(({ next }) => next);
-  return {
-    found: [...found.values()],
-    next: pages.at(-1)?.next ?? null,
-    ...(nextRunning === null ? {} : { nextRunning }),
-    ...(nextPending === null ? {} : { nextPending }),
-  };
+): Promise<Found | Failure> {
+  const state = query.state?.toUpperCase() as ExecutionState | undefined;
+  if (state === undefined && query.before === undefined) return inAllStates(client, query);
+  return state === undefined || isTerminal(state) ? ended(client, query, state) : open(client, query, state);
 }
 
 type Page = ReturnType<typeof findExecutions>;
 type Query = Parameters<typeof findExecutions>[1];
 
-async function open(
-  client: SchedulerClient,
-  { task, limit, before, workflows, namespace }: Query,
-  state: ExecutionState,
-): Page {
+/**
+ * One list of the scheduler misses nothing that changes its state, but has one limit for what runs and what waits. Where that
+ * is too few, and for workflows, the states are read one by one, in the order in which executions go through them.
+ */
+async function inAllStates(client: Client, query: Query): Page {
+  const waiting = await open(client, query, 'PENDING');
+  if ('ok' in waiting) return waiting;
+  if (waiting.next === null && query.workflows === undefined) {
+    const all = await list(client, query, {});
+    if ('ok' in all) return all;
+    if (all.open.length < query.limit) return { found: [...all.open, ...all.done], next: textOf(all.next) };
+  }
+  const running = await open(client, query, 'RUNNING');
+  if ('ok' in running) return running;
+  const done = await ended(client, query, undefined);
+  if ('ok' in done) return done;
+  // What has moved on between two of the readings is met twice.
+  const latest = new Map([...waiting.found, ...running.found, ...done.found].map((one) => [one.executionId, one]));
+  return {
+    found: [...running.found, ...waiting.found, ...done.found].filter((one) => latest.get(one.executionId) === one),
+    next: done.next,
+    ...(running.next === null ? {} : { nextRunning: running.next }),
+    ...(waiting.next === null ? {} : { nextPending: waiting.next }),
+  };
+}
+
+async function list(
+  client: Client,
+  { task, limit, namespace }: Query,
+  wishes: Partial<ListWishes>,
+): Promise<Listed | Failure> {
   const reply = await client.ask({
     type: 'list',
     limit,
-    state,
     ...(namespace === undefined ? {} : { namespace }),
-    ...(workflows === undefined ? {} : { workflows }),
     ...(task === undefined ? {} : { task }),
-    ...(before === undefined ? {} : { before: placeIn(before) }),
+    ...wishes,
   });
-  if (!reply.ok) return reply;
-  const { open: found, next } = reply.result as Extract<typeof reply.result, { type: 'listed' }>;
-  return { found, next: next === undefined ? null : textOf(next) };
+  return reply.ok ? (reply.result as Listed) : reply;
 }
 
-async function ended(
-  client: SchedulerClient,
-  { task, limit, before, workflows, namespace }: Query,
-  state: ExecutionState | undefined,
-): Page {
-  const reply = await client.ask({
-    type: 'list',
+async function open(client: Client, query: Query, state: ExecutionState): Page {
+  const { before, workflows } = query;
+  const listed = await list(client, query, {
+    state,
+    ...(workflows === undefined ? {} : { workflows }),
+    ...(before === undefined ? {} : { before: placeIn(before) }),
+  });
+  return 'ok' in listed ? listed : { found: listed.open, next: textOf(listed.next) };
+}
+
+async function ended(client: Client, query: Query, state: ExecutionState | undefined): Page {
+  const { limit, before, workflows } = query;
+  const listed = await list(client, query, {
     limit: state === undefined && workflows === undefined ? limit : LOOKED_THROUGH,
     before: before === undefined ? NEWEST : placeIn(before),
-    ...(namespace === undefined ? {} : { namespace }),
-    ...(task === undefined ? {} : { task }),
   });
-  if (!reply.ok) return reply;
-  const { done, next } = reply.result as Extract<typeof reply.result, { type: 'listed' }>;
+  if ('ok' in listed) return listed;
+  const { done, next } = listed;
   const found = done
     .filter((execution) => state === undefined || execution.state === state)
     .filter((execution) => workflows === undefined || execution.task.executor.kind === 'workflow');
   const last: Execution | undefined = found.length > limit ? found[limit - 1] : undefined;
   const rest = last === undefined ? next : placeInList(last);
-  return { found: found.slice(0, limit), next: rest === undefined ? null : textOf(rest) };
+  return { found: found.slice(0, limit), next: textOf(rest) };
 }
 
-function textOf({ atMs, executionId }: PlaceInList): string {
-  return `${atMs},${executionId}`;
+function textOf(place: PlaceInList | undefined): string | null {
+  return place === undefined ? null : `${place.atMs},${place.executionId}`;
 }
 
 /** No id has a space, but those of steps have a `+`, which a query turns into one. */

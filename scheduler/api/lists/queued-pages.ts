@@ -1,6 +1,6 @@
-import { dueMsOf, endOfQueue, queuedKey, queueOf } from '../store/keys.js';
-import type { Reading } from '../store/pages.js';
-import type { PlaceInList } from './messages.js';
+import { dueMsOf, endOfQueue, queuedKey, queueOf } from '../../store/keys.js';
+import type { Reading } from '../../store/pages.js';
+import type { PlaceInList } from '../messages.js';
 
 /**
  * Each queue is in the order of time, so most of a long one need not be read: neither what lies before the place from

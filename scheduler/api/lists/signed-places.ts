@@ -1,11 +1,11 @@
-import type { Operation, OperationResult } from '../../protocols/coordinator/index.js';
-import { WAITING_PLACES } from '../store/keys.js';
-import type { Reading } from '../store/pages.js';
-import { placeIn } from '../store/places.js';
+import type { Operation, OperationResult } from '../../../protocols/coordinator/index.js';
+import { WAITING_PLACES } from '../../store/keys.js';
+import type { Reading } from '../../store/pages.js';
+import { placeIn } from '../../store/places.js';
 
 /*
  * What waits lies in the order of time, so the few executions of one task may be anywhere among a million. Their signs lie
- * together, and tell the places. One that moves to another place between the two readings is missing in that list.
+ * together, and tell the places.
  */
 
 /** Each place takes a reading of its own. Of a task with more, a walk through all that waits soon finds enough. */

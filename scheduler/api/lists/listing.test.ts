@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import type { Coordinator } from '../../protocols/coordinator/index.js';
-import { gossipCoordinator } from '../../protocols/gossip/index.js';
-import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
-import type { Message } from '../../runtime/data.js';
-import { execution, LonelyNode, taskOf } from '../lonely-node.fixture.js';
-import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
-import { SlowReadings } from '../slow-readings.fixture.js';
-import { doneKey, dueRunKey, KEYS, openKey, quotaKey, scheduleKey, workerKey } from '../store/keys.js';
-import { put } from '../store/operations.js';
-import { putInPlace } from '../store/places.js';
-import type { Execution } from '../store/records.js';
-import { newSchedule } from '../store/schedule.js';
-import { api } from './api.js';
-import type { ListWishes, SchedulerAnswer } from './messages.js';
+import type { Coordinator } from '../../../protocols/coordinator/index.js';
+import { gossipCoordinator } from '../../../protocols/gossip/index.js';
+import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
+import type { Message } from '../../../runtime/data.js';
+import { execution, LonelyNode, taskOf } from '../../lonely-node.fixture.js';
+import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
+import { SlowReadings } from '../../slow-readings.fixture.js';
+import { doneKey, dueRunKey, KEYS, openKey, quotaKey, scheduleKey, workerKey } from '../../store/keys.js';
+import { put } from '../../store/operations.js';
+import { putInPlace } from '../../store/places.js';
+import type { Execution } from '../../store/records.js';
+import { newSchedule } from '../../store/schedule.js';
+import { api } from '../api.js';
+import type { ListWishes, SchedulerAnswer } from '../messages.js';
 
 type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
 
@@ -195,5 +195,6 @@ it('the few executions of a task are found without a walk through all that waits
   expect(read).toBeLessThan(4_000);
   const page = { limit: 1, state: 'PENDING', before: { atMs: 5, executionId: 'a=1' } } as const;
   expect(door.list({ ...page, task: 'a' })).toMatchObject({ open: [few[1]], next: { executionId: 'a=12' } });
+  expect(door.list({ ...page, task: 'none' }).open).toEqual([]);
   expect(door.list({ limit: 1_000, task: 'w', state: 'PENDING' }).open).toHaveLength(1_000);
 });
