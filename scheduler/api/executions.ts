@@ -50,7 +50,8 @@ export function executionSettled(
   const found = findExecution(results);
   if (found.movedTo !== undefined && triesLeft > 0) return look(context, state, again, found.movedTo);
   if (purpose.kind === 'cancel') return cancelFound(context, state, purpose, found);
-  if (found.movedTo !== undefined) return answerFailure(context, purpose, 'unavailable', false);
+  const keepsMoving = found.execution === undefined && found.movedTo !== undefined;
+  if (keepsMoving) return answerFailure(context, purpose, 'unavailable', false);
   const [, , , progress] = results.map(foundIn);
   const execution = found.execution && withProgress(found.execution, progressIn(progress));
   answer(context, purpose, { type: 'shown', execution: execution ?? null });

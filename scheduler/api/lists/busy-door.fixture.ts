@@ -1,4 +1,3 @@
-import { expect } from 'vitest';
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../../runtime/data.js';
@@ -9,6 +8,7 @@ import { claimed } from '../../store/execution.js';
 import { doneKey, openKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import { putInPlace } from '../../store/places.js';
+import type { Execution } from '../../store/records.js';
 import { api } from '../api.js';
 import type { ListWishes, SchedulerAnswer, SchedulerRequest } from '../messages.js';
 
@@ -16,9 +16,13 @@ type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
 export type Where = 'claimable' | 'due' | 'queued' | 'work' | 'done';
 
 const READINGS_MAX = 500;
+const MOVES_IN_TRANSACTION = 30;
 
-function recordsOf(executionId: string, where: Where, atMs: number): readonly Operation[] {
-  const waiting = execution(executionId, 'PENDING', atMs);
+export const ids = (length: number, task = 'a'): readonly string[] =>
+  Array.from({ length }, (_, n) => `${task}=${1000 + n}`);
+
+function recordsOf(waiting: Execution, where: Where): readonly Operation[] {
+  const { executionId, createdMs: atMs } = waiting;
   if (where === 'claimable') return [put(openKey(executionId), waiting)];
   if (where === 'done') return [put(doneKey(executionId), execution(executionId, 'SUCCEEDED', 1, atMs))];
   const placed = {
@@ -31,6 +35,8 @@ function recordsOf(executionId: string, where: Where, atMs: number): readonly Op
 
 /** The scheduler's door before a store that changes after each of its readings. */
 export class BusyDoor extends LonelyNode {
+  /** Of what is moved from now on. */
+  inputLength = 0;
   readonly #keysById = new Map<string, readonly string[]>();
   /** Far from the numbers of the test's other questions. */
   #questions = 1_000_000;
@@ -44,17 +50,20 @@ export class BusyDoor extends LonelyNode {
 
   /** What has ended stays so. */
   move(executionIds: readonly string[], where: Where, atMs = 100): void {
-    this.write(
-      executionIds.flatMap((executionId) => {
-        const before = this.#keysById.get(executionId) ?? [];
-        if (before.includes(doneKey(executionId))) return [];
-        const records = recordsOf(executionId, where, atMs);
-        const keys = records.flatMap((record) => (record.kind === 'put' ? record.key : []));
-        this.#keysById.set(executionId, keys);
-        const left = before.filter((key) => !keys.includes(key));
-        return [...left.map((key) => ({ kind: 'delete', key }) as const), ...records];
-      }),
-    );
+    const moves = executionIds.map((executionId) => this.#moveOf(executionId, where, atMs));
+    while (moves.length > 0) this.write(moves.splice(0, MOVES_IN_TRANSACTION).flat());
+  }
+
+  #moveOf(executionId: string, where: Where, atMs: number): readonly Operation[] {
+    const before = this.#keysById.get(executionId) ?? [];
+    if (before.includes(doneKey(executionId))) return [];
+    const light = execution(executionId, 'PENDING', atMs);
+    const executor = { kind: 'function', name: 'noop', input: 'x'.repeat(this.inputLength) } as const;
+    const records = recordsOf({ ...light, task: { ...light.task, executor } }, where);
+    const keys = records.flatMap((record) => (record.kind === 'put' ? record.key : []));
+    this.#keysById.set(executionId, keys);
+    const left = before.filter((key) => !keys.includes(key));
+    return [...left.map((key) => ({ kind: 'delete', key }) as const), ...records];
   }
 
   /** `change` is told how many readings were before the one that it follows. */
@@ -73,7 +82,7 @@ export class BusyDoor extends LonelyNode {
 
   listAmid(wishes: ListWishes, change: (reading: number) => void): Listed {
     const listed = this.askAmid({ type: 'list', ...wishes }, change);
-    expect(listed).toMatchObject({ type: 'listed' });
+    if (listed?.type !== 'listed') throw new Error(`there is no list: ${JSON.stringify(listed)}`);
     return listed as unknown as Listed;
   }
 }

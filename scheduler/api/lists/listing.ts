@@ -10,6 +10,7 @@ import { LIST_LIMIT, type ApiContext, type ApiState, type ListWishes } from '../
 import { idsBeginWith, nextPrefix, prefixesOf, readingAfter } from './extent.js';
 import { answerOf, isCutShort, isSinceFirstPage, withExecutions, withPage, type Gathered } from './gathering.js';
 import { lookFor, movedAmong, takeLook, type Moved } from './moved.js';
+import { haveAllComeSince, overtake, readKeysAhead } from './overtaking.js';
 import { isOfWaiting, readSigns, withSignedPlaces } from './signed-places.js';
 
 /** How far a list has come. */
@@ -22,6 +23,8 @@ export type ListingPurpose = Asked & {
   readonly placesRevision: number | null;
   /** These are looked for before the next page. */
   readonly moved: readonly Moved[];
+  /** All on the last page had come since the first, so keys alone are read next. */
+  readonly overtakes: boolean;
   /** Of a list of one task: how many that wait were looked through, until its signs are asked for instead. */
   readonly passed: number | 'asks-for-signs' | 'has-signs';
 };
@@ -38,6 +41,7 @@ export function list(context: ApiContext, state: ApiState, asked: ListWishes): v
     reading: beginReading(prefixesOf(wishes), KEYS.doneExecutions),
     placesRevision: null,
     moved: [],
+    overtakes: false,
     passed: 0,
     replyTo: context.replyTo(),
   });
@@ -55,9 +59,10 @@ export function listingSettled(context: ApiContext, state: ApiState, purpose: Li
 function goOn(context: ApiContext, state: ApiState, purpose: ListingPurpose): void {
   const { gathered, reading, placesRevision, moved, passed } = purpose;
   const read = (operations: readonly Operation[]): void => readStore(context, state.store, operations, purpose);
-  if (moved.length > 0) return read(lookFor(moved));
+  if (moved.length > 0) return read(lookFor(gathered, moved));
   if (reading === null) return answer(context, purpose, answerOf(gathered));
   if (passed === 'asks-for-signs') return read(readSigns(idsBeginWith(gathered.wishes).map(openKey)));
+  if (purpose.overtakes) return read(readKeysAhead(gathered, reading));
   if (!isOfIds(reading)) return read(nextPage(reading));
   // Where a dispatcher has given all of them their places, nothing but signs is under their ids.
   if (placesRevision === null) return read([...nextPage(reading), { kind: 'get', key: KEYS.allAssigned }]);
@@ -90,6 +95,10 @@ function afterReading(purpose: ListingPurpose, reading: Reading, settled: Settle
     const whole = settled.error === 'invalid' ? withoutPages(reading) : undefined;
     return whole && { ...purpose, reading: whole };
   }
+  if (purpose.overtakes) {
+    const ahead = overtake(purpose.gathered, reading, settled.results) ?? null;
+    return { ...purpose, reading: ahead, placesRevision: settled.revision, overtakes: false };
+  }
   if (!isTooShort(reading, settled.results)) return afterPage(purpose, reading, settled);
   return reading.size === 1 ? undefined : { ...purpose, reading: { ...reading, size: shorterPage(reading.size) } };
 }
@@ -103,7 +112,11 @@ function afterPage(purpose: ListingPurpose, reading: Reading, { results, revisio
   const { entries, rest } = turnPage(reading, results);
   const gathered = withPage(before, prefix, entries);
   const next = { ...purpose, gathered, reading: readingAfter(gathered, reading, entries, rest) ?? null };
-  if (isPlace(prefix)) return { ...next, placesRevision: revision, passed: passedAfter(next, entries.length) };
+  if (isPlace(prefix)) {
+    const passed = passedAfter(next, entries.length);
+    const walksOn = isOfWaiting(prefix) && next.reading?.prefixes[0] === prefix && passed !== 'asks-for-signs';
+    return { ...next, placesRevision: revision, passed, overtakes: walksOn && haveAllComeSince(before, entries) };
+  }
   return isOfIds(reading) && purpose.placesRevision !== null ? { ...next, moved: movedAmong(gathered, entries) } : next;
 }
 

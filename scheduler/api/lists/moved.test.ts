@@ -5,9 +5,8 @@ import { doneKey, KEYS } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import type { Execution } from '../../store/records.js';
 import type { ListWishes, SchedulerRequest } from '../messages.js';
-import { BusyDoor, type Where } from './busy-door.fixture.js';
+import { BusyDoor, ids, type Where } from './busy-door.fixture.js';
 
-const ids = (length: number, task = 'a'): readonly string[] => Array.from({ length }, (_, n) => `${task}=${1000 + n}`);
 const idsOf = (executions: readonly Execution[]): string[] => executions.map(({ executionId }) => executionId);
 const EACH_READING = [0, 1, 2, 3, 4, 5, 6];
 
@@ -32,6 +31,22 @@ it.each<[string, Omit<ListWishes, 'limit'>, readonly Where[]]>([
     expect(idsOf([...open, ...done]).sort()).toEqual([...moving, ...resting]);
   });
   fc.assert(property, { numRuns: 100, seed: 1 });
+});
+
+it('nor is one missed where whole pages of them move', () => {
+  const all = ids(100);
+  const moving = fc.tuple(fc.nat(30), fc.nat(70)).map(([from, count]) => all.slice(from, from + count));
+  const move = fc.tuple(moving, fc.constantFrom<Where>('due', 'due', 'work'), fc.integer({ min: 99, max: 103 }));
+  const property = fc.property(fc.array(move, { minLength: 4, maxLength: 9 }), (moves) => {
+    const door = new BusyDoor();
+    door.inputLength = 30_000;
+    door.move(all.slice(0, 95), 'due');
+    door.move(all.slice(95), 'due', 102);
+    door.write([put(KEYS.allAssigned, {})]);
+    const { open } = door.listAmid({ limit: 101 }, (n) => moves[n] && door.move(...moves[n]));
+    expect(idsOf(open).sort()).toEqual(all);
+  });
+  fc.assert(property, { numRuns: 20, seed: 1 });
 });
 
 it.each(EACH_READING)('a page is whole where an upgrade gives out places after reading %i', (at) => {
@@ -79,6 +94,30 @@ it('a list does not run after what is submitted meanwhile', () => {
     if (reading > 0) door.move([`a=${reading}`], 'due');
   });
   expect(open).toEqual([]);
+});
+
+it('a list overtakes those that line up again faster than it reads', () => {
+  const door = new BusyDoor();
+  door.inputLength = 20_000;
+  door.move(ids(70), 'due');
+  door.move(['b=1'], 'due', 9_000);
+  door.move(['b=2'], 'queued');
+  door.write([put(KEYS.allAssigned, {})]);
+  let readings = 0;
+  const { open } = door.listAmid({ limit: 100 }, () => {
+    if (++readings > 1 && readings < 30) door.move(ids(60), 'due', 100 + readings);
+  });
+  expect(idsOf(open).sort()).toEqual([...ids(70), 'b=1', 'b=2']);
+  expect(readings).toBeLessThan(30);
+});
+
+it('hundreds that go back to wait at once are found in few readings', () => {
+  const door = new BusyDoor();
+  door.move(ids(300), 'work');
+  let readings = 0;
+  const { open } = door.listAmid({ limit: 1_000 }, () => door.move(++readings === 4 ? ids(300) : [], 'due'));
+  expect(idsOf(open)).toEqual(ids(300));
+  expect(readings).toBeLessThan(30);
 });
 
 it.each<SchedulerRequest>([

@@ -1,4 +1,7 @@
 import type { KeyValue, Operation, OperationResult } from '../../../protocols/coordinator/index.js';
+import { nextPageSize } from '../../../protocols/recipes/client/page-size.js';
+import { plainSizeBytes } from '../../../protocols/store/index.js';
+import { isIn } from '../../namespaces/names.js';
 import { findExecution, LOOKS_AT_ONCE, LOOKS_MAX, readingOf } from '../../store/finding.js';
 import { lastPartOf, runIdOf } from '../../store/keys.js';
 import { placeIn } from '../../store/places.js';
@@ -15,23 +18,30 @@ import { isOfWaiting } from './signed-places.js';
 /** An open execution that no page had, and where it was last said to be. */
 export type Moved = { readonly executionId: string; readonly place: string; readonly looksLeft: number };
 
+const OPERATIONS_OF_LOOK = readingOf('', '').length;
+/** A store takes 128 operations at once. */
+const LIGHT_LOOKS_AT_ONCE = 40;
+
 /** Those that were there at the first page and have moved since. A list that ran after newer ones might never end. */
 export function movedAmong(gathered: Gathered, signs: readonly KeyValue[]): readonly Moved[] {
-  const { state, task } = gathered.wishes;
+  const { state, task, namespace } = gathered.wishes;
   const met = idsOf(gathered.open);
   return signs.flatMap((sign) => {
     if (isSinceFirstPage(gathered, sign.createRevision) || !isSinceFirstPage(gathered, sign.modRevision)) return [];
     const [executionId, place] = [lastPartOf(sign.key), placeIn(sign)];
-    if (place === undefined || met.has(executionId)) return [];
+    if (place === undefined || met.has(executionId) || !isIn(namespace, executionId)) return [];
     const isOfOtherTask = task !== undefined && runIdOf(executionId) !== executionId;
     const isInOtherState = state === 'PENDING' && !isOfWaiting(place);
     return isOfOtherTask || isInOtherState ? [] : [{ executionId, place, looksLeft: LOOKS_MAX }];
   });
 }
 
-/** Reads the first few. */
-export function lookFor(moved: readonly Moved[]): readonly Operation[] {
-  return moved.slice(0, LOOKS_AT_ONCE).flatMap(({ executionId, place }) => readingOf(executionId, place));
+/** Reads the first of them: as many as make a page, going by the heaviest execution that was met. */
+export function lookFor({ open }: Gathered, moved: readonly Moved[]): readonly Operation[] {
+  const weightsBytes = open.map((execution) => plainSizeBytes(execution));
+  const fitting = open.length === 0 ? 0 : nextPageSize(LIGHT_LOOKS_AT_ONCE, 1, Math.max(...weightsBytes));
+  const count = Math.max(LOOKS_AT_ONCE, Math.min(fitting, LIGHT_LOOKS_AT_ONCE));
+  return moved.slice(0, count).flatMap(({ executionId, place }) => readingOf(executionId, place));
 }
 
 /** Takes the results of `lookFor`. What has moved again is looked for first; what has ended is on a page to come. */
@@ -39,12 +49,12 @@ export function takeLook(
   moved: readonly Moved[],
   results: readonly OperationResult[],
 ): { readonly found: readonly Execution[]; readonly left: readonly Moved[] } {
-  const asked = moved.slice(0, LOOKS_AT_ONCE);
-  const resultsEach = results.length / asked.length;
+  const asked = moved.slice(0, results.length / OPERATIONS_OF_LOOK);
   const found: Execution[] = [];
   const again: Moved[] = [];
   for (const [n, { executionId, looksLeft }] of asked.entries()) {
-    const { execution, done, movedTo } = findExecution(results.slice(n * resultsEach, (n + 1) * resultsEach));
+    const look = results.slice(n * OPERATIONS_OF_LOOK, (n + 1) * OPERATIONS_OF_LOOK);
+    const { execution, done, movedTo } = findExecution(look);
     if (movedTo !== undefined) again.push({ executionId, place: movedTo, looksLeft: looksLeft - 1 });
     else if (execution !== undefined && done === undefined) found.push(execution);
   }

@@ -1,31 +1,47 @@
 import { expect, it } from 'vitest';
-import { BusyDoor, type Where } from '../../../scheduler/api/lists/busy-door.fixture.js';
+import { BusyDoor, ids, type Where } from '../../../scheduler/api/lists/busy-door.fixture.js';
 import type { SchedulerRequest } from '../../../scheduler/api/messages.js';
 import type { SchedulerReply } from '../../scheduler/scheduler-client.js';
 import { findExecutions } from './list-tasks.js';
 
 /** More than a list of all states takes. */
-const READINGS = 24;
+const READINGS = 14;
 
-it.each<[Where, Where, number]>([
-  ['due', 'work', 0],
-  ['work', 'due', 0],
-  ['work', 'done', 0],
-  ['claimable', 'due', 0],
-  ['due', 'work', 9],
-  ['due', 'done', 9],
-])('a list of all states has once what goes from %s to %s, while %i others wait', async (from, to, others) => {
+function listAmid(door: BusyDoor, change: () => void): ReturnType<typeof findExecutions> {
+  const ask = async (request: SchedulerRequest): Promise<SchedulerReply> =>
+    ({ ok: true, result: door.askAmid(request, change) }) as SchedulerReply;
+  return findExecutions({ ask }, { limit: 5 });
+}
+
+it.each<[Where, Where, number, number]>([
+  ['due', 'work', 0, 0],
+  ['work', 'due', 0, 0],
+  ['work', 'due', 4, 4],
+  ['work', 'done', 0, 0],
+  ['claimable', 'due', 0, 0],
+  ['due', 'work', 20, 0],
+  ['due', 'done', 20, 0],
+])('a list has once what goes from %s to %s, while %i wait and %i run', async (from, to, waiting, running) => {
   for (let at = 0; at < READINGS; at++) {
     const door = new BusyDoor();
     door.move(['a=1'], from);
-    for (let n = 0; n < others; n++) door.move([`b=${n}`], 'due', 500);
+    door.move(ids(waiting, 'b'), 'due', 500);
+    door.move(ids(running, 'c'), 'work');
     let readings = 0;
-    const change = (): void => door.move(readings++ === at ? ['a=1'] : [], to);
-    const ask = async (request: SchedulerRequest): Promise<SchedulerReply> =>
-      ({ ok: true, result: door.askAmid(request, change) }) as SchedulerReply;
-    const list = await findExecutions({ ask }, { limit: 5 });
+    const list = await listAmid(door, () => door.move(readings++ === at ? ['a=1'] : [], to));
     const shown = 'found' in list ? list.found.filter(({ task }) => task.id === 'a') : [];
     expect(shown, `moved after reading ${at}`).toHaveLength(1);
     expect(readings).toBeLessThan(READINGS);
   }
+});
+
+it.each([6, 9, 20])('each state has its rows and tells where it goes on, with %i in each', async (count) => {
+  const door = new BusyDoor();
+  for (const where of ['due', 'work', 'done'] as const) door.move(ids(count, where), where);
+  expect(await listAmid(door, () => undefined)).toMatchObject({
+    found: { length: 15 },
+    nextPending: '100,due=1004',
+    nextRunning: `100,${ids(count, 'work').at(-5)}`,
+    next: `100,${ids(count, 'done').at(-5)}`,
+  });
 });

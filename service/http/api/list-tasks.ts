@@ -54,7 +54,9 @@ export async function findExecutions(
   query: ListQuery & { readonly workflows?: true },
 ): Promise<Found | Failure> {
   const state = query.state?.toUpperCase() as ExecutionState | undefined;
-  if (state === undefined && query.before === undefined) return inAllStates(client, query);
+  if (state === undefined && query.before === undefined) {
+    return query.workflows === true ? workflowsInAllStates(client, query) : tasksInAllStates(client, query);
+  }
   return state === undefined || isTerminal(state) ? ended(client, query, state) : open(client, query, state);
 }
 
@@ -62,29 +64,49 @@ type Page = ReturnType<typeof findExecutions>;
 type Query = Parameters<typeof findExecutions>[1];
 
 /**
- * One list of the scheduler misses nothing that changes its state, but has one limit for what runs and what waits. Where that
- * is too few, and for workflows, the states are read one by one, in the order in which executions go through them.
+ * One list of the scheduler misses nothing that changes its state, as several would. Its limit is for what runs and what
+ * waits together, so what waits takes a list of its own where what runs has crowded it out.
  */
-async function inAllStates(client: Client, query: Query): Page {
+async function tasksInAllStates(client: Client, query: Query): Page {
+  const { limit } = query;
+  const limitOfBoth = 2 * limit + 1;
+  const all = await list(client, query, { limit: limitOfBoth });
+  if ('ok' in all) return all;
+  const inState = (wanted: ExecutionState): Found =>
+    firstOf(
+      all.open.filter(({ state }) => state === wanted),
+      limit,
+    );
+  const isCrowdedOut = all.open.length === limitOfBoth && inState('PENDING').next === null;
+  const waiting = isCrowdedOut ? await open(client, query, 'PENDING') : inState('PENDING');
+  return 'ok' in waiting ? waiting : joined(inState('RUNNING'), waiting, firstOf(all.done, limit));
+}
+
+/** One list of these would read the whole history. No run goes back to wait, so none is missed in this order. */
+async function workflowsInAllStates(client: Client, query: Query): Page {
   const waiting = await open(client, query, 'PENDING');
   if ('ok' in waiting) return waiting;
-  if (waiting.next === null && query.workflows === undefined) {
-    const all = await list(client, query, {});
-    if ('ok' in all) return all;
-    if (all.open.length < query.limit) return { found: [...all.open, ...all.done], next: textOf(all.next) };
-  }
   const running = await open(client, query, 'RUNNING');
   if ('ok' in running) return running;
   const done = await ended(client, query, undefined);
-  if ('ok' in done) return done;
-  // What has moved on between two of the readings is met twice.
-  const latest = new Map([...waiting.found, ...running.found, ...done.found].map((one) => [one.executionId, one]));
+  return 'ok' in done ? done : joined(running, waiting, done);
+}
+
+/** What has moved on between two lists is in both, and is shown where it has come furthest. */
+function joined(running: Found, waiting: Found, done: Found): Found {
+  const furthest = new Map([...waiting.found, ...running.found, ...done.found].map((one) => [one.executionId, one]));
   return {
-    found: [...running.found, ...waiting.found, ...done.found].filter((one) => latest.get(one.executionId) === one),
+    found: [...running.found, ...waiting.found, ...done.found].filter((one) => furthest.get(one.executionId) === one),
     next: done.next,
     ...(running.next === null ? {} : { nextRunning: running.next }),
     ...(waiting.next === null ? {} : { nextPending: waiting.next }),
   };
+}
+
+/** `next` is where the list goes on if all of these are shown. */
+function firstOf(found: readonly Execution[], limit: number, next?: PlaceInList): Found {
+  const last = found.length > limit ? found[limit - 1] : undefined;
+  return { found: found.slice(0, limit), next: textOf(last === undefined ? next : placeInList(last)) };
 }
 
 async function list(
@@ -123,9 +145,7 @@ async function ended(client: Client, query: Query, state: ExecutionState | undef
   const found = done
     .filter((execution) => state === undefined || execution.state === state)
     .filter((execution) => workflows === undefined || execution.task.executor.kind === 'workflow');
-  const last: Execution | undefined = found.length > limit ? found[limit - 1] : undefined;
-  const rest = last === undefined ? next : placeInList(last);
-  return { found: found.slice(0, limit), next: textOf(rest) };
+  return firstOf(found, limit, next);
 }
 
 function textOf(place: PlaceInList | undefined): string | null {
