@@ -12,6 +12,7 @@ const HELP = `Compares the scheduler with its peers, end to end: tasks that do n
   --rounds N         all peers take turns so often, and medians are told (3)
   --seconds N        how long each figure is measured (4)
   --warm-up N        seconds of full load before the first figure, in which programs compile their code (10)
+  --in-flight N,...  tasks between submission and start, for each rate that is measured; '' for none (50,200)
   --pending N,N,...  delayed tasks that wait meanwhile (1000,10000)
   --queued           tasks have three priorities, and limits of how many run at once
   --control          with --queued: Orrery takes further turns without them
@@ -26,6 +27,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '4' },
     'warm-up': { type: 'string', default: '10' },
+    'in-flight': { type: 'string', default: '50,200' },
     pending: { type: 'string', default: '1000,10000' },
     queued: { type: 'boolean', default: false },
     control: { type: 'boolean', default: false },
@@ -102,6 +104,7 @@ async function main(): Promise<void> {
   const [rounds = 3] = wholeNumbers('rounds', values.rounds, 1, 99);
   const [seconds = 4] = wholeNumbers('seconds', values.seconds, 1, 600);
   const [warmUpSeconds = 10] = wholeNumbers('warm-up', values['warm-up'], 0, 600);
+  const inFlight = values['in-flight'] === '' ? [] : wholeNumbers('in-flight', values['in-flight'], 1, 10_000);
   const pending = values.pending === '' ? [] : wholeNumbers('pending', values.pending, 1, 1_000_000);
   const peers = PEERS.filter((peer) => {
     if (!values.only.split(',').some((text) => peer.name.includes(text))) return false;
@@ -109,7 +112,7 @@ async function main(): Promise<void> {
     if (missing !== undefined) console.error(`skipped: ${peer.name}: ${missing}`);
     return missing === undefined;
   });
-  const plan = { warmUpSeconds, seconds, inFlight: [50, 200], pending, steadyPerSecond: 300 };
+  const plan = { warmUpSeconds, seconds, inFlight, pending, steadyPerSecond: 300 };
   const stealSinceStart = watchStealTime();
   const medians = await measureInTurns(peers, rounds, plan);
   const stealPercent = stealSinceStart();

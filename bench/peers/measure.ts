@@ -18,6 +18,7 @@ export type Figures = Readonly<Record<string, number>>;
 
 /** Latencies are measured for so many times the seconds of a plan, and the first of these parts warms up. */
 const LATENCY_PARTS = 3;
+const WARM_UP_IN_FLIGHT = 50;
 
 /** All figures of the plan, of a peer that has the machine to itself. */
 export function measurePeer(kind: PeerKind, plan: Plan, tell: (what: string) => void): Promise<Figures> {
@@ -69,8 +70,8 @@ async function measureAll(client: Client, place: Place, plan: Plan): Promise<Fig
   return figures;
 }
 
-async function warmUp(client: Client, { inFlight, warmUpSeconds }: Plan): Promise<void> {
-  if (warmUpSeconds > 0) await client.tasksPerSecond(Math.min(...inFlight), warmUpSeconds);
+async function warmUp(client: Client, { warmUpSeconds }: Plan): Promise<void> {
+  if (warmUpSeconds > 0) await client.tasksPerSecond(WARM_UP_IN_FLIGHT, warmUpSeconds);
 }
 
 function latencyFigures(latenciesMs: readonly number[], { steadyPerSecond }: Plan): Figures {
