@@ -1,4 +1,4 @@
-// The layers: what each folder may import. Tests may import anything. ESLint keeps sources from importing dist/.
+// The layers: what each folder may import. Tests may import anything. The linter keeps sources from importing dist/.
 import pureProject from './tsconfig.pure.json' with { type: 'json' };
 
 const test = '\\.test\\.ts$';
@@ -226,7 +226,13 @@ export default {
     exclude: { path: '^(dist|coverage|orrery-out)/' },
     tsPreCompilationDeps: true,
     detectProcessBuiltinModuleCalls: true,
-    tsConfig: { fileName: 'tsconfig.base.json' },
-    enhancedResolveOptions: { exportsFields: ['exports'], conditionNames: ['types', 'import', 'node', 'default'] },
+    skipAnalysisNotInRules: true,
+    enhancedResolveOptions: {
+      exportsFields: ['exports'],
+      conditionNames: ['types', 'import', 'node', 'default'],
+      // Each import is tried with every extension, and the default list is long.
+      extensions: ['.js', '.ts', '.d.ts'],
+      cachedInputFileSystem: { cacheDuration: 600_000 },
+    },
   },
 };

@@ -16,9 +16,9 @@ const EXAMPLES = 'examples/[0-9]*/*.test.ts';
  * because loading the simulator or a node takes longer than running a typical file.
  */
 const LAYERS = [
-  { name: 'sim', include: ['**/*.sim.test.ts'], isolate: false },
-  { name: 'isolated', include: ['**/*.isolated.test.ts', EXAMPLES], isolate: true },
   { name: 'node', include: ['**/*.node.test.ts'], isolate: false },
+  { name: 'isolated', include: ['**/*.isolated.test.ts', EXAMPLES], isolate: true },
+  { name: 'sim', include: ['**/*.sim.test.ts'], isolate: false },
   {
     name: 'unit',
     include: ['**/*.test.ts'],
@@ -29,7 +29,10 @@ const LAYERS = [
   },
 ];
 
-/** Starts the slow layers first, so that the short unit tests keep every core busy at the end. */
+/**
+ * Starts with the tests of real nodes, because they often wait and CI runs its other checks in that time. Ends with the
+ * short unit tests, which keep every core busy until the last one.
+ */
 class LayerSequencer extends BaseSequencer {
   async sort(files) {
     const rank = ({ project }) => LAYERS.findIndex(({ name }) => name === project.name);
@@ -37,26 +40,29 @@ class LayerSequencer extends BaseSequencer {
   }
 }
 
+/** The options of every layer. `maxWorkers` is not among them, because it would override `--maxWorkers`. */
+const LAYER_OPTIONS = {
+  // Use processes, not threads, so that a test can start, watch and terminate its own worker threads.
+  pool: 'forks',
+  // Let Node load the compiled modules without transforming them again.
+  server: { deps: { external: [/\/dist\//] } },
+  // These timeouts are generous, because a CI machine can be busy and four times slower than a laptop.
+  testTimeout: 400_000,
+  hookTimeout: 600_000,
+  expect: { poll: { timeout: 60_000 } },
+  setupFiles: ['./checks/vitest/fixed-seed.ts', './checks/vitest/quick-equality.ts'],
+  tags: [{ name: 'long', description: 'Runs only in `npm run test:long`.', skip: sized(true, false) }],
+};
+
 export default defineConfig({
   test: {
-    tags: [{ name: 'long', description: 'Runs only in `npm run test:long`.', skip: sized(true, false) }],
-    // Use processes, not threads, so that a test can start, watch and terminate its own worker threads.
-    pool: 'forks',
-    // Let Node load the compiled modules without transforming them again.
-    server: { deps: { external: [/\/dist\//] } },
     // Tests of real nodes spend much of their time waiting for elections and leases, so use more workers than cores.
     maxWorkers: Math.ceil(1.5 * availableParallelism()),
-    // These timeouts are generous, because a CI machine can be busy and four times slower than a laptop.
-    testTimeout: 400_000,
-    hookTimeout: 600_000,
-    expect: { poll: { timeout: 60_000 } },
     sequence: { sequencer: LayerSequencer },
     reporters: ['default', './checks/vitest/tally.ts'],
-    setupFiles: ['./checks/vitest/fixed-seed.ts', './checks/vitest/quick-equality.ts'],
     projects: LAYERS.map(({ exclude = [], ...layer }) => ({
-      extends: true,
       plugins: [builtModules(import.meta.dirname, SOURCE_FOLDERS)],
-      test: { ...layer, exclude: [...OUTPUTS, ...exclude] },
+      test: { ...LAYER_OPTIONS, ...layer, exclude: [...OUTPUTS, ...exclude] },
     })),
   },
 });

@@ -89,10 +89,10 @@ async function processorMsOfScrape(url: string): Promise<number> {
   const before = process.cpuUsage();
   for (let scrape = 0; scrape < SCRAPES; scrape++) {
     await new Promise((resolve, reject) => {
-      get(url, (answer) =>
-        answer.statusCode === 200
-          ? answer.on('end', resolve).resume()
-          : reject(new Error(`${url} responded with ${answer.statusCode}`)),
+      get(url, (response) =>
+        response.statusCode === 200
+          ? response.on('end', resolve).resume()
+          : reject(new Error(`${url} responded with ${response.statusCode}`)),
       ).on('error', reject);
     });
   }

@@ -6,6 +6,8 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** A minimal WebSocket client for the inspector of another process. */
 export class InspectorClient {
+  /** The scripts that the debugger has been told about, by id. */
+  readonly scripts = new Map<string, { readonly url: string; readonly sourceMapURL: string }>();
   private readonly waiting = new Map<string, (fields: Fields) => void>();
   private readonly early = new Map<string, Fields>();
   private received: Buffer = Buffer.alloc(0);
@@ -78,6 +80,7 @@ export class InspectorClient {
     const { method, params, result } = message as { method?: string; params?: Fields; result?: Fields };
     if (method === undefined && (result === undefined || !('result' in result))) return;
     const [name, fields] = method === undefined ? ['result', result ?? {}] : [method, params ?? {}];
+    if (name === 'Debugger.scriptParsed') this.scripts.set(fields['scriptId'] as string, fields as never);
     const waiting = this.waiting.get(name);
     this.waiting.delete(name);
     if (waiting === undefined) this.early.set(name, fields);

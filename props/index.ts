@@ -14,3 +14,4 @@ export * as transactions from './checkers/transactions/index.js';
 export { smallerCases, type RunCase } from './arbitraries/smaller-cases.js';
 export { incidentScenario, type Incident } from './recorded/incident-scenario.js';
 export { sublists } from './arbitraries/sublist.js';
+export { clientsFinish } from '../sim/properties/clients-finish.js';

@@ -22,11 +22,12 @@ import {
   type Scenario,
   type ScenarioReference,
 } from '../sim/index.js';
-import { storyRows, explainRun } from '../sim/explanation/index.js';
+import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
 import { describePlace } from '../sim/properties/violation-place.js';
 import { describeRuledOut } from '../sim/usage/findings.js';
+import { fromEventLoop } from '../sim/process/microtasks.js';
 
 export interface SimulateOptions extends ExploreOptions {
   /** The maximum number of runs spent on minimising a failure. Default: 500. Set it to 0 to skip minimisation. */
@@ -106,10 +107,11 @@ async function runTest(
   const { failure, ruledOut = [], warnings = [] } = exploration;
   if (failure !== undefined) {
     const reference = 'module' in given ? given : undefined;
-    const shrunk = shrink(scenario, failure, options);
+    const shrunk = await fromEventLoop(() => shrink(scenario, failure, options));
     const failed = { ...place, scenario, reference, failure, shrunk, isGuarded: options.isGuarded ?? true };
     const commands = [...(await describeArtifact(failed, options.out ?? OUT)), `  rerun: ${rerunOf(failed)}`];
-    throw new SimulationFailure([...describe(scenario, failure, shrunk), ...commands].join('\n'));
+    const description = await fromEventLoop(() => describe(scenario, failure, shrunk));
+    throw new SimulationFailure([...description, ...commands].join('\n'));
   }
   if (warnings.length > 0) console.warn(warnings.map((warning) => `${scenario.name}: warning: ${warning}`).join('\n'));
   const missing = onlySeeds === undefined ? neverReached(scenario, exploration) : [];
@@ -213,7 +215,8 @@ function describeStory(scenario: Scenario, { best, violation }: Minimiser): read
   const explained = explainRun(scenario, best, violation, (spec, options) => placed.runHere(spec, options).result);
   if (explained === undefined) return [];
   const rows = storyRows(explained.story, { width: STORY_WIDTH }).map(({ place, text }) => `${place}${text}`);
-  return ['  what led to it, in the minimised run:', ...rows];
+  const remark = raceRemark(explained.story);
+  return ['  what led to it, in the minimised run:', ...rows, ...(remark === undefined ? [] : [`  ${remark}`])];
 }
 
 const SHOWN_MAX = 30;

@@ -41,10 +41,10 @@ const ALARMS: readonly Watched['type'][] = Object.freeze(['record-damaged', 'tic
  * any other type is a compile error. Filtering saves time, because most properties ignore about three quarters of all
  * observations.
  */
-export function watching<const Type extends Watched['type'], Answer>(
+export function watching<const Type extends Watched['type'], Result>(
   types: readonly Type[],
-  observe: (observation: Declared<Watched, Type>, record: ObservedRecord) => Answer,
-): { readonly watches: readonly Type[]; readonly isTripwire: boolean; observe(record: ObservedRecord): Answer } {
+  observe: (observation: Declared<Watched, Type>, record: ObservedRecord) => Result,
+): { readonly watches: readonly Type[]; readonly isTripwire: boolean; observe(record: ObservedRecord): Result } {
   return {
     watches: types,
     isTripwire: types.every((type) => ALARMS.includes(type)),

@@ -1,5 +1,5 @@
 import { observationReader } from '../runtime/actor/observation.js';
-import type { AttemptOutcome, ExecutionState, TickOutcome } from './model/execution/records.js';
+import type { AttemptOutcome, Execution, ExecutionState, TickOutcome } from './model/execution/records.js';
 
 /**
  * The events that the scheduler emits. Each node's auditor reports every store change that it sees (`tick-recorded`,
@@ -7,7 +7,13 @@ import type { AttemptOutcome, ExecutionState, TickOutcome } from './model/execut
  */
 export type SchedulerObservation =
   | TaskAccepted
-  | { readonly type: 'task-rejected'; readonly submissionId: string; readonly reason: string }
+  /** `isOverQuota` is set if the namespace has reached its quota of unfinished runs. */
+  | {
+      readonly type: 'task-rejected';
+      readonly submissionId: string;
+      readonly reason: string;
+      readonly isOverQuota?: true;
+    }
   | { readonly type: 'planner-active' | 'planner-inactive'; readonly token: number }
   | { readonly type: 'dispatcher-active' | 'dispatcher-inactive'; readonly token: number }
   /** The dispatcher stored its address at `revision`, in a transaction fenced by its leadership. */
@@ -50,7 +56,8 @@ export type SchedulerObservation =
    * retry, and otherwise PENDING. Journals written by 0.1.0 have no `state`.
    */
   | ({ readonly type: 'execution-reaped' | 'execution-taken-back'; readonly state?: ExecutionState } & AttemptId &
-      FencedWrite)
+      FencedWrite &
+      Partial<Loss>)
   /** `dispatcherToken` is the fencing token of the dispatcher that assigned the attempt, if it was recorded. */
   | ({ readonly type: 'attempt-claimed'; readonly dispatcherToken?: number } & AttemptFields)
   /**
@@ -125,8 +132,17 @@ export type RolloutObservation =
 /** Identifies an attempt. `token` is its fencing token. */
 export type AttemptFields = { readonly executionId: string; readonly attempt: number; readonly token: number };
 
+/** The task of a lost attempt, and why the attempt was lost. Journals written by released versions have neither. */
+type Loss = { readonly taskId: string; readonly reason: string };
+
 /** An attempt whose worker was lost, and the resulting state of its run. */
-export type LostAttempt = { readonly executionId: string; readonly attempt: number; readonly state: ExecutionState };
+export type LostAttempt = AttemptId & Loss & { readonly state: ExecutionState };
+
+/** @param after The run after its last attempt was recorded as lost. */
+export function lostAttemptOf(after: Execution): LostAttempt {
+  const { executionId, attempt, state, task, history } = after;
+  return { executionId, attempt, state, taskId: task.id, reason: history.at(-1)?.detail ?? '' };
+}
 
 /** The dispatcher opened or closed the circuit breaker of a limit. `openedMs` is from its monotonic clock. */
 export type BreakerChanged =
@@ -154,12 +170,14 @@ export type PlanCommitted = {
 };
 
 /** The worker's report of an attempt's outcome was stored at `revision`. */
-export type AttemptReported = AttemptFields & {
-  readonly type: 'attempt-reported';
-  readonly revision: number;
-  readonly outcome: AttemptOutcome;
-  readonly state: ExecutionState;
-};
+/** `taskId` and `reason` are set only if the outcome is `lost`. */
+export type AttemptReported = AttemptFields &
+  Partial<Loss> & {
+    readonly type: 'attempt-reported';
+    readonly revision: number;
+    readonly outcome: AttemptOutcome;
+    readonly state: ExecutionState;
+  };
 
 export type ScheduleChanged = {
   readonly type: 'schedule-changed';
@@ -237,7 +255,8 @@ const ofAttempt =
 /** Constructors for the scheduler's observations. */
 export const observed = Object.freeze({
   taskAccepted: (fields: Omit<TaskAccepted, 'type'>) => observation({ type: 'task-accepted', ...fields }),
-  taskRejected: (submissionId: string, reason: string) => observation({ type: 'task-rejected', submissionId, reason }),
+  taskRejected: (submissionId: string, reason: string, isOverQuota?: true) =>
+    observation({ type: 'task-rejected', submissionId, reason, ...(isOverQuota && { isOverQuota }) }),
 
   plannerActive: ofLeader('planner-active'),
   plannerInactive: ofLeader('planner-inactive'),

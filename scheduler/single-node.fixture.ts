@@ -29,6 +29,17 @@ export class SingleNode {
       this.node.storage.sync();
     }
   }
+  /** Passes time in jumps from one timer to the next. `beforeJump` runs after each sync. */
+  skipMs(ms: number, beforeJump = (): void => undefined): void {
+    const { node } = this;
+    for (const endUs = node.nowUs + 1000 * ms; node.nowUs < endUs;) {
+      do {
+        node.storage.sync();
+        beforeJump();
+      } while (node.storage.durableLsn < node.storage.lastLsn);
+      node.advance(Math.max(0, Math.min(endUs, ...node.timers.values()) - node.nowUs));
+    }
+  }
   ask(to: string, message: Message): Message | undefined {
     const correlation = ++this.questions;
     this.node.tell(to, message, { correlation, sequence: correlation });

@@ -1,6 +1,77 @@
-import type { Scenario } from './scenario.js';
+import type { Plain } from '../runtime/schema/data.js';
+import type { Random } from '../runtime/ports.js';
+import { clientsFinish } from './properties/clients-finish.js';
+import type { Properties } from './properties/property.js';
+import type { Scenario, SwarmOptions } from './scenario.js';
+import type { NodePlan, Setup, WorkItem } from './setup.js';
 
-/** Defines a scenario. Returns its argument unchanged, with its types inferred. */
-export function scenario<const S extends Scenario>(definition: S): S {
-  return definition;
+/** A `NodePlan` in which only the id is required. */
+export interface NodeDefinition extends Pick<NodePlan, 'id'> {
+  /** A key of the scenario's `programs`. Default: the node's id. */
+  readonly program?: string;
+  /** The program's parameters. Default null. */
+  readonly params?: Plain;
+  /** Determines which faults can hit the node. See `NodePlan`. Default `server`. */
+  readonly role?: NodePlan['role'];
+}
+
+/** A `Setup` in which only the nodes' ids are required. */
+export interface SetupDefinition extends Omit<Setup, 'nodes' | 'workload'> {
+  readonly nodes: readonly NodeDefinition[];
+  /** Messages from outside the cluster. Default: none. */
+  readonly workload?: readonly WorkItem[];
+}
+
+/** A `Scenario` in which only `name`, `programs` and `setup` are required. */
+export interface ScenarioDefinition extends Omit<Scenario, 'setup' | 'faults' | 'faultMs' | 'healMs' | 'properties'> {
+  /** Generates the cluster and its workload. `params` are the scenario's parameters (default `{}`). */
+  setup(random: Random, params: Plain): SetupDefinition;
+  /**
+   * 'none', or options for generating a fault plan from each seed. `{}` selects the standard set, which includes crashes.
+   * Default: only the faults that slow down links, nodes and disks.
+   */
+  readonly faults?: 'none' | SwarmOptions;
+  /** How long faults are injected, in milliseconds. Default 3,000. */
+  readonly faultMs?: number;
+  /** How long the run continues after the faults have ended, in milliseconds. Default 30,000. */
+  readonly healMs?: number;
+  /** The properties to check. Default: `clientsFinish`, which requires each client's process to exit with code 0. */
+  readonly properties?: Properties;
+}
+
+/** These faults expose races without raising false alarms, because no request fails and no state is lost. */
+const DELAYS: SwarmOptions = Object.freeze({
+  faults: ['pause', 'slow-node', 'slow-disk', 'slow-link', 'latency-exponential', 'latency-bimodal', 'hold'],
+  maxDown: 1,
+});
+
+/** Defines a scenario, with its types inferred. */
+export function scenario<const S extends Scenario>(definition: S): S;
+/** Defines a scenario, and fills in the defaults of the fields that are omitted. */
+export function scenario(definition: ScenarioDefinition): Scenario;
+export function scenario(definition: ScenarioDefinition): Scenario {
+  // An invalid definition is reported when it is loaded, where the error can name its file.
+  if (typeof definition?.setup !== 'function') return definition as Scenario;
+  const {
+    faults = DELAYS,
+    faultMs = 3_000,
+    healMs = 30_000,
+    properties = { eventually: { clientsFinish } },
+  } = definition;
+  const setup: Scenario['setup'] = (random, params) => completeSetup(definition.setup(random, params));
+  // The definition can be an instance of a class, whose methods a spread would lose.
+  const copy = Object.create(Object.getPrototypeOf(definition) as object | null) as object;
+  const fields = { ...definition, setup, faults, faultMs, healMs, properties };
+  return Object.defineProperties(copy, Object.getOwnPropertyDescriptors(fields)) as Scenario;
+}
+
+function completeSetup(setup: SetupDefinition): Setup {
+  if (!Array.isArray(setup?.nodes)) {
+    throw new TypeError("setup must return an object with a list of nodes, such as { nodes: [{ id: 'n1' }] }");
+  }
+  const nodes = setup.nodes.map((node: NodeDefinition) => {
+    const { program = node.id, params = null, role = 'server' } = node;
+    return { ...node, program, params, role };
+  });
+  return { ...setup, nodes, workload: setup.workload ?? [] };
 }

@@ -1,6 +1,6 @@
 // The entry point of `orrery/sim`. The deprecated exports are kept for compatibility. Code in this repository imports
 // them from their own modules.
-export * from './index.js';
+export * from './user-index.js';
 export {
   /** @deprecated */ findStrategy,
   /** @deprecated */ isSeedStrategy,

@@ -1,10 +1,5 @@
-/**
- * The deterministic simulator. `scenario` defines a cluster, its workload and the properties to check. `runInline` runs
- * one seed of a scenario.
- *
- * @module orrery/sim
- */
-export { scenario } from './define-scenario.js';
+// The part of `orrery/sim` that needs no Node.js API.
+export { scenario, type NodeDefinition, type ScenarioDefinition, type SetupDefinition } from './define-scenario.js';
 export type {
   RunSpec,
   Scenario,

@@ -79,6 +79,8 @@ export interface RunResult {
    * the nondeterminism guard is on and the run uses the `threads` placement.
    */
   readonly escapes?: readonly string[];
+  /** The call that the first entry of `escapes` reports, such as `Date.now()`. */
+  readonly firstEscapedCall?: string;
   /** Classifies the first violation. Runs that fail in the same way have the same group, whatever their seed. */
   readonly failureGroup?: string;
   /** The measurements that the scenario's `gauge` took, by name. */
@@ -125,6 +127,8 @@ export interface TurnFailure {
    * check, such as `recovers-what-was-durable`.
    */
   readonly property?: string;
+  /** If a process failed: the user's `file:line`. */
+  readonly place?: string;
   /** The error with its stack. */
   readonly text: string;
 }

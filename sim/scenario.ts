@@ -18,7 +18,10 @@ export type { NodePlan, Setup, WorkItem } from './setup.js';
 export interface SwarmOptions {
   /** The kinds of faults to choose from, such as `crash`. Default: the standard set. */
   readonly faults?: readonly string[];
-  /** The maximum number of `server` nodes that can be down or paused at the same time. Default: a minority. */
+  /**
+   * The maximum number of `server` nodes that can be down or paused at the same time. Default: a minority, but at least
+   * 1 if a server runs a Node.js process.
+   */
   readonly maxDown?: number;
   /** The maximum number of faults in one run. Default 24. */
   readonly maxFaults?: number;
@@ -109,6 +112,8 @@ export interface Scenario {
    * occurs, and the end-of-run checks are skipped.
    */
   readonly endsWhen?: string;
+  /** If true, the end-of-run checks also run when `endsWhen` stops the run. Default false. */
+  readonly checksEarlyEnd?: boolean;
   /** 'none', or options for generating a fault plan from each seed. A plan passed to the run overrides this. */
   readonly faults: 'none' | SwarmOptions;
   /**

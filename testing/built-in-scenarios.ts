@@ -43,6 +43,8 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-retention': { module: 'scheduler/retention', export: 'schedulerRetentionScenario' },
   'scheduler-leases': { module: 'scheduler/leases', export: 'schedulerLeasesScenario' },
   'scheduler-clocks': { module: 'scheduler/clocks', export: 'schedulerClocksScenario' },
+  'scheduler-sleep': { module: 'scheduler/sleep', export: 'schedulerSleepScenario' },
+  'scheduler-growth': { module: 'scheduler/sleep', export: 'schedulerGrowthScenario' },
   'scheduler-foreign-records': { module: 'scheduler/foreign-records', export: 'schedulerForeignRecordsScenario' },
   'scheduler-forecast': { module: 'scheduler/forecast', export: 'schedulerForecastScenario' },
   runtime: { module: 'runtime', export: 'runtimeScenario' },

@@ -2,7 +2,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Scheduler, type SchedulerSettings } from '../../service/tasks/index.js';
 import { priorityAndLimitOf } from '../queued.js';
-import type { Answer, Order } from './orders.js';
+import type { OrderResult, Order } from './orders.js';
 
 // One member of the backlog benchmark. It executes its parent's commands one at a time, and exits with its parent.
 
@@ -89,10 +89,10 @@ async function execute(order: Order): Promise<number> {
 process.on('disconnect', () => process.exit(0));
 process.on('message', (order: Order) => {
   execute(order).then(
-    (value) => process.send?.({ value } satisfies Answer),
-    (error: unknown) => process.send?.({ failure: String(error) } satisfies Answer),
+    (value) => process.send?.({ value } satisfies OrderResult),
+    (error: unknown) => process.send?.({ failure: String(error) } satisfies OrderResult),
   );
 });
 await scheduler.start();
 delay.enable();
-process.send?.({ value: process.pid } satisfies Answer);
+process.send?.({ value: process.pid } satisfies OrderResult);

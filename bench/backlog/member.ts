@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Answer, Order } from './orders.js';
+import type { OrderResult, Order } from './orders.js';
 
 const PROGRAM = fileURLToPath(new URL('./member-process.js', import.meta.url));
 
@@ -16,16 +16,16 @@ export class Member {
     const sinceMs = performance.now();
     const child = fork(PROGRAM, [JSON.stringify(this.settings)], { execArgv: [...process.execArgv, '--expose-gc'] });
     this.#child = child;
-    await this.#answer(child);
+    await this.#response(child);
     return performance.now() - sinceMs;
   }
 
   async order(order: Order): Promise<number> {
     const child = this.#child;
     if (child === undefined) throw new Error('the member was not started');
-    const answer = this.#answer(child);
+    const response = this.#response(child);
     child.send(order);
-    return answer;
+    return response;
   }
 
   /** Sends SIGKILL and resolves when the process has exited. */
@@ -38,14 +38,14 @@ export class Member {
     await gone;
   }
 
-  #answer(child: ChildProcess): Promise<number> {
+  #response(child: ChildProcess): Promise<number> {
     return new Promise((resolve, reject) => {
       const ended = (code: number | null): void => reject(new Error(`the member exited with ${code}`));
       child.once('exit', ended);
-      child.once('message', (answer: Answer) => {
+      child.once('message', (response: OrderResult) => {
         child.off('exit', ended);
-        if ('value' in answer) resolve(answer.value);
-        else reject(new Error(answer.failure));
+        if ('value' in response) resolve(response.value);
+        else reject(new Error(response.failure));
       });
     });
   }

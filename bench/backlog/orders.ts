@@ -25,4 +25,4 @@ export type Order =
   /** Returns a percentile of the event loop delay since the reset, in milliseconds. */
   | { readonly kind: 'loop-delay'; readonly percentile: number };
 
-export type Answer = { readonly value: number } | { readonly failure: string };
+export type OrderResult = { readonly value: number } | { readonly failure: string };

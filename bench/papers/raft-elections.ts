@@ -47,13 +47,13 @@ export interface Downtimes {
  */
 const ASKING_US = Object.freeze({ min: 1700, max: 2700 });
 const ANSWERING_US = Object.freeze({ min: 1_500, max: 11_000 });
-const ANSWERS: ReadonlySet<number> = new Set(['vote', 'append-accepted', 'append-rejected'].map(hashText));
+const RESPONSE_TYPES: ReadonlySet<number> = new Set(['vote', 'append-accepted', 'append-rejected'].map(hashText));
 
 function broadcastIn15Ms(seed: number): ArrivalStrategy {
   const key = hashText(`broadcast ${seed}`);
   return {
     latencyUs(fromHash, toHash, typeHash, occurrence) {
-      const { min, max } = ANSWERS.has(typeHash) ? ANSWERING_US : ASKING_US;
+      const { min, max } = RESPONSE_TYPES.has(typeHash) ? ANSWERING_US : ASKING_US;
       return min + scaleFate(drawFate(key, foldWord(fromHash, toHash), typeHash, occurrence), max - min + 1);
     },
   };
@@ -146,10 +146,10 @@ function unequalLogs(leader: string, followers: readonly string[], fromMs: numbe
     target: { kind: 'links', from: [from], to: [to] },
   });
   return followers.slice(0, ENTRIES).flatMap((follower, n) => {
-    const answers = cut(`answers-${n}`, fromMs, AFTER_MS, follower, leader);
+    const responses = cut(`answers-${n}`, fromMs, AFTER_MS, follower, leader);
     const missed = Array.from({ length: ENTRIES - n }, (_, later) => n + later);
     const lost = missed.map((entry) => cut(`entry-${entry}-${n}`, entryMs(fromMs, entry) - 1, 2, leader, follower));
-    return [answers, ...lost];
+    return [responses, ...lost];
   });
 }
 

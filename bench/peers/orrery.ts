@@ -55,9 +55,9 @@ async function start(place: Place, count: number, running: Running): Promise<Pee
       const task = taskOf(number, delayMs, running);
       const request = { verb: 'submit', submissionId: `s${number}`, task } as const;
       // Submissions are idempotent, so retry after a timeout as a real client would.
-      const answer = await untilDone('the submission is accepted', () => client.ask(request));
+      const response = await untilDone('the submission is accepted', () => client.ask(request));
       turns.giveBack(turn);
-      if (answer.type !== 'accepted') throw new Error(`not accepted: ${JSON.stringify(answer)}`);
+      if (response.type !== 'accepted') throw new Error(`not accepted: ${JSON.stringify(response)}`);
     },
     close() {
       for (const client of clients) client.close();

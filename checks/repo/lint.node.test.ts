@@ -1,17 +1,47 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { ESLint } from 'eslint';
-import { expect, test } from 'vitest';
-import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import edgeProject from '../../tsconfig.edge.json' with { type: 'json' };
 
 const root = resolve(import.meta.dirname, '../..');
-const eslint = new ESLint({ cwd: root });
+const project = mkdtempSync(join(tmpdir(), 'orrery-lint-'));
+/** The text of every sample file. One run of the linter checks them all, because it is slow to start. */
+const samples = new Map<string, string>();
+let diagnostics: readonly { readonly filename: string; readonly code: string }[];
+let exitCode: number | null;
 
-async function rulesBroken(filePath: string, text: string): Promise<string[]> {
-  const results = await eslint.lintText(text, { filePath });
-  return results.flatMap(({ messages }) => messages.map(({ ruleId, message }) => ruleId ?? message));
+/** Declares a test that a file with this text breaks exactly these rules. The `*` in the path becomes a unique name. */
+function testSample(title: string, path: string, text: string, rules: readonly string[]): void {
+  const file = path.replace('*', `sample${samples.size}`);
+  samples.set(file, `${text}\n`);
+  test(title, () => {
+    const codes = diagnostics.filter(({ filename }) => filename === file).map(({ code }) => code);
+    expect([...new Set(codes.map((code) => /\((.*)\)/.exec(code)?.[1]))].sort()).toEqual(rules);
+  });
 }
+
+beforeAll(() => {
+  const configs = readdirSync(root).filter((name) => /^(tsconfig.*|package\.json|oxlint\.config\.js)$/.test(name));
+  // A TypeScript project is invalid unless the files that it lists by name exist.
+  for (const file of [...configs, ...edgeProject.files]) cpSync(join(root, file), join(project, file));
+  for (const name of ['exceptions.json', 'lint-plugin.js', 'no-module-state.js']) {
+    cpSync(join(root, 'checks/repo', name), join(project, 'checks/repo', name));
+  }
+  symlinkSync(join(root, 'node_modules'), join(project, 'node_modules'));
+  for (const [file, text] of samples) {
+    mkdirSync(dirname(join(project, file)), { recursive: true });
+    writeFileSync(join(project, file), text);
+  }
+  const oxlint = [join(root, 'node_modules/oxlint/bin/oxlint'), '--config=oxlint.config.js', '--format=json'];
+  const ended = spawnSync(process.execPath, [...oxlint, ...samples.keys()], { cwd: project, encoding: 'utf8' });
+  ({ diagnostics } = JSON.parse(ended.stdout) as { diagnostics: typeof diagnostics });
+  exitCode = ended.status;
+});
+afterAll(() => rmSync(project, { recursive: true }));
+
+test('a broken rule fails the linter', () => expect(exitCode).toBe(1));
 
 const banned: readonly (readonly [what: string, text: string, rule: string])[] = [
   ['the clock', 'export const now = (): number => Date.now();', 'no-restricted-globals'],
@@ -29,22 +59,20 @@ const banned: readonly (readonly [what: string, text: string, rule: string])[] =
   ['await', 'await null;', 'no-restricted-syntax'],
   ['builtin modules', `import fs from 'node:fs';\nfs.existsSync('');`, 'no-restricted-imports'],
   ['builtin modules without the node: prefix', `import fs from 'fs';\nfs.existsSync('');`, 'no-restricted-imports'],
-  ['let at module level', 'export let count = 0;\ncount += 1;', 'orrery/no-module-state'],
-  ['a map at module level', 'export const seen = new Map<string, number>();', 'orrery/no-module-state'],
-  ['an array at module level', 'export const seen: string[] = [];', 'orrery/no-module-state'],
-  ['an empty object at module level', 'export const seen: Record<string, 1> = {};', 'orrery/no-module-state'],
-  ['a typed array at module level', 'export const scratch = new Uint8Array(8);', 'orrery/no-module-state'],
-  ['a mutable static field', 'export class C {\n  static count = 0;\n}', 'orrery/no-module-state'],
+  ['let at module level', 'export let count = 0;\ncount += 1;', 'no-module-state'],
+  ['a map at module level', 'export const seen = new Map<string, number>();', 'no-module-state'],
+  ['an array at module level', 'export const seen: string[] = [];', 'no-module-state'],
+  ['an empty object at module level', 'export const seen: Record<string, 1> = {};', 'no-module-state'],
+  ['a typed array at module level', 'export const scratch = new Uint8Array(8);', 'no-module-state'],
+  ['a mutable static field', 'export class C {\n  static count = 0;\n}', 'no-module-state'],
   [
     'a function that mutates a module constant',
     'const s = { n: 0 };\nexport const f = (): number => s.n++;',
-    'orrery/no-module-state',
+    'no-module-state',
   ],
 ];
 
-test.each(banned)('pure code must not use %s', async (_what, text, rule) => {
-  expect(await rulesBroken('runtime/example.ts', `${text}\n`)).toContain(rule);
-});
+for (const [what, text, rule] of banned) testSample(`pure code must not use ${what}`, 'runtime/*.ts', text, [rule]);
 
 const allowed: readonly (readonly [what: string, text: string])[] = [
   ['a tuple', `export const kinds = ['a', 'b'] as const;`],
@@ -54,87 +82,72 @@ const allowed: readonly (readonly [what: string, text: string])[] = [
   ['local state', 'export function f(): number {\n  let n = 0;\n  n += 1;\n  return n;\n}'],
 ];
 
-test.each(allowed)('pure code can use %s', async (_what, text) => {
-  expect(await rulesBroken('protocols/raft/example.ts', `${text}\n`)).toEqual([]);
-});
+for (const [what, text] of allowed) testSample(`pure code can use ${what}`, 'protocols/raft/*.ts', text, []);
 
-test('the purity rules apply to every pure folder and not to edge code', async () => {
-  const text = 'export const now = (): number => Date.now();\n';
-  for (const folder of ['runtime', 'protocols/raft', 'scheduler', 'sim', 'props']) {
-    expect(await rulesBroken(`${folder}/example.ts`, text), folder).toEqual(['no-restricted-globals']);
-  }
-  expect(await rulesBroken('checks/repo/tidy.ts', text)).toEqual([]);
-});
+const clock = 'export const now = (): number => Date.now();';
+for (const folder of ['runtime', 'protocols/raft', 'scheduler', 'sim', 'props']) {
+  testSample(`the purity rules apply to ${folder}`, `${folder}/*.ts`, clock, ['no-restricted-globals']);
+}
+for (const path of ['checks/repo/*.ts', 'sim/hunt/*.ts', 'sim/*.test.ts']) {
+  testSample(`the purity rules do not apply to ${path}`, path, clock, []);
+}
 
-test('floating and misused promises are reported in sources and in tests', () => {
-  const project = temporaryFolder();
-  const configs = readdirSync(root).filter((name) => /^(tsconfig.*|\.oxlintrc|package)\.json$/.test(name));
-  for (const name of configs) cpSync(join(root, name), join(project, name));
-  symlinkSync(join(root, 'node_modules'), join(project, 'node_modules'));
-  // A TypeScript project is invalid unless the files that it lists by name exist.
-  const { files } = JSON.parse(readFileSync(join(root, 'tsconfig.edge.json'), 'utf8')) as { files: string[] };
-  for (const file of files) cpSync(join(root, file), join(project, file));
-  mkdirSync(join(project, 'cli'));
-  // These lint rules need type information. If they report the mistakes below, the linter has found the tsconfig that
-  // includes Node's types.
-  const text = `import { readFile } from 'node:fs/promises';\nreadFile('a');\nif (readFile('b')) throw new Error();\n`;
-  for (const name of ['a.ts', 'a.test.ts']) writeFileSync(join(project, 'cli', name), text);
+const realTime = [
+  ['export const later = (f: () => void): void => void setTimeout(f, 1);', 'no-restricted-globals'],
+  ['export const later = (f: () => void): void => process.nextTick(f);', 'no-restricted-properties'],
+  [`export { setTimeout } from 'node:timers/promises';`, 'no-restricted-imports'],
+] as const;
+for (const [text, rule] of realTime) testSample(`a node must use real timers: ${rule}`, 'service/*.ts', text, [rule]);
 
-  const oxlint = join(root, 'node_modules/oxlint/bin/oxlint');
-  const { status, stdout } = spawnSync(process.execPath, [oxlint, '--format=json', 'cli'], {
-    cwd: project,
-    encoding: 'utf8',
-  });
-  const { diagnostics } = JSON.parse(stdout) as { diagnostics: { filename: string; code: string }[] };
-  expect(diagnostics.map(({ filename, code }) => `${filename} ${/no-[a-z-]+/.exec(code)?.[0]}`).sort()).toEqual([
-    'cli/a.test.ts no-floating-promises',
-    'cli/a.test.ts no-misused-promises',
-    'cli/a.ts no-floating-promises',
-    'cli/a.ts no-misused-promises',
+// These rules need type information. If they report the mistakes, the linter has found the tsconfig that includes
+// Node's types.
+const promises = `import { readFile } from 'node:fs/promises';\nreadFile('a');\nif (readFile('b')) throw new Error();`;
+for (const path of ['cli/*.ts', 'cli/*.test.ts']) {
+  testSample(`floating and misused promises are reported in ${path}`, path, promises, [
+    'no-floating-promises',
+    'no-misused-promises',
   ]);
-  expect(status).toBe(1);
-});
+}
 
-test('type assertions are allowed only in tests that the compiler checks', async () => {
-  const text = `import { expectTypeOf } from 'vitest';\n// @ts-expect-error: 1 is not a string\nexpectTypeOf(1).toBeString();\n`;
-  expect(await rulesBroken('sim/a.test.ts', text)).toEqual([
-    'no-restricted-imports',
-    '@typescript-eslint/ban-ts-comment',
-  ]);
-  expect(await rulesBroken('sim/a-types.test.ts', text)).toEqual([]);
-});
+const typeAssertion = `import { expectTypeOf } from 'vitest';\n// @ts-expect-error: 1 is not a string\nexpectTypeOf(1).toBeString();`;
+testSample('type assertions are reported in tests that the compiler skips', 'sim/*.test.ts', typeAssertion, [
+  'ban-ts-comment',
+  'no-restricted-imports',
+]);
+testSample('type assertions are allowed in tests that the compiler checks', 'sim/*-types.test.ts', typeAssertion, []);
 
-test.each(['mock', 'useFakeTimers'])('vi.%s is allowed only in isolated tests', async (method) => {
-  const text = `import { vi } from 'vitest';\nvi.${method}();\n`;
-  expect(await rulesBroken('sim/a.node.test.ts', text)).toEqual(['no-restricted-properties']);
-  expect(await rulesBroken('sim/a.isolated.test.ts', text)).toEqual([]);
-});
+for (const method of ['mock', 'useFakeTimers']) {
+  const text = `import { vi } from 'vitest';\nvi.${method}();`;
+  testSample(`vi.${method} is reported in a shared process`, 'sim/*.node.test.ts', text, ['no-restricted-properties']);
+  testSample(`vi.${method} is allowed in isolated tests`, 'sim/*.isolated.test.ts', text, []);
+}
 
-test('unreachable code is reported in tests', async () => {
-  const text = 'export function f() {\n  return 1;\n  return 1;\n}\n';
-  expect(await rulesBroken('sim/a.test.ts', text)).toEqual(['no-unreachable']);
-});
+const unreachable = 'export function f() {\n  return 1;\n  return 1;\n}';
+testSample('unreachable code is reported in tests', 'sim/*.test.ts', unreachable, ['no-unreachable']);
 
-test('a double cast to Plain is reported in pure and edge code', async () => {
-  const text = `type Plain = null;\nexport const plain = (x: object): Plain => x as unknown as Plain;\n`;
-  for (const file of ['sim/example.ts', 'checks/repo/tidy.ts']) {
-    expect(await rulesBroken(file, text), file).toEqual(['no-restricted-syntax']);
-  }
-});
+const doubleCast = `type Plain = null;\nexport const plain = (x: object): Plain => x as unknown as Plain;`;
+for (const path of ['sim/*.ts', 'checks/repo/*.ts']) {
+  testSample(`a double cast to Plain is reported in ${path}`, path, doubleCast, ['no-restricted-syntax']);
+}
 
-test('`export *` is reported unless it re-exports the index of the same folder', async () => {
-  for (const [file, source, rules] of [
-    ['protocols/raft/index.ts', './messages.js', ['no-restricted-syntax']],
-    ['runtime/node/index.ts', './disk.js', ['no-restricted-syntax']],
-    ['sim/index.ts', './exploration/index.js', ['no-restricted-syntax']],
-    ['sim/exports.ts', './index.js', []],
-  ] as const) {
-    expect(await rulesBroken(file, `export * from '${source}';\n`), file).toEqual(rules);
-  }
-});
+for (const [file, source, rules] of [
+  ['protocols/raft/index.ts', './messages.js', ['no-restricted-syntax']],
+  ['runtime/node/index.ts', './disk.js', ['no-restricted-syntax']],
+  ['sim/index.ts', './exploration/index.js', ['no-restricted-syntax']],
+  ['sim/exports.ts', './index.js', []],
+] as const) {
+  const text = `export * from '${source}';`;
+  testSample(`${text} is ${rules.length > 0 ? 'reported' : 'allowed'} in ${file}`, file, text, rules);
+}
 
-test('a long file and a long function are reported', async () => {
-  const lines = Array.from({ length: 401 }, (_, index) => `  f(${index});`).join('\n');
-  const text = `export function f(n: number): void {\n${lines}\n  f(n);\n}\n`;
-  expect(await rulesBroken('sim/example.ts', text)).toEqual(['max-lines-per-function', 'max-lines']);
-});
+const lines = Array.from({ length: 401 }, (_, index) => `  f(${index});`).join('\n');
+testSample(
+  'a long file and a long function are reported',
+  'sim/*.ts',
+  `export function f(n: number): void {\n${lines}\n  f(n);\n}`,
+  ['max-lines', 'max-lines-per-function'],
+);
+
+testSample('an exported function must declare its types', 'cli/*.ts', 'export const f = () => 1 + 1;', [
+  'explicit-module-boundary-types',
+]);

@@ -1,4 +1,4 @@
-// An ESLint rule that forbids mutable state at module level. In the simulator, such state would survive a node's crash and
+// A lint rule that forbids mutable state at module level. In the simulator, such state would survive a node's crash and
 // be shared between nodes. The rule uses syntax only, which keeps it fast. It reports `let` and `var`, collections that are
 // neither frozen nor typed as read-only, and any function that mutates a module-level constant.
 

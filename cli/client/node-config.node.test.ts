@@ -4,12 +4,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
+import { runHere } from '../command-line.fixture.js';
 
 const MAIN = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'orrery-begin-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-function orrery(...args: readonly string[]): Promise<{ readonly code: number; readonly out: string }> {
+async function orrery(...args: readonly string[]): Promise<{ readonly code: number; readonly out: string }> {
+  const { code, stdout, stderr } = await runHere(folder, ...args);
+  return { code, out: stdout + stderr };
+}
+
+/** `orrery node` calls `process.exit`, so it needs its own process. */
+function orreryProcess(...args: readonly string[]): Promise<{ readonly code: number; readonly out: string }> {
   return new Promise((resolve) => {
     const options = { cwd: folder, encoding: 'utf8' as const, timeout: 60_000 };
     execFile(process.execPath, [MAIN, ...args], options, (error, stdout, stderr) => {
@@ -39,7 +46,10 @@ it('a node starts in an empty folder, and commands in that folder connect to it'
       code: 0,
       out: expect.stringMatching(/^time zone data \S+\n$/),
     });
-    expect(await orrery('node', '--shell')).toEqual({ code: 2, out: expect.stringContaining('--shell only applies') });
+    expect(await orreryProcess('node', '--shell')).toEqual({
+      code: 2,
+      out: expect.stringContaining('--shell only applies'),
+    });
   } finally {
     node.kill('SIGTERM');
     expect(await ended).toBe(0);

@@ -1,4 +1,4 @@
-import { storyHead, storyRows, type Story, type StoryTextOptions } from '../../sim/explanation/index.js';
+import { raceRemark, storyHead, storyRows, type Story, type StoryTextOptions } from '../../sim/explanation/index.js';
 import type { Output } from '../../terminal/output.js';
 
 /** Prints the events that led to a violation, fitted to the terminal width. */
@@ -13,4 +13,6 @@ export function reportStory(output: Output, story: Story, form: Omit<StoryTextOp
     const colour = kind === 'violation' ? colours.red : kind === 'turn' ? String : colours.yellow;
     output.print(`${colours.dim(place)}${colour(text)}`);
   }
+  const remark = raceRemark(story);
+  if (remark !== undefined) output.print(colours.bold(remark));
 }

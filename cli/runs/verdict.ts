@@ -1,6 +1,6 @@
 import type { Artifact } from '../../sim/artifact/artifact.js';
 import { NO_FINGERPRINT } from '../../sim/hunt/outcomes/died-seed.js';
-import { isSameFailure, ownMistakeOf } from '../../sim/properties/own-mistake.js';
+import { isSameFailure } from '../../sim/properties/broken-property.js';
 import type { Violation } from '../../sim/properties/property.js';
 import { describePlace } from '../../sim/properties/violation-place.js';
 import type { RunResult } from '../../sim/run.js';
@@ -84,9 +84,8 @@ function whyNothing(now: Violation | undefined, missedFaults: readonly string[])
     : `${describeFailure(now)} first, ${describePlace(now)}`;
 }
 
-function describeFailure(violation: Violation): string {
-  const mistake = ownMistakeOf(violation);
-  return mistake === undefined ? `${violation.property} failed` : `${violation.property} itself ${mistake}`;
+function describeFailure({ property, propertyError }: Violation): string {
+  return propertyError === undefined ? `${property} failed` : `${property} itself ${propertyError}`;
 }
 
 /** Returns `step n1:17`, or a range if the artifact does not record every step. */

@@ -42,8 +42,8 @@ const countingWith = (name: string, definition: AnyActorDefinition) =>
         allAnswered: ({ workload }) => ({
           end(run) {
             const state = run.state('c1', 'client') as { totals: Map<string, number> } | undefined;
-            const answered = state?.totals.size ?? 0;
-            return answered === workload.length ? undefined : `${answered} of ${workload.length} were answered`;
+            const completed = state?.totals.size ?? 0;
+            return completed === workload.length ? undefined : `${completed} of ${workload.length} were answered`;
           },
         }),
       },

@@ -20,9 +20,9 @@ describe("the demo's checker", () => {
       record('sink', 5, observed.effectApplied('report=1', 1, 7)),
       record('sink', 6, observed.effectRefused('report=1', 2, 9, 'duplicate')),
     ];
-    const { violations, judged, seen } = checkRun(records, [], 10_000);
+    const { violations, checked, seen } = checkRun(records, [], 10_000);
     expect(violations).toEqual([]);
-    expect(judged).toEqual(expect.arrayContaining(['effect-at-most-once', 'accepted-tasks-end', 'election-safety']));
+    expect(checked).toEqual(expect.arrayContaining(['effect-at-most-once', 'accepted-tasks-end', 'election-safety']));
     expect(seen).toEqual(['duplicate-effect-refused']);
   });
 

@@ -23,7 +23,7 @@ export interface Submitted {
 export interface Verdict {
   readonly violations: readonly string[];
   /** The properties that were checked. */
-  readonly judged: readonly string[];
+  readonly checked: readonly string[];
   /**
    * The `sometimes` properties that were reached. Such a property describes a situation that should occur at least
    * occasionally.
@@ -69,7 +69,11 @@ export function checkRun(
   coordinator: CoordinatorName = 'raft',
 ): Verdict {
   const tasks = submitted.map(({ task }) => task);
-  const { violations, judged, seen } = checkRealRun({
+  const {
+    violations,
+    judged: checked,
+    seen,
+  } = checkRealRun({
     coordinator: COORDINATORS[coordinator],
     records,
     tasks,
@@ -77,7 +81,7 @@ export function checkRun(
   });
   return {
     violations: violations.map(({ property, message, step }) => `${property}: ${message} (${step})`),
-    judged,
+    checked,
     seen,
   };
 }

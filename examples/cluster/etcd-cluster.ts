@@ -8,7 +8,7 @@ import { freePort } from './free-port.js';
 import { findMissingPrograms } from './programs.js';
 
 const HEALTHY_WITHIN_MS = 60_000;
-const ANSWER_WITHIN_MS = 1000;
+const RESPONSE_TIMEOUT_MS = 1000;
 
 interface Ports {
   readonly client: number;
@@ -41,13 +41,13 @@ export class EtcdMember {
 
   async untilHealthy(): Promise<void> {
     const untilMs = Date.now() + HEALTHY_WITHIN_MS;
-    let answer = '';
+    let body = '';
     while (Date.now() < untilMs && this.isRunning) {
-      answer = await fetchText(`${this.metricsUrl}/health`).catch((error: Error) => String(error.cause ?? error));
-      if (answer.includes('"health":"true"')) return;
+      body = await fetchText(`${this.metricsUrl}/health`).catch((error: Error) => String(error.cause ?? error));
+      if (body.includes('"health":"true"')) return;
       await delay(20);
     }
-    const problem = this.isRunning ? `is not healthy (${answer})` : 'has exited';
+    const problem = this.isRunning ? `is not healthy (${body})` : 'has exited';
     throw new Error(`etcd at ${this.endpoint} ${problem}:\n${(await readFile(this.logFile, 'utf8')).slice(-2000)}`);
   }
 
@@ -89,11 +89,11 @@ export class EtcdMember {
   }
 
   private async ask(what: 'health' | 'metrics'): Promise<string> {
-    return answerOf(`${this.metricsUrl}/${what}`);
+    return responseOf(`${this.metricsUrl}/${what}`);
   }
 
   private async order(what: 'range' | 'compaction', order: object): Promise<string> {
-    return answerOf(`http://${this.endpoint}/v3/kv/${what}`, { method: 'POST', body: JSON.stringify(order) });
+    return responseOf(`http://${this.endpoint}/v3/kv/${what}`, { method: 'POST', body: JSON.stringify(order) });
   }
 }
 
@@ -102,12 +102,12 @@ interface Header {
 }
 
 /** Returns the response body, or '' if the request fails. */
-async function answerOf(url: string, request: RequestInit = {}): Promise<string> {
+async function responseOf(url: string, request: RequestInit = {}): Promise<string> {
   return fetchText(url, request).catch(() => '');
 }
 
 async function fetchText(url: string, request: RequestInit = {}): Promise<string> {
-  const response = await fetch(url, { ...request, signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
+  const response = await fetch(url, { ...request, signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });
   return response.text();
 }
 

@@ -43,8 +43,8 @@ async function submitTo(
   try {
     const client = await ControlClient.open(dataDirectory);
     try {
-      const answer = await client.ask({ verb: 'submit', submissionId, task });
-      return answer.type === 'accepted' ? answer.executionId : undefined;
+      const response = await client.ask({ verb: 'submit', submissionId, task });
+      return response.type === 'accepted' ? response.executionId : undefined;
     } finally {
       client.close();
     }

@@ -37,9 +37,15 @@ function killedNode(): string {
 
 describe('the recordings of three processes, one of which was killed', () => {
   it('replay to the same states and satisfy all properties', async () => {
-    const { lives, judgement } = await check(...NODES, '--sink', 'sink', '--settled', settled.toISOString());
-    expect(lives.map(({ end }) => end).sort()).toEqual(['abrupt', 'stopped', 'stopped', 'stopped']);
-    for (const { equal, firstStep, lastStep } of lives) {
+    const { lives: recordings, judgement } = await check(
+      ...NODES,
+      '--sink',
+      'sink',
+      '--settled',
+      settled.toISOString(),
+    );
+    expect(recordings.map(({ end }) => end).sort()).toEqual(['abrupt', 'stopped', 'stopped', 'stopped']);
+    for (const { equal, firstStep, lastStep } of recordings) {
       expect(equal.effects).toBe(lastStep - firstStep + 1);
       expect(equal.state).toBeGreaterThan(10);
     }
@@ -49,14 +55,14 @@ describe('the recordings of three processes, one of which was killed', () => {
   });
 
   it('violate a property if a second leader is added', () => {
-    const lives = NODES.flatMap((node) => readRecording(join(folder, node)));
-    const histories = lives.map(historyOf);
+    const recordings = NODES.flatMap((node) => readRecording(join(folder, node)));
+    const histories = recordings.map(historyOf);
     const leader = histories.find(({ observed }) =>
       observed.some(({ observation }) => observation.type === 'raft-became-leader'),
     )!;
     const twin = { ...leader, node: 'n4', observed: leader.observed.map((record) => ({ ...record, node: 'n4' })) };
     const { violations } = checkRecordedProperties(
-      lives[0]!.header.program as RecordedProgram,
+      recordings[0]!.header.program as RecordedProgram,
       [...histories, twin],
       () => undefined,
       {},
@@ -69,8 +75,8 @@ describe('the recordings of three processes, one of which was killed', () => {
     const file = join(folder, 'short/life-000001.rec');
     cpSync(join(folder, killedNode(), 'recording/life-000001.rec'), file);
     truncateSync(file, statSync(file).size >> 1);
-    const { lives, judgement } = await check('short', ...others);
-    expect(lives[0]?.end).toBe('cut short');
+    const { lives: recordings, judgement } = await check('short', ...others);
+    expect(recordings[0]?.end).toBe('cut short');
     expect(judgement?.observationsLeftOut).toBeGreaterThan(0);
     expect((await check('short')).judgement?.notJudged['committed-is-on-majority']).toMatch(
       /recording of n. is missing/,

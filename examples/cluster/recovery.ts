@@ -150,9 +150,9 @@ function isLong(executionId: string): boolean {
 
 /** Asks the node `asked` which runs are assigned to `worker`. */
 async function runningOn({ processes }: Trial, asked: string, worker: string): Promise<readonly string[]> {
-  const answer = await processes.ask(asked, { verb: 'list', limit: 1000, state: 'RUNNING' });
-  if (answer.type !== 'listed') throw new Error(`unexpected response from ${asked}: ${answer.type}`);
-  return answer.open.filter(({ claim }) => claim?.worker === worker).map(({ executionId }) => executionId);
+  const response = await processes.ask(asked, { verb: 'list', limit: 1000, state: 'RUNNING' });
+  if (response.type !== 'listed') throw new Error(`unexpected response from ${asked}: ${response.type}`);
+  return response.open.filter(({ claim }) => claim?.worker === worker).map(({ executionId }) => executionId);
 }
 
 /** Prints the recovery times. Returns true if all of them meet the targets. */

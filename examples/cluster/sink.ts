@@ -16,7 +16,7 @@ import { sink, SINK_ACTOR, type SinkAnswer } from '../../scheduler/index.js';
 
 const HOST = '127.0.0.1';
 const MAX_BODY_BYTES = 16 * 1024;
-const ANSWER_TIMEOUT_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 
 const effectSchema = z.strictObject({
   executionId: z.string().min(1).max(300),
@@ -73,7 +73,7 @@ async function applyEffect(
     );
     const timeout = setTimeout(
       () => settle(() => reject(new BadRequest(503, 'the sink timed out'))),
-      ANSWER_TIMEOUT_MS,
+      RESPONSE_TIMEOUT_MS,
     );
     const settle = (end: () => void): void => {
       clearTimeout(timeout);

@@ -66,12 +66,12 @@ export class Trial {
   async submit(node: string, ...ids: readonly string[]): Promise<readonly { readonly isDuplicate: boolean }[]> {
     const args = ['task', 'submit', TASKS, '--json', '--config', this.processes.configOf(node), '--only', ...ids];
     const printed = await this.processes.orrery(...args);
-    const answers = JSON.parse(printed) as { taskId: string; executionId: string; isDuplicate: boolean }[];
-    for (const { taskId, executionId } of answers) {
+    const responses = JSON.parse(printed) as { taskId: string; executionId: string; isDuplicate: boolean }[];
+    for (const { taskId, executionId } of responses) {
       const task = definitions.find(({ id }) => id === taskId);
       if (task !== undefined) this.submitted.push({ task, executionId });
     }
-    return answers;
+    return responses;
   }
 
   /**
@@ -126,9 +126,9 @@ export class Trial {
   /** Prints the verdict. Returns true if all properties hold and each run applied its side effect once. */
   printVerdict(records: readonly ObservedRecord[]): boolean {
     const isOnce = this.#printEffects(records);
-    const { violations, judged, seen } = checkRun(records, this.submitted, this.#settledUs, this.#coordinator);
+    const { violations, checked, seen } = checkRun(records, this.submitted, this.#settledUs, this.#coordinator);
     this.reporter.heading(
-      `Checked ${judged.length} properties against ${records.length} observations from four processes`,
+      `Checked ${checked.length} properties against ${records.length} observations from four processes`,
     );
     for (const name of violations) this.reporter.line(`VIOLATED ${name}`);
     if (violations.length === 0) this.reporter.line('all properties hold');

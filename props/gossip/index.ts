@@ -20,7 +20,7 @@ import {
   tombstoneMerged,
   twoLed,
 } from './sometimes.js';
-import { siblingsStood, siblingsSurvive } from './siblings.js';
+import { siblingsCoexisted, siblingsSurvive } from './siblings.js';
 
 import { registerTombstonesKept } from './register-tombstones.js';
 
@@ -68,7 +68,7 @@ export function gossipProperties(accurateFromMs: number): Properties {
       'conflict-resolved': sawAny('conflict-resolved'),
       'checked-write-refused': sawAny('checked-write-refused'),
       'tombstone-merged': tombstoneMerged,
-      'siblings-stood-together': siblingsStood,
+      'siblings-stood-together': siblingsCoexisted,
       'lease-of-dead-ended': leaseOfDeadEnded,
       'node-left-down': leftDown,
       'member-left': sawAny('member-left'),

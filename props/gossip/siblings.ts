@@ -86,7 +86,7 @@ export function siblingsSurvive(): Monitor {
 }
 
 /** Detects that concurrent writes from two replicas were both kept, as siblings. */
-export function siblingsStood(): Lookout {
+export function siblingsCoexisted(): Lookout {
   return {
     observe(record) {
       const seen = observed(record);

@@ -19,8 +19,9 @@ const TIMEOUTS = 12;
 /**
  * Checks that, after the faults are healed, a healthy member becomes leader within a bounded number of election
  * timeouts. An existing leader counts too, unless a later term has had a leader.
+ * @param fromMs When the faults are healed, in simulated ms. Default: the end of the run's fault phase.
  */
-export function leaderReturns(healedMs: number): () => Monitor {
+export function leaderReturns(fromMs?: number): () => Monitor {
   return () => {
     const leaderships: Leadership[] = [];
     const end = (node: NodeId | undefined, atMs: number): void => {
@@ -44,13 +45,14 @@ export function leaderReturns(healedMs: number): () => Monitor {
         leaderships.push({ node, term, fromMs: atMs, untilMs: Infinity });
         return undefined;
       },
-      end({ core, simulatedMs, setup }) {
+      end({ core, simulatedMs, setup, healedAtMs = 0 }) {
+        const healedMs = fromMs ?? healedAtMs;
         const timeoutsMs = setup.nodes
           .filter(({ role }) => role === 'server')
           .map(({ params }) => (params as RaftParameters).electionTimeoutMs.max);
         const boundMs = TIMEOUTS * Math.max(...timeoutsMs);
         const counted = leaderships.filter(({ node, untilMs }) => core.includes(node) && untilMs > healedMs);
-        const sinceMs = Math.max(healedMs, Math.min(simulatedMs, ...counted.map(({ fromMs }) => fromMs)));
+        const sinceMs = Math.max(healedMs, Math.min(simulatedMs, ...counted.map((leadership) => leadership.fromMs)));
         if (sinceMs - healedMs <= boundMs) return undefined;
         return `there was no leader for ${Math.round(sinceMs - healedMs)} ms after healing; the limit is ${boundMs} ms (${TIMEOUTS} election timeouts)`;
       },

@@ -22,7 +22,7 @@ export interface RealRun {
   readonly core?: readonly string[];
   readonly state?: EndOfRun['state'];
   /** Returns the reason why a property cannot be checked against these records, or undefined if it can. */
-  whyNotJudged?(property: string): string | undefined;
+  whyNotChecked?(property: string): string | undefined;
 }
 
 export interface RealRunCheck {
@@ -42,7 +42,7 @@ export function checkRealRun(run: RealRun): RealRunCheck {
   const notJudged: Record<string, string> = {};
   const checkable = <T>(claims: Readonly<Record<string, T>> = {}, whyNone?: string): Record<string, T> => {
     for (const property of Object.keys(claims)) {
-      const reason = run.whyNotJudged?.(property) ?? whyNone;
+      const reason = run.whyNotChecked?.(property) ?? whyNone;
       if (reason !== undefined) notJudged[property] = reason;
     }
     return Object.fromEntries(Object.entries(claims).filter(([property]) => !(property in notJudged)));

@@ -6,6 +6,13 @@ import { loadBuiltInScenarios } from '../../testing/built-in-scenarios.js';
 
 const scenarios = new Map((await loadBuiltInScenarios()).map((scenario) => [scenario.name, scenario]));
 
+/** These runs need a huge backlog to show their bug. Together they take almost as long as all the others. */
+const OVERLOAD_RUNS = [
+  'auditor-mistakes-the-next-backfill',
+  'history-waits-for-a-long-ledger',
+  'repetitions-keep-the-store-overloaded',
+];
+
 // cli/commands/regressions/regressions.isolated.test.ts checks the opposite. It reintroduces each bug and expects the
 // saved simulation to fail.
 describe('fixed bugs stay fixed', () => {
@@ -19,7 +26,8 @@ describe('fixed bugs stay fixed', () => {
     }
   });
 
-  it.each(all.map((kept) => [kept.name, kept] as const))('%s', (_name, { artifact }) => {
+  for (const { name, artifact } of all) {
+    it(name, { tags: OVERLOAD_RUNS.includes(name) ? ['long'] : [] }, () => {
     const scenario = scenarios.get(artifact.scenario.name);
     expect(scenario, `scenario ${artifact.scenario.name}`).toBeDefined();
     const { result } = PlacedRun.inline(scenario!, false).runHere(runSpecOf(artifact), {});
@@ -29,4 +37,5 @@ describe('fixed bugs stay fixed', () => {
       expect(result.faults[kind] ?? 0, `number of ${kind} faults injected`).toBeGreaterThanOrEqual(times);
     }
   });
+}
 });

@@ -15,7 +15,7 @@ import {
 import {
   bearableDriftPpm,
   drawLeaseWorkload,
-  drawLooks,
+  drawReads,
   drawUse,
   marginOf,
   pick,
@@ -190,7 +190,7 @@ function setup(random: Random): Setup {
     ],
     workload: [
       ...drawLeaseWorkload(random, members, FAULT_MS + HEAL_MS - 3000, [200, 500, 1500]),
-      ...drawLooks(random, members, FAULT_MS, pick(random, [100, 400])),
+      ...drawReads(random, members, FAULT_MS, pick(random, [100, 400])),
     ].sort((left, right) => left.atMs - right.atMs),
   };
 }

@@ -12,7 +12,7 @@ import {
   PROBE,
   type Transition,
 } from '../raft/index.js';
-import { drawProtections, isBare, whyNotOwedUnprotected } from './raft-protections.js';
+import { drawProtections, isBare, whyUnprotectedClusterMayStall } from './raft-protections.js';
 
 const FAULT_MS = 15_000;
 // The time allowed for recovery. It is longer than in other scenarios because half of the seeds disable PreVote.
@@ -74,7 +74,7 @@ export const raftMembershipScenario: Scenario = scenario({
 function whyNotOwed(setup: Setup, core: readonly NodeId[]): string | undefined {
   const { leaderStickiness = true } = (setup.nodes[0]?.params ?? {}) as Partial<RaftParameters>;
   return leaderStickiness
-    ? whyNotOwedUnprotected(setup, core)
+    ? whyUnprotectedClusterMayStall(setup, core)
     : 'without leader stickiness, a removed member can keep deposing leaders';
 }
 

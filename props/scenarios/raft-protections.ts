@@ -1,7 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Random } from '../../runtime/ports.js';
 import type { RaftParameters } from '../../protocols/raft/index.js';
-import { withoutQuorum } from '../../sim/properties/progress-owed.js';
+import { withoutQuorum } from '../../sim/properties/progress-required.js';
 import type { Setup } from '../../sim/index.js';
 
 /**
@@ -40,7 +40,7 @@ export function isBare(protections: Protections): boolean {
  * healthy. Without `checkQuorum` or `checkDisk`, a broken leader can keep sending heartbeats and never be replaced, so
  * the checks then apply only if all servers are healthy.
  */
-export function whyNotOwedUnprotected(setup: Setup, core: readonly NodeId[]): string | undefined {
+export function whyUnprotectedClusterMayStall(setup: Setup, core: readonly NodeId[]): string | undefined {
   const broken = setup.nodes.find(({ id, role }) => role === 'server' && !core.includes(id));
   const { checkQuorum = true, checkDisk = true } = (broken?.params ?? {}) as Partial<RaftParameters>;
   if (checkQuorum && checkDisk) return withoutQuorum(setup, core);

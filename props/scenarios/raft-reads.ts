@@ -4,7 +4,7 @@ import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { RAFT_FAULT_POINTS } from '../../protocols/raft/index.js';
 import { scenario, smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
 import { journalPrograms, journalProperties, leaseReadProperties, PROBE } from '../raft/index.js';
-import { drawProtections, isBare, whyNotOwedUnprotected } from './raft-protections.js';
+import { drawProtections, isBare, whyUnprotectedClusterMayStall } from './raft-protections.js';
 
 const FAULT_MS = 15_000;
 const HEAL_MS = 10_000;
@@ -78,7 +78,7 @@ export const raftReadsScenario: Scenario = scenario({
     ],
     reactTo: ['raft-became-candidate', 'raft-became-leader', 'raft-voted', 'client-completed'],
   },
-  whyNotOwed: whyNotOwedUnprotected,
+  whyNotOwed: whyUnprotectedClusterMayStall,
   properties: {
     always: { ...journalProperties.always, ...leaseReadProperties.always },
     eventually: journalProperties.eventually,

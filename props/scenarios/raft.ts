@@ -4,7 +4,7 @@ import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { RAFT_FAULT_POINTS, raftParameters, type RaftParameters } from '../../protocols/raft/index.js';
 import { scenario, smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
 import { journalPrograms, journalProperties, leaderReturns, PROBE } from '../raft/index.js';
-import { drawProtections, isBare, whyNotOwedUnprotected } from './raft-protections.js';
+import { drawProtections, isBare, whyUnprotectedClusterMayStall } from './raft-protections.js';
 
 const FAULT_MS = 15_000;
 const HEAL_MS = 10_000;
@@ -62,10 +62,10 @@ export const raftScenario: Scenario = scenario({
     maxDriftPpm: 1_000_000,
     reactTo: ['raft-became-candidate', 'raft-became-leader', 'raft-voted', 'raft-appended', 'raft-truncated'],
   },
-  whyNotOwed: whyNotOwedUnprotected,
+  whyNotOwed: whyUnprotectedClusterMayStall,
   properties: {
     ...journalProperties,
-    eventually: { ...journalProperties.eventually, 'leader-returns': leaderReturns(FAULT_MS) },
+    eventually: { ...journalProperties.eventually, 'leader-returns': leaderReturns() },
   },
   followEvery: 40,
 });

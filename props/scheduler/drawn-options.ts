@@ -17,6 +17,7 @@ export type DrawnOptions = {
   readonly coordinator: Plain;
 };
 
+const SHORT_HISTORY_EVENTS = 40;
 const DEFAULTS: DrawnOptions = Object.freeze({ scheduler: null, coordinator: null });
 
 /**
@@ -34,6 +35,13 @@ export function drawOptions(random: Random, coordinator: Coordinator['name'], me
 export function optionsOf({ nodes }: Setup): SchedulerOptions {
   const { options } = (nodes[0]?.params ?? {}) as { readonly options?: DrawnOptions };
   return { ...DEFAULT_SCHEDULER_OPTIONS, ...(options?.scheduler as PlainObject | null) };
+}
+
+/** Whether the store keeps so little history that a revision is compacted within seconds. */
+export function hasShortHistory({ nodes }: Setup): boolean {
+  const { options } = (nodes[0]?.params ?? {}) as { readonly options?: DrawnOptions };
+  const coordinator = options?.coordinator as { readonly store?: { readonly limits?: PlainObject } } | null;
+  return coordinator?.store?.limits?.['historyEvents'] === SHORT_HISTORY_EVENTS;
 }
 
 function drawSchedulerOptions(random: Random, coordinator: string, members: number): Plain {
@@ -127,7 +135,7 @@ function drawLeaseOptions(random: Random): Plain {
       retryAtMostMs: Math.max(defaults.retryAtMostMs, retryAfterMs),
     },
     store: {
-      limits: { historyEvents: pick(defaultStoreLimits.historyEvents, 40, 200) },
+      limits: { historyEvents: pick(defaultStoreLimits.historyEvents, SHORT_HISTORY_EVENTS, 200) },
       snapshotEvery: pick(defaultServerOptions.snapshotEvery, 50, 300),
       maxEventsPerBatch: pick(defaultServerOptions.maxEventsPerBatch, 1, 8),
     },

@@ -6,7 +6,7 @@ import { factOf } from './facts.js';
 import { tasksOf } from './workloads/workload.js';
 
 /** A run does not have to finish if it became due in this final period of the simulation. */
-export const OWED_BEFORE_END_MS = 15_000;
+export const DUE_BEFORE_END_MS = 15_000;
 
 /**
  * Estimates the current cluster time. It takes the last observed cluster time and adds the simulated time elapsed since
@@ -154,8 +154,8 @@ class LastFacts {
     if (isTerminal(fact.state)) return undefined;
     const sinceMs = this.facts.get(fact.executionId)?.atMs ?? 0;
     const nowMs = this.time.at(simulatedMs);
-    const isRequired = nowMs !== undefined && fact.notBeforeMs + OWED_BEFORE_END_MS < nowMs;
-    if (!isRequired || simulatedMs - sinceMs < OWED_BEFORE_END_MS) return undefined;
+    const isRequired = nowMs !== undefined && fact.notBeforeMs + DUE_BEFORE_END_MS < nowMs;
+    if (!isRequired || simulatedMs - sinceMs < DUE_BEFORE_END_MS) return undefined;
     return `it is ${fact.state} (attempt ${fact.attempt}) and last changed at ${sinceMs} ms`;
   }
 }

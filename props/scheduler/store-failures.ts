@@ -1,6 +1,7 @@
 import { STORE_CLIENT_FAULT_POINTS } from '../../protocols/recipes/client/client.js';
 import type { Random } from '../../runtime/ports.js';
-import type { PlannedFault, Scenario } from '../../sim/index.js';
+import type { PlannedFault, Scenario, Setup, SwarmOptions } from '../../sim/index.js';
+import { hasShortHistory } from './drawn-options.js';
 import { oneIn, pick } from './workloads/draws.js';
 
 /**
@@ -21,8 +22,26 @@ export function drawStoreFailures(random: Random): readonly PlannedFault[] {
   }));
 }
 
+/**
+ * If the store keeps little history, drops the responses to the writes of the first three members that get a session.
+ * Their candidate keys are the oldest. When responses arrive again, the revision of those writes has been compacted,
+ * so their outcome is unknown. Random faults produce this sequence in fewer than one seed in 200.
+ */
+export function drawLostCampaignResponses(setup: Setup, random: Random): readonly PlannedFault[] {
+  if (!hasShortHistory(setup)) return [];
+  const forMs = random.between(4_000, 10_000);
+  return [1, 2, 3].map((occurrence) => ({
+    name: `lost-campaign-responses-${occurrence}`,
+    fault: 'drop',
+    at: { on: 'session-started', occurrence },
+    target: { kind: 'observer' },
+    forMs,
+    params: { ppm: 1_000_000, type: 'store-executed' },
+  }));
+}
+
 /** Returns a scenario's faults, with `drawStoreFailures` added in a third of the seeds. */
-export function withStoreFailures({ faults }: Scenario): Scenario['faults'] {
+export function withStoreFailures({ faults }: Scenario): SwarmOptions & Required<Pick<SwarmOptions, 'scripted'>> {
   const swarm = faults === 'none' ? {} : faults;
   return {
     ...swarm,

@@ -67,9 +67,9 @@ function findUnmet(expectation: Expectation, run: SimulatedRun, workNames: Reado
     throw new RangeError(`${run.task} has no step ${id}`);
   };
   try {
-    const answer = expectation(run, step);
-    if (answer !== undefined && !answer) return 'not as expected';
-    const isLate = typeof answer === 'object' && answer !== null && 'then' in answer;
+    const verdict = expectation(run, step);
+    if (verdict !== undefined && !verdict) return 'not as expected';
+    const isLate = typeof verdict === 'object' && verdict !== null && 'then' in verdict;
     return isLate ? 'an expectation must be synchronous; remove "async"' : undefined;
   } catch (error) {
     return (error instanceof Error ? error.message : String(error)).replace(/\s+/g, ' ').trim();

@@ -9,6 +9,7 @@ import { openMirror } from '../../protocols/recipes/client/mirror.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { actor, type Actor } from '../../runtime/actor/actor.js';
 import type { Context } from '../../runtime/actor/context.js';
+import type { Observation } from '../../runtime/actor/observation.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema/schema.js';
 import { executionType, type Execution } from '../../scheduler/index.js';
 import { decodeExecution, KEYS } from '../../scheduler/store/index.js';
@@ -19,6 +20,7 @@ const understood = combineMessages('history-reader', own, storeTimers, coordinat
 type ReaderMessage = MessageOf<typeof understood>;
 type ReaderContext = Context<ReaderMessage>;
 type ReaderState = { readonly store: StoreClient };
+type HistoryReader = Actor<ReaderState, ReaderMessage, null>;
 
 /**
  * How long to wait before reporting that a run has ended. It is longer than any network latency, so that the run's side
@@ -27,16 +29,23 @@ type ReaderState = { readonly store: StoreClient };
 const EFFECTS_ARRIVE_MS = 20;
 const RESYNC_MS = 60_000;
 
-/** Reports each run that enters the history. Every member has this actor, so a crash cannot hide the end of a run. */
-export const historyReader: Actor<ReaderState, ReaderMessage, null> = actor(understood, {
-  init: (): ReaderState => ({ store: newStoreClient(DEFAULT_STORE_OPTIONS) }),
-  start: (context, { store }) => openMirror(context, store, 'done', KEYS.doneExecutions, { resyncMs: RESYNC_MS }),
-  on: {
-    ...storeHandlers<ReaderState, ReaderContext>(onStore),
-    'tell-end': (context, _state, { execution }) => context.observe(endOf(execution)),
-  },
-  signals: { askTimedOut: (context, state, question) => storeTimedOut(context, state, question, onStore) },
-});
+/**
+ * Creates an actor that reports each run that enters the history. Every member has this actor, so a crash cannot hide
+ * the end of a run.
+ */
+export function historyReaderOf(describe: (execution: Execution) => Observation): HistoryReader {
+  return actor(understood, {
+    init: (): ReaderState => ({ store: newStoreClient(DEFAULT_STORE_OPTIONS) }),
+    start: (context, { store }) => openMirror(context, store, 'done', KEYS.doneExecutions, { resyncMs: RESYNC_MS }),
+    on: {
+      ...storeHandlers<ReaderState, ReaderContext>(onStore),
+      'tell-end': (context, _state, { execution }) => context.observe(describe(execution)),
+    },
+    signals: { askTimedOut: (context, state, question) => storeTimedOut(context, state, question, onStore) },
+  });
+}
+
+export const historyReader: HistoryReader = historyReaderOf(endOf);
 
 function onStore(context: ReaderContext, _state: ReaderState, event: StoreEvent): void {
   if (event.kind !== 'changed') return;

@@ -43,7 +43,11 @@ export const coordinatorRequests = messages('coordinator-request', {
   watch: { watchId: t.string, prefix: t.string, fromRevision: t.int },
   unwatch: { watchId: t.string },
   'lease-grant': { requestId: t.string, ttlMs: t.int },
-  'lease-keep-alive': { leaseId: t.string },
+  /**
+   * Renews a lease. With `pin`, a coordinator whose clients may sleep also stops the lease's countdown, and replies with
+   * `isPinned`. The countdown restarts from the full TTL when `watch-started` reports that the clients must wake up.
+   */
+  'lease-keep-alive': { leaseId: t.string, pin: t.optional(t.bool) },
   'lease-revoke': { requestId: t.string, leaseId: t.string },
   /**
    * Campaigns in an election. The client receives `elected` when it wins and `deposed` when it loses leadership, after
@@ -79,10 +83,13 @@ export const coordinatorAnswers = messages('coordinator-answer', {
   'watch-events': { watchId: t.string, revision: t.int, events: t.array(watchEventType) },
   /** The watch has ended and must be restarted. If the error is `compacted`, read the current state first. */
   'watch-ended': { watchId: t.string, error: coordinatorErrorType },
-  /** `revision` is the first revision whose events will be delivered. */
-  'watch-started': { watchId: t.string, revision: t.int },
+  /**
+   * `revision` is the first revision whose events will be delivered. `maySleep` means that this node is the whole
+   * cluster, so the client need not poll. The coordinator repeats this message whenever `maySleep` changes.
+   */
+  'watch-started': { watchId: t.string, revision: t.int, maySleep: t.optional(t.bool) },
   'lease-granted': { requestId: t.string, leaseId: t.string, ttlMs: t.int },
-  'lease-kept': { leaseId: t.string, ttlMs: t.int },
+  'lease-kept': { leaseId: t.string, ttlMs: t.int, isPinned: t.optional(t.bool) },
   'lease-revoked': { leaseId: t.string },
   elected: { election: t.string, token: t.int, guard: compareType },
   deposed: { election: t.string, token: t.int },

@@ -65,5 +65,5 @@ export interface ImageInParts<State> {
 }
 
 /** A state machine with an unknown state type. */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the state is private to the machine
+// oxlint-disable-next-line typescript/no-explicit-any -- the state is private to the machine
 export type AnyStateMachine = StateMachine<any>;

@@ -203,6 +203,8 @@ export const raftAnswerFields = Object.freeze({
     term: t.int,
     leader: t.string,
     inContact: t.array(t.string),
+    /** True if the member runs with `sleepsWhenIdle`, is the leader, and has no peers. */
+    maySleep: t.optional(t.bool),
   },
 });
 export const raftAnswers = messages('raft-answer', raftAnswerFields);

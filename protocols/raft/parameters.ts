@@ -130,6 +130,14 @@ export const RAFT_DEFAULTS: Omit<RaftParameters, 'members'> = Object.freeze({
   maxCommandBytes: 1024 * 1024,
 });
 
+/**
+ * The optional parameter `sleepsWhenIdle`. If true, a leader without peers stops its heartbeat timer while no write is
+ * pending. Default false.
+ */
+export function sleepsWhenIdle(parameters: RaftParameters): boolean {
+  return parameters['sleepsWhenIdle'] === true;
+}
+
 export const MEMBERS_MAX = 15;
 
 /** Fills in the defaults. Throws a RangeError that names an invalid parameter and its allowed values. */

@@ -21,10 +21,10 @@ const words = {
 };
 
 /** Records the notifications it receives. */
-const listener = actor(messages('listener', { ...raftAnswerFields, begin: {} }), {
+const listener = actor(messages('listener', { ...raftAnswerFields, start: {} }), {
   init: () => ({ heard: [] as RaftAnswer[] }),
   on: {
-    begin: (context) => context.send(`${context.node}/raft`, { type: 'subscribe' }),
+    start: (context) => context.send(`${context.node}/raft`, { type: 'subscribe' }),
     'raft-status': (_, state, message) => void state.heard.push(message),
     'raft-applied': (_, state, message) => void state.heard.push(message),
     'raft-restored': (_, state, message) => void state.heard.push(message),
@@ -48,8 +48,8 @@ class Subscribed {
     this.node.tell('n1/raft', message, { from: `${member}/raft` });
     this.node.storage.sync();
   }
-  begin(name: string): void {
-    this.node.tell(`n1/${name}`, { type: 'begin' });
+  start(name: string): void {
+    this.node.tell(`n1/${name}`, { type: 'start' });
   }
   /** The notifications received since the last call. */
   heard(name = 'early'): RaftAnswer[] {
@@ -77,11 +77,11 @@ const status = (role: string, term: number, leader: string, ...inContact: string
 describe('a subscriber', () => {
   it('receives applied entries in log order from the time it subscribed', () => {
     const member = new Subscribed();
-    member.begin('early');
+    member.start('early');
     expect(member.heard()).toEqual([status('follower', 0, ''), { type: 'raft-applied', index: 0, notices: [] }]);
     member.append(1, 0, ['a', '', 'b', 'c'], 3);
     expect(member.heard().at(-1)).toEqual({ type: 'raft-applied', index: 3, notices: ['1 a', '3 b'] });
-    member.begin('late');
+    member.start('late');
     expect(member.heard('late')).toEqual([
       status('follower', 1, 'n2'),
       { type: 'raft-restored', index: 3, summary: 3 },
@@ -94,7 +94,7 @@ describe('a subscriber', () => {
 
   it('is notified exactly when the role, term, leader or contacts change', () => {
     const member = new Subscribed();
-    member.begin('early');
+    member.start('early');
     member.heard();
     const vote = { type: 'request-vote', lastIndex: 0, lastTerm: 0, transfer: false } as const;
     member.from('n3', { ...vote, term: 4 });
@@ -120,7 +120,7 @@ describe('a subscriber', () => {
     const member = new Subscribed();
     member.advance(200);
     member.from('n3', { type: 'vote', term: 1, granted: true });
-    member.begin('early');
+    member.start('early');
     let round = 0;
     const beat = (...heard: string[]): void => {
       for (const other of heard) member.from(other, { type: 'append-accepted', term: 1, index: 0, round: ++round });
@@ -135,7 +135,7 @@ describe('a subscriber', () => {
 
   it('receives a summary when a snapshot is installed', () => {
     const member = new Subscribed();
-    member.begin('early');
+    member.start('early');
     const replica = { machine: { said: ['a', 'b'] }, requests: new Map(), sessions: noSessions(), stateHash: 1 };
     const configuration = configurationOf(['n1', 'n2', 'n3']);
     const place = { index: 5, term: 1, prefixHash: 1, configurationIndex: 0, configuration };

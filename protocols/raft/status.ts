@@ -1,5 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
-import { membersOf } from './configuration/configuration.js';
+import { isVoter, membersOf } from './configuration/configuration.js';
+import { HEARTBEAT_TIMER } from './election/election-timer.js';
+import { sleepsWhenIdle } from './parameters.js';
 import type { RaftState, RaftTurn } from './state.js';
 
 /** Sends the current role, term and leader to subscribers. */
@@ -22,9 +24,21 @@ export function statusOf(state: RaftState): {
   readonly term: number;
   readonly leader: NodeId;
   readonly inContact: readonly NodeId[];
+  readonly maySleep?: true;
 } {
   const { role, term, leader, inContact } = state;
-  return { type: 'raft-status', role, term, leader, inContact };
+  return { type: 'raft-status', role, term, leader, inContact, ...(maySleep(state) && { maySleep: true }) };
+}
+
+/** Whether this member can do without its heartbeat timer, because it leads a group that has no other member. */
+export function maySleep({ parameters, role, peers, configuration, self }: RaftState): boolean {
+  return sleepsWhenIdle(parameters) && role === 'leader' && peers.length === 0 && isVoter(configuration, self);
+}
+
+/** Restarts the heartbeat timer of a leader that has been sleeping. */
+export function resumeHeartbeats({ context, state }: RaftTurn): void {
+  if (!sleepsWhenIdle(state.parameters) || state.role !== 'leader' || context.hasTimer(HEARTBEAT_TIMER)) return;
+  context.setTimer(HEARTBEAT_TIMER, state.parameters.heartbeatMs, { type: 'heartbeat-due' });
 }
 
 /**

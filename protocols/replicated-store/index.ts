@@ -18,5 +18,5 @@ export {
 } from './lessor.js';
 export { replicatedStore, type QueryAnswer, type StoreNotice, type StoreQuery, type StoreSummary } from './machine.js';
 export type { LessorObservation } from './observations.js';
-export { processDueLeases, handleStatus } from './lease-clock.js';
+export { processDueLeases, handleStatus, pinLease, unpinLease } from './lease-clock.js';
 export { lessorTimerFields, onLessorTimers } from './timers.js';

@@ -107,6 +107,23 @@ export function extendToAtLeast(context: LessorContext, lessor: Lessor, leaseId:
 }
 
 /**
+ * Stops a lease's countdown, and returns false if the lease has none. Only this primary knows about the pin, so the
+ * lease expires as usual after a restart or a leader change.
+ */
+export function pinLease(context: LessorContext, lessor: Lessor, leaseId: string): boolean {
+  if (!lessor.deadlines.has(leaseId)) return false;
+  lessor.deadlines.set(leaseId, Infinity);
+  rearm(context, lessor);
+  return true;
+}
+
+/** If the lease is pinned, restarts its countdown from the full TTL. */
+export function unpinLease(context: LessorContext, lessor: Lessor, leaseId: string): void {
+  const lease = lessor.deadlines.get(leaseId) === Infinity ? lessor.store.leases.get(leaseId) : undefined;
+  if (lease !== undefined) setDeadline(context, lessor, leaseId, lease.ttlMs);
+}
+
+/**
  * Proposes any TTL checkpoints and lease expiries that are due. Call this before every request, so that an overdue
  * expiry precedes the request in the log.
  */

@@ -33,7 +33,7 @@ export class ActorCell {
    */
   restsOnLsn: Lsn = 0;
   lastWriteLsn: Lsn = 0;
-  toldDurableLsn: Lsn = 0;
+  notifiedDurableLsn: Lsn = 0;
   /** Index of the last entry of the actor's log. */
   lastIndex = 0;
   /** True while the actor is in the run queue. */

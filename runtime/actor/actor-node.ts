@@ -247,8 +247,8 @@ export class ActorNode implements TurnHost {
     if (this.status === 'up' || this.status === 'stopped') this.outputs.releaseUpTo(lsn);
     if (this.status !== 'up') return;
     for (const cell of this.awaitingDurable) {
-      if (cell.toldDurableLsn >= lsn) continue;
-      cell.toldDurableLsn = lsn;
+      if (cell.notifiedDurableLsn >= lsn) continue;
+      cell.notifiedDurableLsn = lsn;
       if (cell.lastWriteLsn <= lsn) this.awaitingDurable.delete(cell);
       this.mail.deliver(cell, { kind: 'durable' });
     }

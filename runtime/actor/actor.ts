@@ -133,7 +133,7 @@ export interface ActorDefinition<State, M extends Message, Params> {
 }
 
 /** An actor definition with any state, messages and parameters. */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- state, messages and params are private to the definition
+// oxlint-disable-next-line typescript/no-explicit-any -- state, messages and params are private to the definition
 export type AnyActorDefinition = ActorDefinition<any, any, any>;
 
 /** An actor definition that can also build typed addresses: `counter.at('n1', 'counter')`. */

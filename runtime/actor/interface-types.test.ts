@@ -92,7 +92,7 @@ export function genericsFit<T extends Plain, O extends Observation>(context: Con
 
 const Clock = messages('clock', { tick: { n: t.int } });
 const Mail = messages('mail', { letter: { text: t.string }, tick: { n: t.string } });
-const Bell = messages('door', { bell: {} });
+const Bell = messages('bell', { bell: {} });
 const Radio = messages('radio', { song: { notes: t.array(t.int) } });
 /** Two message sets can be passed as explicit type arguments. */
 export const pair = combineMessages<typeof Clock, typeof Bell>('pair', Clock, Bell);

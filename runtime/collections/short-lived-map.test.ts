@@ -9,8 +9,8 @@ it('a short-lived map behaves like a Map and keeps its order across copies', () 
       const [map, model] = [new ShortLivedMap<number, number>(), new Map<number, number>()];
       const seen = (one: typeof map | typeof model) =>
         all.map(([isSet, key], value) => {
-          const answer = isSet ? void one.set(key, value) : one.delete(key);
-          return [answer, one.size, one.get(key), one.has(key), ...one.keys(), ...one.values()].join();
+          const returned = isSet ? void one.set(key, value) : one.delete(key);
+          return [returned, one.size, one.get(key), one.has(key), ...one.keys(), ...one.values()].join();
         });
       expect(seen(map)).toEqual(seen(model));
     }),

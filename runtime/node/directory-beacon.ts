@@ -48,19 +48,19 @@ export function removeBeacon(directory: string, name: string): void {
 /** Whether a process is listening on the Unix socket with this name. Returns true if that cannot be determined. */
 export function isBeaconListening(directory: string, name: string): boolean {
   return withShortPath(directory, name, (path) => {
-    const answer = new Int32Array(new SharedArrayBuffer(4));
+    const result = new Int32Array(new SharedArrayBuffer(4));
     // Node connects only asynchronously, but locking is synchronous, so connect from a worker thread and block on it.
-    const worker = new Worker(PROBE, { eval: true, execArgv: [], workerData: { path, answer, LIT, OUT } });
+    const worker = new Worker(PROBE, { eval: true, execArgv: [], workerData: { path, result, LIT, OUT } });
     worker.on('error', () => undefined);
-    Atomics.wait(answer, 0, 0, PROBE_TIMEOUT_MS);
+    Atomics.wait(result, 0, 0, PROBE_TIMEOUT_MS);
     void worker.terminate();
-    return answer[0] !== OUT;
+    return result[0] !== OUT;
   });
 }
 
 const PROBE = `
-const { workerData: { path, answer, LIT, OUT } } = require('node:worker_threads');
-const tell = (what) => { Atomics.store(answer, 0, what); Atomics.notify(answer, 0); };
+const { workerData: { path, result, LIT, OUT } } = require('node:worker_threads');
+const tell = (what) => { Atomics.store(result, 0, what); Atomics.notify(result, 0); };
 require('node:net').connect(path)
   .on('connect', () => tell(LIT))
   .on('error', ({ code }) => tell(code === 'ECONNREFUSED' || code === 'ENOENT' ? OUT : LIT));

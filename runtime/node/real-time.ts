@@ -4,11 +4,44 @@
  * They call the globals until `ignoreFakeTimers` is called. From then on they bypass the fake timers of jest, vitest
  * and sinon. A node waits for real disks and sockets, so it would hang on a fake timer. It would also lose that timer
  * permanently when the test restores the real timers.
+ *
+ * Within `inVirtualTime`, and in all async work started there, they use the given clock instead.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { performance as nodePerformance } from 'node:perf_hooks';
 import nodeTimers from 'node:timers';
 
 type Timers = Pick<typeof globalThis, `${'set' | 'clear'}${'Timeout' | 'Interval' | 'Immediate'}`>;
+
+/** A timer of a virtual clock. It has the methods of Node's timers that a node uses. */
+export interface VirtualTimer {
+  cancel(): void;
+  ref(): this;
+  unref(): this;
+  refresh(): this;
+}
+
+/** A clock that replaces real time for one node. Callbacks must run in the async context that set their timer. */
+export interface VirtualTime {
+  monotonicMs(): number;
+  wallMs(): number;
+  setTimeout(callback: () => void, delayMs: number): VirtualTimer;
+  setInterval(callback: () => void, delayMs: number): VirtualTimer;
+  setImmediate(callback: () => void): VirtualTimer;
+}
+
+const virtualTimes = new AsyncLocalStorage<VirtualTime | undefined>();
+
+/** The virtual clock of the running code. Undefined in real time. */
+export function virtualTime(): VirtualTime | undefined {
+  return virtualTimes.getStore();
+}
+
+/** Calls `code` on the clock `time`, or in real time if `time` is undefined. */
+export function inVirtualTime<T>(time: VirtualTime | undefined, code: () => T): T {
+  // The first `run` makes Node track every promise, so a process without virtual clocks must not call it.
+  return time === virtualTime() ? code() : virtualTimes.run(time, code);
+}
 
 /** @sinonjs/fake-timers, which jest and vitest use, keeps the original of each fake in `fake.clock._<name>`. */
 function original<Owner, Name extends keyof Owner & string>(owner: Owner, name: Name): Owner[Name] {
@@ -16,7 +49,8 @@ function original<Owner, Name extends keyof Owner & string>(owner: Owner, name: 
   return value.clock?.[`_${name}`] ?? value;
 }
 
-const REAL_TIMERS = {
+/** Node's own timers, whatever fake timers or virtual clocks are in use. */
+export const REAL_TIMERS = {
   setTimeout: original(nodeTimers, 'setTimeout'),
   clearTimeout: original(nodeTimers, 'clearTimeout'),
   setInterval: original(nodeTimers, 'setInterval'),
@@ -37,20 +71,36 @@ export function hasFakeTimers(): boolean {
   return 'clock' in globalThis.setTimeout || '_isMockFunction' in globalThis.setTimeout || realDate() !== Date;
 }
 
-function timer<Name extends keyof Timers>(name: Name): Timers[Name] {
-  const call = (...args: unknown[]): unknown =>
-    ((ignoresFakes ? REAL_TIMERS : globalThis)[name] as (...args: unknown[]) => unknown)(...args);
-  return call as Timers[Name];
+type AnyFunction = (...args: unknown[]) => unknown;
+
+function setter<Name extends keyof Timers & keyof VirtualTime>(name: Name): Timers[Name] {
+  const set = (callback: AnyFunction, ...rest: unknown[]): unknown => {
+    const time = virtualTime();
+    if (time === undefined) return ((ignoresFakes ? REAL_TIMERS : globalThis)[name] as AnyFunction)(callback, ...rest);
+    const delayMs = name === 'setImmediate' ? 0 : Number(rest.shift() ?? 0);
+    return time[name](() => callback(...rest), delayMs);
+  };
+  return set as unknown as Timers[Name];
 }
 
-export const setTimeout = timer('setTimeout');
-export const clearTimeout = timer('clearTimeout');
-export const setInterval = timer('setInterval');
-export const clearInterval = timer('clearInterval');
-export const setImmediate = timer('setImmediate');
-export const clearImmediate = timer('clearImmediate');
+function clearer<Name extends Exclude<keyof Timers, keyof VirtualTime>>(name: Name): Timers[Name] {
+  const clear = (timer: Partial<VirtualTimer> | undefined): void => {
+    if (timer?.cancel === undefined) ((ignoresFakes ? REAL_TIMERS : globalThis)[name] as AnyFunction)(timer);
+    else timer.cancel();
+  };
+  return clear as Timers[Name];
+}
 
-export const performance = { now: (): number => (ignoresFakes ? nodePerformance : globalThis.performance).now() };
+export const setTimeout = setter('setTimeout');
+export const clearTimeout = clearer('clearTimeout');
+export const setInterval = setter('setInterval');
+export const clearInterval = clearer('clearInterval');
+export const setImmediate = setter('setImmediate');
+export const clearImmediate = clearer('clearImmediate');
+
+export const performance = {
+  now: (): number => virtualTime()?.monotonicMs() ?? (ignoresFakes ? nodePerformance : globalThis.performance).now(),
+};
 
 export function nextTick(...args: Parameters<typeof process.nextTick>): void {
   (ignoresFakes ? original(process, 'nextTick') : process.nextTick)(...args);
@@ -61,18 +111,20 @@ export function queueMicrotask(callback: () => void): void {
 }
 
 export function hrtime(): [seconds: number, nanoseconds: number] {
+  const virtualMs = virtualTime()?.monotonicMs();
+  if (virtualMs !== undefined) return [Math.floor(virtualMs / 1000), (virtualMs % 1000) * 1_000_000];
   return (ignoresFakes ? original(process, 'hrtime') : process.hrtime)();
 }
 
 /** `Date.now()`. */
 export function wallClockMs(): number {
-  return (ignoresFakes ? realDate() : Date).now();
+  return virtualTime()?.wallMs() ?? (ignoresFakes ? realDate() : Date).now();
 }
 
 /** With fake timers off, `vi.setSystemTime` replaces `Date` with a subclass that has this name. */
 const VITEST_DATE = 'MockDate';
 
-function realDate(): DateConstructor {
+export function realDate(): DateConstructor {
   const date = original(globalThis, 'Date');
   const parent = date.name === VITEST_DATE ? (Object.getPrototypeOf(date) as Partial<DateConstructor>) : undefined;
   return parent?.now === undefined ? date : (parent as DateConstructor);
@@ -86,11 +138,12 @@ export function sleep<Value = void>(
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
+    const virtual = virtualTime();
     const abort = (): void => {
-      REAL_TIMERS.clearTimeout(timeout);
+      (virtual === undefined ? REAL_TIMERS.clearTimeout : clearTimeout)(timeout);
       reject(signal?.reason);
     };
-    const timeout = REAL_TIMERS.setTimeout(() => {
+    const timeout = (virtual === undefined ? REAL_TIMERS.setTimeout : setTimeout)(() => {
       signal?.removeEventListener('abort', abort);
       resolve(value as Value);
     }, delayMs);
@@ -101,5 +154,5 @@ export function sleep<Value = void>(
 
 /** Like `setImmediate` of `node:timers/promises`. */
 export function nextTurn(): Promise<void> {
-  return new Promise((resolve) => REAL_TIMERS.setImmediate(resolve));
+  return new Promise((resolve) => (virtualTime() ?? REAL_TIMERS).setImmediate(() => resolve()));
 }

@@ -200,7 +200,7 @@ describe('a node', () => {
   });
 
   it('continues its step count and Lamport clock across restarts', async () => {
-    for (let life = 1; life <= 3; life++) {
+    for (let round = 1; round <= 3; round++) {
       const node = await start('n1');
       await ask(node, 1);
       await node.stop();

@@ -3,13 +3,13 @@ import { createSecureContext } from 'node:tls';
 import type { ActorNode } from '../actor/actor-node.js';
 import type { ActorSpec } from '../actor/actor.js';
 import type { NodeId } from '../actor/address.js';
-import { findNotPlain, type Plain } from '../schema/data.js';
 import type { DeadLetterReason } from '../actor/dead-letter.js';
 import { deployedNode, type Deployment, type NodeEntrance } from '../actor/deployed-node.js';
 import type { Envelope } from '../actor/envelope.js';
 import type { ObservedRecord } from '../actor/observation.js';
 import type { NodePorts, WorkPort, WorkResult } from '../ports.js';
 import { createCalendar } from './calendar.js';
+import { ClockWatch } from './clock-watch.js';
 import { systemClock } from './clock.js';
 import { DeadLetterNotices, type DeadLetterEvent } from './dead-letter-notices.js';
 import { lockDirectory } from './directory-lock.js';
@@ -31,6 +31,7 @@ import type { TransportLimits } from './transport/limits.js';
 import type { Endpoint } from './transport/outgoing-link.js';
 import type { TlsOptions } from './transport/security.js';
 import { TcpTransport } from './transport/tcp-transport.js';
+import { checkedResult, noWork } from './work-results.js';
 
 /** Options for `startNode`. */
 export interface NodeOptions {
@@ -99,6 +100,11 @@ export interface NodeOptions {
    * there is no problem. The code is sent with every keep-alive. Peers get a `peer-condition` event when it changes.
    */
   condition?(): string;
+  /**
+   * Called when the wall clock has moved by more than 100 ms against the monotonic clock, as it does when the machine
+   * wakes from sleep. The node checks once a second, and before each timer, work result and local client's message.
+   */
+  clockJumped?(): void;
   /** Called with connection changes, actor failures and other events, for logging. */
   event?(event: NodeEvent): void;
   /**
@@ -241,6 +247,7 @@ class NodeHost implements RunningNode {
   readonly #journal: ObservationJournal;
   readonly #transport: TcpTransport;
   readonly #clients: LocalClients;
+  #clockWatch: ClockWatch | undefined;
   readonly #disk: DirectoryDisk;
   readonly #storedVersion: StoredVersion;
   #haltedBecause: string | undefined;
@@ -277,8 +284,8 @@ class NodeHost implements RunningNode {
       this.#isDiskClosed = true;
       return this.#disk.close();
     });
-    this.#timers = new SystemTimers(clock, (token) => this.#entrance.timerFired(token));
-    this.#clients = new LocalClients(options.node, (envelope) => this.#entrance.receive(envelope));
+    this.#timers = new SystemTimers(clock, (token) => this.#afterClockCheck().timerFired(token));
+    this.#clients = new LocalClients(options.node, (envelope) => this.#afterClockCheck().receive(envelope));
     const notices = new DeadLetterNotices((event) => options.event?.(event));
     const ports: NodePorts = {
       clock,
@@ -298,6 +305,13 @@ class NodeHost implements RunningNode {
       halted: (reason) => this.#halt(reason),
     };
     [this.#actorNode, this.#entrance] = this.#deploy(ports);
+    if (options.clockJumped !== undefined) this.#clockWatch = new ClockWatch(clock, () => options.clockJumped?.());
+    releases.push(() => this.#clockWatch?.close());
+  }
+
+  #afterClockCheck(): NodeEntrance {
+    this.#clockWatch?.check();
+    return this.#entrance;
   }
 
   #deploy(ports: NodePorts): readonly [ActorNode, NodeEntrance] {
@@ -492,7 +506,8 @@ class NodeHost implements RunningNode {
    * running.
    */
   #makeWork(): WorkPort {
-    const done = (workId: number, result: WorkResult): void => this.#entrance.workDone(workId, checkedResult(result));
+    const done = (workId: number, result: WorkResult): void =>
+      this.#afterClockCheck().workDone(workId, checkedResult(result));
     const work = this.options.work?.({ done, lamport: () => this.#actorNode.lamport }) ?? noWork(done);
     const cancelled = new Set<number>();
     const start: WorkPort['start'] = (workId, kind, input) => {
@@ -538,28 +553,6 @@ class NodeHost implements RunningNode {
     if (this.#haltedBecause === undefined) return;
     throw new NodeSetupError(`data directory ${this.options.dataDirectory}: ${this.#haltedBecause}`);
   }
-}
-
-/** The executor is external code, so its result is validated before an actor treats it as plain data. */
-function checkedResult(result: WorkResult): WorkResult {
-  const fault = findNotPlain(result, 'result') ?? (isWorkResult(result) ? undefined : 'it is not a valid WorkResult');
-  if (fault === undefined) return result;
-  return { ok: false, error: `the work has ended, but its result cannot be kept: ${fault}`, mayHaveHappened: true };
-}
-
-function isWorkResult(result: Partial<Record<'ok' | 'value' | 'error' | 'mayHaveHappened', Plain>> | null): boolean {
-  if (result?.ok === true) return result.value !== undefined;
-  return result?.ok === false && typeof result.error === 'string' && typeof result.mayHaveHappened === 'boolean';
-}
-
-function noWork(done: (workId: number, result: WorkResult) => void): WorkPort {
-  return {
-    start: (workId, kind) =>
-      void setImmediate(() =>
-        done(workId, { ok: false, error: `this node runs no ${kind} work`, mayHaveHappened: false }),
-      ),
-    cancel: () => undefined,
-  };
 }
 
 function sleep(ms: number): Promise<void> {

@@ -33,8 +33,8 @@ export type Input =
  * The result of a synchronous call from the node to its host: a time, a random number, a schedule's next firing time or
  * an error message.
  */
-export type Answer = number | string | undefined;
-export type Reading = Answer | { readonly thrown: string };
+export type ReadValue = number | string | undefined;
+export type Reading = ReadValue | { readonly thrown: string };
 
 /** An input, and everything that the node did until it was idle again. */
 export interface RecordedEvent {

@@ -7,7 +7,7 @@ import type { DiskRequest } from '../storage/disk-script.js';
 import type { StorageWrite } from '../storage/storage.js';
 import type { Effect } from '../actor/turn.js';
 import { Digest } from './digest.js';
-import type { Answer, Input } from './events.js';
+import type { ReadValue, Input } from './events.js';
 
 /**
  * Limits the cost of hashing actor state to this many 4-byte words per handler call, on average. A state under 4 KiB is
@@ -33,7 +33,7 @@ export type Outlets = Omit<NodePorts, 'clock' | 'calendar' | 'random' | 'disk'>;
  */
 export interface Tap {
   readonly zoneDataVersion: string;
-  read<T extends Answer>(ask: (outside: Outside) => T): T;
+  read<T extends ReadValue>(ask: (outside: Outside) => T): T;
   output(give: (outlets: Outlets) => void): void;
   observed?(record: ObservedRecord): void;
   /** Requests a disk operation. The result arrives as a later input with the same operation number. */
@@ -64,7 +64,7 @@ export class TappedNode {
   ) {
     this.actorNode = deployedNode({
       ...deployment,
-      ports: { ...this.#portsThatAnswer(), ...this.#portsThatTake(), disk: this.#disk() },
+      ports: { ...this.#portsThatReturnValues(), ...this.#portsThatTake(), disk: this.#disk() },
       findLoss: (incarnation) => this.#read('loss', (outside) => outside.findLoss(incarnation)),
       afterTurn: (actorPath, effects, writes) => {
         if (this.isDigesting) this.#digestTurn(actorPath, effects, writes);
@@ -130,7 +130,7 @@ export class TappedNode {
    * Makes an I/O call that returns a value, such as reading the clock. `query` describes the call and is added to the
    * digest. If a replay makes a different call, its digest differs.
    */
-  #read<T extends Answer>(query: unknown, ask: (outside: Outside) => T): T {
+  #read<T extends ReadValue>(query: unknown, ask: (outside: Outside) => T): T {
     if (this.isDigesting) this.#effects.add(query);
     return this.tap.read(ask);
   }
@@ -140,7 +140,7 @@ export class TappedNode {
     this.tap.output(give);
   }
 
-  #portsThatAnswer(): Pick<NodePorts, 'clock' | 'calendar' | 'random'> {
+  #portsThatReturnValues(): Pick<NodePorts, 'clock' | 'calendar' | 'random'> {
     return {
       clock: {
         monotonicUs: () => this.#read('now', ({ clock }) => clock.monotonicUs()),

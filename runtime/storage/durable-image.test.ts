@@ -62,9 +62,9 @@ describe('the image of a log', () => {
 
   it('accepts only increasing incarnations', () => {
     const image = new DurableImage();
-    const begin = (incarnation: number): string | undefined => image.apply({ kind: 'incarnation', incarnation });
-    expect([begin(1), begin(3)]).toEqual([undefined, undefined]);
-    expect([begin(3), begin(2)]).toEqual(['incarnation 3 after 3', 'incarnation 2 after 3']);
+    const start = (incarnation: number): string | undefined => image.apply({ kind: 'incarnation', incarnation });
+    expect([start(1), start(3)]).toEqual([undefined, undefined]);
+    expect([start(3), start(2)]).toEqual(['incarnation 3 after 3', 'incarnation 2 after 3']);
     expect(image.incarnation).toBe(3);
     expect([...image.writes()]).toEqual([{ kind: 'incarnation', incarnation: 3 }]);
   });

@@ -80,7 +80,7 @@ class WriteAheadLog implements NodeStorage {
     assert(this.state === 'new', 'a storage can only be opened once');
     this.state = 'opening';
     runDiskScript(this.disk, recover(this.codec, this.limits), (outcome) => {
-      if (outcome.ok) return this.begin(outcome.value);
+      if (outcome.ok) return this.start(outcome.value);
       const { error } = outcome;
       this.fail(error instanceof DamagedStorage ? error.message : `cannot read the storage: ${String(error)}`);
     });
@@ -182,7 +182,7 @@ class WriteAheadLog implements NodeStorage {
     });
   }
 
-  private begin({ image, position, checkpointLsn, logBytes, tornBytes }: Recovery): void {
+  private start({ image, position, checkpointLsn, logBytes, tornBytes }: Recovery): void {
     const { disk, limits, codec } = this;
     const failed = (reason: string): void => this.fail(reason);
     const { firesAt } = this;

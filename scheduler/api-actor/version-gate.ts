@@ -90,7 +90,7 @@ export function isBlockedByVersion(
     'retry when all nodes are up and run this release without stayAtVersion ' +
     '(the log event "version-waits" lists the nodes that are not ready)';
   if (status === 'awaited') askToRetry(context, caller);
-  else if ('submissionId' in caller) rejectSubmission(context, caller, reason, needed);
+  else if ('submissionId' in caller) rejectSubmission(context, caller, reason, { awaitsVersion: needed });
   else reject(context, caller, reason);
   return true;
 }

@@ -77,11 +77,13 @@ export const clock: Actor<ClockState, ClockMessage, SchedulerOptions & Plain> = 
     if (state.options.isSole === true) checkForSleep(context, state);
   },
   on: {
-    ...storeHandlers<ClockState, ClockContext>(onStore),
+    ...storeHandlers<ClockState, ClockContext>(onStore, wake),
     members(_context, state, { members }) {
       state.memberCount = members.length;
     },
-    'publish-now': publish,
+    'publish-now'(context, state) {
+      if (!maySleep(state) || hasJumped(context, state)) publish(context, state);
+    },
     'check-for-sleep': checkForSleep,
     'tell-time'(context, { time: { epochMs } }) {
       if (epochMs !== null) context.reply({ type: 'cluster-time', epochMs } satisfies TimeUpdate);
@@ -111,12 +113,31 @@ function publish(context: ClockContext, state: ClockState): void {
 
 /**
  * Detects that the machine was asleep. The monotonic clock stops during sleep, so the cluster time falls behind and
- * must be corrected.
+ * must be corrected. While the actor does not poll, its host sends this message whenever the wall clock has jumped.
  */
 function checkForSleep(context: ClockContext, state: ClockState): void {
-  context.setTimer('sleep', SLEEP_CHECK_MS, { type: 'check-for-sleep' });
+  if (maySleep(state)) {
+    if (hasJumped(context, state)) publish(context, state);
+    return;
+  }
+  if (state.options.isSole === true) context.setTimer('sleep', SLEEP_CHECK_MS, { type: 'check-for-sleep' });
   const knownEpochMs = state.time.clocks.get(context.node)?.epochMs ?? Infinity;
   if (context.wallMs() - context.nowMs() - knownEpochMs > CLOCK_TOLERANCE_MS) publish(context, state);
+}
+
+/** Whether the actor can stop publishing, because the cluster time depends on this node's clock alone. */
+function maySleep({ store, time }: ClockState): boolean {
+  return store.maySleep === true && time.epochMs !== null && time.clocks.size === 1;
+}
+
+/** Whether the wall clock has moved away from the cluster time, in either direction. */
+function hasJumped(context: ClockContext, { time }: ClockState): boolean {
+  return Math.abs(Math.floor(context.wallMs()) - context.nowMs() - (time.epochMs ?? 0)) > CLOCK_TOLERANCE_MS;
+}
+
+function wake(context: ClockContext, state: ClockState): void {
+  if (!context.hasTimer('publish')) publish(context, state);
+  checkForSleep(context, state);
 }
 
 function onStore(context: ClockContext, state: ClockState, event: StoreEvent): void {

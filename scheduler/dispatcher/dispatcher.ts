@@ -13,40 +13,35 @@ import { followPausedTasks } from '../store/paused-tasks.js';
 import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-version.js';
 import { assignmentSettled, dispatch, forgetShown } from './assign/dispatch.js';
 import { pausesChanged } from './assign/gates.js';
-import { reclaimAbandoned, reclaimSettled, SHORT_LEASES_MIRROR } from './assign/reclaim.js';
-import { isReady, MIRRORS } from './base-state.js';
+import { reclaimSettled, SHORT_LEASES_MIRROR } from './assign/reclaim.js';
+import { MIRRORS } from './base-state.js';
 import { outcomeRead, readOutcomes } from './breakers/outcomes.js';
-import { breakersRead, breakersStored, closeIdleBreakers, storeBreakers } from './breakers/stored-breakers.js';
-import { renewCounts } from './limits/counts.js';
+import { breakersRead, breakersStored, storeBreakers } from './breakers/stored-breakers.js';
 import { countShown } from './limits/limits.js';
 import { QUOTAS_MIRROR, quotasChanged } from './limits/quotas.js';
-import { baselineSettled, expireRates, followRates, RATES_MIRROR, retryBaseline } from './limits/stored-rates.js';
+import { baselineSettled, followRates, RATES_MIRROR, retryBaseline } from './limits/stored-rates.js';
 import { dispatcherMessages, type Continuation, type DispatcherContext, type DispatcherMessage } from './messages.js';
 import { continueMigration, migrationEnded, migrationRead, runMigrated } from './migrate-claims.js';
-import {
-  correctionPageRead,
-  checkForClockCorrection,
-  noteStoredAt,
-  readCorrectionPage,
-  resumeCorrection,
-} from './queues/clock-correction.js';
+import { correctionPageRead, noteStoredAt, readCorrectionPage, resumeCorrection } from './queues/clock-correction.js';
 import { releaseQueues } from './queues/heads.js';
+import { CHECK_TIMER, checkSoon, LATE_CHECK_TIMER, runPeriodicChecks, sleepUntilNextCheck } from './periodic-checks.js';
 import * as queues from './queues/queues.js';
 import * as reservation from './reservation/dispatcher-side.js';
 import { leaderRecordSettled, writeLeaderRecord } from './reservation/fence.js';
-import { renewReservations } from './reservation/state.js';
 import { isLeader, newDispatcherState, startLeadership, type DispatcherState, type LeaderState } from './state.js';
-import { CLOCKS_MIRROR, clocksChanged, probeAnswered, repeatProbes } from './workers/liveness.js';
-import { countHeld, releaseGates, reportMissingHandlers, updateRoster } from './workers/roster.js';
+import { CLOCKS_MIRROR, clocksChanged, probeAnswered } from './workers/liveness.js';
+import { countHeld, releaseGates, updateRoster } from './workers/roster.js';
 
-const store = storeHandlers<DispatcherState, DispatcherContext>(onStore);
+const store = storeHandlers<DispatcherState, DispatcherContext>(onStore, (context, state) =>
+  asLeader(wake)(context, state, null),
+);
 
 const election = leaderElection<DispatcherState, DispatcherContext>({
   key: KEYS.dispatcherElection,
   active: observed.dispatcherActive,
   inactive: observed.dispatcherInactive,
   mirrors: [...Object.values(MIRRORS), QUOTAS_MIRROR, CLOCKS_MIRROR, RATES_MIRROR, SHORT_LEASES_MIRROR],
-  timers: ['dispatch', 'take-back', 'place', 'whereabouts', 'queues'],
+  timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'place', 'whereabouts', 'queues'],
   onElected,
   onStepDown(context, state, ended) {
     reservation.refuseAll(context, ended.reservations);
@@ -73,7 +68,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'resign-now': (context, state) => election.rejoin(context, state),
       'cluster-time': (context, state, { epochMs }) => timeChanged(context, state, epochMs),
       'dispatch-now': asLeader(fillSlots),
-      'take-back-now': asLeader(runPeriodicChecks),
+      'take-back-now': onCheckTimer,
       'release-limit': asLeader((context, state, { limitKey }) => {
         releaseQueues(state.leadership.queues, [limitKey]);
         dispatch(context, state);
@@ -87,7 +82,10 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'place-next': asLeader(continueMigration),
       'read-ahead': asLeader(readCorrectionPage),
 
-      'reserve-slots': reservation.slotsRequested,
+      'reserve-slots'(context, state, request) {
+        reservation.slotsRequested(context, state, request);
+        if (isLeader(state)) checkSoon(context, state);
+      },
       'slots-unwanted': reservation.requestWithdrawn,
       'slot-unused': asLeader((context, state, { executionId }) => reservation.returnSlot(context, state, executionId)),
       'work-ended': asLeader((context, state, message) => {
@@ -100,13 +98,16 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       // The queues have a dedicated store watch. All other watches are managed by the store client.
       'watch-queues': asLeader(queues.watchQueues),
       'read-queue': asLeader((context, state, { queue }) => queues.readQueue(context, state, queue)),
-      'watch-started'(context, state, { watchId }) {
-        if (isQueueWatch(state, watchId)) queues.queuesWatched(context, state);
+      'watch-started'(context, state, message) {
+        store['watch-started'](context, state, message);
+        // The coordinator repeats this message when `maySleep` changes. Only the reply starts the scan.
+        if (context.answers !== 0 && isQueueWatch(state, message.watchId)) queues.queuesWatched(context, state);
       },
       'watch-events'(context, state, message) {
         if (!isQueueWatch(state, message.watchId)) return store['watch-events'](context, state, message);
         queues.queuesChanged(context, state, message.events);
         fillSlots(context, state);
+        checkSoon(context, state);
       },
       'watch-ended'(context, state, message) {
         if (isQueueWatch(state, message.watchId)) queues.queuesUnwatched(context, state);
@@ -128,7 +129,9 @@ function asLeader<M>(
   handle: (context: DispatcherContext, state: LeaderState, message: M) => void,
 ): (context: DispatcherContext, state: DispatcherState, message: M) => void {
   return (context, state, message) => {
-    if (isLeader(state)) handle(context, state, message);
+    if (!isLeader(state)) return;
+    handle(context, state, message);
+    checkSoon(context, state);
   };
 }
 
@@ -145,7 +148,7 @@ function onElected(context: DispatcherContext, candidate: DispatcherState, elect
   writeLeaderRecord(context, state);
   followRates(context, state);
   queues.watchQueues(context, state);
-  schedulePeriodicChecks(context, state);
+  checkSoon(context, state);
   continueMigration(context, state);
   resumeCorrection(context, state);
 }
@@ -156,28 +159,24 @@ function timeChanged(context: DispatcherContext, state: DispatcherState, epochMs
   state.lowestEpochMs = Math.min(state.lowestEpochMs, epochMs);
   if (isLeader(state)) followRates(context, state);
   if (formerEpochMs !== null) noteStoredAt(context, state, Math.floor(context.nowMs() + formerEpochMs));
-  if (isLeader(state)) dispatch(context, state);
+  if (!isLeader(state)) return;
+  dispatch(context, state);
+  checkSoon(context, state);
 }
 
-function schedulePeriodicChecks(context: DispatcherContext, { options }: LeaderState): void {
-  context.setTimer('take-back', options.reapEveryMs, { type: 'take-back-now' });
+function onCheckTimer(context: DispatcherContext, state: DispatcherState): void {
+  if (!isLeader(state)) return;
+  runPeriodicChecks(context, state);
+  if (state.store.maySleep !== true) return;
+  // The checks may have freed slots, and a sleeping dispatcher has no other timer that would use them.
+  fillSlots(context, state);
+  sleepUntilNextCheck(context, state);
 }
 
-function runPeriodicChecks(context: DispatcherContext, state: LeaderState): void {
-  schedulePeriodicChecks(context, state);
-  if (isReady(state)) {
-    reservation.expireReservations(context, state);
-    reclaimAbandoned(context, state);
-  }
-  repeatProbes(context, state);
-  reportMissingHandlers(context, state.leadership.roster);
-  expireRates(context, state);
-  closeIdleBreakers(context, state);
-  checkForClockCorrection(context, state);
-  // The entries of these maps change constantly, which leaves garbage in V8's old generation. Replacing the maps with
-  // copies avoids that. See `runtime/collections/short-lived-map.ts`.
-  renewReservations(state.leadership.reservations);
-  renewCounts(state.leadership.counts);
+/** Restarts the periodic timers. */
+function wake(context: DispatcherContext, state: LeaderState): void {
+  queues.rescanLater(context);
+  dispatch(context, state);
 }
 
 /** Hands out free worker slots. Due runs in the store go first, and reservation requests get the rest. */
@@ -190,6 +189,7 @@ function onStore(context: DispatcherContext, state: DispatcherState, event: Stor
   if (isLeader(state)) {
     if (event.kind === 'settled') onSettled(context, state, event.settled);
     else onChanged(context, state, event.mirror, event.changes);
+    checkSoon(context, state);
   } else if (isAssigning(state.store)) election.join(context, state);
 }
 

@@ -3,7 +3,7 @@ import { readStore, transact, type Outcome } from '../../protocols/recipes/clien
 import { isLaneFree, transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { workerLost } from '../model/execution/execution.js';
-import { observed, type LostAttempt } from '../observations.js';
+import { lostAttemptOf, observed, type LostAttempt } from '../observations.js';
 import { LOOKUPS_PER_BATCH } from '../store/find-execution.js';
 import { claimKey, KEYS } from '../store/keys.js';
 import { foundIn, isAbsent, put } from '../store/operations.js';
@@ -130,8 +130,8 @@ function migrateRun(context: DispatcherContext, state: State, entry: KeyValue): 
   const after = isWaiting ? value : workerLost(value, clusterMs(context, state), context.random('retry-jitter'));
   const compare = isWaiting ? [guard] : [guard, isAbsent(claimKey(value.executionId))];
   const transaction = placeClaimable(before, entry.version, after, compare);
-  const lost = { executionId: value.executionId, attempt: value.attempt, state: after.state };
-  transactTogether(context, state.store, 'place', transaction, { kind: 'migrate-run', ...(!isWaiting && { lost }) });
+  const lost = isWaiting ? {} : { lost: lostAttemptOf(after) };
+  transactTogether(context, state.store, 'place', transaction, { kind: 'migrate-run', ...lost });
   return isWaiting;
 }
 

@@ -83,7 +83,7 @@ export function startLeadership(state: DispatcherState, elected: Leadership, now
     reclaims: newReclaims(),
     reservations: newReservations(),
     queues: newQueues(),
-    clockCheck: { nextMs: 0 },
+    clockCheck: { nextMs: 0, isOwed: true },
     roster: newRoster(),
     liveness: newLiveness(),
     counts: newCounts(),

@@ -28,9 +28,14 @@ export function reject(context: Responder, caller: Caller, reason: string): void
 }
 
 /** Rejects a submission and emits `task-rejected`. */
-export function rejectSubmission(context: Responder, caller: Submitter, reason: string, awaitsVersion?: number): void {
+export function rejectSubmission(
+  context: Responder,
+  caller: Submitter,
+  reason: string,
+  { awaitsVersion, isOverQuota }: { readonly awaitsVersion?: number; readonly isOverQuota?: true } = {},
+): void {
   const { submissionId } = caller;
-  context.observe(observed.taskRejected(submissionId.slice(0, 128), reason));
+  context.observe(observed.taskRejected(submissionId.slice(0, 128), reason, isOverQuota));
   respond(context, caller, { type: 'rejected', submissionId, reason, ...(awaitsVersion && { awaitsVersion }) });
 }
 

@@ -21,18 +21,18 @@ import { plainSizeBytes } from '../../protocols/store/index.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
 import { expiringKeyIn } from '../store/expiring-key.js';
-import { KEYS, lastPartOf, openKey, rolledBackKey } from '../store/keys.js';
+import { KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged, put } from '../store/operations.js';
 import { packExecution } from '../store/packed-execution.js';
 import { startScan, nextPage, consumePage, withoutPages, type Reading } from '../store/pages.js';
 import { decode, decodeCursor, tickType, type Execution } from '../model/execution/records.js';
-import { hadEndedBy, isEnded } from '../store/schedule.js';
+import { endedMsOf, isEnded } from '../store/schedule.js';
 import { executionIn } from '../store/stored-execution.js';
 import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin, type AgeSample } from './age-sample.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 import { assert } from '../../runtime/assert.js';
-import { rolledBackIn } from '../rollouts/status.js';
-import { decodeRollout } from '../rollouts/record.js';
+import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
+import { newReminder, remindPlanner, scanFinished, startReminder, storeChanged, type Reminder } from './reminder.js';
 
 /** The path of the actor that deletes old records. It works only while the planner on its node is the leader. */
 export const RETENTION_ACTOR = 'retention';
@@ -47,6 +47,8 @@ export const retentionRequests = messages('retention-request', {
     nowMs: t.int,
     /** Set from cluster version 12 on, because older nodes cannot read a rollout record that is marked as idle. */
     includesRollouts: t.optional(t.bool),
+    /** Set by a planner that sleeps until it is reminded. See `reminder.ts`. */
+    remindsPlanner: t.optional(t.bool),
   },
 });
 
@@ -64,7 +66,7 @@ const RECORDS = Object.freeze(['executions', 'others'] as const);
 const retentionMessages = combineMessages(
   'retention',
   retentionRequests,
-  messages('retention', { 'read-on': { of: t.oneOf(...RECORDS) } }),
+  messages('retention', { 'read-on': { of: t.oneOf(...RECORDS) }, 'remind-planner': {} }),
   coordinatorAnswers,
   storeTimers,
 );
@@ -79,6 +81,10 @@ type Round = {
   readonly of: Records;
   guard: Compare;
   readonly nowMs: number;
+  /** The monotonic time that corresponds to `nowMs`. */
+  readonly startedMs: number;
+  /** When the first of the records that were kept expires (cluster time). */
+  expiryMs: number;
   readonly includesRollouts: boolean;
   /** The rollouts that a schedule refers to. All schedules are read before the first rollout. */
   readonly scheduledRollouts: Set<string>;
@@ -105,6 +111,7 @@ interface RetentionState {
   readonly rounds: Map<Records, Round>;
   /** The cutoff from the last scan: runs that ended before this time exceed `retentionCount` or `retentionBytes`. */
   roomFromMs: number;
+  readonly reminder: Reminder;
 }
 
 const BATCH_SIZE = 100;
@@ -126,16 +133,22 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     store: newStoreClient(options.store),
     rounds: new Map(),
     roomFromMs: 0,
+    reminder: newReminder(),
   }),
   on: {
     ...storeHandlers<RetentionState, RetentionContext>(onStore),
-    'remove-old'(context, state, { guard, nowMs, includesRollouts = false }) {
+    'remove-old'(context, state, { guard, nowMs, includesRollouts = false, remindsPlanner }) {
+      if (remindsPlanner === true) startReminder(context, state, state.rounds.size === 0 ? RECORDS.length : 0);
+      const startedMs = context.nowMs();
       for (const of of RECORDS) {
         const round = state.rounds.get(of);
-        if (round === undefined) startRound(context, state, { of, guard, nowMs, includesRollouts }, 0);
+        if (round === undefined) startRound(context, state, { of, guard, nowMs, startedMs, includesRollouts }, 0);
         else round.guard = guard;
       }
     },
+    'remind-planner': remindPlanner,
+    'watch-events': (context, state, { watchId, events }) => storeChanged(context, state, watchId, events),
+    'watch-ended': (context, state, { watchId }) => storeChanged(context, state, watchId),
     'read-on'(context, state, { of }) {
       const round = state.rounds.get(of);
       if (round !== undefined) readPage(context, state, round);
@@ -147,7 +160,13 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
 function startRound(
   context: RetentionContext,
   state: RetentionState,
-  { of, guard, nowMs, includesRollouts }: Pick<Round, 'of' | 'guard' | 'nowMs' | 'includesRollouts'>,
+  {
+    of,
+    guard,
+    nowMs,
+    startedMs,
+    includesRollouts,
+  }: Pick<Round, 'of' | 'guard' | 'nowMs' | 'startedMs' | 'includesRollouts'>,
   keysMs: number,
 ): void {
   const reading = startScan(PREFIXES[of].filter((prefix) => includesRollouts || prefix !== KEYS.rollouts));
@@ -158,7 +177,19 @@ function startRound(
   const from = { executionsMs, keysMs };
   const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
   const changing = { changes: [], transactionsInFlight: 0, hasFailed: false };
-  const round: Round = { of, guard, nowMs, from, reading, ...rollouts, ...pace, ...changing, kept };
+  const round: Round = {
+    of,
+    guard,
+    nowMs,
+    startedMs,
+    expiryMs: Infinity,
+    from,
+    reading,
+    ...rollouts,
+    ...pace,
+    ...changing,
+    kept,
+  };
   state.rounds.set(of, round);
   proceed(context, state, round);
 }
@@ -211,7 +242,8 @@ function readPage(context: RetentionContext, { store }: RetentionState, { of, re
 function endRound(context: RetentionContext, state: RetentionState, round: Round): void {
   const { of, nowMs, kept } = round;
   state.rounds.delete(of);
-  if (of !== 'executions') return;
+  const finish = (expiryMs: number): void => scanFinished(context, state, round.startedMs + expiryMs - nowMs);
+  if (of !== 'executions') return finish(round.expiryMs);
   const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
   const { executionsMs: executions, keysMs: keys } = kept;
   state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
@@ -220,6 +252,8 @@ function endRound(context: RetentionContext, state: RetentionState, round: Round
   const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
   const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
   if (isTooMuch || shareBefore(keys, keysFromMs) > 0) startRound(context, state, round, keysFromMs);
+  // Runs beyond the count or size limit are deleted as soon as they are old enough.
+  else finish(shareBefore(executions, state.roomFromMs) > 0 ? nowMs : round.expiryMs);
 }
 
 function onStore(context: RetentionContext, state: RetentionState, event: StoreEvent<RetentionContinuation>): void {
@@ -253,15 +287,18 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
 function removalOfOther({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const { key } = entry;
-  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(entry, round.nowMs - options.retentionLeastMs);
+  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(round, entry, options.retentionLeastMs);
   // Keep the record of a removed schedule this long. It blocks late duplicates of the registration, and must outlive
   // the schedule's tick records.
   const keptMs = Math.max(options.dedupeKeyMs, options.retentionMs);
-  if (key.startsWith(KEYS.schedules)) return removalOfEnded(round, entry, round.nowMs - keptMs);
+  if (key.startsWith(KEYS.schedules)) return removalOfEnded(round, entry, keptMs);
   if (key.startsWith(KEYS.rollouts)) {
-    return round.scheduledRollouts.has(lastPartOf(key)) ? undefined : changeOfIdleRollout(entry, round.nowMs, keptMs);
+    if (round.scheduledRollouts.has(lastPartOf(key))) return undefined;
+    noteExpiry(round, rolloutExpiryMs(entry, keptMs));
+    return changeOfIdleRollout(entry, round.nowMs, keptMs);
   }
   const tick = decode(tickType, entry)?.value;
+  if (tick !== undefined) noteExpiry(round, tick.recordedMs + options.retentionMs);
   const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
   return isOld ? { kind: 'delete', key } : undefined;
 }
@@ -276,22 +313,32 @@ function changeOfExecution({ options }: RetentionState, round: Round, entry: Key
   const left = leftOf(options, round, execution);
   if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
   else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, plainSizeBytes(left));
+  if (left !== undefined)
+    noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
   if (left === execution) return undefined;
   if (left === undefined) return { kind: 'delete', key };
   return put(key, typeof entry.value === 'string' ? (packExecution(left) ?? left) : left);
 }
 
-function removalOfExpired(entry: KeyValue, expiredByMs: number): Operation | undefined {
+/** A record that has already expired is ignored, because this scan deletes it. */
+function noteExpiry(round: Round, expiryMs: number): void {
+  if (expiryMs >= round.nowMs) round.expiryMs = Math.min(round.expiryMs, expiryMs);
+}
+
+function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
   const key = expiringKeyIn(entry);
-  if (key === undefined || key.untilMs > expiredByMs) return undefined;
+  if (key === undefined) return undefined;
+  noteExpiry(round, key.untilMs + keptMs);
+  if (key.untilMs > round.nowMs - keptMs) return undefined;
   return removalIfUnchanged(entry, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
 }
 
-function removalOfEnded(round: Round, entry: KeyValue, endedByMs: number): Operation | undefined {
+function removalOfEnded(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
   const cursor = decodeCursor(entry)?.value;
   if (cursor === undefined) return undefined;
   if (cursor.task.rollout !== undefined && !isEnded(cursor)) round.scheduledRollouts.add(cursor.task.rollout.name);
-  return hadEndedBy(cursor, endedByMs) ? removalIfUnchanged(entry) : undefined;
+  noteExpiry(round, endedMsOf(cursor) + keptMs);
+  return endedMsOf(cursor) < round.nowMs - keptMs ? removalIfUnchanged(entry) : undefined;
 }
 
 /** Deletes a key only if it is unchanged, because a submission can reuse it between the read and the deletion. */
@@ -331,28 +378,4 @@ function pauseAfterMs(records: number): number {
 /** Returns the maximum size of the next page. `lateMs`, the wait for the last page, indicates how busy the node is. */
 function longestPage(lateMs: number): number {
   return Math.max(PAUSE_MS_MIN * READ_PER_MS, Math.floor(lateMs * READ_PER_LATE_MS));
-}
-
-/**
- * How long a rollback is remembered. After that, the bad version can run again. So this exceeds both the longest delay
- * of a run and the interval of a yearly task.
- */
-const ROLLBACK_KEPT_MS = 400 * 86_400_000;
-
-/**
- * Marks a rollout's record as idle, or deletes it once it has been idle for `keptMs`. Any counted attempt or command
- * clears the mark. Returns undefined if there is nothing to do or the record is unreadable.
- */
-export function changeOfIdleRollout(entry: KeyValue, nowMs: number, keptMs: number): Operation | undefined {
-  const record = decodeRollout(entry)?.value;
-  if (record === undefined) return undefined;
-  const { key, modRevision } = entry;
-  const compare = [isUnchanged(key, modRevision)];
-  const ifUnchanged = (...then: Operation[]): Operation => ({ kind: 'txn', compare, then, else: [] });
-  // An `idleSinceMs` in the future was written by a node whose clock was ahead.
-  const { idleSinceMs = Infinity, standing: status } = record;
-  if (idleSinceMs > nowMs) return ifUnchanged(put(key, { ...record, idleSinceMs: nowMs }));
-  const hasRollback = rolledBackIn(status).length > 0;
-  if (nowMs - idleSinceMs <= Math.max(keptMs, hasRollback ? ROLLBACK_KEPT_MS : 0)) return undefined;
-  return ifUnchanged({ kind: 'delete', key }, { kind: 'delete', key: rolledBackKey(lastPartOf(key)) });
 }

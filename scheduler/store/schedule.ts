@@ -178,10 +178,10 @@ export function isEnded({ submissions }: Cursor): boolean {
   return submissions.at(-1) === ENDED;
 }
 
-/** Whether the schedule was removed before `timeMs` and has no ticks left to record. */
-export function hadEndedBy(cursor: Cursor, timeMs: number): boolean {
+/** When the schedule was removed. Infinity if it still exists or has ticks left to record. */
+export function endedMsOf(cursor: Cursor): number {
   const isSettled = isEnded(cursor) && cursor.replaced === null && cursor.backfill === undefined;
-  return isSettled && (stoppedSinceMs(cursor) ?? Infinity) < timeMs;
+  return isSettled ? (stoppedSinceMs(cursor) ?? Infinity) : Infinity;
 }
 
 export function isPaused({ submissions }: Cursor): boolean {

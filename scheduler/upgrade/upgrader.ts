@@ -85,10 +85,10 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
   }),
   start(context, state) {
     openMirror(context, state.store, MIRROR, KEYS.cluster);
-    context.setTimer('review', REVIEW_MS, { type: 'review-version' });
+    reviewLater(context);
   },
   on: {
-    ...storeHandlers<UpgraderState, UpgraderContext>(onStore),
+    ...storeHandlers<UpgraderState, UpgraderContext>(onStore, reviewLater),
     'tell-version': (context, { params }) => context.reply({ type: 'newest-version', version: params.newest }),
     'newest-version'(context, state, { version }) {
       if (state.round === null) return;
@@ -103,7 +103,7 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
       review(context, state);
     },
     'review-version'(context, state) {
-      context.setTimer('review', REVIEW_MS, { type: 'review-version' });
+      if (state.store.maySleep !== true || !isUpToDate(context, state)) reviewLater(context);
       review(context, state);
     },
   },
@@ -130,6 +130,15 @@ export const storeUpgrader: Actor<UpgraderParams, MessageOf<typeof versionMessag
     },
   },
 );
+
+function reviewLater(context: UpgraderContext): void {
+  context.setTimer('review', REVIEW_MS, { type: 'review-version' });
+}
+
+function isUpToDate({ node }: UpgraderContext, state: UpgraderState): boolean {
+  const { newest } = state.params;
+  return state.reached >= newest && versionAt(state, understoodVersionKey(node)) === newest;
+}
 
 function onStore(context: UpgraderContext, state: UpgraderState, event: StoreEvent): void {
   if (event.kind === 'changed') review(context, state);

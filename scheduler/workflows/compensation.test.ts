@@ -77,8 +77,8 @@ test('compensates a step with an unknown outcome once its worker must have stopp
   }
   const startedRun = startWorkflowRun(runOf([step('pay')]), 10, random);
   const [pay] = startedRun.started;
-  const undoing = moveRun(startedRun.run, new Map([[pay!.executionId, eventOf(pay!, 'times-out')]]), 20, random);
-  const [undo] = moveRun(undoing!.run, new Map(), 30, random)!.started;
+  const compensating = moveRun(startedRun.run, new Map([[pay!.executionId, eventOf(pay!, 'times-out')]]), 20, random);
+  const [undo] = moveRun(compensating!.run, new Map(), 30, random)!.started;
   expect(undo).toMatchObject({ notBeforeMs: 30 + leaseMs, stepsBefore: { pay: { state: 'FAILED' } } });
 });
 
@@ -87,8 +87,8 @@ test("passes a step's result to its compensation", () => {
   const [flight] = startedRun.started;
   const next = moveRun(startedRun.run, new Map([[flight!.executionId, eventOf(flight!, undefined)]]), 20, random)!;
   const [pay] = next.started;
-  const undoing = moveRun(next.run, new Map([[pay!.executionId, eventOf(pay!, 'fails')]]), 20, random)!;
-  const [undo] = moveRun(undoing.run, new Map(), 30, random)!.started;
+  const compensating = moveRun(next.run, new Map([[pay!.executionId, eventOf(pay!, 'fails')]]), 20, random)!;
+  const [undo] = moveRun(compensating.run, new Map(), 30, random)!.started;
   expect(undo?.stepsBefore).toEqual({ flight: { state: 'SUCCEEDED', result: 'trip+flight', reason: '' } });
 });
 

@@ -49,12 +49,12 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
     followVersion(context, state.store);
   },
   on: {
-    ...storeHandlers<ConductorState, ConductorContext>(onStore),
+    ...storeHandlers<ConductorState, ConductorContext>(onStore, reviewIfLeader),
     ...election.handlers,
     'cluster-time'(context, state, { epochMs }) {
       if (epochMs < (state.epochMs ?? -Infinity)) onClockWentBack(context, state);
       state.epochMs = epochMs;
-      if (state.leadership !== null) reviewRuns(context, state);
+      reviewIfLeader(context, state);
     },
     'review-runs'(context, state) {
       if (state.leadership === null) return;
@@ -69,6 +69,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
   signals: {
     askTimedOut(context, state, question) {
       if (!onCancelResponse(context, state, question.tag, false)) storeTimedOut(context, state, question, onStore);
+      else if (state.store.maySleep === true) reviewIfLeader(context, state);
     },
     stopping: election.resign,
   },
@@ -131,5 +132,9 @@ function noteChange(state: ConductorState, mirror: string, { key, after }: Chang
 
 function stepCancelled(context: ConductorContext, state: ConductorState, tag: Plain, isOver: boolean): void {
   onCancelResponse(context, state, tag, isOver);
+  reviewIfLeader(context, state);
+}
+
+function reviewIfLeader(context: ConductorContext, state: ConductorState): void {
   if (state.leadership !== null) reviewRuns(context, state);
 }

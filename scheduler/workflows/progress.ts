@@ -1,7 +1,7 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Random } from '../../runtime/ports.js';
 import { stepsIn } from '../model/workflow/sub-workflows.js';
-import { attemptFailed, claimed, succeeded, undoing } from '../model/execution/execution.js';
+import { attemptFailed, claimed, succeeded, startCompensation } from '../model/execution/execution.js';
 import type { Execution } from '../model/execution/records.js';
 import { moveSteps } from './step-transitions.js';
 import { Room, withinRecord } from './record-space.js';
@@ -141,5 +141,5 @@ function notSucceeded(
   detail: string,
   random: Random,
 ): Execution {
-  return undoing(run, outcome, detail) ?? attemptFailed(run, outcome, nowMs, detail, random);
+  return startCompensation(run, outcome, detail) ?? attemptFailed(run, outcome, nowMs, detail, random);
 }

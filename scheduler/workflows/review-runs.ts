@@ -47,6 +47,7 @@ export function reviewRuns(context: ConductorContext, state: ConductorState): vo
   const { deadlines, runsToCheck, options } = state;
   let wakeInMs = options.planEveryMs;
   if (isReady(state)) {
+    if (state.store.maySleep === true) wakeInMs = Infinity;
     const nowMs = clusterMs(context, state);
     for (let runId = takeDue(deadlines, nowMs); runId !== undefined; runId = takeDue(deadlines, nowMs)) {
       runsToCheck.add(runId);
@@ -64,7 +65,8 @@ export function reviewRuns(context: ConductorContext, state: ConductorState): vo
     const nextMs = Math.min(startDueRuns(context, state, nowMs), nextDue(deadlines) ?? Infinity);
     wakeInMs = Math.min(wakeInMs, nextMs - nowMs);
   }
-  context.setTimer('review', Math.max(1, Math.ceil(wakeInMs)), { type: 'review-runs' });
+  if (wakeInMs === Infinity) context.cancelTimer('review');
+  else context.setTimer('review', Math.max(1, Math.ceil(wakeInMs)), { type: 'review-runs' });
 }
 
 /** Whether the workflow run has an update that is in flight or has not reached the watch cache yet. */

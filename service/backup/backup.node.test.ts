@@ -34,8 +34,8 @@ function load(node: string, task: TaskDefinition): { readonly acknowledged: stri
   const work = async (lane: number): Promise<void> => {
     const client = await ControlClient.open(join(nodes.folder, node));
     for (let n = 0; !isOver && n < 10_000; n++) {
-      const answer = await client.ask({ verb: 'submit', submissionId: `${node}-${lane}-${n}`, task });
-      if (answer.type === 'accepted') acknowledged.push(answer.executionId);
+      const response = await client.ask({ verb: 'submit', submissionId: `${node}-${lane}-${n}`, task });
+      if (response.type === 'accepted') acknowledged.push(response.executionId);
     }
     client.close();
   };

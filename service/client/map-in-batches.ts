@@ -2,13 +2,13 @@
 const BATCH_SIZE = 50;
 
 /** Maps items in concurrent batches, because each request waits for a quorum. Results keep the input order. */
-export async function mapInBatches<Subject, Answer>(
+export async function mapInBatches<Subject, Result>(
   subjects: readonly Subject[],
-  ask: (subject: Subject) => Promise<Answer>,
-): Promise<readonly Answer[]> {
-  const answers: Answer[] = [];
+  ask: (subject: Subject) => Promise<Result>,
+): Promise<readonly Result[]> {
+  const results: Result[] = [];
   for (let start = 0; start < subjects.length; start += BATCH_SIZE) {
-    answers.push(...(await Promise.all(subjects.slice(start, start + BATCH_SIZE).map(ask))));
+    results.push(...(await Promise.all(subjects.slice(start, start + BATCH_SIZE).map(ask))));
   }
-  return answers;
+  return results;
 }

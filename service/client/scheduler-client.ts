@@ -1,6 +1,6 @@
 import type { Message } from '../../runtime/schema/data.js';
 import type { DeadLetterAnswer, LocalClient, RunningNode } from '../../runtime/node/index.js';
-import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-time.js';
+import { clearTimeout, performance, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
 import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import {
   SCHEDULER_ACTOR,
@@ -8,7 +8,7 @@ import {
   type SchedulerAnswer,
   type SchedulerRequest,
 } from '../../scheduler/requests/index.js';
-import { inCleanContext } from '../process/async-context.js';
+import { inCleanContextOn } from '../process/async-context.js';
 import { startSpan, isTracing } from '../tracing/spans.js';
 
 /** The timeout of a request. The scheduler times out sooner, so callers get its more specific error. */
@@ -51,6 +51,8 @@ interface Waiting {
 export class SchedulerClient {
   readonly #waiting = new ShortLivedMap<number, Waiting>();
   readonly #client: LocalClient;
+  /** The node's clock, which a caller may not be on. */
+  readonly #time = virtualTime();
   /** A single timer checks all pending requests for timeouts. */
   #checkTimer: NodeJS.Timeout | undefined;
   #nextCheckMs = 0;
@@ -96,7 +98,7 @@ export class SchedulerClient {
   #replyTo(request: SchedulerRequest): Promise<SchedulerReply> {
     // The node handles many callers' requests in one batch, so it must not inherit any caller's async context.
     return new Promise((reply) =>
-      inCleanContext(() => this.#ask({ request, sinceMs: performance.now(), pause: undefined, reply })),
+      inCleanContextOn(this.#time, () => this.#ask({ request, sinceMs: performance.now(), pause: undefined, reply })),
     );
   }
 

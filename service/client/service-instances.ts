@@ -47,10 +47,10 @@ export async function* watchInstances(
   }
 }
 
-function unlessAborted<T>(answer: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+function unlessAborted<T>(pending: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const abort = (): void => resolve(undefined);
     signal.addEventListener('abort', abort);
-    void answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+    void pending.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
   });
 }

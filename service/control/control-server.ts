@@ -98,7 +98,7 @@ export function controlPath(directory: string): string {
   );
 }
 
-function answerTo(id: ControlResponse['id'], reply: ControlReply): ControlResponse {
+function responseTo(id: ControlResponse['id'], reply: ControlReply): ControlResponse {
   return reply.ok ? { id, ok: true, result: reply.result } : { id, ...reply };
 }
 
@@ -135,7 +135,7 @@ class ControlSession {
     if (request.verb !== 'status' && this.verbs.scheduler.waitingCount >= MAX_REQUESTS_IN_FLIGHT) {
       return this.#refuse(id, `${MAX_REQUESTS_IN_FLIGHT} requests are already in flight; wait for their responses`);
     }
-    void this.verbs.ask(request).then((reply) => this.#write(answerTo(id, reply)));
+    void this.verbs.ask(request).then((reply) => this.#write(responseTo(id, reply)));
   }
 
   #hangUp(reason: string): void {

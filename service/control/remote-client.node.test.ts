@@ -4,14 +4,14 @@ import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { RemoteClient } from './remote-client.js';
 
-type Answer = (response: ServerResponse) => void;
+type Responder = (response: ServerResponse) => void;
 
-const later: Answer = (response) => response.writeHead(429, { 'retry-after': '0' }).end('too many');
-const done: Answer = (response) => response.end('{ "ok": true, "result": { "type": "cancelled" } }');
+const later: Responder = (response) => response.writeHead(429, { 'retry-after': '0' }).end('too many');
+const done: Responder = (response) => response.end('{ "ok": true, "result": { "type": "cancelled" } }');
 
 /** Sends a cancel request to a server that returns these responses in order. */
-async function cancel(...answers: Answer[]): Promise<unknown> {
-  const server = createServer((_, response) => answers.shift()?.(response));
+async function cancel(...responses: Responder[]): Promise<unknown> {
+  const server = createServer((_, response) => responses.shift()?.(response));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   const client = new RemoteClient({ url, token: undefined, ca: undefined });
@@ -26,7 +26,7 @@ it('retries a write if the node sends retry-after', async () => {
   expect(await cancel(later, later, done)).toEqual({ type: 'cancelled' });
 });
 
-it.each<[string, Answer, boolean]>([
+it.each<[string, Responder, boolean]>([
   ['a refusal', (response) => response.writeHead(403).end('no'), false],
   ['a lost connection', (response) => response.destroy(), true],
   ['the failure of a proxy', (response) => response.writeHead(504).end('too late'), true],

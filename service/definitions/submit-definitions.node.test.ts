@@ -14,11 +14,11 @@ test('retries a definition that older nodes cannot read until the cluster is upg
     generation: 1,
     isDuplicate: false,
   };
-  const answers = [refused, refused, taken];
-  const client = { isClosed: false, ask: () => Promise.resolve({ ok: true, result: answers.shift()! }) };
+  const responses = [refused, refused, taken];
+  const client = { isClosed: false, ask: () => Promise.resolve({ ok: true, result: responses.shift()! }) };
   const logged: string[] = [];
   const log = (level: string, message: string): void => void logged.push(`${level} ${message}`);
   await submitDefinitions(client as unknown as SchedulerClient, [taskOf('later')], log);
-  expect(answers).toEqual([]);
+  expect(responses).toEqual([]);
   expect(logged).toEqual(['warn definition-waits', 'info definitions-submitted']);
 });

@@ -2,7 +2,7 @@ import Module from 'node:module';
 import { expect, it, vi } from 'vitest';
 import { EtcdStore } from './etcd-store.js';
 
-const events = { answer: vi.fn(), reachable: vi.fn(), unreachable: vi.fn() };
+const events = { respond: vi.fn(), reachable: vi.fn(), unreachable: vi.fn() };
 
 it('says what to install if etcd3 is missing', () => {
   const finder = Module as unknown as { _resolveFilename: (name: string, ...others: unknown[]) => string };

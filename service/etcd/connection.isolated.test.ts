@@ -45,8 +45,8 @@ describe('the connection to etcd', () => {
       expect(refused).rejects.toMatchObject({ error: 'unavailable' }),
       vi.advanceTimersByTimeAsync(0),
     ]);
-    connection.noteAnswer();
-    expect(await connection.execute(async () => 'an answer')).toBe('an answer');
+    connection.noteResponse();
+    expect(await connection.execute(async () => 'a response')).toBe('a response');
   });
 
   it('stays with a responsive member although one request is lost', async () => {
@@ -59,7 +59,7 @@ describe('the connection to etcd', () => {
     );
     const failed = expect(lost).rejects.toMatchObject({ error: 'unknown' });
     for (let asked = 0; asked < 12; asked++) {
-      await connection.execute(async () => 'an answer');
+      await connection.execute(async () => 'a response');
       await vi.advanceTimersByTimeAsync(500);
     }
     await failed;
@@ -67,10 +67,10 @@ describe('the connection to etcd', () => {
   });
 
   it('reports no outage if one member disconnects and the next one works', async () => {
-    await connection.execute(async () => 'an answer');
+    await connection.execute(async () => 'a response');
     const broken = connection.execute(() => Promise.reject(new Error('14 UNAVAILABLE: read ECONNRESET')));
     await expect(broken).rejects.toMatchObject({ error: 'unknown' });
-    await connection.execute(async () => 'another answer');
+    await connection.execute(async () => 'another response');
     expect(received).toEqual(['moved']);
   });
 });

@@ -37,7 +37,7 @@ export class EtcdConnection {
   private endpoint = 0;
   private isReachable = true;
   private isClosed = false;
-  private answeredAtMs = 0;
+  private respondedAtMs = 0;
   /** During the backoff, requests fail immediately with this failure. */
   private backoff: { readonly failure: EtcdFailure; readonly untilMs: number } | undefined;
 
@@ -67,25 +67,25 @@ export class EtcdConnection {
     for (let asked = 1; ; asked++) {
       if (this.backoff !== undefined && Date.now() < this.backoff.untilMs) throw this.backoff.failure;
       const client = this.present();
-      const answered = this.awaitAnswer(client);
+      const responded = this.awaitResponse(client);
       try {
         const response = await client.ask((etcd3) => request(etcd3, { deadline }));
-        this.noteAnswer();
+        this.noteResponse();
         return response;
       } catch (thrown) {
         const failure = failureOf(thrown);
-        if (!failure.isOutage) this.noteAnswer();
+        if (!failure.isOutage) this.noteResponse();
         else if (this.handleOutage(client, failure, { asked, deadline, isRepeatable })) continue;
         throw failure;
       } finally {
-        answered();
+        responded();
       }
     }
   }
 
   /** Handles a request that got no response. Returns whether to try the next member. */
   private handleOutage(client: EtcdClient, failure: EtcdFailure, { asked, deadline, isRepeatable }: Try): boolean {
-    const isServed = Date.now() - this.answeredAtMs < SILENCE_MS;
+    const isServed = Date.now() - this.respondedAtMs < SILENCE_MS;
     const isLate = Date.now() > deadline.getTime();
     // The request timed out while others succeeded, as can happen in an etcd election. That is not an outage.
     if (isLate && isServed) return false;
@@ -129,11 +129,11 @@ export class EtcdConnection {
   }
 
   /** Tracks a request to `client`. Call the returned function once, when the request has finished. */
-  awaitAnswer(client: EtcdClient): () => void {
+  awaitResponse(client: EtcdClient): () => void {
     this.asked.set(client, (this.asked.get(client) ?? 0) + 1);
     const askedAtMs = Date.now();
     const timer = setTimeout(() => {
-      if (this.answeredAtMs < askedAtMs) this.leave(client);
+      if (this.respondedAtMs < askedAtMs) this.leave(client);
     }, SILENCE_MS);
     return () => {
       clearTimeout(timer);
@@ -144,8 +144,8 @@ export class EtcdConnection {
     };
   }
 
-  noteAnswer(): void {
-    this.answeredAtMs = Date.now();
+  noteResponse(): void {
+    this.respondedAtMs = Date.now();
     if (this.isReachable || this.isClosed) return;
     this.isReachable = true;
     this.backoff = undefined;

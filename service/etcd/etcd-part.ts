@@ -26,7 +26,7 @@ export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): No
   let outage: { readonly reason: string; readonly sinceMs: number } | undefined;
   let healthProblem: string | undefined;
   const store = openStore(options, {
-    answer(message: StoreAnswer): void {
+    respond(message: StoreAnswer): void {
       if (message.type === 'store-executed') commands.delete(message.requestId);
       client?.ask(addresseeOf(message), message);
     },

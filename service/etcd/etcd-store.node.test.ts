@@ -101,8 +101,8 @@ async function compareWithEmbedded(
     // Let the watch catch up first, because compacted entries are reported as absent.
     if (step.command.kind === 'compact') await watching.reach(place.base + store.revision + 1);
     const { outcome, revision, events } = applyCommand(store, step.command);
-    const answered = outcomeOutOf(place, await asked.execute(commandInto(place, step.command)));
-    expect(comparable(reasonless(step.command, answered))).toEqual(comparable(reasonless(step.command, outcome)));
+    const fromEtcd = outcomeOutOf(place, await asked.execute(commandInto(place, step.command)));
+    expect(comparable(reasonless(step.command, fromEtcd))).toEqual(comparable(reasonless(step.command, outcome)));
     if (events.length > 0) result.push({ revision, events: events.map((event) => withPrevious(store, event)) });
   }
   await watching.reach(place.base + store.revision + 1);

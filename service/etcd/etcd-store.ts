@@ -12,7 +12,7 @@ import { Watches } from './watches.js';
 export type { EtcdOptions } from './client.js';
 
 export interface EtcdStoreEvents {
-  answer(message: StoreAnswer): void;
+  respond(message: StoreAnswer): void;
   /** Called when etcd is reachable again. */
   reachable(): void;
   /** Called when etcd becomes unreachable, once per outage. */
@@ -39,13 +39,13 @@ export class EtcdStore {
    * original will get a response. After a switch to another client, the duplicate is sent.
    */
   private readonly reading = new Map<string, object>();
-  private readonly answer: (message: StoreAnswer) => void;
+  private readonly respond: (message: StoreAnswer) => void;
   private isClosed = false;
 
   /** Throws if etcd3 is not installed. */
   constructor(options: EtcdOptions, events: EtcdStoreEvents) {
-    this.answer = (message: StoreAnswer): void => {
-      if (!this.isClosed) events.answer(message);
+    this.respond = (message: StoreAnswer): void => {
+      if (!this.isClosed) events.respond(message);
     };
     this.connection = new EtcdConnection(options, {
       reachable: () => events.reachable(),
@@ -56,7 +56,7 @@ export class EtcdStore {
       (command) => execute(this.connection, command),
       (problem) => events.healthChanged?.(problem),
     );
-    this.watches = new Watches(this.connection, this.answer);
+    this.watches = new Watches(this.connection, this.respond);
   }
 
   take(request: StoreRequest): void {
@@ -94,7 +94,7 @@ export class EtcdStore {
 
   private execute({ command }: Extract<StoreRequest, { type: 'store-execute' }>): void {
     const requestId = 'requestId' in command ? command.requestId : '';
-    void this.health.execute(command).then((outcome) => this.answer({ type: 'store-executed', requestId, outcome }));
+    void this.health.execute(command).then((outcome) => this.respond({ type: 'store-executed', requestId, outcome }));
   }
 
   private read(readId: string, ask: () => Promise<StoreAnswer>): void {
@@ -104,6 +104,6 @@ export class EtcdStore {
     void ask()
       .finally(() => this.reading.get(readId) === client && this.reading.delete(readId))
       // The store protocol has no error response for this request, so report the failure as an outage, which is logged.
-      .then(this.answer, (thrown: unknown) => this.connection.noteOutage(failureOf(thrown)));
+      .then(this.respond, (thrown: unknown) => this.connection.noteOutage(failureOf(thrown)));
   }
 }

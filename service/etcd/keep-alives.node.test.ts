@@ -18,14 +18,17 @@ describe.skipIf(!hasPrograms('keep-alives of a store in etcd', 'etcd'))('keep-al
       const granted = await Promise.all(Array.from({ length: LEASES }, () => asked.execute(lease)));
       const ids = granted.map((outcome) => (outcome as Extract<Outcome, { kind: 'lease-granted' }>).leaseId);
       for (const attempt of [1, 2]) {
-        const answers = ids.map((leaseId) => {
+        const responses = ids.map((leaseId) => {
           const isOurs = (response: { readonly leaseId: string; readonly attempt: number }): boolean =>
             response.leaseId === leaseId && response.attempt === attempt;
-          const response = Promise.race([asked.answer('store-kept', isOurs), asked.answer('store-lease-gone', isOurs)]);
+          const response = Promise.race([
+            asked.waitFor('store-kept', isOurs),
+            asked.waitFor('store-lease-gone', isOurs),
+          ]);
           asked.store.take({ type: 'store-keep-alive', leaseId, attempt });
           return response;
         });
-        expect((await Promise.all(answers)).map(({ type }) => type)).toEqual(ids.map(() => 'store-kept'));
+        expect((await Promise.all(responses)).map(({ type }) => type)).toEqual(ids.map(() => 'store-kept'));
       }
     } finally {
       await asked.close();

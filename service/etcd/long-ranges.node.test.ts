@@ -11,7 +11,7 @@ class CountingStore {
   readonly #store = emptyStore();
   keysCounted = 0;
   keysSent = 0;
-  questions = 0;
+  requests = 0;
   /** The highest number of keys counted in a single request. */
   mostCounted = 0;
 
@@ -25,7 +25,7 @@ class CountingStore {
     const counts = readStore(this.#store, counting).map((result) => ('count' in result ? result.count! : 0));
     this.keysCounted += counts.reduce((sum, count) => sum + count, 0);
     this.mostCounted = Math.max(this.mostCounted, ...counts);
-    this.questions++;
+    this.requests++;
     const results = readStore(this.#store, operations);
     for (const result of results) {
       if (result.kind === 'refused') throw new EtcdFailure(result.error, result.detail);
@@ -111,7 +111,7 @@ test('paging through a backlog does not count the remainder for each page', asyn
   const pages = BACKLOG / FIRST_PAGE.limit;
   const countedWithoutEnds = (pages * BACKLOG) / 2;
   expect(store.keysCounted).toBeLessThan(countedWithoutEnds / 10);
-  expect(store.questions).toBeLessThan(2 * pages);
+  expect(store.requests).toBeLessThan(2 * pages);
 });
 
 test('paging transfers each key once, even where the form of the keys changes', async () => {

@@ -45,7 +45,7 @@ describe.skipIf(!hasPrograms('outages of a store in etcd', 'etcd'))('a store in 
       });
     }
     expect(asked.outages).toEqual([expect.stringContaining(`etcd at ${member.endpoint}: `)]);
-    expect(asked.answers.filter(({ type }) => type !== 'store-executed')).toEqual([]);
+    expect(asked.responses.filter(({ type }) => type !== 'store-executed')).toEqual([]);
     await member.start();
     const revision = await changeAtLast(asked, 'c');
     expect(revision).toBe(3);
@@ -77,7 +77,7 @@ describe.skipIf(!hasPrograms('outages of a store in etcd', 'etcd'))('a store in 
         await member[fault]();
         await watching.reach((await changeAtLast(asked, 'a')) + 1);
         attempt += 1;
-        const kept = asked.answer('store-kept', (response) => response.attempt === attempt);
+        const kept = asked.waitFor('store-kept', (response) => response.attempt === attempt);
         const keeping = setInterval(() => asked.store.take({ type: 'store-keep-alive', leaseId, attempt }), 500);
         await kept;
         clearInterval(keeping);

@@ -53,7 +53,7 @@ describe.skipIf(!hasPrograms('users of a store in etcd', 'etcd'))('a store in et
     expect(await asked.change(put('mine/a'))).toMatchObject({ kind: 'txn-done' });
     const remedy = expect.stringContaining('grant the etcd user a role');
     expect(await asked.change(put('other/a'))).toMatchObject({ error: 'invalid', detail: remedy });
-    const failed = asked.answer('store-watch-failed', () => true);
+    const failed = asked.waitFor('store-watch-failed', () => true);
     new WatchingMember(asked, 'other', { prefix: 'other/' }, 0).sendRound();
     expect(await failed).toMatchObject({ session: 'other', error: 'invalid', detail: remedy });
     expect(asked.outages).toEqual([]);

@@ -16,7 +16,7 @@ const LOST_AFTER_MS = 1000;
 interface Surroundings {
   readonly connection: EtcdConnection;
   readonly stream: WatchStream;
-  readonly answer: (message: StoreAnswer) => void;
+  readonly respond: (message: StoreAnswer) => void;
   readonly fail: (failure: EtcdFailure) => void;
 }
 
@@ -117,7 +117,7 @@ export class SessionWatch implements Watched {
     this.nextRevision = nextRevision;
     // No events are buffered here, so the subscriber now has every change before `nextRevision`.
     const revision = nextRevision - 1;
-    this.around.answer({ type: 'store-watch-batch', session, watchId, fromRevision, nextRevision, revision, changes });
+    this.around.respond({ type: 'store-watch-batch', session, watchId, fromRevision, nextRevision, revision, changes });
   }
 }
 

@@ -3,12 +3,12 @@ import type { StoreAnswer, StoreRequest } from '../../protocols/lease/index.js';
 import type { Change, Outcome, StoreCommand } from '../../protocols/store/index.js';
 import { EtcdStore, type EtcdOptions } from './etcd-store.js';
 
-type Answer<T extends StoreAnswer['type']> = Extract<StoreAnswer, { type: T }>;
+type ResponseOf<T extends StoreAnswer['type']> = Extract<StoreAnswer, { type: T }>;
 
 /** An EtcdStore with a promise-based interface, for tests. */
 export class TestStore {
   readonly store: EtcdStore;
-  readonly answers: StoreAnswer[] = [];
+  readonly responses: StoreAnswer[] = [];
   /** Each `unreachable` reason, and 'reachable' for each recovery. */
   readonly outages: string[] = [];
   /** Each change in etcd's health. */
@@ -18,8 +18,8 @@ export class TestStore {
 
   constructor(options: EtcdOptions) {
     this.store = new EtcdStore(options, {
-      answer: (message) => {
-        this.answers.push(message);
+      respond: (message) => {
+        this.responses.push(message);
         for (const poll of [...this.waiting]) poll();
       },
       reachable: () => this.outages.push('reachable'),
@@ -48,15 +48,15 @@ export class TestStore {
   }
 
   /** The next response of this type that matches the predicate. */
-  answer<T extends StoreAnswer['type']>(type: T, isIt: (answer: Answer<T>) => boolean): Promise<Answer<T>> {
-    return this.next((one): one is Answer<T> => one.type === type && isIt(one as Answer<T>));
+  waitFor<T extends StoreAnswer['type']>(type: T, isIt: (response: ResponseOf<T>) => boolean): Promise<ResponseOf<T>> {
+    return this.next((one): one is ResponseOf<T> => one.type === type && isIt(one as ResponseOf<T>));
   }
 
-  private next<T extends StoreAnswer>(isIt: (answer: StoreAnswer) => answer is T): Promise<T> {
-    let seen = this.answers.length;
+  private next<T extends StoreAnswer>(isIt: (response: StoreAnswer) => response is T): Promise<T> {
+    let seen = this.responses.length;
     return this.until(() => {
-      while (seen < this.answers.length) {
-        const one = this.answers[seen++] as StoreAnswer;
+      while (seen < this.responses.length) {
+        const one = this.responses[seen++] as StoreAnswer;
         if (isIt(one)) return one;
       }
       return undefined;
@@ -65,23 +65,23 @@ export class TestStore {
 
   async execute(command: StoreCommand): Promise<Outcome> {
     const requestId = this.nextId();
-    const answered = this.answer('store-executed', (answer) => answer.requestId === requestId);
+    const responded = this.waitFor('store-executed', (response) => response.requestId === requestId);
     this.store.take({ type: 'store-execute', command: { ...command, requestId } as StoreCommand });
-    return (await answered).outcome;
+    return (await responded).outcome;
   }
 
   change(...then: Operation[]): Promise<Outcome> {
     return this.execute({ kind: 'txn', requestId: '', compare: [], then, else: [] });
   }
 
-  async read(...operations: Operation[]): Promise<Answer<'store-read-done' | 'store-read-failed'>> {
+  async read(...operations: Operation[]): Promise<ResponseOf<'store-read-done' | 'store-read-failed'>> {
     const readId = this.nextId();
-    type Read = Answer<'store-read-done' | 'store-read-failed'>;
-    const answered = this.next(
-      (answer): answer is Read => answer.type.startsWith('store-read') && (answer as Read).readId === readId,
+    type Read = ResponseOf<'store-read-done' | 'store-read-failed'>;
+    const responded = this.next(
+      (response): response is Read => response.type.startsWith('store-read') && (response as Read).readId === readId,
     );
     this.store.take({ type: 'store-read', readId, operations });
-    return answered;
+    return responded;
   }
 
   close(): Promise<void> {
@@ -96,7 +96,7 @@ type Spec = Extract<StoreRequest, { type: 'store-watch' }>['watches'][number];
  */
 export class WatchingMember {
   readonly changes: Change[] = [];
-  readonly failures: Answer<'store-watch-failed'>[] = [];
+  readonly failures: ResponseOf<'store-watch-failed'>[] = [];
   private round = 0;
   private taken = 0;
 
@@ -108,7 +108,7 @@ export class WatchingMember {
   ) {}
 
   sendRound(): void {
-    this.takeAnswers();
+    this.takeResponses();
     this.round += 1;
     const { session, round, nextRevision } = this;
     const watches = [{ ...this.spec, watchId: 'w', nextRevision }];
@@ -118,22 +118,24 @@ export class WatchingMember {
   /** Resolves when all changes before `nextRevision` have been received. */
   async reach(nextRevision: number): Promise<void> {
     await this.asked.until(() => {
-      this.takeAnswers();
+      this.takeResponses();
       return this.nextRevision >= nextRevision || this.failures.length > 0 ? true : undefined;
     });
   }
 
-  private takeAnswers(): void {
-    for (; this.taken < this.asked.answers.length; this.taken++) {
-      const answer = this.asked.answers[this.taken] as StoreAnswer;
-      if (answer.type === 'store-watch-failed' && answer.session === this.session) this.failures.push(answer);
-      if (answer.type !== 'store-watch-batch' || answer.session !== this.session) continue;
-      if (this.nextRevision === 0) this.nextRevision = answer.fromRevision;
-      if (answer.fromRevision !== this.nextRevision) {
-        throw new Error(`a watch at revision ${this.nextRevision} received a batch starting at ${answer.fromRevision}`);
+  private takeResponses(): void {
+    for (; this.taken < this.asked.responses.length; this.taken++) {
+      const response = this.asked.responses[this.taken] as StoreAnswer;
+      if (response.type === 'store-watch-failed' && response.session === this.session) this.failures.push(response);
+      if (response.type !== 'store-watch-batch' || response.session !== this.session) continue;
+      if (this.nextRevision === 0) this.nextRevision = response.fromRevision;
+      if (response.fromRevision !== this.nextRevision) {
+        throw new Error(
+          `a watch at revision ${this.nextRevision} received a batch starting at ${response.fromRevision}`,
+        );
       }
-      this.changes.push(...answer.changes);
-      this.nextRevision = answer.nextRevision;
+      this.changes.push(...response.changes);
+      this.nextRevision = response.nextRevision;
     }
   }
 }

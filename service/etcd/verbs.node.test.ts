@@ -25,17 +25,17 @@ describe.skipIf(!hasPrograms('the operations of a store in etcd', 'etcd'))('a st
     const { leaseId } = granted as Extract<Outcome, { kind: 'lease-granted' }>;
     await asked.change(put('leased/b', leaseId), put('leased/a', leaseId));
 
-    const kept = asked.answer('store-kept', () => true);
+    const kept = asked.waitFor('store-kept', () => true);
     asked.store.take({ type: 'store-keep-alive', leaseId, attempt: 7 });
     expect(await kept).toEqual({ type: 'store-kept', leaseId, attempt: 7, ttlMs: 21_000 });
 
-    const response = asked.answer('store-lease-time-left', () => true);
+    const response = asked.waitFor('store-lease-time-left', () => true);
     asked.store.take({ type: 'store-time-to-live', readId: 'left', leaseId, keys: true });
     const { remainingMs, ...left } = await response;
     expect(remainingMs).toBeGreaterThan(0);
     expect(left).toMatchObject({ ttlMs: 21_000, keys: ['leased/a', 'leased/b'], more: false });
 
-    const listed = asked.answer('store-leases-listed', () => true);
+    const listed = asked.waitFor('store-leases-listed', () => true);
     asked.store.take({ type: 'store-leases', readId: 'all' });
     expect(await listed).toMatchObject({ leases: [leaseId], more: false });
 
@@ -50,10 +50,10 @@ describe.skipIf(!hasPrograms('the operations of a store in etcd', 'etcd'))('a st
       ['99', 1],
       ['lease-1', 2],
     ] as const) {
-      const gone = asked.answer('store-lease-gone', (reply) => reply.attempt === attempt);
+      const gone = asked.waitFor('store-lease-gone', (reply) => reply.attempt === attempt);
       asked.store.take({ type: 'store-keep-alive', leaseId, attempt });
       expect(await gone).toEqual({ type: 'store-lease-gone', leaseId, attempt });
-      const unknown = asked.answer('store-lease-unknown', () => true);
+      const unknown = asked.waitFor('store-lease-unknown', () => true);
       asked.store.take({ type: 'store-time-to-live', readId: leaseId, leaseId, keys: false });
       expect(await unknown).toEqual({ type: 'store-lease-unknown', readId: leaseId, leaseId });
     }

@@ -42,7 +42,7 @@ export class WatchStream {
   /** The watches, by their id on the current stream. */
   private readonly placed = new Map<number, Placed>();
   /** The watch ids that etcd has not confirmed yet, in the order in which they were requested. */
-  private readonly creating: { readonly id: number; readonly answered: () => void }[] = [];
+  private readonly creating: { readonly id: number; readonly onCreated: () => void }[] = [];
   /** Watches that were rejected once, possibly because of an expired auth token. */
   private readonly refused = new WeakSet<Watched>();
   private lastId = 0;
@@ -68,7 +68,7 @@ export class WatchStream {
     this.stream = undefined;
     this.client = undefined;
     this.placed.clear();
-    for (const { answered } of this.creating.splice(0)) answered();
+    for (const { onCreated } of this.creating.splice(0)) onCreated();
     stream?.then(
       (opened) => opened.cancel(),
       () => undefined,
@@ -108,7 +108,7 @@ export class WatchStream {
     this.lastId += 1;
     const id = this.lastId;
     this.placed.set(id, { watched, startRevision, held: [] });
-    this.creating.push({ id, answered: this.connection.awaitAnswer(this.client as EtcdClient) });
+    this.creating.push({ id, onCreated: this.connection.awaitResponse(this.client as EtcdClient) });
     this.write(stream, {
       create_request: {
         ...watched.request,
@@ -141,9 +141,9 @@ export class WatchStream {
   }
 
   private handleResponse(response: IWatchResponse): void {
-    this.connection.noteAnswer();
+    this.connection.noteResponse();
     const confirmed = response.created ? this.creating.shift() : undefined;
-    confirmed?.answered();
+    confirmed?.onCreated();
     // Some etcd versions omit the id of a watch that they reject.
     const id = confirmed?.id ?? Number(response.watch_id);
     const placed = this.placed.get(id);

@@ -42,7 +42,7 @@ describe.skipIf(!hasPrograms('watches of a store in etcd', 'etcd'))('a watch in 
     const member = new WatchingMember(asked, 'report', { prefix: 'report/', report: true }, revision);
     member.sendRound();
     await member.reach(revision + 1);
-    const reported = asked.answer('store-watch-batch', ({ session }) => session === 'report');
+    const reported = asked.waitFor('store-watch-batch', ({ session }) => session === 'report');
     member.sendRound();
     const position = { fromRevision: revision + 1, nextRevision: revision + 1, revision, changes: [] };
     expect(await reported).toMatchObject(position);
@@ -103,14 +103,14 @@ describe.skipIf(!hasPrograms('watches of a store in etcd', 'etcd'))('a watch in 
       round += 1;
       asked.store.take({ type: 'store-watch', session: 'lost', round, watches: [watch] });
     };
-    const first = asked.answer('store-watch-batch', isIt);
+    const first = asked.waitFor('store-watch-batch', isIt);
     sendRound();
     expect(await first).toMatchObject(position);
     // Test a subscriber that detects a gap in the events, and then a subscriber that receives nothing.
-    const second = asked.answer('store-watch-batch', isIt);
+    const second = asked.waitFor('store-watch-batch', isIt);
     asked.store.take({ type: 'store-watch-next', session: 'lost', watchId: 'w', nextRevision: revision });
     expect(await second).toMatchObject(position);
-    const third = asked.answer('store-watch-batch', isIt);
+    const third = asked.waitFor('store-watch-batch', isIt);
     const rounds = setInterval(sendRound, 100);
     expect(await third).toMatchObject(position);
     clearInterval(rounds);
@@ -119,12 +119,12 @@ describe.skipIf(!hasPrograms('watches of a store in etcd', 'etcd'))('a watch in 
   it('ends when its session no longer lists it', async () => {
     const revision = await change(put('named/a'));
     const member = new WatchingMember(asked, 'named', { prefix: 'named/' }, revision + 1);
-    const witness = new WatchingMember(asked, 'witness', { prefix: 'named/' }, revision + 1);
+    const controlWatcher = new WatchingMember(asked, 'witness', { prefix: 'named/' }, revision + 1);
     member.sendRound();
     asked.store.take({ type: 'store-watch', session: 'named', round: 2, watches: [] });
-    witness.sendRound();
-    await witness.reach((await change(put('named/b'))) + 1);
-    expect(asked.answers.filter((response) => 'session' in response && response.session === 'named')).toEqual([]);
+    controlWatcher.sendRound();
+    await controlWatcher.reach((await change(put('named/b'))) + 1);
+    expect(asked.responses.filter((response) => 'session' in response && response.session === 'named')).toEqual([]);
   });
 
   it('fails if its events are compacted, including a deletion at the compaction revision', async () => {

@@ -22,7 +22,7 @@ export class Watches {
 
   constructor(
     private readonly connection: EtcdConnection,
-    private readonly answer: (message: StoreAnswer) => void,
+    private readonly respond: (message: StoreAnswer) => void,
   ) {
     this.stream = new WatchStream(connection);
     this.idleCheck = setInterval(() => this.forgetIdle(), SESSION_IDLE_MS / 4);
@@ -60,12 +60,12 @@ export class Watches {
     if (known !== undefined) this.drop(session, spec.watchId, known);
     const fail = ({ error, detail }: EtcdFailure): void => {
       session.watches.delete(spec.watchId);
-      this.answer({ type: 'store-watch-failed', session: name, watchId: spec.watchId, error, detail });
+      this.respond({ type: 'store-watch-failed', session: name, watchId: spec.watchId, error, detail });
     };
     const problem = validateSpec(spec);
     if (problem !== undefined) return fail(new EtcdFailure('invalid', problem));
-    const { connection, stream, answer: response } = this;
-    const watch = new SessionWatch(name, spec, { connection, stream, answer: response, fail });
+    const { connection, stream, respond } = this;
+    const watch = new SessionWatch(name, spec, { connection, stream, respond, fail });
     session.watches.set(spec.watchId, watch);
     watch.syncWith(spec);
   }

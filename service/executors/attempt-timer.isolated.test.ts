@@ -33,6 +33,18 @@ it.each([[[4_000]], [[70_000, 70_000]], [[86_400_000]]])('stalls of %j ms barely
   expect(fire).toHaveBeenCalledOnce();
 });
 
+it('the meter has no timer while it is not needed, and measures again once it is read', () => {
+  meter.stop();
+  let isNeeded = false;
+  meter = new StallMeter(() => isNeeded);
+  vi.advanceTimersByTime(60_000);
+  expect(vi.getTimerCount()).toBe(0);
+  isNeeded = true;
+  expect(meter.totalMs).toBe(0);
+  stall(4_150);
+  expect(meter.totalMs).toBe(4_000);
+});
+
 it('a handler that blocks repeatedly still times out', () => {
   const fire = vi.fn();
   new AttemptTimer(1_000, () => meter.totalMs, fire);

@@ -7,27 +7,47 @@ const LONGEST_TURN_MS = 250;
 /** Returns the total stall time so far, in milliseconds. Stalls do not count against an attempt's timeouts. */
 export type StallTotal = () => number;
 
-/** Measures how long this process has been stalled by a blocked event loop, a breakpoint or a suspended machine. */
+/**
+ * Measures how long this process has been stalled by a blocked event loop, a breakpoint or a suspended machine. The
+ * meter pauses while `isNeeded` returns false, and resumes when `totalMs` is read.
+ */
 export class StallMeter {
-  #tickMs = performance.now();
+  #tickMs = 0;
   #totalMs = 0;
-  #ticker: NodeJS.Timeout | undefined = setInterval(() => this.#tick(), TICK_MS).unref();
+  #ticker: NodeJS.Timeout | undefined;
+  #isStopped = false;
+
+  constructor(private readonly isNeeded = (): boolean => true) {
+    this.#resume();
+  }
 
   /** The total stall time, including a stall that has only just ended. Stays constant after `stop`. */
   get totalMs(): number {
-    if (this.#ticker === undefined) return this.#totalMs;
+    if (this.#isStopped) return this.#totalMs;
+    if (this.#ticker === undefined) this.#resume();
     return this.#totalMs + Math.max(0, performance.now() - this.#tickMs - LONGEST_TURN_MS);
   }
 
   stop(): void {
     this.#tick();
-    clearInterval(this.#ticker);
-    this.#ticker = undefined;
+    this.#pause();
+    this.#isStopped = true;
   }
 
   #tick(): void {
     this.#totalMs = this.totalMs;
     this.#tickMs = performance.now();
+    if (!this.isNeeded()) this.#pause();
+  }
+
+  #resume(): void {
+    this.#tickMs = performance.now();
+    this.#ticker = setInterval(() => this.#tick(), TICK_MS).unref();
+  }
+
+  #pause(): void {
+    clearInterval(this.#ticker);
+    this.#ticker = undefined;
   }
 }
 

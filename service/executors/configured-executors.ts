@@ -45,7 +45,7 @@ export function routerOf(
   const { grpc, interpreters } = config.executors;
   if (grpc !== undefined) register('grpc', new GrpcExecutor(grpc));
   const { enabled, directory = config.dataDirectory, ...shell } = config.executors.shell;
-  mkdirSync(directory, { recursive: true });
+  if (enabled || interpreters !== undefined) mkdirSync(directory, { recursive: true });
   const inherited = shell.inherit.flatMap((name) => {
     const value = process.env[name];
     return value === undefined ? [] : [[name, value] as const];

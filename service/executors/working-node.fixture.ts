@@ -5,7 +5,7 @@ import { vi } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { isTerminal, schedulerObservation, type Execution } from '../../scheduler/index.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { submitTask, unwrapReply } from '../tasks/requests.js';
+import { nextSubmissionId, submitTask, unwrapReply } from '../tasks/requests.js';
 import { readConfig, singleNodeConfig } from '../config/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import { readDefinitionsFile } from '../definitions/definitions-file.js';
@@ -48,14 +48,18 @@ export class WorkingNode {
     const bounds = 'steps' in work ? {} : { retry: { maxAttempts: 1 }, lease: '1m' };
     const tasks = [{ id: `task-${++this.#tasks}`, schedule: 'now', ...bounds, ...work }];
     const [task] = readDefinitionsFile(this.write('tasks.json', JSON.stringify({ tasks })), createCalendar());
-    return submitTask(() => this.#client, task!).then(({ executionId }) => executionId);
+    return submitTask(() => Object.assign(this.#client, { nextSubmissionId }), task!).then(
+      ({ executionId }) => executionId,
+    );
   }
 
   /** Waits until the run satisfies `holds`, and returns it. By default, waits until the run has finished. */
   until(executionId: string, holds = ({ state }: Execution) => isTerminal(state)): Promise<Execution> {
     return vi.waitUntil(async () => {
-      const answer = unwrapReply(await this.#client.ask({ type: 'show', executionId }));
-      return answer.type === 'shown' && answer.execution !== null && holds(answer.execution) && answer.execution;
+      const response = unwrapReply(await this.#client.ask({ type: 'show', executionId }));
+      return (
+        response.type === 'shown' && response.execution !== null && holds(response.execution) && response.execution
+      );
     }, WAIT);
   }
 

@@ -13,7 +13,7 @@ const authorization = `Bearer ${tokenOf('admin')}`;
 export function exchange(
   place: NetConnectOpts,
   bytes: Uint8Array,
-  { isAnswer, closes = false }: { isAnswer?: (heard: Buffer) => boolean; closes?: boolean },
+  { isResponse, closes = false }: { isResponse?: (heard: Buffer) => boolean; closes?: boolean },
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     let heard = Buffer.alloc(0);
@@ -25,7 +25,7 @@ export function exchange(
     socket.on('close', () => clearTimeout(timer));
     socket.on('data', (chunk: Buffer) => {
       heard = Buffer.concat([heard, chunk]);
-      if (isAnswer?.(heard) === true) socket.destroy();
+      if (isResponse?.(heard) === true) socket.destroy();
     });
     socket.on('error', (error: NodeJS.ErrnoException) => void (error.syscall === 'connect' && reject(error)));
     socket.on('close', () => resolve(heard));

@@ -21,7 +21,7 @@ import {
   controlLine,
   DEFINITIONS,
   peerFrames,
-  question,
+  request,
   targetOf,
   type Operation,
 } from './requests.fixture.js';
@@ -140,13 +140,13 @@ async function fuzz<T>(
 const hasLine = (heard: Buffer): boolean => heard.includes('\n');
 const httpStatus = (heard: Buffer): string => heard.toString('latin1', 9, 12) || 'closed';
 const askHttp = (bytes: Uint8Array) =>
-  exchange({ host, port: ports.http }, bytes, { isAnswer: hasLine }).then(httpStatus);
+  exchange({ host, port: ports.http }, bytes, { isResponse: hasLine }).then(httpStatus);
 const sendHttp = (bytes: Uint8Array) => exchange({ host, port: ports.http }, bytes, { closes: true }).then(httpStatus);
 
 it('HTTP', async () => {
   const calls = apiCall(operations).map((call) => [call.operation.method, targetOf(call), call.body] as const);
   await fuzz('HTTP API', calls, (call) => askHttp(httpRequest(...call)), ['200', '400', '404', '409']);
-  const verbs = question.map(
+  const verbs = request.map(
     ({ verb, fields }) => ['post', `/control/v1/${verb}`, JSON.stringify({ id: 1, ...fields, verb })] as const,
   );
   await fuzz('HTTP control', verbs, (call) => askHttp(httpRequest(...call)), ['200', '400']);
@@ -193,7 +193,7 @@ it('the control socket', async () => {
   await fuzz(
     'control verbs',
     controlLine.map(String),
-    (line) => exchange(place, Buffer.from(line), { isAnswer: hasLine }).then(outcomeOf),
+    (line) => exchange(place, Buffer.from(line), { isResponse: hasLine }).then(outcomeOf),
     ['answered', 'refused'],
   );
   await fuzz(
@@ -210,8 +210,8 @@ it('a flood of invalid lines closes the connection to the control socket', async
 });
 
 it('rejects a backfill that starts before 1970', async () => {
-  const answer = await nodes.ask('n1', { verb: 'backfill-schedule', taskId: 'yearly', afterMs: -9e15, endMs: 0 });
-  expect(answer).toMatchObject({ type: 'rejected', reason: expect.stringContaining('1970') });
+  const response = await nodes.ask('n1', { verb: 'backfill-schedule', taskId: 'yearly', afterMs: -9e15, endMs: 0 });
+  expect(response).toMatchObject({ type: 'rejected', reason: expect.stringContaining('1970') });
 });
 
 it('gRPC', async () => {
@@ -250,7 +250,7 @@ it('gRPC', async () => {
     'gRPC bytes',
     fc.oneof(session, damagedBytes(session)),
     (bytes) =>
-      exchange({ host, port: ports.grpc }, bytes, { closes: true, isAnswer: hasGoAway }).then((heard) =>
+      exchange({ host, port: ports.grpc }, bytes, { closes: true, isResponse: hasGoAway }).then((heard) =>
         hasGoAway(heard) ? 'GOAWAY' : 'closed',
       ),
     ['GOAWAY'],
@@ -266,8 +266,8 @@ it('the peer port', async () => {
     const refusal = refusalIn(frames) as { code: string } | undefined;
     return refusal?.code ?? (frames.some(({ kind }) => kind === FRAME.pong) ? 'taken' : 'closed');
   };
-  const isAnswer = (heard: Buffer): boolean => outcomeOf(heard) !== 'closed';
-  await fuzz('peer frames', peerFrames(version), (bytes) => exchange(place, bytes, { isAnswer }).then(outcomeOf), [
+  const isResponse = (heard: Buffer): boolean => outcomeOf(heard) !== 'closed';
+  await fuzz('peer frames', peerFrames(version), (bytes) => exchange(place, bytes, { isResponse }).then(outcomeOf), [
     'taken',
     'malformed-frame',
   ]);

@@ -49,7 +49,7 @@ const REQUESTS: readonly (readonly [verb: string, fields: object])[] = [
 ];
 
 /** A control request with corrupted fields. Submission ids differ, so that they are not deduplicated. */
-export const question: fc.Arbitrary<{ readonly verb: string; readonly fields: object }> = fc.oneof(
+export const request: fc.Arbitrary<{ readonly verb: string; readonly fields: object }> = fc.oneof(
   ...REQUESTS.map(([verb, valid]) =>
     fc.tuple(damagedValue(valid), fc.nat()).map(([damaged, n]) => {
       const fields = typeof damaged === 'object' ? damaged : { damaged };
@@ -58,7 +58,7 @@ export const question: fc.Arbitrary<{ readonly verb: string; readonly fields: ob
   ),
 );
 
-export const controlLine = question.map(({ verb, fields }) =>
+export const controlLine = request.map(({ verb, fields }) =>
   Buffer.from(`${JSON.stringify({ id: 1, ...fields, verb })}\n`),
 );
 
@@ -145,7 +145,7 @@ export function peerFrames(schemaVersion: number): fc.Arbitrary<Uint8Array> {
     return ['n2/scheduler', `n1/${actor}`, 1, 0, sequence, 0, 1, '', schemaVersion, 1, 0, message];
   };
   const withDamagedMessage = fc
-    .tuple(fc.constantFrom(...ACTORS), question, fc.nat())
+    .tuple(fc.constantFrom(...ACTORS), request, fc.nat())
     .map(([actor, { verb, fields }, sequence]) => encoded(envelope(actor, { ...fields, type: verb }, sequence)));
   // Some inputs claim that the node has a higher restart count. The node would conclude that it lost its disk, and
   // halt.

@@ -20,10 +20,10 @@ const nodes = new NodeProcesses();
 const file = (name: string): string => join(folder, name);
 const renew = (): void => makeCertificates(folder, [{ node: 'n1', hosts: ['10.0.0.1'] }]);
 
-type Answer = { readonly status: number | undefined; readonly serial: string };
+type HttpResult = { readonly status: number | undefined; readonly serial: string };
 
 /** Sends a request on a new connection, trusting only the cluster's CA. */
-function ask(port: number, path: string): Promise<Answer> {
+function ask(port: number, path: string): Promise<HttpResult> {
   return new Promise((resolve, reject) => {
     const url = `https://127.0.0.1:${port}${path}`;
     get(url, { ca: readFileSync(file('ca.pem')), agent: false }, (response) => {

@@ -12,6 +12,8 @@ export interface NodePart {
   readonly work?: (host: WorkHost) => WorkPort;
   observed?(record: ObservedRecord): void;
   noticed?(event: NodeEvent): void;
+  /** Called when the wall clock has been set, or the machine has woken from sleep. */
+  readonly clockJumped?: (() => void) | undefined;
   /** Called once the node is running. */
   started?(node: RunningNode): void | Promise<void>;
   /** The configuration fields that `reload` applies, such as `peers` or `tls.ca`. Other fields need a restart. */

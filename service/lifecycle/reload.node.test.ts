@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { runHere } from '../../cli/command-line.fixture.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
 
 const POLLING = { timeout: 60_000 };
@@ -42,8 +43,10 @@ it('a single-node cluster moves to another node without a restart, and invalid f
     /"restart-needed","fields":\["history.hours"\][^]*"configuration-taken","fields":\[\]/,
   );
   await nodes.ask('n1', { verb: 'change-members', add: 'n2', asLearner: true });
-  expect((await nodes.orrery('member', 'list', '-c', 'n1.json')).stdout).toBe('n1\nn2\tlearner\n');
-  expect((await nodes.orrery('member', 'promote', 'n2', '-c', 'n1.json')).stdout).toBe('members are now n1, n2\n');
+  expect((await runHere(nodes.folder, 'member', 'list', '-c', 'n1.json')).stdout).toBe('n1\nn2\tlearner\n');
+  expect((await runHere(nodes.folder, 'member', 'promote', 'n2', '-c', 'n1.json')).stdout).toBe(
+    'members are now n1, n2\n',
+  );
 
   nodes.amend('n2', { peers: {} });
   expect(await reload('n2')).toMatch(/configuration-not-taken.*n1 is still a member/);

@@ -31,13 +31,14 @@ it('logs each failure with both ends of its reason, and only counts them in a fl
 
 it('logs a lost final attempt even in a flood of retried ones', () => {
   const failures = new FailureLog((_level, message, fields) => void lines.push([message, fields]));
+  const loss = { taskId: 'mail', reason: 'worker n2 stopped' };
   const lose = (executionId: string, state: string): void =>
-    failures.observed(recordOf(['n1', 0, 'execution-taken-back', { executionId, attempt: 1, state }]));
+    failures.observed(recordOf(['n1', 0, 'execution-taken-back', { executionId, attempt: 1, state, ...loss }]));
   for (let n = 0; n < 100; n++) lose(`mail=${n}`, 'PENDING');
   lose('mail=once', 'FAILED');
   failures.close();
   expect(lines.slice(10)).toEqual([
-    ['attempt-lost', { execution: 'mail=once', attempt: 1, state: 'FAILED' }],
+    ['attempt-lost', { task: 'mail', execution: 'mail=once', attempt: 1, state: 'FAILED', reason: loss.reason }],
     ['more-attempts-failed', expect.objectContaining({ count: 90 })],
   ]);
 });

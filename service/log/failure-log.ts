@@ -45,7 +45,8 @@ export class FailureLog {
     // Rate-limit each run state separately. Otherwise a flood of retried attempts could hide a run that failed for
     // good.
     if (end?.outcome !== 'lost' || !this.#sampler.passes(`attempt-lost ${end.state}`)) return;
-    this.log('warn', 'attempt-lost', { execution: end.executionId, attempt: end.attempt, state: end.state });
+    const { taskId: task, executionId: execution, attempt, state, reason } = end;
+    this.log('warn', 'attempt-lost', { task, execution, attempt, state, reason });
   }
 
   /** Logs the counts of suppressed lines. */
@@ -70,12 +71,14 @@ interface StoredEnd {
   readonly outcome: AttemptOutcome;
   /** The run's state after the attempt. */
   readonly state: ExecutionState;
+  /** The task and the reason are set if the attempt was lost. */
+  readonly taskId?: string;
+  readonly reason?: string;
 }
 
 /** If the event says that this node stored an attempt's outcome, returns it. The attempt may be a lost worker's. */
 export function attemptEndIn(record: ObservedRecord): StoredEnd | undefined {
   const event = schedulerObservation(record, 'attempt-reported', 'execution-taken-back', 'execution-reaped');
   if (event === undefined || event.type === 'attempt-reported') return event;
-  const { executionId, attempt, state = 'PENDING' } = event;
-  return { executionId, attempt, outcome: 'lost', state };
+  return { ...event, outcome: 'lost', state: event.state ?? 'PENDING' };
 }

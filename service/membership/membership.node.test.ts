@@ -53,8 +53,8 @@ it('a member that has lost its disk reports it and stops voting, and is replaced
   let isOver = false;
   const submissions = (async () => {
     for (let n = 0; !isOver; n++) {
-      const answer = await nodes.ask('n1', { verb: 'submit', submissionId: `during-${n}`, task: quick });
-      expect(answer).toMatchObject({ type: 'accepted' });
+      const response = await nodes.ask('n1', { verb: 'submit', submissionId: `during-${n}`, task: quick });
+      expect(response).toMatchObject({ type: 'accepted' });
     }
   })();
   const replaced = await runHere(nodes.folder, 'member', 'replace', 'n3', 'n4', '--config', 'n2.json');

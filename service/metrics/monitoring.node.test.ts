@@ -66,8 +66,8 @@ describe.skipIf(!hasPrograms('alerts and the Grafana dashboard', 'prometheus', '
       const address = await startPrometheus(nodes.folder, await startCluster(nodes));
       const queries = [...queriesOfBoard(), ...readFileSync(RULES, 'utf8').match(/orrery_\w+/g)!];
       const unanswered = async (query: string): Promise<readonly string[]> => {
-        const answer = await fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(query)}`);
-        const { data } = (await answer.json()) as { data?: { result: readonly unknown[] } };
+        const response = await fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(query)}`);
+        const { data } = (await response.json()) as { data?: { result: readonly unknown[] } };
         return (data?.result.length ?? 0) > 0 ? [] : [query];
       };
       const left = async (): Promise<readonly string[]> => (await Promise.all(queries.map(unanswered))).flat();

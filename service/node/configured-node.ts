@@ -60,8 +60,8 @@ export interface ConfiguredNode {
  */
 export async function startConfiguredNode(config: NodeConfig, options: ConfiguredNodeOptions): Promise<ConfiguredNode> {
   ignoreFakeTimers();
-  const { log, halted } = options;
-  let hasHalted = false;
+  const { log } = options;
+  const halt = { hasHalted: false };
   const findOutage = (): string | undefined =>
     parts.map((part) => part.outage?.()).find((reason) => reason !== undefined);
   const recordedCoordinator = recordedCoordinatorPart(config);
@@ -83,7 +83,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership, disks),
     ...apiServerParts(config, () => status.status(), findOutage, log, tls),
-    ...(await clusterPartsOf(config, options, () => hasHalted)),
+    ...(await clusterPartsOf(config, options, () => halt.hasHalted)),
     upgradePart(config, log, membership),
     healing,
     fakeTimersPart(log),
@@ -92,24 +92,67 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     // This records the configured store in the data directory. It comes last, so a failed start records nothing.
     recordedCoordinator,
   ];
+  const runtime: StartRuntime = (given) =>
+    startNode({ ...given, ...(tls === undefined ? {} : { tls: tls.current }), condition: () => disks.condition() });
+  return startAssembled(config, options, { parts, status, findOutage, halt }, runtime);
+}
+
+/**
+ * Starts a sole node on a runtime that the caller provides. The node has the store, the scheduler and the executors,
+ * and none of the components that need a folder, a port or peers.
+ */
+export async function startHostedNode(
+  config: NodeConfig,
+  options: ConfiguredNodeOptions,
+  runtime: StartRuntime,
+): Promise<ConfiguredNode> {
+  ignoreFakeTimers();
+  const halt = { hasHalted: false };
+  const status = new StatusPart(config);
+  const parts = [
+    status,
+    ...(await clusterPartsOf(config, options, () => halt.hasHalted)),
+    upgradePart(config, options.log),
+    refusedWritesPart(options.log),
+  ];
+  return startAssembled(config, options, { parts, status, findOutage: () => undefined, halt }, runtime);
+}
+
+/** Starts the actors and the executor, as `startNode` does. */
+type StartRuntime = (options: NodeOptions) => Promise<RunningNode>;
+
+interface Assembly {
+  readonly parts: readonly NodePart[];
+  readonly status: StatusPart;
+  readonly findOutage: () => string | undefined;
+  readonly halt: { hasHalted: boolean };
+}
+
+async function startAssembled(
+  config: NodeConfig,
+  options: ConfiguredNodeOptions,
+  { parts, status, findOutage, halt }: Assembly,
+  runtime: StartRuntime,
+): Promise<ConfiguredNode> {
+  const { log, halted } = options;
   const work = parts.find((part) => part.work !== undefined)?.work;
+  const clockJumped = parts.find((part) => part.clockJumped !== undefined)?.clockJumped;
   const observers = parts.filter((part) => part.observed !== undefined);
-  const node = await startNode({
+  const node = await runtime({
     ...runtimeOptionsOf(config, log),
     actors: parts.flatMap(({ actors = [] }) => actors),
-    ...(tls === undefined ? {} : { tls: tls.current }),
     ...(work === undefined ? {} : { work }),
+    ...(clockJumped === undefined ? {} : { clockJumped }),
     observed(record) {
       for (const part of observers) part.observed?.(record);
       options.observed?.(record);
     },
-    condition: () => disks.condition(),
     event(event) {
       logEvent(log, event);
       for (const part of parts) part.noticed?.(event);
     },
     halted(reason) {
-      hasHalted = true;
+      halt.hasHalted = true;
       halted(reason);
     },
   });
@@ -121,7 +164,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     reload: (changed) => reloader.reload(changed),
     ask: (request) => verbs.ask(request),
     functionsAdded: () => parts.forEach((part) => part.functionsAdded?.()),
-    stop: () => stop(node, parts, log, hasHalted).finally(() => verbs.close()),
+    stop: () => stop(node, parts, log, halt.hasHalted).finally(() => verbs.close()),
   };
 }
 

@@ -8,6 +8,7 @@ import { etcdPrefixOf, membersOf, type NodeConfig } from '../config/config.js';
 import { coordinatorOf } from '../config/coordinators.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
+import { sleepsWhenIdle } from './sole-node.js';
 
 export function storePart(config: NodeConfig, log: Log): NodePart {
   const { storeActors, farewell } = coordinatorOf(config);
@@ -51,8 +52,10 @@ function coordinationOf(config: NodeConfig): Parameters<Coordinator['memberActor
   const cluster = { members: membersOf(config), stores: config.stores };
   const options = (config.coordinatorOptions ?? null) as Plain;
   const maxStateBytes = Math.floor(getHeapStatistics().heap_size_limit / HEAP_PER_STATE);
-  if (config.coordinator === 'raft')
-    return [config.node, cluster, { maxStateBytes, ...RAFT_LIMITS, ...(options as object | null) }];
+  if (config.coordinator === 'raft') {
+    const sleep = sleepsWhenIdle(config) && { sleepsWhenIdle: true };
+    return [config.node, cluster, { maxStateBytes, ...RAFT_LIMITS, ...sleep, ...(options as object | null) }];
+  }
   if (config.coordinator === 'lease') {
     const given = options as { readonly store?: PlainObject | null } | null;
     const raft = config.stores.length > 1 && { raft: { ...RAFT_LIMITS, ...(given?.store?.['raft'] as PlainObject) } };

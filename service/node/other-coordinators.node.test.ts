@@ -49,9 +49,9 @@ it('a store-only lease node reports its role, and the data of its cluster can be
   expect((await at('s1', 'task list')).stderr).toContain('store-only node');
 
   await expect.poll(() => at('n1', 'task submit tasks.yaml --only plain')).toMatchObject({ code: 0 });
-  expect(await nodes.orrery('backup', 'old.backup', '--config', 'n1.json')).toMatchObject({ code: 0 });
+  expect(await runHere(nodes.folder, 'backup', 'old.backup', '--config', 'n1.json')).toMatchObject({ code: 0 });
   await nodes.configure('new', ['m1']);
-  expect(await nodes.orrery('restore', 'old.backup', '--config', 'm1.json')).toMatchObject({ code: 0 });
+  expect(await runHere(nodes.folder, 'restore', 'old.backup', '--config', 'm1.json')).toMatchObject({ code: 0 });
   expect(readFileSync(join(nodes.folder, 'm1/coordinator.json'), 'utf8')).toContain('"raft"');
   nodes.start('m1');
   expect(await nodes.ask('m1', { verb: 'schedules', limit: 9 })).toMatchObject({

@@ -14,7 +14,7 @@ import { instanceFinder } from '../executors/http/service-executor.js';
 import { WorkerOffer } from './worker-offer.js';
 import { withThreadFunctions } from '../executors/threads/thread-functions.js';
 import { RunnerLink } from './runner-link.js';
-import { SoleNode } from './sole-node.js';
+import { sleepsWhenIdle, SoleNode } from './sole-node.js';
 
 /** A member's scheduler: its actors, and the executors that run its attempts. */
 export async function schedulerPart(
@@ -31,7 +31,7 @@ export async function schedulerPart(
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
   const instances = instanceFinder();
-  const sole = new SoleNode(config);
+  const sole = new SoleNode(config, () => (router?.runningCount ?? 0) > 0);
   let router: WorkRouter | undefined;
   const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions: [...functions.keys()] }));
   return {
@@ -73,6 +73,7 @@ export async function schedulerPart(
       offer.changed(changed);
       sole.reload(changed);
     },
+    clockJumped: sleepsWhenIdle(config) ? () => sole.checkClock() : undefined,
     noticed: (event) => sole.noticed(event),
     endWork() {
       sole.close();

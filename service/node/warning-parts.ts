@@ -15,7 +15,7 @@ export function fakeTimersPart(log: Log): NodePart {
     log('warn', 'fake-timers-ignored', {
       reason:
         'the scheduler runs in real time, so advancing fake timers does not start delayed runs, retries or schedules',
-      remedy: 'use short delays in this test, or simulate time with orrery/testing',
+      remedy: 'use TestScheduler from orrery/testing, which has a virtual clock',
     });
   };
   return {

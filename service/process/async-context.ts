@@ -1,4 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
+import { inVirtualTime, virtualTime, type VirtualTime } from '../../runtime/node/real-time.js';
 
 /** The symbols under which Node stores `AsyncLocalStorage` values: one up to Node 22, the other from Node 24. */
 const STORE_SYMBOLS: readonly (string | undefined)[] = ['kResourceStore', 'context_frame'];
@@ -19,10 +20,15 @@ function emptyContext(): AsyncResource {
 
 const empty = emptyContext();
 
-/**
- * Calls `code` without any of the caller's `AsyncLocalStorage` values. Each call gets its own async resource, because
- * `enterWith()` writes to the current resource, where the next call would find the value.
- */
+/** Calls `code` without any of the caller's `AsyncLocalStorage` values, but on the caller's clock. */
 export function inCleanContext<T>(code: () => T): T {
-  return empty.runInAsyncScope(() => new AsyncResource('orrery')).runInAsyncScope(code);
+  return inCleanContextOn(virtualTime(), code);
+}
+
+/**
+ * Like `inCleanContext`, but on the clock `time`, or in real time if `time` is undefined. Each call gets its own async
+ * resource, because `enterWith()` writes to the current resource, where the next call would find the value.
+ */
+export function inCleanContextOn<T>(time: VirtualTime | undefined, code: () => T): T {
+  return empty.runInAsyncScope(() => new AsyncResource('orrery')).runInAsyncScope(inVirtualTime<T>, null, time, code);
 }

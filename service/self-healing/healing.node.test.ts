@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { runHere } from '../../cli/command-line.fixture.js';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
@@ -24,10 +25,12 @@ it('a migrating node reports it and takes no work until the rule is removed', as
   await expect
     .poll(() => nodes.ask('n1', { verb: 'status' }), WAIT)
     .toMatchObject({ version: NEWEST_VERSION, recoveries });
-  expect((await nodes.orrery('status', '-c', 'n1.json')).stderr).toContain('this node is not taking work');
+  expect((await runHere(nodes.folder, 'status', '-c', 'n1.json')).stderr).toContain('this node is not taking work');
   const task = { ...taskOf('waits'), timeoutMs: 60_000, executor: { kind: 'shell', command: 'touch ran' } as const };
   await nodes.ask('n1', { verb: 'submit', submissionId: '1', task });
-  expect((await nodes.orrery('task', 'show', 'waits=1', '--json', '-c', 'n1.json')).stdout).toContain('"attempt": 0');
+  expect((await runHere(nodes.folder, 'task', 'show', 'waits=1', '--json', '-c', 'n1.json')).stdout).toContain(
+    '"attempt": 0',
+  );
   nodes.amend('n1', { healing: [] });
   nodes.signal('n1', 'SIGHUP');
   await expect.poll(() => existsSync(join(nodes.folder, 'ran')), WAIT).toBe(true);

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { NodeConfig } from '../config/config.js';
 import type { DiskProblem } from '../membership/disk-problems.js';
@@ -41,6 +42,20 @@ it('names the unreachable nodes once the quorum has been lost for a while', asyn
   reached.add('n2');
   vi.advanceTimersByTime(500);
   expect(part.outage?.()).toBeUndefined();
+  await part.close?.();
+});
+
+it('does not poll on the only voter, and reports an outage after a second one is added', async () => {
+  const voters = ['n1'];
+  const part = await partOf({}, new Set(), voters);
+  vi.advanceTimersByTime(60_000);
+  expect(vi.getTimerCount()).toBe(0);
+  voters.push('n2');
+  part.observed?.({ observation: { type: 'raft-configured' } } as ObservedRecord);
+  vi.advanceTimersByTime(4_000);
+  expect(part.outage?.()).toBeUndefined();
+  vi.advanceTimersByTime(2_000);
+  expect(part.outage?.()).toMatch(/n2 does not answer/);
   await part.close?.();
 });
 

@@ -31,6 +31,7 @@ export function quorumPart(
   let isNew = false;
   // The quorum size. On its first start, a node needs a majority of the other members to register its disk id.
   const needed = (): number => Math.floor((voters().length + Number(isNew)) / 2) + 1;
+  let running: RunningNode | undefined;
   let timer: NodeJS.Timeout | undefined;
   let missing: readonly string[] = [];
   let uncounted: readonly DiskProblem[] = [];
@@ -44,10 +45,25 @@ export function quorumPart(
     missing = voters().filter((voter) => voter !== config.node && !node.isConnectedTo(voter));
     uncounted = disks?.ofPeers.filter((peer) => voters().includes(peer.node) && !missing.includes(peer.node)) ?? [];
     if (isEnough()) reachedMs = performance.now();
+    // The only voter cannot lose its quorum. A change of membership restarts the checks.
+    if (voters().every((voter) => voter === config.node)) stopChecks();
+  };
+  const startChecks = (): void => {
+    if (running === undefined || timer !== undefined) return;
+    reachedMs = performance.now();
+    timer = setInterval(check, POLL_MS, running).unref();
+  };
+  const stopChecks = (): void => {
+    clearInterval(timer);
+    timer = undefined;
   };
   return {
     started(node) {
-      timer = setInterval(check, POLL_MS, node).unref();
+      running = node;
+      startChecks();
+    },
+    observed({ observation }) {
+      if (observation.type === 'raft-configured') startChecks();
     },
     outage() {
       if (isEnough() || performance.now() - reachedMs < OUTAGE_AFTER_MS) return undefined;
@@ -58,7 +74,8 @@ export function quorumPart(
       return `${isNew ? 'at the first start ' : ''}${quorum}, and ${causes.join('. ')}`;
     },
     async close() {
-      clearInterval(timer);
+      running = undefined;
+      stopChecks();
     },
   };
 }

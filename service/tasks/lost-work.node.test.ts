@@ -62,8 +62,8 @@ it.concurrent.for(['raft', 'gossip'])(
     );
     expect(new Set(warnings)).toEqual(
       new Set([
-        { execution: once.id, attempt: 1, state: 'FAILED' },
-        { execution: twice.id, attempt: 1, state: 'PENDING' },
+        { task: 'once', execution: once.id, attempt: 1, state: 'FAILED', reason: error },
+        { task: 'twice', execution: twice.id, attempt: 1, state: 'PENDING', reason: error },
       ]),
     );
   },

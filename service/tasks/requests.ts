@@ -9,14 +9,20 @@ import { withoutUndefined } from '../client/without-undefined.js';
 /** How many times to send a submission whose outcome is unknown. Repeats are deduplicated by submission id. */
 const TRIES = 3;
 
-/** Distinguishes this process's submissions from those of other processes. */
-const ID_PREFIX = randomBytes(9).toString('base64url').replace(/^[-_]/, '0');
-let submissions = 0;
+/** A client that also names its submissions. */
+export type SubmittingClient = SchedulerClient & { nextSubmissionId(): string };
 
-/** Ids increase, so that the store inserts each id next to the previous one. Random ids would have poor locality. */
-function nextSubmissionId(): string {
-  return ID_PREFIX + (submissions++).toString(36).padStart(6, '0');
+/**
+ * Returns a source of submission ids that start with `prefix`. The ids increase, so that the store inserts each id next
+ * to the previous one. Random ids would have poor locality.
+ */
+export function submissionIds(prefix: string): () => string {
+  let submissions = 0;
+  return () => prefix + (submissions++).toString(36).padStart(6, '0');
 }
+
+/** The random prefix distinguishes this process's submissions from those of other processes. */
+export const nextSubmissionId = submissionIds(randomBytes(9).toString('base64url').replace(/^[-_]/, '0'));
 
 /** The run that a submission created, or the existing run with the same `key`. The id is '' for a schedule. */
 export interface Accepted {
@@ -24,8 +30,8 @@ export interface Accepted {
   readonly isDuplicate: boolean;
 }
 
-export async function submitTask(client: () => SchedulerClient, task: TaskDefinition): Promise<Accepted> {
-  const submissionId = nextSubmissionId();
+export async function submitTask(client: () => SubmittingClient, task: TaskDefinition): Promise<Accepted> {
+  const submissionId = client().nextSubmissionId();
   const answer = await sendSubmission(client, task.id, { type: 'submit', submissionId, task, keepsSchedule: true });
   // A request is resent after a timeout. It may then find the run from its own first try, which is not a duplicate.
   const isDuplicate = answer.isDuplicate && answer.executionId !== submittedExecutionId(task.id, submissionId);
@@ -33,17 +39,17 @@ export async function submitTask(client: () => SchedulerClient, task: TaskDefini
 }
 
 /** Retries a finished run. Resolves with the id of the new run. */
-export async function retryRun(client: () => SchedulerClient, executionId: string, input: unknown): Promise<string> {
+export async function retryRun(client: () => SubmittingClient, executionId: string, input: unknown): Promise<string> {
   const stored = input === undefined ? undefined : storedInput(input);
   const changes = stored && { input: stored.value, ...(stored.types !== undefined && { inputTypes: stored.types }) };
-  const request = { type: 'retry-run', submissionId: nextSubmissionId(), executionId, ...changes } as const;
+  const request = { type: 'retry-run', submissionId: client().nextSubmissionId(), executionId, ...changes } as const;
   return (await sendSubmission(client, executionId, request)).executionId;
 }
 
 /** Runs a schedule's task once. Resolves with the run id. */
-export async function runSchedule(client: () => SchedulerClient, taskId: string): Promise<string> {
-  return (await sendSubmission(client, taskId, { type: 'run-schedule', submissionId: nextSubmissionId(), taskId }))
-    .executionId;
+export async function runSchedule(client: () => SubmittingClient, taskId: string): Promise<string> {
+  const request = { type: 'run-schedule', submissionId: client().nextSubmissionId(), taskId } as const;
+  return (await sendSubmission(client, taskId, request)).executionId;
 }
 
 async function sendSubmission(

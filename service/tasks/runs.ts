@@ -1,13 +1,13 @@
 import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import { isTerminal, schedulerObservation, type Execution, type ExecutionState } from '../../scheduler/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { clearTimeout, setImmediate, setTimeout } from '../../runtime/node/real-time.js';
+import { clearTimeout, inVirtualTime, setImmediate, setTimeout } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { fannedStepOf, reasonOf, stepExecutionId } from '../../scheduler/model/index.js';
 import { readHeldBack, type Ask } from '../control/held-back.js';
-import type { SchedulerClient } from '../client/scheduler-client.js';
 import { SchedulerUnavailable, TaskFailed } from './errors.js';
-import { retryRun, unwrapReply, type Accepted } from './requests.js';
+import type { SchedulerHost } from './host.js';
+import { retryRun, unwrapReply, type Accepted, type SubmittingClient } from './requests.js';
 import { requireKnown } from './task-options.js';
 import { decodedResult, decodeValue } from '../values/decode.js';
 
@@ -80,15 +80,16 @@ export class Runs {
   #isClosed = false;
 
   constructor(
-    private readonly client: () => SchedulerClient,
+    private readonly client: () => SubmittingClient,
     private readonly askNode: Ask,
+    private readonly host: SchedulerHost,
   ) {}
 
   of<Result>(id: string, isDuplicate = false): Run<Result> {
     return {
       id,
       isDuplicate,
-      result: async () => (await this.#ended(id)) as Result,
+      result: () => this.#result(id) as Promise<Result>,
       state: async () => (await this.#find(id))?.state,
       progress: (step) => this.#progress(executionIdOf(id, step)),
       heldBack: (step) => this.#heldBack(executionIdOf(id, step)),
@@ -107,7 +108,7 @@ export class Runs {
    */
   submitted<Result>({ executionId, isDuplicate }: Accepted, hasKey: boolean): Run<Result> {
     if (!hasKey) {
-      if (this.#new.size === 0) setImmediate(() => this.#new.clear());
+      if (this.#new.size === 0) inVirtualTime(this.host.time, () => setImmediate(() => this.#new.clear()));
       this.#new.add(executionId);
     }
     return this.of(executionId, isDuplicate);
@@ -115,7 +116,7 @@ export class Runs {
 
   /** Wakes the waiting callers immediately when a run finishes in this process. */
   observed(record: ObservedRecord): void {
-    const report = schedulerObservation(record, 'attempt-reported');
+    const report = schedulerObservation(record, 'attempt-reported', 'execution-changed');
     if (report !== undefined && isTerminal(report.state)) this.#wake(report.executionId);
   }
 
@@ -124,8 +125,14 @@ export class Runs {
     for (const id of this.#waiting.keys()) this.#wake(id);
   }
 
+  #result(id: string): Promise<unknown> {
+    const result = inVirtualTime(this.host.time, () => this.#ended(id));
+    return this.host.awaitResult?.(id, result) ?? result;
+  }
+
   async #ended(id: string): Promise<unknown> {
-    for (let pauseMs = POLL_MIN_MS; !this.#isClosed; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
+    const { maxPollMs = POLL_MAX_MS } = this.host;
+    for (let pauseMs = POLL_MIN_MS; !this.#isClosed; pauseMs = Math.min(2 * pauseMs, maxPollMs)) {
       // Register the wake-up callback before reading the run, so that a run that finishes in between is not missed.
       const pause = this.#pause(id, pauseMs);
       try {
@@ -181,7 +188,7 @@ export class Runs {
   async #heldBack(executionId: string): Promise<string | undefined> {
     const execution = await this.#find(executionId);
     if (execution === null) return undefined;
-    return (await readHeldBack(this.askNode, [execution], Date.now())).get(executionId);
+    return (await readHeldBack(this.askNode, [execution], this.host.time?.wallMs() ?? Date.now())).get(executionId);
   }
 
   async #find(executionId: string): Promise<Execution | null> {
@@ -199,7 +206,8 @@ export function whyFailed({ history }: Execution): string {
   return last === undefined ? 'no attempt was made' : reasonOf(last);
 }
 
-function resultOf(execution: Execution): unknown {
+/** The result of a finished run. Throws TaskFailed unless the run succeeded. */
+export function resultOf(execution: Execution): unknown {
   const { executionId, task, state, steps } = execution;
   if (state === 'SUCCEEDED') {
     if (steps === undefined) return decodedResult(execution);

@@ -1,18 +1,19 @@
 import { EventEmitter } from 'node:events';
 import type { Execution } from '../../scheduler/index.js';
 import { FIELDS, namespaceOf, quotaType, type Quota } from '../../scheduler/model/index.js';
-import { inCleanContext } from '../process/async-context.js';
-import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
+import { inCleanContext, inCleanContextOn } from '../process/async-context.js';
+import type { ConfiguredNode } from '../node/configured-node.js';
 import { lineLog, type Log } from '../log/log.js';
 import type { ControlRequestBody, ControlResult } from '../control/control-protocol.js';
 import { drainRunner } from '../lifecycle/shutdown.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
-import { SchedulerClient } from '../client/scheduler-client.js';
+import type { SchedulerClient } from '../client/scheduler-client.js';
 import { withoutUndefined } from '../client/without-undefined.js';
-import { sendRequest, pagesOf, unwrapReply } from './requests.js';
+import { nextSubmissionId, sendRequest, pagesOf, unwrapReply, type SubmittingClient } from './requests.js';
 import { AttemptEvents, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
+import { hostOf, type SchedulerHost } from './host.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
 import { Schedules } from './schedules.js';
@@ -58,31 +59,21 @@ const CLOSED = 'the scheduler is closed';
  */
 export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** The cluster's service registry. */
-  readonly services = new Services(() => this.#connected(this.#closing !== undefined));
-  readonly #functions = new Map<string, TaskFunction>();
-  readonly #runs = new Runs(
-    () => this.#connected(),
-    (request) => this.#askNode(request),
-  );
+  readonly services: Services;
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
-  readonly schedules = new Schedules(
-    () => this.#connected(),
-    this.#runs,
-    () => this.#coordinator,
-  );
+  readonly schedules: Schedules;
+  readonly #host: SchedulerHost;
+  readonly #functions = new Map<string, TaskFunction>();
+  readonly #runs: Runs;
   readonly #events = new AttemptEvents(this, (runId) => this.#readRun(runId));
-  readonly #submitter: Submitter = {
-    client: () => this.#connected(),
-    runs: this.#runs,
-    inspect: (name, options) => this.#warnOfSplitLimit(name, options),
-  };
+  readonly #submitter: Submitter;
   /** The tasks for which `#warnOfSplitLimit` has already logged a warning. */
   readonly #splitLimits = new Set<string>();
   readonly #settings: SchedulerSettings;
   #log: Log = () => undefined;
   #coordinator = '';
   #node: ConfiguredNode | undefined;
-  #client: SchedulerClient | undefined;
+  #client: SubmittingClient | undefined;
   #starting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   #isClosed = false;
@@ -91,6 +82,18 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     super();
     requireSettings(settings);
     this.#settings = withoutUndefined(settings);
+    this.#host = hostOf(settings);
+    const { time } = this.#host;
+    const client = (): SubmittingClient => this.#connected();
+    this.#runs = new Runs(client, (request) => this.#askNode(request), this.#host);
+    this.services = new Services(() => this.#connected(this.#closing !== undefined), time);
+    this.schedules = new Schedules(client, this.#runs, () => this.#coordinator);
+    this.#submitter = {
+      client,
+      runs: this.#runs,
+      time,
+      inspect: (name, options) => this.#warnOfSplitLimit(name, options),
+    };
   }
 
   /**
@@ -171,7 +174,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     if (this.#node === undefined || !('config' in this.#settings)) {
       throw new TypeError('reload: only a scheduler with a config has files to reload');
     }
-    return inCleanContext(() => this.#node!.reload(configOf(this.#settings).config));
+    return this.#onNode(() => this.#node!.reload(configOf(this.#settings).config));
   }
 
   /** Creates a workflow: a task made of steps, which you add with `step`. `schema` validates its input. */
@@ -200,7 +203,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   start(): Promise<void> {
     if (this.#closing !== undefined)
       return Promise.reject(new SchedulerUnavailable(`${CLOSED}; create a new one`, false));
-    return (this.#starting ??= inCleanContext(() => this.#start()).catch((error: unknown) => {
+    return (this.#starting ??= this.#onNode(() => this.#start()).catch((error: unknown) => {
       this.#starting = undefined;
       throw error;
     }));
@@ -209,7 +212,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** @internal A scheduler that counts as started, and sends its requests to this client. */
   static withoutNode(client: SchedulerClient): Scheduler {
     const scheduler = new Scheduler({ folder: '' });
-    scheduler.#client = client;
+    scheduler.#client = Object.assign(client, { nextSubmissionId });
     scheduler.#starting = Promise.resolve();
     return scheduler;
   }
@@ -242,28 +245,33 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * that outlast the grace period are aborted, and are retried by another process or after the next start.
    */
   close({ graceMs = CLOSE_MS }: { readonly graceMs?: number } = {}): Promise<void> {
-    return (this.#closing ??= inCleanContext(() => this.#close(graceMs)));
+    return (this.#closing ??= this.#onNode(() => this.#close(graceMs)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
+  /** Calls `code` on the node's clock. The node outlives the caller, so it must not inherit the caller's context. */
+  #onNode<T>(code: () => T): T {
+    return inCleanContextOn(this.#host.time, code);
+  }
+
   #register(name: string, work: TaskFunction): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" already has a handler; choose another name`);
     this.#functions.set(name, this.#events.watching(name, work));
-    inCleanContext(() => this.#node?.functionsAdded());
+    this.#onNode(() => this.#node?.functionsAdded());
   }
 
   async #start(): Promise<void> {
     const settings = this.#settings;
     const { config, ignored } = configOf(settings);
     this.#coordinator = config.coordinator;
-    const write = settings.log ?? warningsOf(lineLog(config.node));
+    const write = settings.log ?? warningsOf(lineLog(this.#host.node ?? config.node));
     const log: Log = (...line) => inCleanContext(() => write(...line));
     this.#log = log;
     for (const setting of ignored) log('warn', 'setting-ignored', { ...setting });
-    this.#node = await startConfiguredNode(config, {
+    this.#node = await this.#host.startNode(config, {
       log,
       functions: this.#functions,
       isControlled: 'config' in settings,
@@ -275,7 +283,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     });
     // Announce the handlers that were registered during startup.
     this.#node.functionsAdded();
-    this.#client = new SchedulerClient(this.#node.node);
+    this.#client = this.#host.connect(this.#node.node);
   }
 
   async #close(graceMs: number): Promise<void> {
@@ -300,7 +308,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   /** Returns the client. Throws before `start` and after `close`. `services` loses access when `close` starts. */
-  #connected(isClosed = this.#isClosed): SchedulerClient {
+  #connected(isClosed = this.#isClosed): SubmittingClient {
     if (isClosed) throw new SchedulerUnavailable(CLOSED, false);
     if (this.#client !== undefined) return this.#client;
     throw new SchedulerUnavailable('the scheduler has not been started; call start() and await it', false);

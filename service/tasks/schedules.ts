@@ -5,8 +5,7 @@ import type { CronSchedule } from '../../scheduler/index.js';
 import { isFullTaskId, type TickOutcome } from '../../scheduler/model/index.js';
 import { readChanges, type DeclaredChange } from '../definitions/declared-schedules.js';
 import { readDefinitionsFile } from '../definitions/definitions-file.js';
-import type { SchedulerClient } from '../client/scheduler-client.js';
-import { sendRequest, pagesOf, runSchedule } from './requests.js';
+import { sendRequest, pagesOf, runSchedule, type SubmittingClient } from './requests.js';
 import { TaskRejected } from './errors.js';
 import type { Run, Runs } from './runs.js';
 import { requireKnown, timeMsOf } from './task-options.js';
@@ -41,7 +40,7 @@ export interface TickStanding {
 export class Schedules {
   /** @internal */
   constructor(
-    private readonly client: () => SchedulerClient,
+    private readonly client: () => SubmittingClient,
     private readonly runs: Runs,
     private readonly coordinator: () => string,
   ) {}

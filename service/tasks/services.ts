@@ -1,12 +1,12 @@
 import { setMaxListeners } from 'node:events';
-import { sleep as wait } from '../../runtime/node/real-time.js';
+import { sleep as wait, type VirtualTime } from '../../runtime/node/real-time.js';
 import { DEFAULT_TTL_MS } from '../../scheduler/discovery/index.js';
 import type { ServiceInstance } from '../../scheduler/requests/index.js';
 import type { SchedulerClient } from '../client/scheduler-client.js';
 import { checkOf, keepRenewing, watchInstances } from '../client/service-instances.js';
 import { sendRequest } from './requests.js';
 import { SchedulerUnavailable } from './errors.js';
-import { inCleanContext } from '../process/async-context.js';
+import { inCleanContextOn } from '../process/async-context.js';
 
 /** An instance of a service. The service name and the instance name may contain letters, digits and `. _ -`. */
 export interface InstanceOptions {
@@ -50,7 +50,10 @@ export class Services {
   readonly #closing = new AbortController();
 
   /** @internal */
-  constructor(private readonly client: () => SchedulerClient) {
+  constructor(
+    private readonly client: () => SchedulerClient,
+    private readonly time?: VirtualTime,
+  ) {
     setMaxListeners(0, this.#closing.signal);
   }
 
@@ -64,10 +67,10 @@ export class Services {
       await sendRequest(client, { type: 'register-instance', registration }, 'instance-registered');
     };
     const key = `${service}/${instance}`;
-    const first = inCleanContext(() => Promise.resolve(this.#kept.get(key)?.stop()).then(renew));
+    const first = inCleanContextOn(this.time, () => Promise.resolve(this.#kept.get(key)?.stop()).then(renew));
     const stopping = new AbortController();
     const renewing = first.then(
-      () => inCleanContext(() => keepRenewing(ttlMs, stopping.signal, renew, onError)),
+      () => inCleanContextOn(this.time, () => keepRenewing(ttlMs, stopping.signal, renew, onError)),
       () => undefined,
     );
     const stop = (): Promise<void> => {

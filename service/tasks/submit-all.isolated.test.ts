@@ -9,12 +9,12 @@ afterEach(() => void vi.useRealTimers());
 test('yields to the event loop between slow submissions, and keeps the order', async () => {
   let submitted = 0;
   const atFirstTurn = new Promise((resolve) => setImmediate(() => resolve(submitted)));
-  const answers = await submitAll(INPUTS, async (input) => {
+  const results = await submitAll(INPUTS, async (input) => {
     vi.advanceTimersByTime(1);
     submitted++;
     return input;
   });
-  expect(answers).toEqual(INPUTS);
+  expect(results).toEqual(INPUTS);
   expect(await atFirstTurn).toBe(4);
 });
 

@@ -6,22 +6,22 @@ const BATCH_SIZE = 256;
 const TURN_MS = 4;
 
 /** Submits the inputs in groups, and resolves with the results in order. It stops after a group with a failure. */
-export async function submitAll<Input, Answer>(
+export async function submitAll<Input, Result>(
   inputs: Iterable<Input>,
-  submit: (input: Input) => Promise<Answer>,
-): Promise<readonly Answer[]> {
-  const answers: Answer[] = [];
-  const group: Promise<Answer>[] = [];
+  submit: (input: Input) => Promise<Result>,
+): Promise<readonly Result[]> {
+  const results: Result[] = [];
+  const group: Promise<Result>[] = [];
   let turnEndsMs = performance.now() + TURN_MS;
   for (const input of inputs) {
     const response = submit(input);
     // The promise is awaited later, with the rest of its batch. Without this handler, an earlier rejection would count
     // as unhandled.
     response.catch(() => undefined);
-    if (group.push(response) === BATCH_SIZE) answers.push(...(await Promise.all(group.splice(0))));
+    if (group.push(response) === BATCH_SIZE) results.push(...(await Promise.all(group.splice(0))));
     else if (performance.now() >= turnEndsMs) await nextTurn();
     else continue;
     turnEndsMs = performance.now() + TURN_MS;
   }
-  return answers.concat(await Promise.all(group));
+  return results.concat(await Promise.all(group));
 }

@@ -1,14 +1,16 @@
-import type { SchedulerClient } from '../client/scheduler-client.js';
+import type { VirtualTime } from '../../runtime/node/real-time.js';
 import type { Runs } from './runs.js';
 import type { TaskOptions } from './task-options.js';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { sendRequest } from './requests.js';
+import { sendRequest, type SubmittingClient } from './requests.js';
 
 /** The parts of the scheduler that a task or workflow uses. */
 export interface Submitter {
   /** Throws SchedulerUnavailable unless the scheduler is running. */
-  readonly client: () => SchedulerClient;
+  readonly client: () => SubmittingClient;
   readonly runs: Runs;
+  /** The scheduler's clock. Undefined in real time. */
+  readonly time: VirtualTime | undefined;
   /** Logs a warning about options that are valid, but probably not what the application means. */
   inspect(name: string, options: TaskOptions): void;
 }

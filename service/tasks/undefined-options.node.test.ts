@@ -35,7 +35,7 @@ test('undefined fields are ignored in a submission, a workflow, a step, a condit
   const workflow = scheduler
     .workflow('steps', { limit })
     .step('only', [], work, { retry: { initialMs: none }, route: { queue: none } })
-    .stepIf('then', ['only'], isDone, (_input, _answers, context) => {
+    .stepIf('then', ['only'], isDone, (_input, _results, context) => {
       context.progress({ cursor: none });
       return 'too';
     });

@@ -8,7 +8,7 @@ const api = loadApi();
 function loadApi(): typeof Api | undefined {
   try {
     // Bundlers include this package if it is installed, and accept its absence inside a `try`.
-    // eslint-disable-next-line @typescript-eslint/no-require-imports
+    // oxlint-disable-next-line typescript/no-require-imports
     return require('@opentelemetry/api') as typeof Api;
   } catch {
     return loadInstalledApi();

@@ -52,7 +52,7 @@ type DataField<Name, Value> = Name extends symbol
  * the `any` branch below and looks up 'intact'. For a concrete type that storage changes, `any` selects the index
  * signature.
  */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any
+// oxlint-disable-next-line typescript/no-explicit-any
 type Verdict<T> = [Restored<T>] extends [T] ? 'intact' : any;
 type Choices<Intact, Changed> = { intact: Intact } & { [other: string]: Changed };
 

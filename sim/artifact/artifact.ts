@@ -6,6 +6,7 @@ import { t, type Type } from '../../runtime/schema/schema.js';
 import type { FaultPlan } from '../faults/plan.js';
 import { findPlanFault } from '../faults/validate-plan.js';
 import { validateArrivalPlan, type ArrivalPlan } from '../network/arrival-plan.js';
+import { withPropertyError } from '../properties/broken-property.js';
 import type { Violation } from '../properties/property.js';
 import type { Setup } from '../setup.js';
 import type { RunDigest } from '../trace/run-digest.js';
@@ -231,7 +232,7 @@ export function parseArtifact(text: string, name: string): Artifact {
   if (checksumOf(text.replace(checksum, NO_CHECKSUM)) !== checksum) {
     throw new BadInputError(`${name}: $.checksum: the file was changed after it was written; ${REMEDY}`);
   }
-  return artifact;
+  return { ...artifact, violations: artifact.violations.map(withPropertyError) };
 }
 
 interface Header {

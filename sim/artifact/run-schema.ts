@@ -82,6 +82,7 @@ export const violations: Type<readonly Violation[]> = t.array(
     step: stepAddress,
     atMs: durationMs,
     message: t.string,
+    propertyError: t.optional(t.string),
   }),
 );
 

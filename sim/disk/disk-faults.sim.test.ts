@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/vitest/long-run.fixture.js';
 import type { PlannedFault } from '../faults/plan.js';
 import type { Scenario } from '../scenario.js';
 import { fault, observed, onB, probing, run } from '../world/probe.fixture.js';
@@ -339,7 +340,7 @@ describe('the data left after a power loss', () => {
       for (const seed of seeds) {
         const bytes = left(seed, { crashBias: { sectorBytes, bytes: 'all' } }).get('a')!;
         expect(bytes.slice(0, 100).every((byte) => byte === 7)).toBe(true);
-        const written = [];
+        const written: number[] = [];
         for (let from = 0; from < bytes.length; from += sectorBytes) {
           const values = new Set(bytes.slice(Math.max(from, 100), from + sectorBytes));
           expect(values.size).toBe(1);
@@ -375,7 +376,7 @@ describe('in a cluster', () => {
       ['misdirected-write', { ppm: 1_000_000, most: 2 }],
       ['phantom-write', { ppm: 1_000_000, most: 2 }],
     ] as const) {
-      for (const seed of [1, 2, 3]) {
+      for (const seed of sized([1], [1, 2, 3])) {
         const faults = [fault(kind, onB, params, 200, 60), crashes(300)];
         expect(run(faults, {}, seed).violations, kind).toEqual([]);
         const result = run(faults, oneFile, seed);
@@ -399,7 +400,7 @@ describe('in a cluster', () => {
 
   it('nodes still start after torn sectors, torn bytes and lost renames', () => {
     for (const kind of ['torn-sectors', 'torn-bytes', 'rename-lost', 'unsynced-lost']) {
-      for (let seed = 1; seed <= 10; seed++) {
+      for (let seed = 1; seed <= sized(4, 10); seed++) {
         const result = run([fault(kind, onB, {}, 100, 400), crashes(200), crashes(300)], {}, seed);
         expect(result.violations, kind).toEqual([]);
         expect(observed(result, 'b', 'began'), kind).toHaveLength(3);

@@ -51,8 +51,8 @@ const crash = (atMs: number, n: number): PlannedFault => ({
 async function expectEqual(faults: readonly PlannedFault[], threads: number | 'per-node', seed: number): Promise<void> {
   const spec = { seed, plan: { faults } };
   const { wallMs: _, ...inline } = runInline(probingScenario, spec, { calendar, keepTrace: true });
-  const answer = await runInThreads(reference, spec, { threads, pool, keepTrace: true });
-  const { wallMs: __, threadsOfNodes: ___, ...result } = answer;
+  const threaded = await runInThreads(reference, spec, { threads, pool, keepTrace: true });
+  const { wallMs: __, threadsOfNodes: ___, ...result } = threaded;
   expect(result, `${faults.map(({ name }) => name).join(' ')}, ${threads} threads`).toEqual(inline);
 }
 

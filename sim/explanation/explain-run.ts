@@ -3,7 +3,7 @@ import type { EndOfRun, Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Scenario } from '../scenario.js';
 import { ArrivalLog } from './capture/arrival-log.js';
-import { DetailWitness } from './capture/detail-witness.js';
+import { DetailCapture } from './capture/detail-capture.js';
 import { DiskLog } from './capture/disk-log.js';
 import { findEvidence, NO_EVIDENCE } from './story/evidence.js';
 import { Failure } from './story/failure.js';
@@ -11,13 +11,14 @@ import { findHeldAtEnd } from './state/held-at-end.js';
 import type { ExecuteRun } from './what-if/no-return.js';
 import { Origins, type OriginQuery } from './capture/origins.js';
 import { topItems, kindOfPlace, relevanceOf } from './story/relevance.js';
-import type { Story, TurnEvent } from './story/story-event.js';
+import type { Story, StoryEvent, TurnEvent } from './story/story-event.js';
 import { eventsOf, inOrder } from './story/story.js';
 import { subjectsOf } from './story/subjects.js';
 import { findSuspects, type Suspect } from './state/suspects.js';
 import { actorAddressOf } from './capture/turn.js';
 import { findTwin } from './story/twins.js';
-import { Witness } from './capture/witness.js';
+import { TurnCapture } from './capture/turn-capture.js';
+import { hasProcessSteps } from './process/process-steps.js';
 
 /** A failing run, and the list of events that led to the violation (`story`). */
 export interface ExplainedRun {
@@ -27,10 +28,10 @@ export interface ExplainedRun {
 }
 
 /**
- * Repeats the run while a `Witness` records what the actors do. Returns the `Witness` only if the run finished with the
+ * Repeats the run while a `TurnCapture` records the actors' turns. Returns the capture only if the run finished with the
  * same fingerprint as the original.
  */
-type Watch = <W extends Witness>(witness: W) => W | undefined;
+type Watch = <W extends TurnCapture>(capture: W) => W | undefined;
 
 const ORIGINS_MAX = 3;
 const QUERIES_PER_TURN = 30;
@@ -43,6 +44,7 @@ const QUERIES_PER_TURN = 30;
  * 4. Trace those reads back to earlier writes.
  * 5. Record the details of the handlers that made these writes.
  *
+ * A run with processes is repeated once more, to record their source lines, traffic and files.
  * If a later pass is aborted, the result has fewer details. Returns undefined if the run has no violation.
  * @param inTime Calls a function that re-evaluates the property. Returns undefined if that function times out.
  */
@@ -53,10 +55,10 @@ export function explainRun(
   execute: ExecuteRun,
   inTime: <T>(work: () => T) => T | undefined = (work) => work(),
 ): ExplainedRun | undefined {
-  const [witness, disks, arrivals] = [new Witness(), new DiskLog(), new ArrivalLog()];
+  const [capture, disks, arrivals] = [new TurnCapture(), new DiskLog(), new ArrivalLog()];
   let end: EndOfRun | undefined;
   const onEnd = (given: EndOfRun): void => void (end = given);
-  const hooks = { tamper: disks.tamper, onArrival: arrivals.onArrival, onEnd, ...witness.hooks(scenario) };
+  const hooks = { tamper: disks.tamper, onArrival: arrivals.onArrival, onEnd, ...capture.hooks(scenario) };
   const result = execute(runCase, { keepTrace: true, ...hooks });
   const violation = findTarget(result?.violations ?? [], target);
   if (result === undefined || violation === undefined) return undefined;
@@ -69,21 +71,25 @@ export function explainRun(
   );
   const suspects = findSuspects(evidence.read, subjects);
   const origins = suspects.length === 0 ? [] : (watch(new Origins(suspects.map(queryAtEnd)))?.steps ?? []);
-  const failure = new Failure(result, witness.finish(result), violation, { evidence, subjects, suspects, origins });
+  const narration = hasProcessSteps(result) ? execute(runCase, { narrate: true })?.narration : undefined;
+  const clues = { evidence, subjects, suspects, origins, narration };
+  const failure = new Failure(result, capture.finish(result), violation, clues);
   // A property that only looks at observations gives no hint about which actor state is relevant. In that case, search
   // the final states for the ids and words in the violation's message.
-  const guessed = failure.isAtEnd && suspects.length === 0 ? findHeldAtEnd(failure, witness.lastStates) : [];
+  const guessed = failure.isAtEnd && suspects.length === 0 ? findHeldAtEnd(failure, capture.lastStates) : [];
   const held = [...suspects, ...guessed];
   const chosen = eventsOf(failure, disks);
-  const turns = addDetails(
-    failure,
-    chosen.filter((event) => event.kind === 'turn'),
-    guessed.map(queryAtEnd),
-    watch,
-  ).map((event) => ({ ...event, sentToDownNodes: arrivals.sentToDownNodes(event.turn, failure.trace) }));
-  const events = [...chosen.filter(({ kind }) => kind !== 'turn'), ...turns].sort(inOrder);
+  const turns = addDetails(failure, chosen.filter(isOfActor), guessed.map(queryAtEnd), watch).map((event) => ({
+    ...event,
+    sentToDownNodes: arrivals.sentToDownNodes(event.turn, failure.trace),
+  }));
+  const events = [...chosen.filter((event) => !isOfActor(event)), ...turns].sort(inOrder);
   const heldAtEnd = held.map(({ actor, path, value }) => ({ actor, path, value }));
   return { result, violation, story: { subjects: failure.subjects, events, heldAtEnd } };
+}
+
+function isOfActor(event: StoryEvent): event is TurnEvent {
+  return event.kind === 'turn' && event.process === undefined;
 }
 
 function queryAtEnd({ actor, keys, worth }: Pick<Suspect, 'actor' | 'keys' | 'worth'>): OriginQuery {
@@ -100,7 +106,7 @@ function addDetails(
   ofEnd: readonly OriginQuery[],
   watch: Watch,
 ): readonly TurnEvent[] {
-  const close = watch(new DetailWitness(turns));
+  const close = turns.length + ofEnd.length === 0 ? undefined : watch(new DetailCapture(turns));
   if (close === undefined) return turns;
   const detailed = turns.map((event) => close.detailed(event));
   const twin = findTwin(
@@ -110,14 +116,14 @@ function addDetails(
   );
   const queries = [...ofEnd, ...turns.flatMap((event) => queriesOf(failure, event, close))];
   const origins = findOrigins(failure, turns, queries, watch);
-  const closer = origins.length === 0 ? undefined : watch(new DetailWitness(origins));
+  const closer = origins.length === 0 ? undefined : watch(new DetailCapture(origins));
   return [
     ...detailed.map((event) => (event.isViolation && twin !== undefined ? { ...event, twin } : event)),
     ...origins.map((event) => closer?.detailed(event) ?? event),
   ];
 }
 
-function queriesOf({ subjects, focus }: Failure, { turn }: TurnEvent, close: DetailWitness): readonly OriginQuery[] {
+function queriesOf({ subjects, focus }: Failure, { turn }: TurnEvent, close: DetailCapture): readonly OriginQuery[] {
   const queries = close.readsOf(turn.step).map(({ path, keys, value }) => {
     const weight = (turn === focus ? 2 : 1) * (1 + relevanceOf(subjects, path, [value]));
     return { actor: actorAddressOf(turn), step: turn.step, path, keys, weight };

@@ -6,4 +6,5 @@ export { storyLines, type StoryLine } from './format/story-lines.js';
 export { storyHead, storyRows, type StoryRow, type StoryTextOptions } from './format/story-text.js';
 export { tryWithoutLastFault, type WithoutFault } from './what-if/without-fault.js';
 export { stateAtStep, type ActorStateAtStep } from './capture/state-at-step.js';
-export { Witness } from './capture/witness.js';
+export { TurnCapture } from './capture/turn-capture.js';
+export { raceRemark } from './process/step-lines.js';

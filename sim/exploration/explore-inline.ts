@@ -25,7 +25,7 @@ export interface Explored {
 
 /**
  * Runs a search strategy sequentially in this thread. The failures found are the same as with any number of worker
- * threads.
+ * threads. If the scenario has processes, call this function inside `fromEventLoop`.
  */
 export function exploreInline(options: InlineExploration): Explored {
   const { scenario, calendar, isWanted = ({ verdict }) => verdict === 'failed' } = options;

@@ -19,7 +19,7 @@ const courierMessages = messages('courier', {
   relay: { round: t.int, hopsLeft: t.int },
   fresh: { round: t.int },
   ack: { round: t.int },
-  patience: { round: t.int },
+  timeout: { round: t.int },
 });
 
 const ROUNDS = 3;
@@ -40,7 +40,7 @@ const courier = actor(courierMessages, {
       if (state.gaveUp || round > ROUNDS) return;
       context.send('target/courier', { type: 'old', round });
       context.send('left/courier', { type: 'relay', round, hopsLeft: HOPS });
-      context.setTimer('patience', TIMEOUT_MS, { type: 'patience', round });
+      context.setTimer('timeout', TIMEOUT_MS, { type: 'timeout', round });
     },
     relay(context, _state, { round, hopsLeft }) {
       const next = context.node === 'left' ? 'right/courier' : 'left/courier';
@@ -59,10 +59,10 @@ const courier = actor(courierMessages, {
     ack(context, state, { round }) {
       if (state.gaveUp) return;
       state.acknowledged = round;
-      context.cancelTimer('patience');
+      context.cancelTimer('timeout');
       context.send('origin/courier', { type: 'go' });
     },
-    patience(context, state, { round }) {
+    timeout(context, state, { round }) {
       state.gaveUp = true;
       context.observe({ type: 'gave-up', round });
     },

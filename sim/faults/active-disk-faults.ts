@@ -13,6 +13,8 @@ export class ActiveDiskFaults {
   private readonly byName = new Map<string, DiskFaults>();
   /** True until a fault lets the disk acknowledge writes that it did not perform. */
   isHonest = true;
+  /** The combined effect of the active faults. */
+  current: DiskFaults = {};
 
   constructor(private readonly disk: SimulatedDisk) {}
 
@@ -35,7 +37,7 @@ export class ActiveDiskFaults {
     const all = [...this.byName.values()];
     const has = (is: (faults: DiskFaults) => boolean | undefined): boolean => all.some((faults) => is(faults) === true);
     const isLying = has(({ syncLies }) => syncLies !== undefined);
-    this.disk.setFaults({
+    this.current = {
       syncFails: has(({ syncFails }) => syncFails),
       directorySyncFails: has(({ directorySyncFails }) => directorySyncFails),
       ...(isLying ? { syncLies: has(({ syncLies }) => syncLies === 'never') ? 'never' : 'later' } : {}),
@@ -45,6 +47,7 @@ export class ActiveDiskFaults {
       extraLatencyUs: all.reduce((sum, { extraLatencyUs = 0 }) => sum + extraLatencyUs, 0),
       // If several faults decide what survives a crash, the most recent one wins.
       crashBias: Object.assign({}, ...all.map(({ crashBias }) => crashBias)),
-    });
+    };
+    this.disk.setFaults(this.current);
   }
 }

@@ -151,8 +151,8 @@ export class FaultLedger implements WorldControl {
     this.links.delete(name);
   }
 
-  loseInFlight(name: string, { from, to }: DirectedLinks): void {
-    this.commands.push({ kind: 'lose-in-flight', name, from, to });
+  loseInFlight(name: string, { from, to }: DirectedLinks, isReset = false): void {
+    this.commands.push({ kind: 'lose-in-flight', name, from, to, isReset });
   }
 
   shiftWallClock(node: number, byUs: number): void {

@@ -242,7 +242,7 @@ describe('liveness after healing', () => {
   });
 
   it('is always checked with leavesBroken, which breaks a minority in some seeds', () => {
-    const scenario = probing({ faults: { leavesBroken: true } });
+    const scenario = probing({ faults: { leavesBroken: true }, programs: { probe: () => [] } });
     const cores = Array.from({ length: 80 }, (_, seed) => {
       const { plan, progressNotOwed } = runInline(scenario, { seed }, { calendar: noCalendar });
       expect(progressNotOwed).toBeUndefined();

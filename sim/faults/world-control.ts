@@ -16,8 +16,8 @@ export interface WorldControl {
   unpause(node: number, by: string): void;
   addLinkRule(rule: LinkRule): void;
   removeLinkRules(name: string): void;
-  /** Drops the messages that are currently in flight on these links. */
-  loseInFlight(name: string, links: DirectedLinks): void;
+  /** Drops the messages that are currently in flight on these links. `isReset` also resets processes' sockets. */
+  loseInFlight(name: string, links: DirectedLinks, isReset?: boolean): void;
   shiftWallClock(node: number, byUs: number): void;
   /** If several faults set a drift, the largest one applies. Drifts do not add up. */
   addClockRate(node: number, by: string, ppm: number): void;

@@ -12,6 +12,8 @@ export class NondeterminismError extends Error {
     message: string,
     /** `path:line:column` in the source. */
     readonly location: string,
+    /** The nondeterministic call, such as `Date.now()`. */
+    readonly call = '',
   ) {
     super(message);
     this.name = 'NondeterminismError';
@@ -99,7 +101,7 @@ class Guard implements ThreadGuard {
     const location = sourceLocationOf(String(new Error('trapped').stack));
     const where =
       active === undefined ? 'an actor' : `actor ${active.node}/${active.actor} at step ${active.node}:${active.step}`;
-    const error = new NondeterminismError(`${what} in ${where} (${location}); ${instead}`, location);
+    const error = new NondeterminismError(`${what} in ${where} (${location}); ${instead}`, location, what);
     this.listener?.(error.message);
     this.active = active;
     this.pending = error;

@@ -44,8 +44,6 @@ export interface Exploration extends Pick<ScenarioReport, 'faults' | 'ruledOut' 
   readonly reached: Readonly<Record<string, number>>;
 }
 
-/** How often to yield to the event loop, so that timers and test runners keep working. */
-const YIELD_EVERY_MS = 50;
 const SEEDS = 100;
 const RUN_TIMEOUT_MS = 60_000;
 
@@ -68,7 +66,6 @@ export async function explore(
   const plan = options.plan === undefined ? {} : { plan: options.plan };
   const reached: Record<string, number> = {};
   const [faults, usage] = [new FaultTotals(), new Usage()];
-  let yieldedMs = performance.now();
   try {
     for (let seed = range.first; seed <= range.last; seed++) {
       const outcome = await placed.run({ seed, ...params, ...plan }, { trackUsage: true });
@@ -80,9 +77,6 @@ export async function explore(
         const failure = { ...outcome, result };
         return { seedsRun: seed - range.first + 1, failure, reached, faults: faults.byKind(), ...NO_FINDINGS };
       }
-      if (performance.now() - yieldedMs < YIELD_EVERY_MS) continue;
-      await new Promise((resume) => setImmediate(resume));
-      yieldedMs = performance.now();
     }
     const setups = sampleSetups(placed.scenario, 'module' in scenario ? scenario.params : {}, range.first);
     const findings = findingsOf(expectationsOf(placed.scenario, setups, options.plan), faults.byKind(), usage);

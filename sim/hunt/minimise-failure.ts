@@ -15,6 +15,7 @@ import { loadScenario } from '../loading/load-scenario.js';
 import { PlacedRun } from '../placement/placed-run.js';
 import { runWithin } from '../placement/run-within.js';
 import { isInputError } from '../loading/input-error.js';
+import { fromEventLoop } from '../process/microtasks.js';
 
 export interface MinimiseOptions {
   readonly scenario: ScenarioReference;
@@ -76,8 +77,7 @@ const HANG_FACTOR = 50;
  */
 const AMPLE_RUNS = 100;
 
-/** How often to yield to the event loop, for timers, Ctrl-C and progress output. */
-const YIELD_EVERY_MS = 50;
+const PROGRESS_EVERY_MS = 50;
 
 /**
  * Minimises a failing run. All runs execute in this thread, which is fastest and gives the same results as using worker
@@ -95,7 +95,7 @@ export async function minimiseFailure(options: MinimiseOptions): Promise<Minimis
   const startedMs = performance.now();
   const stopped = await searchFor(minimiser, placed, options, startedMs);
   if (minimiser.bestResult === undefined) return passes(target);
-  const { result } = placed.runHere(minimiser.best, { keepTrace: true, maxSteps: options.maxSteps });
+  const { result } = await placed.run(minimiser.best, { keepTrace: true, maxSteps: options.maxSteps });
   const isSame = result.fingerprint === minimiser.bestResult.fingerprint;
   const violation = findTarget(result.violations, target);
   if (!isSame || result.trace === undefined || violation === undefined) {
@@ -127,7 +127,7 @@ async function searchFor(
 ): Promise<'runs' | 'time' | 'interrupted' | undefined> {
   const { budgetMs, budgetSteps = Infinity, signal } = options;
   const search = minimiser.search();
-  let yieldedMs = startedMs;
+  let reportedMs = startedMs;
   let originalMs = 0;
   let steps = 0;
   let step = search.next();
@@ -142,15 +142,15 @@ async function searchFor(
       ? Math.max(HANG_MS, leftMs)
       : Math.min(leftMs, Math.max(HANG_MS, HANG_FACTOR * originalMs));
     const maxSteps = Math.min(step.value.maxSteps, options.maxSteps ?? Infinity);
-    const result = execute(placed, { ...step.value, maxSteps }, isOriginal, hangMs);
+    const trial = { ...step.value, maxSteps };
+    const result = await fromEventLoop(() => execute(placed, trial, isOriginal, hangMs));
     if (result === 'interrupted') return 'interrupted';
     if (isOriginal) originalMs = performance.now() - nowMs;
     steps += result?.steps ?? 0;
     step = search.next(result);
-    if (nowMs - yieldedMs < YIELD_EVERY_MS) continue;
-    yieldedMs = nowMs;
+    if (nowMs - reportedMs < PROGRESS_EVERY_MS) continue;
+    reportedMs = nowMs;
     options.onProgress?.(progressOf(minimiser, options, nowMs - startedMs));
-    await new Promise((resume) => setImmediate(resume));
   }
   return undefined;
 }
@@ -163,7 +163,7 @@ function execute(
 ): RunResult | 'interrupted' | undefined {
   const settings = { keepTrace, maxSteps: Number.isFinite(maxSteps) ? maxSteps : undefined };
   try {
-    const came = runWithin(placed, runCase, settings, hangMs, isMainThread);
+    const came = runWithin(placed, runCase, settings, hangMs, { abortsOnSigint: isMainThread });
     // A candidate that hangs does not reproduce the violation.
     return came === 'hang' ? undefined : came === 'interrupted' ? came : came.ended.result;
   } catch (error) {

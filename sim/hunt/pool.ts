@@ -85,14 +85,14 @@ function allowedMs({ placement, limits }: Job): number {
   return placement.kind === 'threads' ? 2 * limits.timeoutMs + 10_000 : limits.timeoutMs;
 }
 
-/** Calls `hangs` when a run takes longer than `timeoutMs`. */
+/** Calls `hangs` when a run takes longer than `timeoutMs`. Compiling a module starts the timeout again. */
 function watchRuns(position: RunPosition, timeoutMs: number, hangs: () => void): () => void {
-  let runs = 0;
+  let progress = 0;
   let sinceMs = performance.now();
   const poll = (): void => {
-    const now = position.read().runs;
-    if (now !== runs) {
-      runs = now;
+    const { runs, compileMs } = position.read();
+    if (runs + compileMs !== progress) {
+      progress = runs + compileMs;
       sinceMs = performance.now();
     } else if (performance.now() - sinceMs > (runs === 0 ? Math.max(LOADING_MS, timeoutMs) : timeoutMs)) {
       hangs();

@@ -55,8 +55,9 @@ export async function runSeed(spec: RunSpec, run: SeedRun): Promise<SeedOutcome>
   try {
     const sends: SentMessage[] = [];
     const onSend = run.needsSends ? (sent: SentMessage): void => void sends.push(sent) : undefined;
-    const { result, escapes } = await placed.run(spec, { ...options, onSend, countStates: true, trackUsage: true });
-    if (escapes[0] !== undefined) return outcomeOf(result, { text: escapes[0], group: escapedTo(escapes[0]) });
+    const tracked = { ...options, onSend, countStates: true, trackUsage: true };
+    const { result, escapes, firstEscapedCall = '' } = await placed.run(spec, tracked);
+    if (escapes[0] !== undefined) return outcomeOf(result, { text: escapes[0], group: firstEscapedCall });
     const { unrepeatable, notVerified } = await verify(spec, run, options, result);
     const isByCause = run.isByCause === true && unrepeatable === undefined;
     const grouped = isByCause ? await withCause(result, spec, run, options) : result;
@@ -131,13 +132,13 @@ async function verify(spec: RunSpec, run: SeedRun, options: PlacedOptions, resul
 
 /**
  * Reruns the seed in new threads, to detect state that leaks between runs or nodes. This thread is idle meanwhile, so
- * it calls `beginRun` periodically to keep the pool from terminating it as hung. The new threads have timeouts of their
+ * it calls `startRun` periodically to keep the pool from terminating it as hung. The new threads have timeouts of their
  * own.
  */
 async function runAlone(spec: RunSpec, { scenario, isGuarded, limits, position }: SeedRun): Promise<FreshResult> {
   const request = { scenario, spec, isGuarded, before: [], isRecorded: false };
-  position.beginRun(spec.seed);
-  const waiting = setInterval(() => position.beginRun(spec.seed), limits.timeoutMs / HEARTBEATS_PER_TIMEOUT);
+  position.startRun(spec.seed);
+  const waiting = setInterval(() => position.startRun(spec.seed), limits.timeoutMs / HEARTBEATS_PER_TIMEOUT);
   try {
     return await runWithOwnModules(request, limits.timeoutMs);
   } finally {
@@ -158,17 +159,12 @@ async function explain(
   second: Compared,
   how: string,
 ): Promise<Explanation> {
-  position.beginRun(spec.seed);
+  position.startRun(spec.seed);
   const histories = [[spec.seed], ...(before.length === 0 ? [] : [before])];
   const options = { isGuarded, before: histories, timeoutMs: limits.timeoutMs / 10 };
   const { text, group } = await explainNondeterminism(scenario, spec, options);
   const apart = `${how}, the seed gave the fingerprints ${first.fingerprint} and ${second.fingerprint}`;
   return { text: `${apart}: ${text}`, group };
-}
-
-/** Extracts the call, such as `Date.now()`, from a message of the nondeterminism guard. */
-function escapedTo(escape: string): string {
-  return escape.split(' in ', 1)[0]!;
 }
 
 function outcomeOf(result: RunResult, unrepeatable: Explanation | undefined, notVerified?: string): SeedOutcome {

@@ -35,7 +35,7 @@ export async function keepFailedTest(folder: string, failed: FailedTest): Promis
   if (shrunk === undefined) return keepArtifact(folder, seed, { ...artifactOfRun(frame, failure.result), ...how });
   const { best, violation, runs, isExhausted } = shrunk;
   const params = frame.scenario.params;
-  const { result } = PlacedRun.inline(scenario, false).runHere({ ...best, params }, { keepTrace: true });
+  const { result } = await PlacedRun.inline(scenario, false).run({ ...best, params }, { keepTrace: true });
   const minimised = {
     original: recordedRun(failure.result),
     property: violation.property,

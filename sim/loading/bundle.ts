@@ -9,6 +9,7 @@ import { hashFiles } from '../artifact/build-hash.js';
 import { writeAtomically } from '../artifact/atomic-write.js';
 import { isPlaceModule, placeNames, requireFrom, sourcePlaces } from './source-place.js';
 import { isTestStandIn, TEST_ENTRY, testFilePlugin } from './test-file.js';
+import { processFiles } from './process-files.js';
 
 /** A user's module in a form that any thread can load. */
 export interface Bundle {
@@ -85,7 +86,7 @@ async function bundle(
       .map((name) => join(folderOfSource, name));
     return {
       contents: outputFiles[0]!.text,
-      hash: hashSources(sources, folderOfSource),
+      hash: hashSources([...new Set([...sources, ...(await processFiles(sources))])], folderOfSource),
     };
   } catch (error) {
     const failure = error as Partial<BuildFailure>;

@@ -8,6 +8,7 @@ const FIELDS = namesOf<Scenario>({
   faultMs: 0,
   healMs: 0,
   endsWhen: 0,
+  checksEarlyEnd: 0,
   faults: 0,
   properties: 0,
   minLatencyMs: 0,
@@ -52,6 +53,9 @@ export function validateScenario(value: unknown): string | undefined {
   const { name, programs, setup, faultMs, healMs, properties, faults, maxFrameBytes } = value as Partial<Scenario>;
   if (typeof name !== 'string' || name === '') return 'name: expected a non-empty string';
   if (typeof programs !== 'object' || programs === null) return 'programs: expected an object of programs by name';
+  const odd = Object.keys(programs).find((program) => typeof programs[program] !== 'function');
+  if (odd !== undefined)
+    return `programs.${odd}: expected a function that returns a list, as in () => [nodeProcess(url)]`;
   if (typeof setup !== 'function') return 'setup: expected a function of (random, params)';
   if (typeof faultMs !== 'number') return 'faultMs: expected milliseconds';
   if (typeof healMs !== 'number') return 'healMs: expected milliseconds';

@@ -2,7 +2,7 @@
  * Tests whether a subset of the items still fails. It is a generator, so that the caller controls where and when runs
  * execute.
  */
-export type StillFails<T, Asked, Answer> = (kept: readonly T[]) => Generator<Asked, boolean, Answer>;
+export type StillFails<T, Asked, Result> = (kept: readonly T[]) => Generator<Asked, boolean, Result>;
 
 /**
  * Delta debugging (ddmin from Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE
@@ -10,10 +10,10 @@ export type StillFails<T, Asked, Answer> = (kept: readonly T[]) => Generator<Ask
  * fails, and is 1-minimal: removing any one item makes it pass. `stillFails` does not have to be monotone.
  * @param items The full list, which must fail.
  */
-export function* minimalItems<T, Asked, Answer>(
+export function* minimalItems<T, Asked, Result>(
   items: readonly T[],
-  stillFails: StillFails<T, Asked, Answer>,
-): Generator<Asked, readonly T[], Answer> {
+  stillFails: StillFails<T, Asked, Result>,
+): Generator<Asked, readonly T[], Result> {
   if (items.length === 0 || (yield* stillFails([]))) return [];
   let kept = items;
   for (let size = Math.ceil(kept.length / 2); ; size = Math.ceil(size / 2)) {
@@ -24,11 +24,11 @@ export function* minimalItems<T, Asked, Answer>(
 }
 
 /** Tries to remove each chunk of the given size in turn. */
-function* withoutPieces<T, Asked, Answer>(
+function* withoutPieces<T, Asked, Result>(
   items: readonly T[],
   size: number,
-  stillFails: StillFails<T, Asked, Answer>,
-): Generator<Asked, readonly T[], Answer> {
+  stillFails: StillFails<T, Asked, Result>,
+): Generator<Asked, readonly T[], Result> {
   let kept = items;
   let at = 0;
   while (at < kept.length) {

@@ -1,12 +1,11 @@
 import { nodeOf } from '../../runtime/actor/address.js';
-import { ownMistakeOf } from '../properties/own-mistake.js';
 import type { Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Setup } from '../setup.js';
 import { findTarget, withFaults, type RunCase, type TargetViolation } from './run-case.js';
 
 /** Executes a run on behalf of the minimiser. */
-type Execute<Asked, Answer> = (runCase: RunCase) => Generator<Asked, RunResult | undefined, Answer>;
+type Execute<Asked, Result> = (runCase: RunCase) => Generator<Asked, RunResult | undefined, Result>;
 
 /** The minimiser looks for a seed with which the original cluster passes without faults. It tries this many seeds. */
 const CONTROL_SEEDS = 4;
@@ -24,7 +23,7 @@ interface Whole {
  * fails in any cluster from which the client was removed. To rule that out, each smaller cluster or workload is also
  * run without faults as a control, and is only accepted if the control passes.
  */
-export class FaultlessControl<Asked, Answer> {
+export class FaultlessControl<Asked, Result> {
   private whole: Whole | undefined;
   /** True once the original cluster and workload have been seen to fail without faults, for at least one seed. */
   private needsNoFault = false;
@@ -35,14 +34,14 @@ export class FaultlessControl<Asked, Answer> {
   constructor(
     private readonly original: RunCase,
     private readonly target: TargetViolation,
-    private readonly execute: Execute<Asked, Answer>,
+    private readonly execute: Execute<Asked, Result>,
   ) {}
 
   /**
    * Whether a failing candidate run can be accepted. A candidate with the original cluster and workload is always
    * accepted.
    */
-  *accepts(candidate: RunCase, result: RunResult, violation: Violation): Generator<Asked, boolean, Answer> {
+  *accepts(candidate: RunCase, result: RunResult, violation: Violation): Generator<Asked, boolean, Result> {
     const hasFaults = candidate.plan.faults.length > 0 || candidate.arrivals !== undefined;
     if (this.isWhole(candidate.setup)) {
       if (!hasFaults) this.needsNoFault = true;
@@ -69,7 +68,7 @@ export class FaultlessControl<Asked, Answer> {
     return nodes.length === setup.nodes.length && workload.length === setup.workload.length;
   }
 
-  private *tryWhole(): Generator<Asked, Whole, Answer> {
+  private *tryWhole(): Generator<Asked, Whole, Result> {
     const { seed } = this.original;
     for (let n = 0; n < CONTROL_SEEDS; n++) {
       const violations = yield* this.violationsOf(this.original, seed + n);
@@ -82,14 +81,14 @@ export class FaultlessControl<Asked, Answer> {
     return { passingSeed: undefined, failing: new Set() };
   }
 
-  private *failsWhole(seed: number): Generator<Asked, boolean, Answer> {
+  private *failsWhole(seed: number): Generator<Asked, boolean, Result> {
     if (this.needsNoFault) return true;
     const violations = yield* this.violationsOf(this.original, seed);
     this.needsNoFault = findTarget(violations ?? [], this.target) !== undefined;
     return this.needsNoFault;
   }
 
-  private *passes(candidate: RunCase, seed: number): Generator<Asked, boolean, Answer> {
+  private *passes(candidate: RunCase, seed: number): Generator<Asked, boolean, Result> {
     const key = `${seed} ${candidate.cutAtMs}`;
     const tried = this.known.get(candidate.setup) ?? new Map<string, boolean>();
     this.known.set(candidate.setup, tried);
@@ -105,7 +104,7 @@ export class FaultlessControl<Asked, Answer> {
   private *violationsOf(
     { arrivals: _lost, ...runCase }: RunCase,
     seed: number,
-  ): Generator<Asked, readonly Violation[] | undefined, Answer> {
+  ): Generator<Asked, readonly Violation[] | undefined, Result> {
     const result = yield* this.execute(withFaults({ ...runCase, seed }, []));
     return result?.violations;
   }
@@ -116,7 +115,7 @@ export class FaultlessControl<Asked, Answer> {
    * property throws because a node is gone.
    */
   private isSeenToHappen({ simulatedMs }: RunResult, violation: Violation): boolean {
-    return violation.atMs < simulatedMs && ownMistakeOf(violation) === undefined;
+    return violation.atMs < simulatedMs && violation.propertyError === undefined;
   }
 
   /**

@@ -13,6 +13,7 @@ import { FaultlessControl } from './faultless-control.js';
 import { otherMoment } from './other-moment.js';
 import { findTarget, withFaults, withSetup, withWorkload, type RunCase, type TargetViolation } from './run-case.js';
 import { listsOf, simplifications, strongerFault } from './simpler-fault.js';
+import { placeOfFailure } from '../trace/failure-group.js';
 
 /** A candidate run that the minimiser asks its caller to execute. */
 export interface Trial {
@@ -32,7 +33,7 @@ export interface Trial {
 export type TrialResult = RunResult | undefined;
 
 /** A generator that yields candidate runs and receives their results. */
-export type Search<Answer> = Generator<Trial, Answer, TrialResult>;
+export type Search<Result> = Generator<Trial, Result, TrialResult>;
 
 export type Phase = 'reproducing' | 'cutting' | 'faults' | 'workload' | 'nodes' | 'simplifying' | 'moments' | 'done';
 
@@ -105,7 +106,7 @@ export class Minimiser {
   *search(): Search<boolean> {
     const original = this.best;
     if (!(yield* this.stillFails(original, true))) return false;
-    // Use the actual violation as the target from now on. Its message distinguishes a real violation from an exception
+    // Use the actual violation as the target from now on. It distinguishes a real violation from an exception
     // in the property. The search therefore cannot drift from one to the other.
     this.target = this.violation;
     this.control = this.controlOf(original);
@@ -224,6 +225,9 @@ export class Minimiser {
     const result = yield* this.run(candidate, keepTrace);
     const violation = findTarget(result?.violations ?? [], this.target);
     if (result === undefined || violation === undefined) return false;
+    // All uncaught errors of processes violate the same property, so only the line tells them apart.
+    const placeIn = ({ failures = [] }: RunResult): string | undefined => placeOfFailure(failures, violation.property);
+    if (this.bestResult !== undefined && placeIn(result) !== placeIn(this.bestResult)) return false;
     const cut = this.withCut(candidate, violation);
     if (!(yield* this.control.accepts(cut, result, violation))) return false;
     this.best = cut;

@@ -2,7 +2,7 @@ import { nodeOf, type NodeId } from '../../runtime/actor/address.js';
 import { paletteOf } from '../faults/palette.js';
 import type { FaultPlan, FaultTarget, PlannedFault } from '../faults/plan.js';
 import type { ArrivalPlan, NamedLink } from '../network/arrival-plan.js';
-import { isSameFailure, type KnownFailure } from '../properties/own-mistake.js';
+import { isSameFailure, type KnownFailure } from '../properties/broken-property.js';
 import type { Violation } from '../properties/property.js';
 import type { RunSpec, Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';

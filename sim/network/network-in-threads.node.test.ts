@@ -48,8 +48,8 @@ function planned(kind: string, atMs: number, forMs: number): PlannedFault {
 async function expectEqual(faults: readonly PlannedFault[], threads: number | 'per-node', seed: number): Promise<void> {
   const spec = { seed, plan: { faults } };
   const { wallMs: _, ...inline } = runInline(chatteringOften, spec, { calendar, keepTrace: true });
-  const answer = await runInThreads(reference, spec, { threads, pool, keepTrace: true });
-  const { wallMs: __, threadsOfNodes: ___, ...result } = answer;
+  const threaded = await runInThreads(reference, spec, { threads, pool, keepTrace: true });
+  const { wallMs: __, threadsOfNodes: ___, ...result } = threaded;
   expect(result, `${faults.map(({ name }) => name).join(' ')}, ${threads} threads`).toEqual(inline);
 }
 

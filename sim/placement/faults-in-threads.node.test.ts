@@ -17,10 +17,11 @@ const ring = {
 };
 
 afterAll(() => pool.close());
+const calm = runInline(countingRing, { seed: 5, plan: { faults: [] } }, { calendar });
 
 describe.each([...faultRegistry.values()].map((entry) => [entry.name, entry] as const))('%s', (name, entry) => {
   it('gives the same trace in every placement', async () => {
-    const { setup } = runInline(countingRing, { seed: 5, plan: { faults: [] } }, { calendar });
+    const { setup } = calm;
     const programs = [...new Set(setup.nodes.map(({ program }) => program))];
     const builds = Object.fromEntries(programs.map((program) => [program, programs]));
     const context = {
@@ -33,7 +34,6 @@ describe.each([...faultRegistry.values()].map((entry) => [entry.name, entry] as 
     const drawn = entry.draw(randomStream(`draw ${name}`), context);
     expect(drawn).toBeDefined();
     const plan = { faults: [{ name: 'one', fault: name, at: { ms: 100 }, ...drawn!, forMs: 200 }] };
-    const calm = runInline(countingRing, { seed: 5, plan: { faults: [] } }, { calendar });
     const { wallMs: _, ...inline } = runInline(countingRing, { seed: 5, plan }, { calendar, deepFingerprint: true });
     expect(inline.faults).toEqual({ [name]: 1 });
     for (const threads of sized<readonly (2 | 'per-node')[]>([2], [2, 'per-node'])) {

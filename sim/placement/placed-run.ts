@@ -9,11 +9,15 @@ import { loadScenario } from '../loading/load-scenario.js';
 import { positionedTurns, type RunPosition } from './run-position.js';
 import { runInThreads } from './run-in-threads.js';
 import { ThreadPool } from './thread-pool.js';
+import { fromEventLoop } from '../process/microtasks.js';
+import { onCompile } from '../process/tracing/thread-control.js';
 
 /** A run's result, and the nondeterministic calls that were detected during it, oldest first. */
 export interface GuardedResult {
   readonly result: RunResult;
   readonly escapes: readonly string[];
+  /** The call that the first entry of `escapes` reports, such as `Date.now()`. */
+  readonly firstEscapedCall?: string;
 }
 
 /** The hooks are only called if the run executes in this thread. */
@@ -73,25 +77,29 @@ export class PlacedRun {
 
   async run(spec: RunSpec, options: PlacedOptions): Promise<GuardedResult> {
     const { placement, reference } = this;
-    if (placement.kind === 'inline') return this.runHere(spec, options);
+    if (placement.kind === 'inline') return fromEventLoop(() => this.runHere(spec, options));
     if (reference === undefined)
       throw new TypeError('a scenario object can only run inline; pass a ScenarioReference to use threads');
     return this.runThere(reference, placement, spec, options);
   }
 
+  /** Runs synchronously in this thread. If the scenario may have processes, call it inside `fromEventLoop`. */
   runHere(spec: RunSpec, options: PlacedOptions): GuardedResult {
     const { guard, calendar, scenario } = this;
     guard?.takeEscapes();
-    options.position?.beginRun(spec.seed);
+    options.position?.startRun(spec.seed);
     const stopwatchMs = (): number => performance.now();
     const watched = options.position === undefined ? { guard } : this.positioned(options.position);
     const result = runInline(scenario, spec, { ...options, ...watched, calendar, stopwatchMs });
     options.position?.enterStage('leaving');
-    return { result, escapes: (guard?.takeEscapes() ?? []).map(({ message }) => message) };
+    const escapes = guard?.takeEscapes() ?? [];
+    const first = escapes[0] && { firstEscapedCall: escapes[0].call };
+    return { result, escapes: escapes.map(({ message }) => message), ...first };
   }
 
   private positioned(position: RunPosition): Pick<RunHooks, 'guard' | 'beforeNode'> {
     this.guard?.onEscape((message) => position.note(message));
+    onCompile((durationMs) => position.addCompileTime(durationMs));
     return {
       guard: positionedTurns(position, this.guard),
       beforeNode: (nodeIndex) => position.enterNode(nodeIndex),
@@ -110,8 +118,9 @@ export class PlacedRun {
     options: PlacedOptions,
   ): Promise<GuardedResult> {
     const { isGuarded, threads: pool } = this;
-    options.position?.beginRun(spec.seed);
+    options.position?.startRun(spec.seed);
     const result = await runInThreads(reference, spec, { ...options, pool, threads, isGuarded });
-    return { result, escapes: result.escapes ?? [] };
+    const { escapes = [], firstEscapedCall } = result;
+    return { result, escapes, ...(firstEscapedCall === undefined ? {} : { firstEscapedCall }) };
   }
 }

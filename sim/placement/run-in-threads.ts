@@ -3,11 +3,11 @@ import type { RunResult, RunSettings } from '../run.js';
 import type { RunSpec, ScenarioReference } from '../scenario.js';
 import { InvalidRun, prepareRun, type PreparedRun } from '../world/inputs/prepared-run.js';
 import type { Arrival, WindowPlan, WindowReport } from '../world/report.js';
-import { partOptions } from '../world/run-hooks.js';
+import { splitOptions } from '../world/run-hooks.js';
 import { World, type FinalState } from '../world/world.js';
 import { loadScenario } from '../loading/load-scenario.js';
 import { ThreadFailure, type SimulationThread } from './simulation-thread.js';
-import type { StateCopy, ThreadResponse, ThreadRequest } from './thread-messages.js';
+import type { Escape, StateCopy, ThreadResponse, ThreadRequest } from './thread-messages.js';
 import { ThreadPool } from './thread-pool.js';
 
 export interface ThreadsOptions extends RunSettings {
@@ -51,7 +51,7 @@ export async function runInThreads(
   options: ThreadsOptions,
 ): Promise<RunResult> {
   const startMs = performance.now();
-  const { settings, others } = partOptions(options);
+  const { settings, others } = splitOptions(options);
   const scenario = await loadScenario(reference);
   const prepared = prepareRun(scenario, { params: reference.params, ...spec });
   const count = threadCount(options.threads, prepared.setup.nodes.length);
@@ -121,7 +121,9 @@ class ThreadedRun {
       }
       const { final, escapes } = await this.end();
       const result = world.result(final, performance.now() - startMs);
-      return { ...result, threadsOfNodes, ...(this.options.isGuarded === true ? { escapes } : {}) };
+      if (this.options.isGuarded !== true) return { ...result, threadsOfNodes };
+      const first = escapes[0] && { firstEscapedCall: escapes[0].call };
+      return { ...result, threadsOfNodes, escapes: escapes.map(({ message }) => message), ...first };
     } catch (error) {
       throw error instanceof ThreadFailure ? this.explain(watchdog.verdict ?? error) : error;
     } finally {
@@ -188,7 +190,7 @@ class ThreadedRun {
     }
   }
 
-  private async end(): Promise<{ readonly final: FinalState; readonly escapes: readonly string[] }> {
+  private async end(): Promise<{ readonly final: FinalState; readonly escapes: readonly Escape[] }> {
     const responses = await Promise.all(
       this.views.map(({ thread }) => ask(thread, { kind: 'end', withStates: true }, 'ended')),
     );
@@ -232,6 +234,7 @@ class ThreadedRun {
 class Watchdog {
   verdict: ThreadFailure | undefined;
   private lastMs = 0;
+  private compileMs = 0;
   private interval: NodeJS.Timeout | undefined;
 
   constructor(
@@ -247,6 +250,9 @@ class Watchdog {
     this.reset();
     this.interval = setInterval(
       () => {
+        const compileMs = views.reduce((sum, { thread }) => sum + thread.compileMs, 0);
+        if (compileMs !== this.compileMs) this.reset();
+        this.compileMs = compileMs;
         if (performance.now() - this.lastMs <= hangMs || this.verdict !== undefined) return;
         const hanging = views.find(({ thread }) => !thread.isUsable) ?? views[0]!;
         const message = `it did not respond within ${hangMs} ms, probably because of an endless loop in a handler`;

@@ -9,6 +9,7 @@ const RUNS = 5;
 const NOTE_BYTES = 6;
 const NOTE_NODE = 7;
 const NOTE_STEP = 8;
+const COMPILE_MS = 9;
 const WORDS = 10;
 const NOTE_BYTES_MAX = 1024;
 const TWO_32 = 0x1_0000_0000;
@@ -33,6 +34,8 @@ export interface Position {
   readonly isPrepared: boolean;
   /** Incremented at the start of every run. */
   readonly runs: number;
+  /** The total time spent on compiling the modules of processes. It grows with each module. */
+  readonly compileMs: number;
   /** The last nondeterministic call that was detected in this run. */
   readonly note: { readonly text: string; readonly nodeIndex: number; readonly step: number } | undefined;
 }
@@ -50,7 +53,7 @@ export class RunPosition {
     this.noteBytes = new Uint8Array(memory, WORDS * 4);
   }
 
-  beginRun(seed: number): void {
+  startRun(seed: number): void {
     const { words } = this;
     Atomics.store(words, SEED_LOW, seed | 0);
     Atomics.store(words, SEED_HIGH, Math.floor(seed / TWO_32));
@@ -58,6 +61,10 @@ export class RunPosition {
     this.enterNode(BEFORE_NODES);
     this.enterStage('running');
     Atomics.add(words, RUNS, 1);
+  }
+
+  addCompileTime(durationMs: number): void {
+    Atomics.add(this.words, COMPILE_MS, Math.ceil(durationMs));
   }
 
   enterStage(stage: RunStage): void {
@@ -95,6 +102,7 @@ export class RunPosition {
       step: word(STEP),
       isPrepared: word(RUNS) > 0 && word(NODE) !== BEFORE_NODES,
       runs: word(RUNS),
+      compileMs: word(COMPILE_MS),
       note: text === '' ? undefined : { text, nodeIndex: word(NOTE_NODE), step: word(NOTE_STEP) },
     };
   }

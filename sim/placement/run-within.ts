@@ -1,9 +1,16 @@
 import { createContext, runInContext } from 'node:vm';
 import type { RunSpec } from '../scenario.js';
 import type { GuardedResult, PlacedOptions, PlacedRun } from './placed-run.js';
+import { abandonProcesses } from '../process/tracing/thread-control.js';
 
 /** `hang` means that the timeout expired. `interrupted` means that Ctrl-C was pressed first. */
 export type Within<T> = { readonly ended: T } | 'hang' | 'interrupted';
+
+interface AbortOptions {
+  readonly abortsOnSigint?: boolean;
+  /** Called if a process was running when the work was aborted, with the last of the user's lines that it ran. */
+  readonly onAbortedProcess?: (place: string) => void;
+}
 
 /** Executes a run in this thread with a timeout. See `within`. */
 export function runWithin(
@@ -11,9 +18,9 @@ export function runWithin(
   spec: RunSpec,
   options: PlacedOptions,
   timeoutMs: number,
-  abortsOnSigint = false,
+  { abortsOnSigint = false, onAbortedProcess }: AbortOptions = {},
 ): Within<GuardedResult> {
-  return within(() => placed.runHere(spec, options), timeoutMs, abortsOnSigint);
+  return within(() => placed.runHere(spec, options), timeoutMs, abortsOnSigint, onAbortedProcess);
 }
 
 /**
@@ -21,7 +28,12 @@ export function runWithin(
  * which also applies to outside functions that the script calls.
  * @param abortsOnSigint Also abort on Ctrl-C. An ordinary signal listener could not run during an endless loop.
  */
-export function within<T>(work: () => T, timeoutMs: number, abortsOnSigint: boolean): Within<T> {
+export function within<T>(
+  work: () => T,
+  timeoutMs: number,
+  abortsOnSigint: boolean,
+  onAbortedProcess?: AbortOptions['onAbortedProcess'],
+): Within<T> {
   let ended: { readonly ended: T } | undefined;
   const run = (): void => void (ended = { ended: work() });
   try {
@@ -29,9 +41,10 @@ export function within<T>(work: () => T, timeoutMs: number, abortsOnSigint: bool
     runInContext('run()', createContext({ run }), { timeout, breakOnSigint: abortsOnSigint });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return 'hang';
-    if (code === 'ERR_SCRIPT_EXECUTION_INTERRUPTED') return 'interrupted';
-    throw error;
+    if (code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT' && code !== 'ERR_SCRIPT_EXECUTION_INTERRUPTED') throw error;
+    const place = abandonProcesses();
+    if (place !== undefined) onAbortedProcess?.(place);
+    return code === 'ERR_SCRIPT_EXECUTION_TIMEOUT' ? 'hang' : 'interrupted';
   }
   if (ended === undefined) throw new TypeError('the work finished without a result');
   return ended;

@@ -46,6 +46,11 @@ export class SimulationThread {
     return this.death === undefined && this.waiting === undefined;
   }
 
+  /** See `Position.compileMs`. */
+  get compileMs(): number {
+    return this.position.read().compileMs;
+  }
+
   /** Creates a failure that points to the node which the thread is currently running. */
   failure(message: string): ThreadFailure {
     const { nodeIndex, step } = this.position.read();

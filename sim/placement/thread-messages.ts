@@ -3,6 +3,12 @@ import type { ScenarioReference } from '../scenario.js';
 import type { PreparedRun } from '../world/inputs/prepared-run.js';
 import type { Arrival, UsedNames, WindowPlan, WindowReport } from '../world/report.js';
 
+/** A nondeterministic call, such as `Date.now()`, and the guard's message about it. */
+export interface Escape {
+  readonly call: string;
+  readonly message: string;
+}
+
 /** Everything that a thread needs to build the nodes that it hosts. */
 export interface GroupOrder {
   readonly scenario: ScenarioReference;
@@ -39,6 +45,6 @@ export type ThreadResponse =
       readonly deadLetters: readonly (readonly [nodeIndex: number, counts: readonly DeadLetterCount[]])[];
       readonly usedNames: UsedNames;
       /** The nondeterministic calls that were detected in this thread during the run. */
-      readonly escapes: readonly string[];
+      readonly escapes: readonly Escape[];
     }
   | { readonly kind: 'failed'; readonly text: string };

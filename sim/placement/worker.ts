@@ -6,6 +6,7 @@ import { Group } from '../world/group.js';
 import { loadScenario } from '../loading/load-scenario.js';
 import { NO_NODE, positionedTurns, RunPosition } from './run-position.js';
 import type { GroupOrder, StateCopy, ThreadResponse, ThreadRequest } from './thread-messages.js';
+import { onCompile } from '../process/tracing/thread-control.js';
 
 // The entry point of a worker thread. It hosts one group of nodes at a time and serves requests from the main thread.
 
@@ -17,6 +18,8 @@ const position = new RunPosition((workerData as { readonly position: SharedArray
 // survive long enough to report the promise.
 process.setSourceMapsEnabled(true);
 process.on('unhandledRejection', () => undefined);
+
+onCompile((durationMs) => position.addCompileTime(durationMs));
 
 let guard: ThreadGuard | undefined;
 let order: GroupOrder | undefined;
@@ -73,10 +76,11 @@ async function respond(request: ThreadRequest): Promise<ThreadResponse> {
     deadLetters: order.hosted.map(
       (nodeIndex) => [nodeIndex, group?.hostOf(nodeIndex)?.deadLetters.all() ?? []] as const,
     ),
-    waits: order.hosted.map((nodeIndex) => [nodeIndex, group?.hostOf(nodeIndex)?.actorNode?.waits() ?? []] as const),
+    waits: order.hosted.map((nodeIndex) => [nodeIndex, group?.hostOf(nodeIndex)?.waits() ?? []] as const),
     usedNames: group.usedNames(),
-    escapes: (guard?.takeEscapes() ?? []).map(({ message }) => message),
+    escapes: (guard?.takeEscapes() ?? []).map(({ call, message }) => ({ call, message })),
   } as const;
+  group.dispose();
   group = undefined;
   return ended;
 }

@@ -52,10 +52,12 @@ describe('a property that throws', () => {
   });
 
   it('is reported in the same way as one that returns a non-string', () => {
-    const answering = (): string => true as unknown as string;
-    expect(checked({ always: { held: () => ({ observe: answering }) } }).violations[0]!.message).toBe(
-      'the property answered true; it must return a string that describes the violation, or undefined if there is none',
-    );
+    const returning = (): string => true as unknown as string;
+    expect(checked({ always: { held: () => ({ observe: returning }) } }).violations[0]).toMatchObject({
+      message:
+        'the property returned true; it must return a string that describes the violation, or undefined if there is none',
+      propertyError: 'did not return a string',
+    });
   });
 
   it('is reported even if the thrown value is not an Error', () => {

@@ -3,7 +3,7 @@ import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
 import { inspectReferences, inspectShape, recordingLookups } from '../usage/inspect-monitor.js';
 import type { Usage } from '../usage/usage.js';
-import { inWords, thrownBy } from './own-mistake.js';
+import { returnedBy, thrownBy, type Finding } from './broken-property.js';
 import type { EndOfRun, Gauge, Lookout, Monitor, Observer, Shared, Violation } from './property.js';
 import { watchesType, SharedObservers } from './shared-observers.js';
 
@@ -15,7 +15,7 @@ interface Watched {
 
 interface Watching {
   readonly name: string;
-  readonly lookout: Lookout;
+  readonly detector: Lookout;
 }
 
 type Place = Pick<Violation, 'step' | 'atMs' | 'foundAtEnd'>;
@@ -42,20 +42,20 @@ export class Judge {
   constructor(
     scenario: Pick<Scenario, 'properties' | 'gauge'>,
     private readonly setup: Setup,
-    isProgressOwed = true,
+    isProgressRequired = true,
     private readonly usage?: Usage,
   ) {
     const { always = {}, eventually = {}, sometimes = {} } = scenario.properties;
     this.watched = [
       ...this.makeMonitors('always', always),
-      ...(isProgressOwed ? this.makeMonitors('eventually', eventually) : []),
+      ...(isProgressRequired ? this.makeMonitors('eventually', eventually) : []),
     ];
     this.following = this.watched.filter(({ monitor }) => monitor.follow !== undefined);
     this.lookouts = Object.entries(sometimes).flatMap(([name, make]) => {
       this.reached[name] = 0;
-      const lookout = this.guarded(name, 'crash', this.startOfRun(), () => make(setup, this.shared));
-      if (usage !== undefined) inspectShape(usage, `sometimes.${name}`, lookout);
-      return lookout === undefined ? [] : [{ name, lookout }];
+      const detector = this.guarded(name, 'crash', this.startOfRun(), () => make(setup, this.shared));
+      if (usage !== undefined) inspectShape(usage, `sometimes.${name}`, detector);
+      return detector === undefined ? [] : [{ name, detector }];
     });
     this.gauge = this.guarded('gauge', 'crash', this.startOfRun(), () => scenario.gauge?.(setup));
   }
@@ -70,7 +70,7 @@ export class Judge {
     }
     for (const watched of observing) {
       const message = this.ask(watched, record);
-      if (message !== undefined) this.add(watched.property, watched.kind, placeOf(record), message);
+      if (message !== undefined) this.add(watched.property, watched.kind, placeOf(record), returnedBy(message));
     }
     if (this.lookouts.length > 0) this.checkLookoutsFor(type, record);
     if (this.gauge !== undefined) this.measure(this.gauge, record);
@@ -80,24 +80,29 @@ export class Judge {
     this.hasFollowed = true;
     for (const { property, kind, monitor } of this.following) {
       const message = this.guarded(property, kind, placeOf(record), () => monitor.follow?.(record));
-      if (message !== undefined) this.add(property, kind, placeOf(record), message);
+      if (message !== undefined) this.add(property, kind, placeOf(record), returnedBy(message));
     }
   }
 
   /** Runs the end-of-run checks. `step` is the last step of the run. */
-  end(end: EndOfRun, step: string, isProgressOwed = true): void {
+  end(end: EndOfRun, step: string, isProgressRequired = true): void {
     const place: Place = { step, atMs: end.simulatedMs, foundAtEnd: 'last-step' };
     for (const watched of this.watched) {
       const { property, kind, monitor } = watched;
-      if (monitor.end === undefined || (kind === 'eventually' && !isProgressOwed)) continue;
+      if (monitor.end === undefined || (kind === 'eventually' && !isProgressRequired)) continue;
       this.ended.add(watched);
       const given = this.usage === undefined ? end : recordingLookups(this.usage, `${kind}.${property}`, end);
       const message = this.guarded(property, kind, place, () => monitor.end?.(given));
       if (message === undefined) continue;
       const culprit = this.guarded(property, kind, place, () => monitor.culprit?.());
-      this.add(property, kind, culprit === undefined ? place : { ...placeOf(culprit), foundAtEnd: 'culprit' }, message);
+      this.add(
+        property,
+        kind,
+        culprit === undefined ? place : { ...placeOf(culprit), foundAtEnd: 'culprit' },
+        returnedBy(message),
+      );
     }
-    this.checkLookouts(this.lookouts, (lookout) => lookout.end?.(end) === true, place);
+    this.checkLookouts(this.lookouts, (detector) => detector.end?.(end) === true, place);
     this.figures = this.guarded('gauge', 'crash', place, () => this.gauge?.end(end));
   }
 
@@ -154,22 +159,22 @@ export class Judge {
   private checkLookoutsFor(type: string, record: ObservedRecord): void {
     let lookoutsByType = this.lookoutsByType.get(type);
     if (lookoutsByType === undefined) {
-      lookoutsByType = this.lookouts.filter(({ lookout }) => watchesType(lookout, type));
+      lookoutsByType = this.lookouts.filter(({ detector }) => watchesType(detector, type));
       this.lookoutsByType.set(type, lookoutsByType);
     }
     if (lookoutsByType.length > 0)
-      this.checkLookouts(lookoutsByType, (lookout) => lookout.observe?.(record) === true, record);
+      this.checkLookouts(lookoutsByType, (detector) => detector.observe?.(record) === true, record);
   }
 
   private checkLookouts(
     asked: readonly Watching[],
-    isReached: (lookout: Lookout) => boolean,
+    isReached: (detector: Lookout) => boolean,
     where: ObservedRecord | Place,
   ): void {
     for (const watching of asked) {
-      const { name, lookout } = watching;
+      const { name, detector } = watching;
       try {
-        if (!isReached(lookout)) continue;
+        if (!isReached(detector)) continue;
         this.reached[name] = 1;
       } catch (error) {
         this.add(name, 'crash', 'node' in where ? placeOf(where) : where, thrownBy('property', error));
@@ -204,8 +209,8 @@ export class Judge {
     }
   }
 
-  private add(property: string, kind: Violation['kind'], place: Place, message: unknown): void {
-    this.violations.push({ property, kind, ...place, message: inWords(message) });
+  private add(property: string, kind: Violation['kind'], place: Place, finding: Finding): void {
+    this.violations.push({ property, kind, ...place, ...finding });
   }
 
   private startOfRun(): Place {

@@ -76,10 +76,14 @@ export interface EndOfRun {
   /** The nodes that are up and were healed when the fault phase ended. */
   readonly core: readonly NodeId[];
   readonly simulatedMs: number;
+  /** When the fault phase ended, in simulated ms. Absent if the run was not simulated. */
+  readonly healedAtMs?: number;
   /** Copy of the state of an actor, or undefined if the node is down or there is no such actor. */
   state(node: NodeId, actorPath: string): unknown;
   /** Copies of the states of an actor on all nodes that are up. */
   states(actorPath: string): readonly unknown[];
+  /** Describes what a node's process and actors are waiting for. Absent if the run was not simulated. */
+  waits?(node: NodeId): readonly string[];
   /** How often each kind of fault was injected. */
   readonly faults: Readonly<Record<string, number>>;
 }
@@ -115,4 +119,9 @@ export interface Violation {
    * caused the violation. If it is `last-step`, `step` is just the last step of the run and may be unrelated.
    */
   readonly foundAtEnd?: 'culprit' | 'last-step';
+  /**
+   * Present if the property's own code is broken, so the code under test may be correct. The value is a short label,
+   * such as `threw TypeError` or `did not return a string`.
+   */
+  readonly propertyError?: string;
 }

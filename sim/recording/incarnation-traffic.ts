@@ -88,7 +88,7 @@ class TrafficWatcher implements IncarnationTraffic, ReplayWatcher {
     this.#advanceTo(atUs + this.#offsetUs);
     if (input[0] === 'message') this.receivedAtUs.set(nameOf(input[1]), this.toUs);
     else if (input[0] === 'timer') this.#timersDueUs.delete(input[1]);
-    else if (input[0] === 'disk' || input[0] === 'disk-error') this.#diskAnswered(input[1]);
+    else if (input[0] === 'disk' || input[0] === 'disk-error') this.#diskCompleted(input[1]);
     else if (input[0] === 'work') {
       const started = this.#started.get(input[1]);
       this.#started.delete(input[1]);
@@ -102,7 +102,7 @@ class TrafficWatcher implements IncarnationTraffic, ReplayWatcher {
 
   /** Treats disk operations that never completed as slow until the end of the recording. */
   end(): void {
-    for (const operation of this.#diskAskedUs.keys()) this.#diskAnswered(operation);
+    for (const operation of this.#diskAskedUs.keys()) this.#diskCompleted(operation);
   }
 
   #advanceTo(toUs: number): void {
@@ -115,7 +115,7 @@ class TrafficWatcher implements IncarnationTraffic, ReplayWatcher {
     for (const operation of this.#diskAskedUs.keys()) this.diskAsked(operation);
   }
 
-  #diskAnswered(operation: number): void {
+  #diskCompleted(operation: number): void {
     const fromUs = this.#diskAskedUs.get(operation) ?? this.toUs;
     this.#diskAskedUs.delete(operation);
     if (this.toUs - fromUs >= LATE_US) this.slowDiskOperations.push({ fromUs, toUs: this.toUs });

@@ -1,5 +1,5 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
-import type { Answer, RecordedEvent, RecordedIncarnation } from '../../runtime/recording/events.js';
+import type { ReadValue, RecordedEvent, RecordedIncarnation } from '../../runtime/recording/events.js';
 import { TappedNode, type Digested, type Outlets } from '../../runtime/recording/tapped-node.js';
 import { copyState } from '../properties/copy-state.js';
 
@@ -141,7 +141,7 @@ class Replay {
     if (!this.#uncomparedSince.has(actorPath)) this.#uncomparedSince.set(actorPath, step);
   }
 
-  #nextReading(): Answer {
+  #nextReading(): ReadValue {
     const readings = this.#event?.readings ?? [];
     if (this.#readings === readings.length) throw new RangeError('the real node did not make this call');
     const reading = readings[this.#readings++];

@@ -33,7 +33,7 @@ function describe(record: TraceRecord): string {
     case 'step':
       return record.what;
     case 'fault':
-      return `${record.what === 'do' ? 'begins' : 'ends'}: ${record.name} (${record.fault})`;
+      return `${record.what === 'do' ? 'starts' : 'ends'}: ${record.name} (${record.fault})`;
   }
 }
 
@@ -70,8 +70,11 @@ export function aroundStep(
   return trace.slice(Math.max(0, first - before), last + 1 + after);
 }
 
-/** Describes the target of a planned fault. */
-export function describeTarget({ target }: PlannedFault, triggeredBy = 'the triggering node'): string {
+/**
+ * Describes the target of a planned fault.
+ * @param triggeredBy The node whose event started the fault. If it is unknown, the text names the event instead.
+ */
+export function describeTarget({ target, at }: PlannedFault, triggeredBy = describeTriggeringNode(at)): string {
   switch (target.kind) {
     case 'node':
       return target.node;
@@ -82,6 +85,13 @@ export function describeTarget({ target }: PlannedFault, triggeredBy = 'the trig
     case 'all':
       return 'all';
   }
+}
+
+function describeTriggeringNode(at: PlannedFault['at']): string {
+  if ('ms' in at) return 'no node';
+  if ('on' in at) return at.node ?? `the node that observes ${at.on} no. ${at.occurrence}`;
+  const [node, verb] = at.when === 'delivered' ? [at.to, 'receives'] : [at.from, 'sends'];
+  return node ?? `the node that ${verb} ${at.onMessage} no. ${at.occurrence}`;
 }
 
 /** Describes when a planned fault starts. */

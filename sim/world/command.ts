@@ -31,6 +31,8 @@ export type Command =
   /** Breaks the connections from any node in `from` to any in `to`, dropping the messages in flight. */
   | {
       readonly kind: 'lose-in-flight';
+      /** Whether the processes on the nodes in `to` also see their TCP connections reset. */
+      readonly isReset: boolean;
       readonly name: string;
       readonly from: readonly number[];
       readonly to: readonly number[];

@@ -40,7 +40,7 @@ describe('crash', () => {
     const lostRuns = (loss: string): number => {
       let lost = 0;
       for (let seed = 1; seed <= 40; seed++) {
-        const result = run([fault('crash', onB, { loss })], { setup }, seed);
+        const result = run([fault('crash', onB, { loss })], { setup, faultMs: 420, healMs: 10 }, seed);
         const ticks = result.trace.filter((line) => line.kind === 'step' && line.node === 'b' && line.atUs < 199_900);
         const recovered = observed(result, 'b', 'began')[1]!.observation['saved'] as number;
         if (recovered < ticks.filter((line) => line.kind === 'step' && line.what === 'probe: tick').length) lost++;

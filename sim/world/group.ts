@@ -149,6 +149,11 @@ export class Group implements NodeWorld {
     };
   }
 
+  /** Ends the nodes' processes. Call it when the run is over. */
+  dispose(): void {
+    for (const host of this.hosts) host?.dispose();
+  }
+
   hostOf(nodeIndex: number): NodeHost | undefined {
     return this.hosts[nodeIndex];
   }
@@ -285,6 +290,7 @@ export class Group implements NodeWorld {
       if (host === undefined) continue;
       host.clock.nowUs = startUs;
       host.loseInFlight(isFrom, name);
+      if (command.isReset) host.machineHost?.machine?.resetConnections(from.map((peer) => this.names.nodes[peer]!));
     }
   }
 

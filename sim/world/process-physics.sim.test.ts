@@ -96,7 +96,7 @@ describe.each([
   it(`restarts the node with an empty disk, in incarnation ${incarnation}`, () => {
     const result = run([fault('crash', onB, {}, 100, 20), fault(kind, onB, {}, 300, 50)]);
     const started = observed(result, 'b', 'began');
-    expect(started.map(({ incarnation: life }) => life)).toEqual([1, 2, incarnation]);
+    expect(started.map(({ incarnation: number }) => number)).toEqual([1, 2, incarnation]);
     expect(started[1]!.observation['saved']).toBeGreaterThan(20);
     expect(started[2]!.observation['saved']).toBe(0);
     expect(started[2]!.atUs).toBeGreaterThanOrEqual(350_000);

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Envelope } from '../../runtime/actor/envelope.js';
-import type { Calendar } from '../../runtime/ports.js';
+import type { Calendar, Random } from '../../runtime/ports.js';
 import type { TurnGuard } from '../../runtime/actor/turn-guard.js';
 import type { SentMessage } from '../network/arrival-plan.js';
 import type { ArrivalStrategy } from '../network/latency.js';
@@ -37,6 +37,8 @@ export interface RunHooks {
   readonly effects?: EffectListener | undefined;
   /** Overrides the scenario's programs for each start of a node, so that no module state survives a crash. */
   readonly programsOf?: ProgramsOf | undefined;
+  /** Replaces a random stream of a node that runs a process. `name` is unique in the run. */
+  readonly machineRandom?: ((name: string, own: Random) => Random) | undefined;
   /** Called with the final states just before the properties check them. Not called if the run stops early. */
   readonly onEnd?: ((end: EndOfRun) => void) | undefined;
   /** Called with the index of the node that is about to run, or -1 for none. Used by watchdogs. */
@@ -44,7 +46,7 @@ export interface RunHooks {
 }
 
 /** Splits an options object into the settings, which can be sent to other threads, and everything else. */
-export function partOptions<Others extends object>(
+export function splitOptions<Others extends object>(
   options: RunSettings & Others,
 ): { readonly settings: RunSettings; readonly others: Omit<Others, keyof RunSettings> } {
   const {

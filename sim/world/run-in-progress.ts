@@ -107,12 +107,20 @@ export class RunInProgress {
 
   /** Advances to the end and returns the result. */
   result(): RunResult {
-    this.advance();
+    try {
+      this.advance();
+      return (this.ended ??= this.finish());
+    } finally {
+      this.group.dispose();
+    }
+  }
+
+  private finish(): RunResult {
     const { group, prepared, hooks } = this;
-    this.ended ??= this.world.result(
+    return this.world.result(
       {
         lanes: prepared.setup.nodes.map((_, index) => group.chains.lanesOf(index)),
-        waits: (index) => group.hostOf(index)?.actorNode?.waits() ?? [],
+        waits: (index) => group.hostOf(index)?.waits() ?? [],
         deadLetters: (index) => group.hostOf(index)?.deadLetters.all() ?? [],
         state: (index, path) => this.copyOf(index, path),
         usedNames: () => [group.usedNames()],
@@ -120,7 +128,6 @@ export class RunInProgress {
       (hooks.stopwatchMs?.() ?? 0) - this.startMs,
       hooks.onEnd,
     );
-    return this.ended;
   }
 
   private runWindow(plan: WindowPlan): void {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/vitest/long-run.fixture.js';
 import { actor } from '../../runtime/actor/actor.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Disk } from '../../runtime/ports.js';
@@ -18,14 +19,14 @@ function fingerprint(seed: number, options: RunSettings & { tamper?: Tamper } = 
 }
 
 describe('the same seed', () => {
-  it('gives the same result again after fifty other seeds', () => {
+  it('gives the same result again after other seeds', () => {
     const first = runInline(countingRing, { seed: 7 }, { calendar, keepTrace: true });
-    for (let seed = 100; seed < 150; seed++) fingerprint(seed);
+    for (let seed = 100; seed < sized(115, 150); seed++) fingerprint(seed);
     expect(runInline(countingRing, { seed: 7 }, { calendar, keepTrace: true })).toEqual(first);
   });
 
   it('gives the same fingerprint with messages frozen or copied, and with the trace kept or not', () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= sized(8, 20); seed++) {
       const base = fingerprint(seed);
       expect(fingerprint(seed, { freezeMessages: true }), `seed ${seed}`).toBe(base);
       expect(fingerprint(seed, { keepTrace: true }), `seed ${seed}`).toBe(base);
@@ -33,7 +34,7 @@ describe('the same seed', () => {
   });
 
   it('gives the same result whether its setup and plan are generated or passed in', () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= sized(8, 20); seed++) {
       const drawn = runInline(countingRing, { seed }, { calendar });
       const { setup, plan } = JSON.parse(JSON.stringify(drawn)) as typeof drawn;
       expect(runInline(countingRing, { seed, setup, plan }, { calendar })).toEqual(drawn);
@@ -41,8 +42,8 @@ describe('the same seed', () => {
   });
 
   it('differs from every other seed', () => {
-    const seen = new Set(Array.from({ length: 200 }, (_, seed) => fingerprint(seed)));
-    expect(seen.size).toBe(200);
+    const length = sized(50, 200);
+    expect(new Set(Array.from({ length }, (_, seed) => fingerprint(seed))).size).toBe(length);
   });
 });
 

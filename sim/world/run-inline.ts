@@ -1,6 +1,6 @@
 import type { RunResult, RunSettings } from '../run.js';
 import type { RunSpec, Scenario } from '../scenario.js';
-import { partOptions, type RunHooks } from './run-hooks.js';
+import { splitOptions, type RunHooks } from './run-hooks.js';
 import { RunInProgress } from './run-in-progress.js';
 
 /** Settings and hooks of a run as one object. */
@@ -12,6 +12,6 @@ export interface InlineOptions extends RunSettings, RunHooks {}
  * spec is invalid. Failures during the run are reported in the result.
  */
 export function runInline(scenario: Scenario, spec: RunSpec, options: InlineOptions): RunResult {
-  const { settings, others: hooks } = partOptions(options);
+  const { settings, others: hooks } = splitOptions(options);
   return RunInProgress.begin(scenario, spec, settings, hooks).result();
 }

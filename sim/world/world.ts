@@ -1,7 +1,7 @@
 import { StateCensus } from '../exploration/state-census.js';
 import { FaultLedger } from '../faults/fault-ledger.js';
 import { Judge } from '../properties/judge.js';
-import { whyProgressIsNotOwed } from '../properties/progress-owed.js';
+import { whyProgressIsNotRequired } from '../properties/progress-required.js';
 import type { EndOfRun, Violation } from '../properties/property.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { DeadLetterCount, RunResult, RunSettings, TraceRecord, TurnFailure } from '../run.js';
@@ -50,7 +50,7 @@ export class World {
   readonly ledger: FaultLedger;
   private readonly checker: Judge;
   /** Why the liveness checks are skipped, if they are. */
-  private notOwed: string | undefined;
+  private livenessSkipReason: string | undefined;
   private readonly census: StateCensus | undefined;
   private readonly usage: Usage | undefined;
   private readonly healWindow: number;
@@ -81,9 +81,9 @@ export class World {
     const { scenario, setup, plan, timing } = prepared;
     this.ledger = new FaultLedger(plan, setup, prepared.seed);
     this.core = [...prepared.core, ...prepared.unlessHit.map(({ node }) => node)];
-    this.notOwed = this.whyNotOwed();
+    this.livenessSkipReason = this.whyNotOwed();
     this.usage = settings.trackUsage === true ? new Usage() : undefined;
-    this.checker = new Judge(scenario, setup, this.notOwed === undefined, this.usage);
+    this.checker = new Judge(scenario, setup, this.livenessSkipReason === undefined, this.usage);
     this.census = settings.countStates === true ? new StateCensus(scenario, setup) : undefined;
     this.healWindow = this.windowFrom(timing.faultUs);
     this.endWindow = this.windowFrom(timing.endUs);
@@ -118,7 +118,7 @@ export class World {
     if (!this.hasHealed && window >= this.healWindow) {
       this.hasHealed = true;
       this.core = this.nodesToHeal();
-      this.notOwed = this.whyNotOwed();
+      this.livenessSkipReason = this.whyNotOwed();
       ledger.heal(this.core, nowUs);
     } else if (!this.hasHealed) {
       ledger.advance(nowUs);
@@ -139,7 +139,7 @@ export class World {
     if (this.settings.keepTrace === true) this.takeTrace(reports);
     this.takeSightings(reports);
     this.takeObservations(reports);
-    if (this.checker.violations.length === 0) this.takeNarrations(reports);
+    this.takeNarrations(reports);
     if (this.steps > this.maxSteps) {
       this.addCrash('step-limit', `the run took more than ${this.maxSteps} steps; raise maxSteps if this is expected`);
     }
@@ -160,9 +160,12 @@ export class World {
     const { prepared, checker, settings } = this;
     const { seed, setup, plan } = prepared;
     const simulatedMs = this.simulatedMs();
-    if (!this.isStopped && !prepared.isCut) this.checkEnd(this.endOfRun(final, simulatedMs), onEnd);
-    const owed = this.owed(checker.violations).map((violation) => this.explainStall(violation, final));
-    const violations = [...this.crashes, ...owed];
+    if ((!this.isStopped && !prepared.isCut) || this.needsEarlyEndCheck())
+      this.checkEnd(this.endOfRun(final, simulatedMs), onEnd);
+    const applicable = this.applicableViolations(checker.violations).map((violation) =>
+      this.explainStall(violation, final),
+    );
+    const violations = [...this.crashes, ...applicable];
     const deadLetters = setup.nodes.flatMap((_, index) => final.deadLetters(index));
     return {
       seed,
@@ -172,7 +175,7 @@ export class World {
       wallMs,
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations,
-      ...(this.notOwed === undefined ? {} : { progressNotOwed: this.notOwed }),
+      ...(this.livenessSkipReason === undefined ? {} : { progressNotOwed: this.livenessSkipReason }),
       reached: checker.reached,
       setup,
       plan,
@@ -185,8 +188,16 @@ export class World {
       ...(settings.keepTrace === true ? { trace: this.wholeTrace() } : {}),
       ...(settings.narrate === true ? { narration: this.narration } : {}),
       ...(checker.figures === undefined ? {} : { figures: checker.figures }),
-      ...(violations.length === 0 ? {} : { failureGroup: failureGroup(violations[0]!, setup, this.lastObserved) }),
+      ...(violations.length === 0
+        ? {}
+        : { failureGroup: failureGroup(violations[0]!, setup, this.lastObserved, this.failures) }),
     };
+  }
+
+  private needsEarlyEndCheck(): boolean {
+    const { endsWhen = '', checksEarlyEnd } = this.prepared.scenario;
+    const { reached, violations } = this.checker;
+    return checksEarlyEnd === true && reached[endsWhen] === 1 && violations.length + this.crashes.length === 0;
   }
 
   private finishUsage(usage: Usage, final: FinalState): readonly string[] {
@@ -211,18 +222,18 @@ export class World {
   private checkEnd(end: EndOfRun, onEnd: ((end: EndOfRun) => void) | undefined): void {
     onEnd?.(end);
     const { scenario, setup } = this.prepared;
-    this.notOwed ??= whyProgressIsNotOwed(scenario, setup, end.core);
-    this.checker.end(end, this.lastStepAddress(), this.notOwed === undefined);
+    this.livenessSkipReason ??= whyProgressIsNotRequired(scenario, setup, end.core);
+    this.checker.end(end, this.lastStepAddress(), this.livenessSkipReason === undefined);
   }
 
   /**
    * An exhaustive search drops messages on purpose, and the cluster cannot be expected to make progress then. For such
    * runs, this removes the violations of `eventually` properties.
    */
-  private owed(violations: readonly Violation[]): readonly Violation[] {
+  private applicableViolations(violations: readonly Violation[]): readonly Violation[] {
     const { arrivalPlan } = this.prepared;
-    const isProgressOwed = arrivalPlan?.kind !== 'listed' || arrivalPlan.owesProgress;
-    return isProgressOwed ? violations : violations.filter(({ kind }) => kind !== 'eventually');
+    const isProgressRequired = arrivalPlan?.kind !== 'listed' || arrivalPlan.owesProgress;
+    return isProgressRequired ? violations : violations.filter(({ kind }) => kind !== 'eventually');
   }
 
   /**
@@ -318,9 +329,7 @@ export class World {
   private takeNarrations(reports: readonly WindowReport[]): void {
     for (const { record } of mergeInTraceOrder(reports.map(({ narrations }) => narrations))) {
       if (this.settings.narrate === true) this.narration.push(record);
-      if (!this.prepared.isFollowed) continue;
-      this.checker.follow(record);
-      if (this.checker.violations.length > 0) return;
+      if (this.prepared.isFollowed && this.checker.violations.length === 0) this.checker.follow(record);
     }
   }
 
@@ -346,7 +355,7 @@ export class World {
   private whyNotOwed(): string | undefined {
     const { scenario, setup } = this.prepared;
     const core = this.core.map((index) => setup.nodes[index]!.id);
-    return whyProgressIsNotOwed(scenario, setup, core);
+    return whyProgressIsNotRequired(scenario, setup, core);
   }
 
   private nodesToHeal(): readonly number[] {
@@ -378,8 +387,10 @@ export class World {
       nodes: ids,
       core: core.filter((index) => up.has(index)).map((index) => ids[index]!),
       simulatedMs,
+      healedAtMs: this.prepared.timing.faultUs / 1000,
       state: (node, actorPath) => state(ids.indexOf(node), actorPath),
       states: (actorPath) => [...up].map((index) => state(index, actorPath)).filter((found) => found !== undefined),
+      waits: (node) => (up.has(ids.indexOf(node)) ? final.waits(ids.indexOf(node)) : []),
       faults: { ...this.ledger.counts },
     };
   }

@@ -1,4 +1,4 @@
-import { OWED_BEFORE_END_MS } from '../../props/scheduler/progress.js';
+import { DUE_BEFORE_END_MS } from '../../props/scheduler/progress.js';
 import { formatCount, formatDuration, type Output } from '../../terminal/output.js';
 import type { Cluster } from '../cluster/cluster.js';
 import { memberNames, nodesOf, startCheckedCluster } from '../cluster/checked-cluster.js';
@@ -44,7 +44,7 @@ export async function runRound(trial: Trial, flags: ChaosFlags, output: Output):
   trial.startLoad({ perSecond: flags.rate, tasks, submit: (submission) => cluster.submit(submission) });
   const faults = await injectFaults(trial, cluster, flags, output);
   output.note('all faults are healed; waiting for the remaining tasks');
-  await Promise.all([trial.settle(), sleep(OWED_BEFORE_END_MS, trial.signal)]);
+  await Promise.all([trial.settle(), sleep(DUE_BEFORE_END_MS, trial.signal)]);
   await cluster.untilServing();
   cluster.observations.deliver();
   checker.end(!trial.signal.aborted);
@@ -72,17 +72,17 @@ async function injectFaults(trial: Trial, cluster: Cluster, flags: ChaosFlags, o
     const leader = await cluster.untilServing();
     if (trial.signal.aborted) break;
     const atMs = Math.round(nowMs() - startMs);
-    const undoing = [];
+    const repairs = [];
     for (const { kind, rank, variant } of faults) {
       const node = targets[(targets.indexOf(leader) + rank) % targets.length]!;
       const { what, undo } = await FAULTS[kind]({ cluster, node, variant, others: nodes.filter((id) => id !== node) });
-      undoing.push(undo);
+      repairs.push(undo);
       done.push({ kind, node, atMs, forMs });
       const progress = `${formatDuration(atMs).padStart(11)} ${formatCount(trial.ledger.doneCount, 'task').padStart(12)} done`;
       output.note(`${progress}  for ${formatDuration(forMs)}, ${rank === 0 ? 'the leader ' : ''}${node} ${what}`);
     }
     await sleep(forMs, trial.signal);
-    for (const undo of undoing) await undo();
+    for (const undo of repairs) await undo();
     if (nowMs() - startMs >= flags.for) break;
   }
   return done;

@@ -57,14 +57,14 @@ export class LiveChecker {
   }
 
   /**
-   * Runs the end-of-test checks and returns the measurements. Set `isProgressOwed` to check liveness properties too,
+   * Runs the end-of-test checks and returns the measurements. Set `isProgressRequired` to check liveness properties too,
    * but only if the cluster has had time to recover from the last fault.
    */
-  end(isProgressOwed: boolean): Judge['figures'] {
+  end(isProgressRequired: boolean): Judge['figures'] {
     const nodes = this.#setup.nodes.map(({ id }) => id);
     const run = { setup: this.#setup, nodes, core: nodes, simulatedMs: Math.floor(nowMs()), faults: {} };
     // The actor states of real nodes are not available.
-    this.#checker.end({ ...run, state: () => undefined, states: () => [] }, 'the end', isProgressOwed);
+    this.#checker.end({ ...run, state: () => undefined, states: () => [] }, 'the end', isProgressRequired);
     this.#reportViolations();
     return this.#checker.figures;
   }

@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process';
 import { z } from 'zod';
-import { ownMistakeOf } from '../../sim/properties/own-mistake.js';
 import type { PlantedBug } from './corpus.js';
 import { scout, type ScoutedSeed } from './scout.js';
 
@@ -12,7 +11,9 @@ const huntDocument = z.object({
       fingerprint: z.string(),
       steps: z.number(),
       verdict: z.string(),
-      violations: z.array(z.object({ property: z.string(), step: z.string(), message: z.string() })),
+      violations: z.array(
+        z.object({ property: z.string(), step: z.string(), message: z.string(), propertyError: z.string().optional() }),
+      ),
     }),
   ),
 });
@@ -122,7 +123,7 @@ export async function huntMutant(
  * detection.
  */
 function isExpected({ expects }: PlantedBug, violation: HuntRun['violations'][number]): boolean {
-  return violation.property === expects && ownMistakeOf(violation) === undefined;
+  return violation.property === expects && violation.propertyError === undefined;
 }
 
 async function huntSeed(

@@ -10,7 +10,7 @@ const [, , scenario = '', first, last] = process.argv;
 const { reference } = await openScenario(scenario);
 const placed = await PlacedRun.load(reference, { kind: 'inline' }, false);
 for (let seed = Number(first); seed <= Number(last); seed++) {
-  const { steps, violations } = placed.runHere({ seed }, {}).result;
+  const { steps, violations } = (await placed.run({ seed }, {})).result;
   const scouted: ScoutedSeed = { seed, steps, failed: violations.map(({ property }) => property) };
   writeSync(3, `${JSON.stringify(scouted)}\n`);
 }

@@ -53,7 +53,7 @@ export function checkRecordedProperties(
       core: nodesUpAt(settled * 1000, incarnations, cutShort),
     }),
     state,
-    whyNotJudged: (property) => unjudgeable.get(property),
+    whyNotChecked: (property) => unjudgeable.get(property),
   });
   return { ...outcome, observations: records.length, observationsLeftOut: all.length - records.length };
 }

@@ -1,10 +1,17 @@
 /**
- * Test your schedules, workflows and sagas from any test runner. Run them on a simulated cluster with faults, preview
- * their next ticks, and forecast their load.
+ * Test your schedules, workflows and sagas from any test runner. Run your handlers on a virtual clock with
+ * {@link TestScheduler}, or under faults with {@link handlerScenario}. Simulate task definitions, preview their next
+ * ticks, and forecast their load.
  *
  * @module orrery/testing
  */
 export { declaredTasks } from '../../service/tasks/declared-tasks.js';
+export type { TestSchedulerSettings } from '../clock/settings.js';
+export { TestScheduler } from '../clock/test-scheduler.js';
+export type { FinishedRun, HandlerCheck, HandlerOutcome } from '../handlers/check.js';
+export type { HandlerFault } from '../handlers/faults.js';
+export { handlerScenario } from '../handlers/handler-scenario.js';
+export type { HandlerSimulation, Submission } from '../handlers/options.js';
 export type { Definitions } from './definitions.js';
 export { nextTicks, whatIf, type NextTicksOptions, type Outlook, type WhatIfOptions } from './forecast.js';
 export { simulateTasks, type SimulateTasksOptions } from './simulate-tasks.js';

@@ -25,7 +25,8 @@ export interface SimulateTasksOptions {
  *
  * Rejects at the first failing seed. The error names the seed, the violations, and the commands that explain and replay
  * the failure. Also rejects if a task did not run in any seed, because that task was not tested.
- * @param file A definitions file, or a module that exports a `taskScenario`. Use `FILE#EXPORT` if it exports several.
+ * @param file A definitions file, or a module that exports a `taskScenario` or a `handlerScenario`. Use
+ * `FILE#EXPORT` if it exports several.
  */
 export async function simulateTasks(file: string | URL, options: SimulateTasksOptions = {}): Promise<void> {
   const scenario = await openScenario(pathOf(file) + (typeof file === 'string' ? '' : file.hash));

@@ -10,7 +10,7 @@ export function findBrowser(): string | undefined {
   return names.find((name) => spawnSync(name, ['--version']).status === 0);
 }
 
-interface Answer {
+interface CdpResponse {
   readonly id?: number;
   readonly result?: Record<string, unknown>;
   readonly error?: { readonly message: string };
@@ -20,7 +20,7 @@ interface Answer {
 
 /** A page in a real browser that can reach only 127.0.0.1. It is controlled with the DevTools protocol over a pipe. */
 export class Browser {
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
+  readonly #waiting = new Map<number, (response: CdpResponse) => void>();
   readonly #folder = mkdtempSync(join(tmpdir(), 'orrery-browser-'));
   readonly #process: ChildProcess;
   readonly #commands: Writable;
@@ -50,7 +50,7 @@ export class Browser {
     (this.#process.stdio[4] as Readable).setEncoding('utf8').on('data', (text: string) => {
       const messages = (rest + text).split('\0');
       rest = messages.pop() ?? '';
-      for (const message of messages) this.#heard(JSON.parse(message) as Answer);
+      for (const message of messages) this.#heard(JSON.parse(message) as CdpResponse);
     });
   }
 
@@ -76,8 +76,8 @@ export class Browser {
 
   /** Evaluates an expression in the page. */
   async value(expression: string): Promise<unknown> {
-    const answer = await this.ask('Runtime.evaluate', { expression, awaitPromise: true, returnByValue: true });
-    return (answer['result'] as { readonly value?: unknown }).value;
+    const response = await this.ask('Runtime.evaluate', { expression, awaitPromise: true, returnByValue: true });
+    return (response['result'] as { readonly value?: unknown }).value;
   }
 
   async press(key: string): Promise<void> {
@@ -111,9 +111,9 @@ export class Browser {
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   }
 
-  #heard({ id, method, params, ...answer }: Answer): void {
+  #heard({ id, method, params, ...response }: CdpResponse): void {
     if (id !== undefined) {
-      this.#waiting.get(id)?.(answer);
+      this.#waiting.get(id)?.(response);
       this.#waiting.delete(id);
     }
     if (method === 'Runtime.exceptionThrown' || method === 'Log.entryAdded')

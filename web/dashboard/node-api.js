@@ -11,9 +11,9 @@ const TIMEOUT_MS = 25_000;
 async function ask(path, options = {}) {
   // Resolve against the origin, because fetch rejects URLs that contain credentials.
   const address = new URL(`/api/v1/${path}`, location.origin);
-  const answer = await fetch(address, { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
-  if (answer.ok) return answer.json();
-  throw new Error((await answer.text()).trim() || `the node responded with status ${answer.status}`);
+  const response = await fetch(address, { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  if (response.ok) return response.json();
+  throw new Error((await response.text()).trim() || `the node responded with status ${response.status}`);
 }
 
 /**

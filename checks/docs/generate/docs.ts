@@ -18,39 +18,12 @@ const PICTURES: Readonly<Record<string, readonly string[]>> = {
   'docs/images/raft-run.svg': [],
   'docs/images/raft-election.svg': ['--from-ms', '900', '--to-ms', '1900'],
 };
-const EXAMPLE = 'dist/examples/01-counter/main.js';
 const TIMEOUT_MS = 120_000;
 
 /** The expected content of a file, with its path relative to the repository root. */
 export interface Document {
   readonly path: string;
   readonly text: string;
-}
-
-/**
- * Returns an updated README. Refreshes the output of the example, and the step numbers after `--until` and `--break`.
- */
-export function readmeDocument(root: string): Document {
-  const path = 'README.md';
-  const readme = readFileSync(join(root, path), 'utf8');
-  const printed = run(root, EXAMPLE).trimEnd();
-  return { path, text: withExampleOutput(readme, printed) };
-}
-
-/** Throws if the README has no output block or no step numbers to replace. */
-export function withExampleOutput(readme: string, printed: string): string {
-  const step = /at step (\w+:\d+):/.exec(printed)?.[1];
-  if (step === undefined) throw new Error(`The output of ${EXAMPLE} names no step:\n${printed}`);
-  const block = /(```text\n\$ node dist\/examples\/01-counter\/main\.js\n)[^]*?(\n```)/;
-  const steps = /(`--(?:until|break) )\w+:\d+`/g;
-  if (!block.test(readme) || !steps.test(readme)) {
-    throw new Error(
-      `README.md needs a "$ node ${EXAMPLE}" block and an --until step; put it back, or update this generator`,
-    );
-  }
-  return readme
-    .replace(block, (_, before: string, after: string) => `${before}${printed}${after}`)
-    .replace(steps, (_, option: string) => `${option}${step}\``);
 }
 
 /** The pictures of `orrery replay raft --seed 2 --picture`. */
@@ -128,7 +101,6 @@ function main(): void {
     ...connectivityDocuments(root),
     promisesDocument(),
     { path: SCHEMA_FILE, text: definitionsSchema() },
-    readmeDocument(root),
     ...pictureDocuments(root),
   ]) {
     const file = join(root, path);

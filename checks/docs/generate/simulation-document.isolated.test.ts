@@ -1,7 +1,7 @@
+import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import {
   inProject,
@@ -17,6 +17,8 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 /** Each page discusses parts of its command output. These patterns check that the output still contains those parts. */
 const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
+  'README.md': [/seats: seed \d+ failed\n.*'201,201' == '201,409'/],
+  'docs/getting-started/express-race.md': [/while shop:\d+ is still waiting at server\.ts:10/, /No fault is needed/],
   'docs/getting-started/simulation.md': [
     /stalled-disk on n1[^]*askTimedOut[^]*! n1\/counter receives/,
     /\nok counting: 200 seeds/,
@@ -57,18 +59,15 @@ describe.each(SIMULATION_PAGES)('%s', (path) => {
 });
 
 it('the files that the pages define compile', () => {
-  const errors = inProject(root, ['examples/01-counter', ...SIMULATION_PAGES], (folder) => {
+  const { stdout, status } = inProject(root, ['examples/01-counter', ...SIMULATION_PAGES], (folder) => {
     symlinkSync(join(root, 'node_modules/@types'), join(folder, 'node_modules/@types'), 'dir');
     const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
-    const program = ts.createProgram(
-      files.map((name) => join(folder, name)),
-      { strict: true, skipLibCheck: true, target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.NodeNext },
-    );
-    return ts
-      .getPreEmitDiagnostics(program)
-      .map(({ file, messageText }) => `${file?.fileName}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`);
+    const compiler = join(root, 'node_modules/@typescript/native/bin/tsc');
+    const options = '--ignoreConfig --noEmit --strict --skipLibCheck --target es2023 --module nodenext'.split(' ');
+    return spawnSync(process.execPath, [compiler, ...options, ...files], { cwd: folder, encoding: 'utf8' });
   });
-  expect(errors).toEqual([]);
+  expect(stdout).toBe('');
+  expect(status).toBe(0);
 });
 
 describe('the generator', () => {

@@ -1,11 +1,12 @@
 // Regenerates the listings and the command output in the simulation guides. The commands run in a temporary project
-// that has Orrery installed.
+// that has Orrery and Express installed.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 const COUNTER = 'examples/01-counter';
+const SEATS = 'examples/08-express-race';
 const TRANSFERS = 'examples/02-transfers';
 
 /**
@@ -13,6 +14,8 @@ const TRANSFERS = 'examples/02-transfers';
  * guide.
  */
 const PAGES = Object.freeze({
+  'README.md': [SEATS],
+  'docs/getting-started/express-race.md': [SEATS],
   'docs/getting-started/simulation.md': [COUNTER],
   'docs/simulation/tutorial.md': [TRANSFERS],
   'docs/simulation/actors.md': [],
@@ -72,6 +75,7 @@ export function inProject<T>(root: string, sources: readonly string[], use: (fol
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
     mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
     symlinkSync(root, join(folder, 'node_modules/orrery'), 'dir');
+    symlinkSync(join(root, 'node_modules/express'), join(folder, 'node_modules/express'), 'dir');
     symlinkSync(join(root, 'dist/cli/main.js'), join(folder, COMMAND));
     return use(folder);
   } finally {

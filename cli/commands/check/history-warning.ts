@@ -12,6 +12,6 @@ export function historyWarning({ operations }: History): string | undefined {
 /** True if a read operation is invoked with `[key nil]` and returns `[key value]`. */
 function readsByKey(argument: Plain, result: Plain | undefined): boolean {
   if (!Array.isArray(argument) || !Array.isArray(result)) return false;
-  const [[key, asked], [answeredKey]] = [argument as readonly Plain[], result as readonly Plain[]];
-  return argument.length === 2 && result.length === 2 && asked === null && !Array.isArray(key) && key === answeredKey;
+  const [[key, asked], [returnedKey]] = [argument as readonly Plain[], result as readonly Plain[]];
+  return argument.length === 2 && result.length === 2 && asked === null && !Array.isArray(key) && key === returnedKey;
 }

@@ -18,12 +18,12 @@ async function check(
 /** Writes a Jepsen history with an invocation and a completion for each transaction. */
 function history(
   name: string,
-  ...transactions: readonly (readonly [asked: string, type: string, answer: string])[]
+  ...transactions: readonly (readonly [asked: string, type: string, returned: string])[]
 ): string {
   const event = (process: number, type: string, value: string): string =>
     `{:process ${process}, :type :${type}, :f :txn, :value ${value}}\n`;
   const calls = transactions.map(([asked], process) => event(process, 'invoke', asked));
-  const ends = transactions.map(([, type, answer], process) => event(process, type, answer));
+  const ends = transactions.map(([, type, returned], process) => event(process, type, returned));
   writeFileSync(join(folder, name), [...calls, ...ends].join(''));
   return name;
 }

@@ -7,6 +7,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { sized } from '../../../checks/vitest/long-run.fixture.js';
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url));
+/** These tasks simulate faster than the built-in ones. */
+const TASKS = fileURLToPath(new URL('../../../examples/tasks.yaml', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'orrery-compare-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -26,7 +28,14 @@ interface Document {
 describe('orrery compare', () => {
   it('reports the worst seed of each coordinator in its JSON output, with a replay command', async () => {
     const args = ['--seeds', sized('1..1', '1..2'), '--thread-seeds', '0', '--workers', '1', '--out', 'found'];
-    const { stdout, stderr } = await compare(...args, '--json', '-', '--report', 'report.html');
+    const { stdout, stderr } = await compare(
+      ...args,
+      ...sized(['--tasks', TASKS], []),
+      '--json',
+      '-',
+      '--report',
+      'report.html',
+    );
     expect(stderr).not.toContain('error');
     const { worst } = JSON.parse(stdout) as Document;
     expect(worst.map(({ coordinator }) => coordinator)).toEqual(['raft', 'lease', 'gossip']);

@@ -1,15 +1,15 @@
 import { backoffMs } from '../../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
-import { OWED_BEFORE_END_MS } from '../../../props/scheduler/progress.js';
+import { DUE_BEFORE_END_MS } from '../../../props/scheduler/progress.js';
 import { formatDuration } from '../../../terminal/output.js';
 
 /** A generous estimate of how long a cluster takes to notice, store and report the end of an attempt. */
 const REPORTING_MS = 2_000;
 /**
- * The longest task attempt that fits into a simulation. Every run that is due at least `OWED_BEFORE_END_MS` before the
+ * The longest task attempt that fits into a simulation. Every run that is due at least `DUE_BEFORE_END_MS` before the
  * end must finish. Otherwise it counts as lost.
  */
-const LONGEST_ATTEMPT_MS = OWED_BEFORE_END_MS - REPORTING_MS;
+const LONGEST_ATTEMPT_MS = DUE_BEFORE_END_MS - REPORTING_MS;
 const SHOWN_MAX = 10;
 
 /** The time and capacity that a simulation has for its tasks. */

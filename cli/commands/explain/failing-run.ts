@@ -9,6 +9,7 @@ import { openOrigin, openScenario, type OpenedScenario } from '../../../testing/
 import { hasDied, recordedViolation } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { ExplainFlags } from './flags.js';
+import { fromEventLoop } from '../../../sim/process/microtasks.js';
 
 /** A failed simulation run and the property violation to explain. */
 export interface FailingRun {
@@ -37,7 +38,9 @@ export async function openFailingRun(what: string, { seed, property, budgetS }: 
   const scenario = await openScenario(what);
   const { params } = scenario.reference;
   const placed = await PlacedRun.load(scenario.reference, { kind: 'inline' }, false);
-  const outcome = runWithin(placed, { seed, params }, {}, budgetS * 1000, true);
+  const outcome = await fromEventLoop(() =>
+    runWithin(placed, { seed, params }, {}, budgetS * 1000, { abortsOnSigint: true }),
+  );
   if (typeof outcome !== 'object') {
     throw new UsageError(
       `${what} --seed ${seed}: the run did not finish within ${budgetS} s. Raise --budget-s, or use \`orrery hunt\` to see where it hangs.`,

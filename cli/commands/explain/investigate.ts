@@ -14,6 +14,7 @@ import { UsageError } from '../../../terminal/usage-error.js';
 import { endedWithin } from './deadline.js';
 import type { FailingRun } from './failing-run.js';
 import type { Explanation } from './report.js';
+import { fromEventLoop } from '../../../sim/process/microtasks.js';
 
 /**
  * The time and step limits for explaining a failure. Also holds the output for progress messages and an abort signal.
@@ -68,9 +69,8 @@ export async function investigate(
       return result;
     };
   output.note('tracing the run step by step');
-  const traced = explainRun(scenario, runCase, target, runnerWith(GRACE_MS), (work) =>
-    endedWithin(work, leftMs(GRACE_MS) * EVIDENCE_SHARE),
-  );
+  const inTime = <T>(work: () => T): T | undefined => endedWithin(work, leftMs(GRACE_MS) * EVIDENCE_SHARE);
+  const traced = await fromEventLoop(() => explainRun(scenario, runCase, target, runnerWith(GRACE_MS), inTime));
   if (traced === undefined) {
     if (isLate) throw new UsageError(`${what}: the run did not finish in time. Raise --budget-s.`);
     throw new UsageError(
@@ -79,7 +79,9 @@ export async function investigate(
   }
   if (isLate) output.note('some details are missing because time ran out; raise --budget-s to see them');
   const { result, violation, story } = traced;
-  const withoutFault = tryWithoutLastFault(runCase, result, violation, target, runnerWith(0));
+  const withoutFault = await fromEventLoop(() =>
+    tryWithoutLastFault(runCase, result, violation, target, runnerWith(0)),
+  );
   output.note('trying other seeds from each event');
   const moments = story.events.map(({ atUs }) => atUs);
   const search = tryOtherSeeds(scenario, runCase, target, moments, runnerWith(0), effort.steps / result.steps);
@@ -105,11 +107,9 @@ async function takeUntil(
 ): Promise<readonly OtherSeeds[]> {
   let known: readonly OtherSeeds[] = [];
   while (performance.now() < untilMs && !signal.aborted) {
-    const step = search.next();
+    const step = await fromEventLoop(() => search.next());
     known = step.value;
     if (step.done === true) break;
-    // Yield to the event loop so that Ctrl-C is handled between runs.
-    await new Promise((resume) => setImmediate(resume));
   }
   return known;
 }

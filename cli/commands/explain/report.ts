@@ -92,7 +92,8 @@ function describeWithout(without: Explanation['withoutFault'], { runCase }: Expl
   if (difference === undefined) return `Without ${fault}, ${outcome}. The traces are otherwise identical.`;
   const { step, atMs, first, second } = difference;
   const text = (record: typeof first): string => (record === undefined ? 'the run ends' : traceLine(record).text);
-  return `Without ${fault}, ${outcome}. The two runs diverge at ${step}, ${formatNumber(atMs)} ms. With the fault: ${text(first)}. Without it: ${text(second)}.`;
+  const where = `Without ${fault}, ${outcome}. The runs with and without this fault first differ at ${step}, ${formatNumber(atMs)} ms.`;
+  return text(first) === text(second) ? where : `${where} With the fault: ${text(first)}. Without it: ${text(second)}.`;
 }
 
 function describeNoReturn(otherSeeds: readonly OtherSeeds[], { traced }: Explanation): string {

@@ -14,6 +14,7 @@ const run = z.strictObject({
       step: z.string(),
       atMs: z.number(),
       message: z.string(),
+      propertyError: z.string().optional(),
       foundAtEnd: z.enum(['culprit', 'last-step']).optional(),
     }),
   ),

@@ -9,7 +9,6 @@ import {
 } from '../../../sim/hunt/hunt.js';
 import { groupOf } from '../../../sim/hunt/outcomes/reduction.js';
 import type { RunSummary, SeedOutcome } from '../../../sim/hunt/outcomes/seed-outcome.js';
-import { ownMistakeOf } from '../../../sim/properties/own-mistake.js';
 import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import { writeFailure } from '../../../testing/simulate/failure-artifact.js';
@@ -176,8 +175,7 @@ class HuntSession {
    */
   private noteForMinimising(scenario: OpenedScenario, outcome: SeedOutcome, artifact: string | undefined): void {
     const [violation] = outcome.run.violations;
-    const mistake = violation === undefined ? undefined : ownMistakeOf(violation);
-    const kind = `${scenario.name} ${String(violation?.property)} ${String(mistake)}`;
+    const kind = `${scenario.name} ${String(violation?.property)} ${String(violation?.propertyError)}`;
     if (artifact === undefined || outcome.run.verdict !== 'failed' || this.toMinimise.has(kind)) return;
     if (this.toMinimise.size < MINIMISED_MAX) this.toMinimise.set(kind, artifact);
   }

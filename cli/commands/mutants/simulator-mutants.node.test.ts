@@ -38,11 +38,17 @@ describe('the simulator corpus', () => {
   );
 });
 
-it('a scratch copy of the sources contains everything that the test configuration needs', async () => {
-  const scratch = new ScratchSources(root);
-  onTestFinished(() => scratch.remove());
-  expect(await new SimulatorTrials(scratch).try(named('work-results-are-shared'))).toMatchObject({ verdict: 'caught' });
-});
+it(
+  'a scratch copy of the sources contains everything that the test configuration needs',
+  { tags: 'long' },
+  async () => {
+    const scratch = new ScratchSources(root);
+    onTestFinished(() => scratch.remove());
+    expect(await new SimulatorTrials(scratch).try(named('work-results-are-shared'))).toMatchObject({
+      verdict: 'caught',
+    });
+  },
+);
 
 describe('mutation testing of the simulator', { tags: 'long' }, () => {
   // Testing all injected bugs takes minutes, so this test uses only a few. Run them all with `npm run

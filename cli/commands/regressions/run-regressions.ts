@@ -75,7 +75,7 @@ async function runOnce(kept: KeptRegression, timeoutMs: number): Promise<Regress
   const options = { keepTrace: true, maxSteps };
   const settings = { isGuarded: false, limits: { timeoutMs, ...(memoryMb === undefined ? {} : { memoryMb }) } };
   const death = hasDied(artifact) ? await findDeath(placed, scenario.reference, spec, options, settings) : undefined;
-  const outcome = death === undefined ? runOrHang(placed, spec, options, timeoutMs, false) : { hang: death };
+  const outcome = death === undefined ? await runOrHang(placed, spec, options, timeoutMs, false) : { hang: death };
   if ('hang' in outcome) {
     const { message } = outcome.hang.violation;
     return { kept, verdict: undefined, isFailing: true, hang: message, wallMs: performance.now() - startedMs };

@@ -5,6 +5,9 @@ import type { RunSpec, Scenario } from '../../../sim/scenario.js';
 import { prepareRun } from '../../../sim/world/inputs/prepared-run.js';
 import { readStepAddress } from '../../../sim/world/inputs/step-address.js';
 import type { Output } from '../../../terminal/output.js';
+import { pauseAtNextLine } from '../../../sim/process/tracing/thread-control.js';
+import { processNodes } from '../../../sim/world/host/process-nodes.js';
+import { PROCESS_ACTOR } from '../../../sim/process/messages.js';
 
 /**
  * To set a breakpoint on a function, the inspector needs an expression that evaluates to that function. The message
@@ -13,15 +16,18 @@ import type { Output } from '../../../terminal/output.js';
 const HANDLER = 'orreryHandlerToBreakIn';
 
 /**
- * Waits for a debugger to attach. Returns run options that pause at the first line of the given step's handler.
+ * Waits for a debugger to attach. Returns run options that pause at the first line of the given step's handler. For
+ * a process, they pause at the first of the user's lines that it runs in this step or a later one.
  * @throws InvalidRun before waiting, if the cluster has no such node.
  */
 export function breakOptions(output: Output, scenario: Scenario, spec: RunSpec, address: string): PlacedOptions {
   const { setup } = prepareRun(scenario, spec);
   const wanted = readStepAddress(address, setup);
+  const wantedNode = setup.nodes[wanted.nodeIndex]!.id;
+  const hasProcess = processNodes(scenario, setup).has(wantedNode);
   if (inspector.url() === undefined) inspector.open(0, '127.0.0.1');
   output.note(
-    `waiting for a debugger (chrome://inspect or \`node inspect\`); execution will pause in the handler of ${address}`,
+    `waiting for a debugger (chrome://inspect or \`node inspect\`); execution will pause ${hasProcess ? 'at the first of your lines from step' : 'in the handler of'} ${address}`,
   );
   inspector.waitForDebugger();
   let isDue = false;
@@ -38,12 +44,15 @@ export function breakOptions(output: Output, scenario: Scenario, spec: RunSpec, 
   });
   return {
     programsOf: () => programs,
-    effects({ kind, node, step }) {
+    effects({ kind, node, step, subject }) {
       if (kind !== 'turn') return;
       // If `isDue` is still set, the step named by `--break` did not call a handler. No breakpoint could be set, so
       // pause here instead.
       if (isDue) debugger;
-      isDue = node === setup.nodes[wanted.nodeIndex]!.id && step === wanted.step;
+      isDue = node === wantedNode && step === wanted.step;
+      if (!isDue || !hasProcess || !subject.startsWith(`${PROCESS_ACTOR}: `)) return;
+      pauseAtNextLine(node);
+      isDue = false;
     },
   };
 }

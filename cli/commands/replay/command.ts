@@ -32,7 +32,7 @@ export function registerReplayCommand(program: Command): void {
     .option('--plan <file>', "inject the faults from this plan instead of the seed's own")
     .option('--uncut', 'with --plan: run to the end of the scenario even if the artifact ends earlier')
     .option('--until <node:step>', 'stop after this step')
-    .option('--break <node:step>', "wait for a debugger and pause in this step's handler")
+    .option('--break <node:step>', "wait for a debugger and pause in this step's code")
     .option('--state <node/actor>', "show this actor's state instead of the run")
     .option('--at <node:step>', 'with --state: the step to inspect (default: the violation, or else the last step)')
     .option('--diff', "with --state: show only what the actor's last turn up to that step changed")
@@ -58,6 +58,7 @@ export function registerReplayCommand(program: Command): void {
       'show all faults and the last N trace lines before the violation, instead of its causes',
       wholeNumber(0, 100_000),
     )
+    .option('--console', "show all of the processes' console output, not only its last lines")
     .option('--json <file>', 'write the result and the trace as JSON (- for stdout)')
     .option('--export <format-and-file...>', "export Raft's steps as events: etcd-raft FILE")
     .option('--picture <file>', 'draw a timeline of nodes, messages and faults as an SVG file')

@@ -20,6 +20,8 @@ export interface ReplayFlags {
   readonly seedMemory?: number;
   /** The number of trace lines to show. If unset, the causes of the violation are shown instead. */
   readonly lines?: number;
+  /** Print all console output of the processes. */
+  readonly console?: true;
   readonly json?: string;
   readonly picture?: string;
   /** The two arguments of `--export`: a format and a file name. */

@@ -9,6 +9,11 @@ import type { Violation } from '../../../sim/properties/property.js';
 import type { RunSpec, ScenarioReference } from '../../../sim/scenario.js';
 import { RunPosition } from '../../../sim/placement/run-position.js';
 import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
+import { fromEventLoop } from '../../../sim/process/microtasks.js';
+import { withNarration } from './processes.js';
+
+/** A timeout does not count if more than this share of it was spent on compiling the modules of processes. */
+const COMPILE_SHARE_MAX = 0.1;
 
 /** A simulation run that did not finish. */
 export interface Hang {
@@ -24,21 +29,29 @@ export function timeoutOf(givenS: number | undefined, artifact: Artifact | undef
 }
 
 /** Runs the scenario in this thread, and aborts it after `timeoutMs` if that is set. */
-export function runOrHang(
+export async function runOrHang(
   placed: PlacedRun,
   spec: RunSpec,
   options: PlacedOptions,
   timeoutMs: number | undefined,
   isGuarded: boolean,
-): { readonly ended: GuardedResult } | { readonly hang: Hang } {
-  if (timeoutMs === undefined) return { ended: placed.runHere(spec, options) };
+): Promise<{ readonly ended: GuardedResult } | { readonly hang: Hang }> {
+  if (timeoutMs === undefined) return { ended: await placed.run(spec, options) };
   const position = new RunPosition();
-  const outcome = runWithin(placed, spec, { ...options, position }, timeoutMs);
+  let lastLine = '';
+  const onAbortedProcess = (place: string): void => void (lastLine = `; the process last ran ${place}`);
+  const outcome = await fromEventLoop(() => {
+    const came = runWithin(placed, spec, { ...options, position }, timeoutMs, { onAbortedProcess });
+    if (came === 'hang' && isGuarded) leaveTurn();
+    return came;
+  });
   if (typeof outcome === 'object') return outcome;
-  if (isGuarded) leaveTurn();
-  const reason = `did not finish within ${timeoutMs / 1000} s`;
+  // Compiled modules are kept, so another attempt gets further.
+  if (position.read().compileMs > timeoutMs * COMPILE_SHARE_MAX)
+    return runOrHang(placed, spec, options, timeoutMs, isGuarded);
+  const reason = `did not finish within ${timeoutMs / 1000} s${lastLine}`;
   const violation = diedAt(placed.scenario, spec, position.read(), reason, timeoutMs).run.violations[0]!;
-  return { hang: { violation, before: partBefore(placed, spec, options, violation, timeoutMs) } };
+  return { hang: { violation, before: await partBefore(placed, spec, options, violation, timeoutMs) } };
 }
 
 /**
@@ -59,20 +72,26 @@ export async function findDeath(
   // `partBefore` reruns the steps before the failure in this thread, in order to show them. That is unsafe if the
   // worker ran out of memory and had no `memoryMb` limit. This thread has the same heap size, so it could run out too.
   const isShown = limits.memoryMb !== undefined || isOutOfMemory !== true;
-  return { violation, before: isShown ? partBefore(placed, spec, options, violation, limits.timeoutMs) : undefined };
+  return {
+    violation,
+    before: isShown ? await partBefore(placed, spec, options, violation, limits.timeoutMs) : undefined,
+  };
 }
 
-function partBefore(
+async function partBefore(
   placed: PlacedRun,
   spec: RunSpec,
   options: PlacedOptions,
   { step: address }: Violation,
   timeoutMs: number,
-): GuardedResult | undefined {
+): Promise<GuardedResult | undefined> {
   const [, node, step] = /^(.*):(\d+)$/.exec(address) ?? [];
   if (node === undefined || Number(step) <= 1) return undefined;
-  const part = runWithin(placed, spec, { ...options, untilStep: `${node}:${Number(step) - 1}` }, timeoutMs);
-  return typeof part === 'object' ? part.ended : undefined;
+  const untilStep = `${node}:${Number(step) - 1}`;
+  const part = await fromEventLoop(() => runWithin(placed, spec, { ...options, untilStep }, timeoutMs));
+  return typeof part === 'object'
+    ? withNarration(placed, spec, { ...options, untilStep }, part.ended, timeoutMs)
+    : undefined;
 }
 
 /**

@@ -13,6 +13,8 @@ import { reportDeadLetters } from '../../runs/dead-letter-report.js';
 import { formatCount, formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { reportStory } from '../../runs/story-report.js';
 import { describeSteps, describeVerdict, type ReplayVerdict } from '../../runs/verdict.js';
+import { readableTrace, reportConsole } from './processes.js';
+import { nodesWithProcess } from '../../../sim/explanation/process/process-steps.js';
 
 const LINES = 25;
 const LINES_AFTER = 3;
@@ -21,6 +23,8 @@ const LINES_AFTER = 3;
 export interface Shown {
   /** The number of trace lines. Defaults to 25. */
   readonly lines?: number;
+  /** Print all console output of the processes, and not only its last lines. */
+  readonly console?: true;
   readonly until?: string;
   /** True if the run was cut short. */
   readonly isPart?: boolean;
@@ -35,7 +39,9 @@ export function reportRun(output: Output, scenario: string, { result, escapes }:
   const size = `${formatCount(setup.nodes.length, 'node')}, ${formatCount(setup.workload.length, 'request')}`;
   output.print(colours.bold(`${scenario}, seed ${seed}: ${size}`));
   output.print(`${formatCount(steps, 'step')}, ${formatDuration(simulatedMs)} simulated, fingerprint ${fingerprint}`);
-  if (setup.storage !== undefined) output.print(`write-ahead logs: ${describeSizes(setup.storage)}`);
+  const hasOnlyProcesses = nodesWithProcess(result.narration ?? []).size === setup.nodes.length;
+  if (setup.storage !== undefined && !hasOnlyProcesses)
+    output.print(`write-ahead logs: ${describeSizes(setup.storage)}`);
   if (shown.story === undefined) {
     reportFaults(output, result);
     reportTrace(output, result, shown);
@@ -43,8 +49,11 @@ export function reportRun(output: Output, scenario: string, { result, escapes }:
     reportStory(output, shown.story);
     output.print(colours.dim(`Use --lines ${LINES} to see all faults and the end of the trace.`));
   }
+  reportConsole(output, result, shown.console === true ? Infinity : (shown.lines ?? LINES));
   for (const escape of escapes) output.print(colours.red(`nondeterministic: ${escape}`));
-  for (const { node, actor, step, text } of result.failures ?? []) {
+  for (const { node, actor, step, text, place } of result.failures ?? []) {
+    // The violation and the console output already describe the failure of a process.
+    if (place !== undefined) continue;
     output.print(colours.yellow(`${node}/${actor} failed at step ${node}:${step}: ${describeThrown(text)}`));
   }
   reportDeadLetters(output, mistakenLetters(result.deadLetters), () => '');
@@ -86,6 +95,8 @@ function reportFaults(output: Output, { plan, trace }: RunResult): void {
   const planned = new Map(plan.faults.map((fault) => [fault.name, fault]));
   const happened = (trace ?? []).filter((record) => record.kind === 'fault');
   const seen = new Set(happened.map(({ name }) => name));
+  // Only the record of a fault's start names the node that triggered it.
+  const triggers = new Map(happened.filter(({ what }) => what === 'do').map((one) => [one.name, one.triggeredBy]));
   const rows = happened.map(({ atUs, name, fault, what }) => {
     const fromPlan = planned.get(name);
     return [
@@ -93,7 +104,7 @@ function reportFaults(output: Output, { plan, trace }: RunResult): void {
       name,
       fault,
       what === 'do' ? 'starts' : 'ends',
-      fromPlan === undefined ? '' : describeTarget(fromPlan),
+      fromPlan === undefined ? '' : describeTarget(fromPlan, triggers.get(name)),
     ];
   });
   for (const fault of plan.faults) {
@@ -105,9 +116,10 @@ function reportFaults(output: Output, { plan, trace }: RunResult): void {
   output.print(renderTable(output, ['ms', 'fault', 'kind', 'event', 'target'], rows, [0]));
 }
 
-function reportTrace(output: Output, { trace, violations }: RunResult, { lines = LINES, until }: Shown): void {
-  if (trace === undefined || lines === 0) return;
-  const step = violations[0] && causingStepOf(violations[0]);
+function reportTrace(output: Output, result: RunResult, { lines = LINES, until }: Shown): void {
+  if (result.trace === undefined || lines === 0) return;
+  const trace = readableTrace(result);
+  const step = result.violations[0] && causingStepOf(result.violations[0]);
   const isAtEnd = step === undefined || until !== undefined;
   const shown = isAtEnd ? trace.slice(-lines) : aroundStep(trace, step, lines, LINES_AFTER);
   const { colours } = output;

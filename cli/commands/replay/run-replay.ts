@@ -26,6 +26,8 @@ import { storyOfReplay } from './story.js';
 import { hasDied, recordedViolation, verdictOf, type ReplayVerdict } from '../../runs/verdict.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { fromEventLoop } from '../../../sim/process/microtasks.js';
+import { consoleOf, withNarration } from './processes.js';
 
 /** The run to replay, and its artifact if there is one. */
 interface Replay {
@@ -68,15 +70,18 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
     const death = await findDeath(placed, reference, replay.spec, options, settings);
     if (death !== undefined) return reportHang(output, replay, death, flags);
   }
-  const outcome = runOrHang(placed, replay.spec, options, timeoutMs, isGuarded);
+  const outcome = await runOrHang(placed, replay.spec, options, timeoutMs, isGuarded);
   if ('hang' in outcome) return reportHang(output, replay, outcome.hang, flags);
-  const first = outcome.ended;
+  const first = await withNarration(placed, replay.spec, options, outcome.ended, limits.timeoutMs);
   const isStoryWanted = (flags.lines === undefined && flags.state === undefined) || flags.json !== undefined;
   const hasStory = isStoryWanted && flags.until === undefined && timeoutMs !== undefined;
-  const story = hasStory ? storyOfReplay(placed, replay.spec, first, options, timeoutMs) : undefined;
-  if (flags.state === undefined)
+  const story = hasStory
+    ? await fromEventLoop(() => storyOfReplay(placed, replay.spec, first, options, timeoutMs))
+    : undefined;
+  const { state } = flags;
+  if (state === undefined)
     reportRun(output, replay.scenario.name, first, { ...flags, story: flags.lines === undefined ? story : undefined });
-  else reportState(output, placed, replay.spec, first.result, flags.state, flags);
+  else await fromEventLoop(() => reportState(output, placed, replay.spec, first.result, state, flags));
   warnOfStepNotReached(output, '--until', flags.until, first);
   warnOfStepNotReached(output, '--break', flags.break, first);
   const files = new OutputFiles(output);
@@ -282,9 +287,11 @@ function documentOf(
   story: Story | undefined,
 ): string {
   const compared = verdict === undefined ? {} : comparisonOf(verdict);
-  const { narration: _narration, ...fields } = result;
+  const { narration = [], ...fields } = result;
+  const lines = consoleOf(narration);
+  const printed = lines.length === 0 ? {} : { console: lines };
   const led = story === undefined ? {} : { story: stateToPlain(story.events) };
-  const document = { schemaVersion: 1, scenario, ...fields, escapes, ...compared, ...led };
+  const document = { schemaVersion: 1, scenario, ...fields, escapes, ...compared, ...led, ...printed };
   return `${JSON.stringify(toJson(asPlain(document)), null, 1)}\n`;
 }
 

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { runHere } from '../../command-line.fixture.js';
 import { taskOf } from '../../../scheduler/single-node.fixture.js';
 import { NEWEST_VERSION } from '../../../scheduler/model/cluster-versions.js';
 import { NodeProcesses } from '../../../service/node/node-processes.fixture.js';
@@ -24,12 +25,13 @@ it('status shows missing members, the leader, lagging members, open breakers and
   await nodes.end('n3');
   const atLeader = async (): Promise<string> => {
     const { leader } = (await nodes.ask('n1', { verb: 'diagnose' })) as Result<'diagnosis'>;
-    const { stdout, stderr } = await nodes.orrery('status', '-c', `${leader}.json`);
+    const { stdout, stderr } = await runHere(nodes.folder, 'status', '-c', `${leader}.json`);
     return stdout + stderr;
   };
   await expect
     .poll(atLeader, WAIT)
     .toMatch(/this node, leader[^]*unreachable, \d+ entries behind[^]*was lost\treconnect[^]*breakers: crm/);
-  const shown = async (): Promise<string> => (await nodes.orrery('task', 'show', 'fails=1', '-c', 'n1.json')).stdout;
+  const shown = async (): Promise<string> =>
+    (await runHere(nodes.folder, 'task', 'show', 'fails=1', '-c', 'n1.json')).stdout;
   await expect.poll(shown, WAIT).toContain('its circuit breaker is open');
 });

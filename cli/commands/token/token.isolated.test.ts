@@ -19,9 +19,9 @@ afterAll(() => node.remove());
 
 const token = (...args: string[]) => runHere(node.folder, 'token', ...args, '--file', 'tokens.json');
 async function status(...args: Parameters<ServedNode['fetch']>): Promise<number> {
-  const answer = await node.fetch(...args);
-  await answer.arrayBuffer();
-  return answer.status;
+  const response = await node.fetch(...args);
+  await response.arrayBuffer();
+  return response.status;
 }
 
 it('a token is valid from creation until revocation, and is never stored or logged', async () => {

@@ -1,14 +1,15 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { readArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { runSpecOf } from '../../../sim/artifact/regressions.js';
-import { runInline, type InlineOptions, type RunResult, type RunSpec } from '../../../sim/index.js';
+import { runInline, type InlineOptions, type RunResult, type RunSpec, type Scenario } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { within } from '../../../sim/placement/run-within.js';
 import { timingOf } from '../../../sim/world/inputs/timing.js';
-import type { PageData, SimulatorBundle } from '../../../web/debugger/file/page-data.js';
+import { packRun, type NodeRunner, type PageData, type SimulatorBundle } from '../../../web/debugger/file/page-data.js';
 import { bundleSimulator } from '../../../web/debugger/file/simulator-bundle.js';
-import { showSimulatedRun } from '../../../web/debugger/timeline/simulated-run.js';
+import { showSimulatedRun, WITNESSED_STEPS_MAX } from '../../../web/debugger/timeline/simulated-run.js';
 import { EVENTS_MAX } from '../../../web/debugger/timeline/timeline.js';
 import { TraceTimeline } from '../../../web/debugger/timeline/trace-timeline.js';
 import { openOrigin, openScenario, type OpenedScenario } from '../../../testing/simulate/open-scenario.js';
@@ -16,6 +17,14 @@ import { quoted } from '../../../terminal/orrery-command.js';
 import { formatDuration, type Output } from '../../../terminal/output.js';
 import { hasDied, recordedViolation } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { fromEventLoop } from '../../../sim/process/microtasks.js';
+import type { RunCase } from '../../../sim/minimise/index.js';
+import { processNodes } from '../../../sim/world/host/process-nodes.js';
+import { withRecordedSteps } from '../../../web/debugger/replay/step-recording.js';
+import type { ShownRun } from '../../../web/debugger/timeline/shown-run.js';
+import type { UiFlags } from './flags.js';
+import type { Rerun } from './serve-page.js';
+import type { FaultPlan } from '../../../sim/faults/plan.js';
 
 /**
  * The timeout for the simulation. It leaves enough time for the largest supported simulation, even on a busy machine.
@@ -29,42 +38,78 @@ interface NamedRun {
   readonly artifact?: Artifact;
 }
 
+/** The debugger's data. If the browser cannot run the scenario, `rerun` runs it with another fault plan. */
+export interface DebuggerData {
+  readonly data: PageData;
+  readonly rerun?: Rerun;
+}
+
+type RunOnce = (run: RunSpec, options: Partial<InlineOptions>) => RunResult;
+
 /**
  * Runs an artifact, or a scenario with a seed, and returns the debugger's data. Throws `UsageError` or `BadInputError`.
  */
-export async function simulationData(what: string, seed: number | undefined, output: Output): Promise<PageData> {
+export async function simulationData(what: string, { seed, html }: UiFlags, output: Output): Promise<DebuggerData> {
   const { opened, spec, artifact } = await openRun(what, seed);
   const scenario = await loadScenario(opened.reference);
   const calendar = createCalendar();
   const maxSteps = Math.min(artifact?.limits?.maxSteps ?? Infinity, EVENTS_MAX);
-  const runOnce = (run: RunSpec, options: Partial<InlineOptions>): RunResult => {
+  const runOnce: RunOnce = (run, options) => {
     const outcome = within(() => runInline(scenario, run, { maxSteps, ...options, calendar }), RUN_MAX_MS, false);
     if (typeof outcome === 'object') return outcome.ended;
     throw new UsageError(
       `${what}: the run did not finish within ${formatDuration(RUN_MAX_MS)}. Use \`orrery replay\` to see where it hangs.`,
     );
   };
+  const property = artifact && recordedViolation(artifact)?.property;
+  const show = (wanted: RunSpec): Promise<ReturnType<typeof showRun>> =>
+    fromEventLoop(() => showRun(scenario, wanted, property, runOnce, output));
   output.note('running the simulation');
-  const trace = new TraceTimeline();
-  const result = runOnce(spec, { keepTrace: true, onArrival: trace.onArrival, onSend: progressNotes(output) });
-  if (artifact !== undefined && artifact.fingerprint !== result.fingerprint) {
+  const { run, runCase, hasProcesses } = await show(spec);
+  if (artifact !== undefined && artifact.fingerprint !== run.fingerprint) {
     output.note(
       `warning: the run differs from the recorded one, and the debugger shows the new run. Use \`orrery replay ${what}\` to see where they diverge.`,
     );
   }
-  const runCase = { ...spec, setup: result.setup, plan: result.plan };
-  const order = { runCase, maxSteps, property: artifact && recordedViolation(artifact)?.property };
-  if (artifact !== undefined && artifact.minimised === undefined && result.verdict === 'failed') {
+  if (artifact !== undefined && artifact.minimised === undefined && run.verdict === 'failed') {
     output.note(`a minimised run is easier to read: try \`orrery minimise ${quoted(what)}\``);
   }
   output.note('building the debugger');
   const replayCommand = `npx orrery replay ${quoted(what)}${seed === undefined ? '' : ` --seed ${seed}`}`;
-  return {
-    title: `${opened.name}, seed ${spec.seed}`,
-    axis: 'time',
-    run: showSimulatedRun({ ...order, scenario, result, timeline: trace.finish(result) }, runOnce),
-    simulation: { order, timing: timingOf(scenario), bundle: await bundleOf(opened, output), replayCommand },
-  };
+  const runner = hasProcesses
+    ? { sources: sourcesOf(run), isServed: html === undefined }
+    : await bundleOf(opened, output);
+  const simulation = { order: { runCase, maxSteps, property }, timing: timingOf(scenario), runner, replayCommand };
+  const data: PageData = { title: `${opened.name}, seed ${spec.seed}`, axis: 'time', run, simulation };
+  // An edited plan runs to the end, as it does in the browser. The run validates it.
+  const { cutAtMs: _cut, ...uncut } = runCase;
+  const rerun: Rerun = async (plan) => packRun((await show({ ...uncut, plan: plan as FaultPlan })).run);
+  return hasProcesses ? { data, rerun } : { data };
+}
+
+function showRun(
+  scenario: Scenario,
+  spec: RunSpec,
+  property: string | undefined,
+  runOnce: RunOnce,
+  output: Output,
+): { readonly run: ShownRun; readonly runCase: RunCase; readonly hasProcesses: boolean } {
+  const trace = new TraceTimeline();
+  const result = runOnce(spec, { keepTrace: true, onArrival: trace.onArrival, onSend: progressNotes(output) });
+  const runCase = { ...spec, setup: result.setup, plan: result.plan };
+  const run = showSimulatedRun({ scenario, runCase, property, result, timeline: trace.finish(result) }, runOnce);
+  if (processNodes(scenario, result.setup).size === 0) return { run, runCase, hasProcesses: false };
+  if (result.steps <= WITNESSED_STEPS_MAX)
+    return { run: withRecordedSteps(run, scenario, runCase, runOnce), runCase, hasProcesses: true };
+  output.note(`warning: the run has more than ${WITNESSED_STEPS_MAX} steps, so their details are not recorded`);
+  return { run: { ...run, steps: {} }, runCase, hasProcesses: true };
+}
+
+/** The user's files in which the processes ran a line. */
+function sourcesOf({ steps = {} }: ShownRun): NodeRunner['sources'] {
+  const lines = Object.values(steps).flatMap(({ process }) => process?.lines ?? []);
+  const names = new Set(lines.map(({ place }) => place.slice(0, place.lastIndexOf(':'))));
+  return [...names].filter((name) => existsSync(name)).map((name) => ({ name, text: readFileSync(name, 'utf8') }));
 }
 
 /** Periodically prints the progress of a long run. */

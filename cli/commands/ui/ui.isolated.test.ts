@@ -21,14 +21,14 @@ it('serves the debugger only at its random path, and reports a port that is in u
 
 it('aligns journals by wall clock, regardless of their monotonic clocks', () => {
   const journal = (node: string, startedWallMs: number, timesUs: readonly number[]): string => {
-    const life = { node, incarnation: 1 };
+    const incarnation = { node, incarnation: 1 };
     const records = timesUs.map((atUs, step) =>
-      encodeRecord({ ...life, step, atUs, actor: 'a', lamport: step, observation: { type: 'did', node } }),
+      encodeRecord({ ...incarnation, step, atUs, actor: 'a', lamport: step, observation: { type: 'did', node } }),
     );
     mkdirSync(join(project.folder, node));
     project.write(
       `${node}/observations.jsonl`,
-      [encodeHeader({ ...life, zoneDataVersion: '', startedWallMs }), ...records].join(''),
+      [encodeHeader({ ...incarnation, zoneDataVersion: '', startedWallMs }), ...records].join(''),
     );
     return join(project.folder, node);
   };

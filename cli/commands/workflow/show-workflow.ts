@@ -65,9 +65,9 @@ function printRun(output: Output, run: Execution, rows: readonly Row[]): void {
   const cells = rows.map((row) => columns.map((name) => row[name]));
   output.print(renderTable(output, columns, cells, [columns.indexOf('TOOK')]));
   if (run.state !== 'FAILED' && run.state !== 'CANCELLED') return;
-  const purpose =
+  const advice =
     run.undo?.state === 'UNDO_FAILED'
       ? 'to resume compensation after fixing the cause'
       : 'to resume from the failed steps';
-  output.note(`${purpose}: orrery workflow retry ${executionId}`);
+  output.note(`${advice}: orrery workflow retry ${executionId}`);
 }

@@ -6,6 +6,7 @@ const LIMIT_MS = 600_000;
 
 it.skipIf(!hasPrograms('the drill', 'openssl'))(
   'a cluster completes the drill at a low rate without losing or repeating a task',
+  { tags: 'long', timeout: LIMIT_MS },
   async () => {
     const args = ['dist/examples/cluster/drill/main.js', '--small', '--rate', '2', '--rest', '1ms'];
     const printed = await new Promise<string>((resolve) => {
@@ -13,5 +14,4 @@ it.skipIf(!hasPrograms('the drill', 'openssl'))(
     });
     expect(printed).toMatch(/\nrestored elsewhere\t.*\n[1-9]\d* tasks .*: 0 lost, 0 duplicated\nPASSED\n$/);
   },
-  LIMIT_MS,
 );

@@ -78,8 +78,8 @@ export async function removeLeader(operator: Operator): Promise<void> {
   const leader = await until('leadership is transferred', WAIT_TIMEOUT_MS, async () => {
     const present = await cluster.untilServing();
     const next = cluster.members.find((node) => node !== present);
-    const said = await operator.orrery(`member hand-over ${next} --config ${present}.yaml`).catch(String);
-    return said === `${next} is now the leader\n` ? present : undefined;
+    const json = await operator.orrery(`member hand-over ${next} --config ${present}.yaml --json`).catch(() => '{}');
+    return (JSON.parse(json) as { readonly leader?: string }).leader === next ? present : undefined;
   });
   const others = cluster.members.filter((node) => node !== leader);
   cluster.members = others;

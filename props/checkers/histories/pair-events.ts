@@ -77,17 +77,17 @@ export function pairOutcomes(
   return { operations: operations.sort(byCall), failed: failed.sort(byCall) };
 }
 
-function completed({ event, position }: Invocation, answer: HistoryEvent, returnedAt: number): Operation {
+function completed({ event, position }: Invocation, completion: HistoryEvent, returnedAt: number): Operation {
   return {
     process: event.process,
     f: event.f,
-    key: event.key ?? answer.key,
+    key: event.key ?? completion.key,
     argument: event.value ?? null,
-    result: answer.value,
+    result: completion.value,
     calledAt: position,
     returnedAt,
     calledMs: event.timeMs,
-    returnedMs: answer.timeMs,
+    returnedMs: completion.timeMs,
     line: event.line,
   };
 }

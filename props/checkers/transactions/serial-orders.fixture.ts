@@ -28,15 +28,15 @@ export function hasSerialOrder(operations: readonly Operation[], isStrict: boole
 function apply({ argument, result }: Operation, before: State): State | undefined {
   const state = new Map(before);
   const steps = argument as readonly (readonly Plain[])[];
-  const answers = result as readonly (readonly Plain[])[] | undefined;
+  const returnedSteps = result as readonly (readonly Plain[])[] | undefined;
   for (const [index, [kind, key = null, value = null]] of steps.entries()) {
     const held = state.get(key) ?? null;
     if (kind === 'append') state.set(key, [...((held ?? []) as readonly Plain[]), value]);
     else if (kind === 'w') state.set(key, value);
-    else if (answers !== undefined) {
-      const answer = answers[index]?.[2] ?? null;
+    else if (returnedSteps !== undefined) {
+      const returned = returnedSteps[index]?.[2] ?? null;
       const isEmpty = (read: Plain): boolean => read === null || (Array.isArray(read) && read.length === 0);
-      if (!(isEmpty(held) && isEmpty(answer)) && plainKey(held) !== plainKey(answer)) return undefined;
+      if (!(isEmpty(held) && isEmpty(returned)) && plainKey(held) !== plainKey(returned)) return undefined;
     }
   }
   return state;

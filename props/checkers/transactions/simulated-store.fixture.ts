@@ -131,7 +131,7 @@ class Store {
  */
 class Client {
   private asked: readonly Step[] = [];
-  private answers: Step[] = [];
+  private results: Step[] = [];
   private written: Step[] = [];
   private calledAt = 0;
   private snapshot = 0;
@@ -154,22 +154,22 @@ class Client {
     const { draw, isolation, stepsMax } = options;
     if (this.asked.length === 0) {
       this.asked = Array.from({ length: 1 + draw(stepsMax) }, () => store.drawStep());
-      [this.answers, this.written, this.calledAt] = [[], [], ++store.events];
+      [this.results, this.written, this.calledAt] = [[], [], ++store.events];
       this.isAborted = draw(options.abortedEvery) === 0;
       this.snapshot = store.commits;
       this.isBlocked = false;
       return undefined;
     }
-    if (!this.isBlocked && this.answers.length < this.asked.length) {
+    if (!this.isBlocked && this.results.length < this.asked.length) {
       if (isolation === 'strict-serializable') this.snapshot = store.commits;
       if (isolation === 'serializable') this.snapshot = this.chooseMoment();
       do this.takeStep();
-      while (this.isAtomic && this.answers.length < this.asked.length);
+      while (this.isAtomic && this.results.length < this.asked.length);
       if (this.isAtomic) this.end();
       return undefined;
     }
     if (!this.isAtomic) this.end();
-    return this.answer();
+    return this.respond();
   }
 
   /** Returns the transaction that is still in flight when the history ends, if any. */
@@ -185,17 +185,17 @@ class Client {
 
   private takeStep(): void {
     const { store } = this;
-    const step = this.asked[this.answers.length] as Step;
+    const step = this.asked[this.results.length] as Step;
     const [kind, key, value] = step;
     if (kind === 'r') {
-      this.answers.push([kind, key, store.read(key, this.hasLocks ? Infinity : this.snapshot, this.written)]);
+      this.results.push([kind, key, store.read(key, this.hasLocks ? Infinity : this.snapshot, this.written)]);
       return;
     }
     if (this.hasLocks && !store.own(key, this)) {
       this.isAborted = this.isBlocked = true;
       return;
     }
-    this.answers.push(step);
+    this.results.push(step);
     if (this.options.isolation === 'read-uncommitted') store.write(key, value as number);
     else this.written.push(step);
   }
@@ -208,10 +208,10 @@ class Client {
       store.commits++;
       for (const [, key, value] of written) store.write(key, value as number);
     }
-    if (this.hasLocks) store.release(this.answers, this, this.isAborted && isolation === 'read-uncommitted');
+    if (this.hasLocks) store.release(this.results, this, this.isAborted && isolation === 'read-uncommitted');
   }
 
-  private answer(): { readonly isFailed: boolean; readonly operation: Operation } {
+  private respond(): { readonly isFailed: boolean; readonly operation: Operation } {
     const isUnknown = this.options.draw(this.options.unknownEvery) === 0;
     const operation = this.operation(isUnknown);
     this.asked = [];
@@ -226,7 +226,7 @@ class Client {
       f: 'txn',
       key: null,
       argument: this.asked,
-      result: isUnknown ? undefined : this.answers,
+      result: isUnknown ? undefined : this.results,
       calledAt: this.calledAt,
       returnedAt: isUnknown ? Infinity : ++this.store.events,
       line: this.calledAt,

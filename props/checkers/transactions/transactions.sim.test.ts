@@ -364,8 +364,8 @@ describe('invalid input', () => {
       value,
       line: 4,
     });
-    for (const answer of [[['r', 'y', 1]], [], 'done', [['append', 'x', 2]]]) {
-      const { operations } = pairOutcomes([event('invoke', [['r', 'x', null]]), event('ok', answer)], 'h');
+    for (const returned of [[['r', 'y', 1]], [], 'done', [['append', 'x', 2]]]) {
+      const { operations } = pairOutcomes([event('invoke', [['r', 'x', null]]), event('ok', returned)], 'h');
       expect(() => checkTransactions('list-append', operations, { file: 'h' })).toThrow(/^h:4: /);
     }
   });

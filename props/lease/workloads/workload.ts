@@ -118,7 +118,7 @@ function drawOperations(random: Random): ReadonlySet<Operation> {
  * Generates register reads for each member, about one every `everyMs`. Frequent reads are needed to catch stale
  * results.
  */
-export function drawLooks(random: Random, members: readonly string[], untilMs: number, everyMs: number): WorkItem[] {
+export function drawReads(random: Random, members: readonly string[], untilMs: number, everyMs: number): WorkItem[] {
   return members.flatMap((member) => {
     const reads: WorkItem[] = [];
     for (let atMs = random.between(100, 1500); atMs < untilMs; atMs += random.between(1, 2 * everyMs)) {

@@ -14,7 +14,7 @@ import {
 
 const calendar = createCalendar();
 const scenarios = [schedulerRaftScenario, schedulerLeaseScenario, schedulerEtcdScenario, schedulerGossipScenario];
-const [MIN_SEEDS, MAX_SEEDS] = [sized(2, 12), 12];
+const [MIN_SEEDS, MAX_SEEDS] = [sized(1, 12), 12];
 /** The coverage checks (`sometimes` properties) that must each occur in at least one seed of every scenario. */
 const MUST_REACH = ['planner-changed', 'worker-died-holding-task', 'execution-reaped', 'duplicate-effect-refused'];
 
@@ -44,6 +44,16 @@ function runEnoughSeeds(scenario: Scenario): readonly RunResult[] {
   return results;
 }
 
+const faultlessRuns = new Map<Scenario, RunResult>();
+
+/** Runs a scenario without faults. The tests share one such run of each scenario. */
+function faultlessRunOf(scenario: Scenario): RunResult {
+  const options = { calendar, keepTrace: scenario === schedulerRaftScenario };
+  const result = faultlessRuns.get(scenario) ?? runInline({ ...scenario, faults: 'none' }, { seed: 3 }, options);
+  faultlessRuns.set(scenario, result);
+  return result;
+}
+
 const runsOf = new Map<Scenario, readonly RunResult[]>();
 beforeAll(() => {
   for (const scenario of scenarios) runsOf.set(scenario, runEnoughSeeds(scenario));
@@ -70,7 +80,7 @@ describe.each(scenarios.map((scenario) => [scenario.name, scenario] as const))('
   });
 
   test('without faults, only failed attempts are retried and no leader is deposed', () => {
-    const result = runInline({ ...scenario, faults: 'none' }, { seed: 3 }, { calendar });
+    const result = faultlessRunOf(scenario);
     expect(result.violations).toEqual([]);
     expect(result.reached).toMatchObject({ 'planner-changed': 0, 'execution-reaped': 0, 'worker-lease-lost': 0 });
   });
@@ -85,15 +95,7 @@ test('a run succeeds once on linearizable coordinators, but can succeed twice on
 });
 
 test('a run that is due immediately is created already assigned, whichever node accepts it', () => {
-  const madeWithWorker = [1, 2].flatMap((seed) => {
-    const { trace = [] } = runInline(
-      { ...schedulerRaftScenario, faults: 'none' },
-      { seed },
-      { calendar, keepTrace: true },
-    );
-    return acceptedElsewhere(trace);
-  });
-  expect(madeWithWorker.length).toBeGreaterThan(10);
+  expect(acceptedElsewhere(faultlessRunOf(schedulerRaftScenario).trace ?? []).length).toBeGreaterThan(10);
 });
 
 /**

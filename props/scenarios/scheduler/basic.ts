@@ -50,7 +50,7 @@ import {
   submitter,
   type DrawnOptions,
 } from '../../scheduler/index.js';
-import { withStoreFailures } from '../../scheduler/store-failures.js';
+import { drawLostCampaignResponses, withStoreFailures } from '../../scheduler/store-failures.js';
 import { drawFailingTasks } from '../../scheduler/workloads/tasks/failing-tasks.js';
 import { observingWork } from '../../scheduler/workloads/instrumented.js';
 
@@ -302,7 +302,12 @@ export const schedulerLeaseScenario: Scenario = schedulerScenario(leaseCoordinat
 export const schedulerEtcdScenario: Scenario = schedulerScenario(etcdCoordinator, {
   stores: [STORE],
   faultPoints: [...LEASE_FAULT_POINTS, 'planner.resign-early'],
-  swarm: { reactAgain: true, oftenOnly: DEPOSING_FAULTS, reactToMessages: ['store-execute', 'store-executed'] },
+  swarm: {
+    reactAgain: true,
+    oftenOnly: DEPOSING_FAULTS,
+    reactToMessages: ['store-execute', 'store-executed'],
+    scripted: drawLostCampaignResponses,
+  },
 });
 
 /** The scheduler on gossip, without a quorum or a store. */

@@ -12,7 +12,7 @@ import { drawAdministration, RESTART_AFTER_SHUTDOWN, withNodeAdmin } from '../..
 import { withItems } from '../../scheduler/workloads/operator.js';
 import { submissionsOf } from '../../scheduler/workloads/workload.js';
 import { withWorkerProperties } from '../../scheduler/workers/worker-duties.js';
-import { alone, FAULT_MS, onAnyCoordinator, withOptions, withParams } from './any-coordinator.js';
+import { alone, onAnyCoordinator, withOptions, withParams } from './any-coordinator.js';
 import { guardsKeepTheirGuarantees } from '../../scheduler/effects.js';
 import { withGuardedEffects } from '../../scheduler/workloads/guarded-resource.js';
 import { simulateScriptedWork } from '../../scheduler/workloads/tasks/scripted-work.js';
@@ -88,7 +88,7 @@ export const schedulerClientsScenario: Scenario = onAnyCoordinator({
     const isLinearizable = guarantees.consistency === 'linearizable';
     const usual = simulatedProperties(guarantees);
     const always = { ...usual.always, 'guards-keep-their-guarantees': guardsKeepTheirGuarantees };
-    const ofWork = withWorkerProperties({ ...usual, always }, isLinearizable, FAULT_MS);
+    const ofWork = withWorkerProperties({ ...usual, always }, isLinearizable);
     return {
       ...withListProperties(withResponseProperties(ofWork, isLinearizable), isLinearizable),
       sometimes: { 'execution-cancelled': executionCancelled, 'submission-deduplicated': submissionDeduplicated },

@@ -70,9 +70,9 @@ test('a cluster that cannot enforce limits must reject tasks that have one', () 
 
 test('pacedByTwoDispatchers is reached once two dispatchers have assigned rate-limited work', () => {
   const [sent, , other] = startsAt([0, 5], [250, 255]);
-  const lookout = pacedByTwoDispatchers();
+  const detector = pacedByTwoDispatchers();
   const seen = [sent!, other!].map(([, atMs, type, fields], n) =>
-    lookout.observe?.({
+    detector.observe?.({
       node: `n${n}`,
       incarnation: 1,
       step: 1,

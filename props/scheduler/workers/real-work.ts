@@ -10,7 +10,7 @@ import { DEFAULT_LEASE_MS, isTerminal, type Retry, type TaskDefinition } from '.
 import type { EndOfRun, Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { ancestryOf } from '../workflows/ancestry.js';
 import { optionsOf } from '../drawn-options.js';
-import { OWED_BEFORE_END_MS } from '../progress.js';
+import { DUE_BEFORE_END_MS } from '../progress.js';
 import { CLOCK_SLACK_MS, clockErrorMs, firstViolation, RunLog, type LoggedRun, type Work } from '../run-log.js';
 import { findTooMany } from '../limits/spans.js';
 import { isRetriedRun } from '../workloads/workflows/retried-runs.js';
@@ -217,7 +217,7 @@ const endedRunsStopTheirWork = ofEachWork(({ node, endedMs }, { states }, { end 
   const last = states.at(-1);
   if (endedMs < Infinity || last === undefined || !isTerminal(last.state) || !end.core.includes(node)) return undefined;
   const sinceMs = Math.round(end.simulatedMs - last.seenMs);
-  return sinceMs > OWED_BEFORE_END_MS ? `is still running ${sinceMs} ms after the run became ${last.state}` : undefined;
+  return sinceMs > DUE_BEFORE_END_MS ? `is still running ${sinceMs} ms after the run became ${last.state}` : undefined;
 });
 
 /**

@@ -164,7 +164,7 @@ function shardMoved(): Lookout {
 }
 
 function refusedByQuota(): Lookout {
-  return watching(['task-rejected'], ({ reason }) => reason.includes('its quota allows'));
+  return watching(['task-rejected'], ({ isOverQuota }) => isOverQuota === true);
 }
 
 /** Adds properties about the routes, shards and quotas that `drawRouting` generates. */

@@ -17,7 +17,7 @@ const SLOTS_MIN = 2;
  * A run starts soon after it is due, provided that the cluster is healthy and has free slots. Runs with a concurrency
  * or rate limit are exempt.
  */
-function dueWorkStartsPromptly(faultMs: number): (setup: Setup, shared: Shared) => Monitor {
+function dueWorkStartsPromptly(): (setup: Setup, shared: Shared) => Monitor {
   return ofEachWork(({ input, startedMs }, { executionId, states }, { log, end, tasks }) => {
     const { notBeforeMs, seenMs } = states.find(({ attempt }) => attempt === input.attempt) ?? {};
     const waiting = states.find(({ state, attempt }) => state === 'PENDING' && attempt === input.attempt - 1);
@@ -25,7 +25,7 @@ function dueWorkStartsPromptly(faultMs: number): (setup: Setup, shared: Shared) 
       return undefined;
     const dueMs = Math.max(waiting.seenMs, notBeforeMs - log.clockOffsetMs.min);
     const isHealthy =
-      dueMs > faultMs + RECOVERY_MS && end.core.length === end.nodes.length && clockErrorMs(log) < 1_000;
+      dueMs > (end.healedAtMs ?? 0) + RECOVERY_MS && end.core.length === end.nodes.length && clockErrorMs(log) < 1_000;
     const isLimited = tasks.get(input.taskId)?.limit !== undefined || input.taskId.includes(':');
     if (!isHealthy || isLimited || startedMs - dueMs <= START_MAX_MS) return undefined;
     const busy = log
@@ -58,12 +58,12 @@ const checkpointsReachTheRetry = ofEachWork(({ input, result, report }, { works 
 });
 
 /** Adds properties about when workers start attempts and which checkpoint each attempt receives. */
-export function withWorkerProperties(properties: Properties, isLinearizable: boolean, faultMs: number): Properties {
+export function withWorkerProperties(properties: Properties, isLinearizable: boolean): Properties {
   const always = { ...properties.always, 'drained-nodes-start-nothing': drainedNodesStartNothing };
   if (!isLinearizable) return { ...properties, always };
   return {
     ...properties,
     always: { ...always, 'checkpoints-reach-the-retry': checkpointsReachTheRetry },
-    eventually: { ...properties.eventually, 'due-work-starts-promptly': dueWorkStartsPromptly(faultMs) },
+    eventually: { ...properties.eventually, 'due-work-starts-promptly': dueWorkStartsPromptly() },
   };
 }

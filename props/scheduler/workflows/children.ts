@@ -4,7 +4,7 @@ import type { Lookout, Monitor, Properties } from '../../../sim/properties/prope
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
 import { ancestryOf, type Ancestor } from './ancestry.js';
-import { OWED_BEFORE_END_MS } from '../progress.js';
+import { DUE_BEFORE_END_MS } from '../progress.js';
 import { tasksOf } from '../workloads/workload.js';
 
 /** Adds properties about sub-workflows, shards and broadcasts. */
@@ -105,7 +105,7 @@ function childrenKeepTheirDeadline(setup: Setup): Monitor {
 /** No child run is still unfinished after its deadline, whether it is running or waiting for a worker. */
 function childrenEndAtTheirDeadline(setup: Setup): Monitor {
   return checkingChildren(setup, ({ fact: { state }, deadlineMs }, nowMs) =>
-    !isTerminal(state) && nowMs - deadlineMs > OWED_BEFORE_END_MS
+    !isTerminal(state) && nowMs - deadlineMs > DUE_BEFORE_END_MS
       ? `is ${state} ${nowMs - deadlineMs} ms after`
       : undefined,
   );

@@ -5,7 +5,7 @@ import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
 import { ancestryOf, fanOutOf, type Ancestor } from './ancestry.js';
 import { findTooMany, type Span } from '../limits/spans.js';
-import { OWED_BEFORE_END_MS } from '../progress.js';
+import { DUE_BEFORE_END_MS } from '../progress.js';
 import { tasksOf } from '../workloads/workload.js';
 
 /** The observed state of a step or a workflow run. */
@@ -154,7 +154,7 @@ export function stepsEndWithTheirRun(): Monitor {
         const run = seen.get(runIdOf(executionId));
         if (run === undefined || !isTerminal(run.fact.state)) continue;
         const sinceMs = simulatedMs - run.atMs;
-        if (sinceMs > OWED_BEFORE_END_MS)
+        if (sinceMs > DUE_BEFORE_END_MS)
           return `${executionId} is ${fact.state}, ${sinceMs} ms after the end of its run`;
       }
       return undefined;

@@ -1,6 +1,7 @@
 import type { Random } from '../../../runtime/ports.js';
 import type { CronSchedule, TaskDefinition } from '../../../scheduler/index.js';
-import type { WorkItem } from '../../../sim/setup.js';
+import type { PlannedFault } from '../../../sim/index.js';
+import type { Setup, WorkItem } from '../../../sim/setup.js';
 import { task } from './tasks/default-tasks.js';
 import { backfilling, operation } from './operator.js';
 
@@ -62,6 +63,28 @@ export function drawShortPauses(random: Random, members: number, faultMs: number
       change: n % 2 === 0 ? 'pause' : 'resume',
     }),
   );
+}
+
+/**
+ * In a third of the seeds, sets all clocks back by a few seconds shortly before a `resume`. The schedule is then resumed
+ * at a time before its last tick. The jump is too small for the planner to repeat ticks on purpose.
+ */
+export function drawClockSetback({ workload }: Setup, random: Random, faultMs: number): readonly PlannedFault[] {
+  const resumes = workload.filter(({ atMs, message }) => {
+    const { request } = message as { readonly request?: { readonly change?: string } };
+    return atMs < faultMs && request?.change === 'resume';
+  });
+  if (random.between(0, 2) > 0 || resumes.length === 0) return [];
+  const { atMs } = resumes[random.between(0, resumes.length - 1)]!;
+  return [
+    {
+      name: 'clock-setback',
+      fault: 'clock-jump',
+      at: { ms: Math.max(0, atMs - random.between(1_000, 4_000)) },
+      target: { kind: 'all' },
+      params: { offsetMs: -random.between(2_500, 3_500) },
+    },
+  ];
 }
 
 function drawSchedule(random: Random, id: string): TaskDefinition {

@@ -8,7 +8,7 @@ beforeEach(() => {
 });
 
 describe('elections', () => {
-  const stand = (from: string): void =>
+  const startCampaign = (from: string): void =>
     f.merge(from, { key: `!candidacy/e/${from}`, counter: 1, value: { candidate: 'c', incarnation: 1 } });
   const leaderRecord = (node: string, token: number): void =>
     f.merge(node === '' ? 'n2' : node, {
@@ -18,7 +18,7 @@ describe('elections', () => {
     });
 
   it('are won by the lowest-ranked candidate after a delay, with a guard that holds while it leads', () => {
-    stand('n2');
+    startCampaign('n2');
     f.ask({ type: 'campaign', election: 'e', candidate: 'me' });
     f.passMs(900);
     expect(f.heard).toEqual([]);
@@ -33,7 +33,7 @@ describe('elections', () => {
   });
 
   it('keep the leader while it is alive', () => {
-    stand('n2');
+    startCampaign('n2');
     leaderRecord('n2', 4);
     f.ask({ type: 'campaign', election: 'e', candidate: 'me' });
     f.passMs(3000);
@@ -59,7 +59,7 @@ describe('elections', () => {
   });
 
   it('ignore a short period without a leader', () => {
-    stand('n2');
+    startCampaign('n2');
     leaderRecord('n2', 4);
     f.ask({ type: 'campaign', election: 'e', candidate: 'me' });
     f.see({ n2: 'dead', n3: 'alive' });
@@ -89,7 +89,7 @@ describe('elections', () => {
     f.ask({ type: 'resign', election: 'e', token: 1 });
     expect(f.value('!election/e')).toEqual(vacated(2));
     expect(f.ask(txn('r1', [put('a', 1)], [guard]))).toMatchObject({ succeeded: false });
-    stand('n2');
+    startCampaign('n2');
     f.ask({ type: 'campaign', election: 'e', candidate: 'me' });
     f.passMs(1100);
     expect(f.heard.at(-1)).toMatchObject({ type: 'elected', token: 3 });
@@ -101,7 +101,7 @@ describe('elections', () => {
   });
 
   it('elect a new leader after a resignation', () => {
-    stand('n2');
+    startCampaign('n2');
     leaderRecord('n2', 4);
     f.ask({ type: 'campaign', election: 'e', candidate: 'me' });
     f.passMs(3000);

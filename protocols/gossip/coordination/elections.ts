@@ -96,8 +96,8 @@ export function onResign(
   state: CoordinatorState,
   { election, token }: Received<'resign'>,
 ): Change[] {
-  const stand = state.stands.get(election);
-  const changes = stand?.token === token ? withdraw(context, state, election, stand) : [];
+  const localCandidate = state.stands.get(election);
+  const changes = localCandidate?.token === token ? withdraw(context, state, election, localCandidate) : [];
   reply(context, { type: 'resigned', election });
   return changes;
 }
@@ -105,21 +105,21 @@ export function onResign(
 /** Withdraws all candidacies of a client actor that has terminated. */
 export function withdrawClient(context: CoordinatorContext, state: CoordinatorState, client: string): Change[] {
   return [...state.stands]
-    .filter(([, stand]) => stand.client === client)
-    .flatMap(([election, stand]) => withdraw(context, state, election, stand));
+    .filter(([, localCandidate]) => localCandidate.client === client)
+    .flatMap(([election, localCandidate]) => withdraw(context, state, election, localCandidate));
 }
 
 function withdraw(
   context: CoordinatorContext,
   state: CoordinatorState,
   election: string,
-  stand: LocalCandidate,
+  localCandidate: LocalCandidate,
 ): Change[] {
   state.stands.delete(election);
   context.cancelTimer(timerOf(election));
   const batch = startBatch(state.replica, context.wallMs());
-  if (stand.token > 0) {
-    observeLeadership(context, 'deposed', election, stand);
+  if (localCandidate.token > 0) {
+    observeLeadership(context, 'deposed', election, localCandidate);
     vacate(context, state, batch, election);
   }
   remove(context, state, batch, keyOfCandidacy(election, state.node));
@@ -161,17 +161,20 @@ export function disownCandidacies(
     const { key, deleted, value } = after.register;
     const named = deleted ? undefined : candidacyOfKey(key);
     if (named?.node !== state.node) continue;
-    const stand = state.stands.get(named.election);
-    if (stand === undefined) remove(context, state, batch, key);
+    const localCandidate = state.stands.get(named.election);
+    if (localCandidate === undefined) remove(context, state, batch, key);
     else if (readCandidacy(value)?.incarnation !== context.incarnation)
-      write(context, state, batch, { key, value: { candidate: stand.candidate, incarnation: context.incarnation } });
+      write(context, state, batch, {
+        key,
+        value: { candidate: localCandidate.candidate, incarnation: context.incarnation },
+      });
   }
   return commit(context, state, batch);
 }
 
 /** Re-evaluates all elections after a change to the registers or the membership. */
 export function reviewElections(context: CoordinatorContext, state: CoordinatorState): void {
-  for (const [election, stand] of state.stands) reviewElection(context, state, election, stand);
+  for (const [election, localCandidate] of state.stands) reviewElection(context, state, election, localCandidate);
 }
 
 export function concernsElections(changes: readonly Change[]): boolean {
@@ -184,11 +187,12 @@ function reviewElection(
   context: CoordinatorContext,
   state: CoordinatorState,
   election: string,
-  stand: LocalCandidate,
+  localCandidate: LocalCandidate,
 ): void {
   const leaderRecord = leaderRecordOf(state, election);
-  if (stand.token > 0 && !isRecordedLeader(context, state, stand, leaderRecord)) depose(context, election, stand);
-  if (stand.token > 0) return;
+  if (localCandidate.token > 0 && !isRecordedLeader(context, state, localCandidate, leaderRecord))
+    depose(context, election, localCandidate);
+  if (localCandidate.token > 0) return;
   if (!shouldTakeOver(context, state, election)) context.cancelTimer(timerOf(election));
   else if (!context.hasTimer(timerOf(election))) {
     context.setTimer(timerOf(election), state.options.stabilisationMs, { type: 'election-due', election });
@@ -198,12 +202,12 @@ function reviewElection(
 function isRecordedLeader(
   context: CoordinatorContext,
   state: CoordinatorState,
-  stand: LocalCandidate,
+  localCandidate: LocalCandidate,
   leaderRecord: LeaderRecord | undefined,
 ): boolean {
   return (
     leaderRecord?.node === state.node &&
-    leaderRecord.token === stand.token &&
+    leaderRecord.token === localCandidate.token &&
     leaderRecord.incarnation === context.incarnation
   );
 }
@@ -226,25 +230,25 @@ export function onElectionDue(
   state: CoordinatorState,
   { election }: Received<'election-due'>,
 ): Change[] {
-  const stand = state.stands.get(election);
-  if (stand === undefined || stand.token > 0 || !shouldTakeOver(context, state, election)) return [];
+  const localCandidate = state.stands.get(election);
+  if (localCandidate === undefined || localCandidate.token > 0 || !shouldTakeOver(context, state, election)) return [];
   const token = nextToken(state, election);
   const leaderRecord: LeaderRecord = {
     token,
     node: state.node,
     incarnation: context.incarnation,
-    candidate: stand.candidate,
+    candidate: localCandidate.candidate,
   };
   const batch = startBatch(state.replica, context.wallMs());
   write(context, state, batch, { key: keyOfElection(election), value: leaderRecord });
-  stand.token = token;
+  localCandidate.token = token;
   const changes = commit(context, state, batch);
   assert(
-    isRecordedLeader(context, state, stand, leaderRecordOf(state, election)),
+    isRecordedLeader(context, state, localCandidate, leaderRecordOf(state, election)),
     'the elected candidate must be in the leader record',
   );
-  observeLeadership(context, 'elected', election, stand);
-  notifyElected(context, state, election, stand);
+  observeLeadership(context, 'elected', election, localCandidate);
+  notifyElected(context, state, election, localCandidate);
   return changes;
 }
 
@@ -260,10 +264,10 @@ function notifyElected(
   notify(context, client, { type: 'elected', election, token, guard });
 }
 
-function depose(context: CoordinatorContext, election: string, stand: LocalCandidate): void {
-  observeLeadership(context, 'deposed', election, stand);
-  notify(context, stand.client, { type: 'deposed', election, token: stand.token });
-  stand.token = 0;
+function depose(context: CoordinatorContext, election: string, localCandidate: LocalCandidate): void {
+  observeLeadership(context, 'deposed', election, localCandidate);
+  notify(context, localCandidate.client, { type: 'deposed', election, token: localCandidate.token });
+  localCandidate.token = 0;
 }
 
 function observeLeadership(

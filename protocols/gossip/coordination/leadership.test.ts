@@ -15,7 +15,7 @@ const recordLeader = (node: string, token: number, incarnation = 1): void =>
     counter: token,
     value: { token, node, incarnation, candidate: 'c' },
   });
-const stand = (node: string, election = 'e'): void =>
+const startCampaign = (node: string, election = 'e'): void =>
   f.merge(node, { key: `!candidacy/${election}/${node}`, counter: 1, value: { candidate: 'c', incarnation: 1 } });
 const received = (): string[] => f.heard.map(({ type, token }) => `${type} ${String(token)}`);
 
@@ -53,8 +53,8 @@ describe('a candidate', () => {
   });
 
   it('waits for a live lower-ranked candidate in the same election only', () => {
-    for (const node of ['n0', 'n2']) stand(node);
-    stand('n0', 'f/x');
+    for (const node of ['n0', 'n2']) startCampaign(node);
+    startCampaign('n0', 'f/x');
     f.merge('n0', { key: '!candidacy/f/n0', counter: 1, value: 'no candidacy' });
     f.see({ n0: 'suspect', n2: 'alive' });
     campaign();
@@ -86,8 +86,8 @@ describe('leadership', () => {
     ['an unknown node', 'n9', 1, ['n9']],
     ['this node without its knowledge', 'n1', 1, []],
     ['an earlier incarnation of this node', 'n1', 0, []],
-  ])('is vacant if held by %s', (_, holder, incarnation, standing) => {
-    for (const node of standing) stand(node);
+  ])('is vacant if held by %s', (_, holder, incarnation, memberStatus) => {
+    for (const node of memberStatus) startCampaign(node);
     recordLeader(holder, 4, incarnation);
     campaign();
     f.passMs(1050);
@@ -97,7 +97,7 @@ describe('leadership', () => {
   it('is lost to a higher token, even from the same node, but not to other updates', () => {
     campaign();
     f.passMs(1050);
-    stand('n2');
+    startCampaign('n2');
     f.see({ n2: 'alive', n3: 'dead' });
     expect(received()).toEqual(['elected 1']);
     recordLeader('n1', 6, 1);
@@ -114,7 +114,7 @@ describe('leadership', () => {
     f.passMs(1050);
     due();
     expect(f.value('!election/e')).toMatchObject({ token: 1 });
-    stand('n2');
+    startCampaign('n2');
     recordLeader('n2', 2);
     due();
     expect(f.value('!election/e')).toMatchObject({ token: 2, node: 'n2' });
@@ -122,12 +122,15 @@ describe('leadership', () => {
 });
 
 it('a restart withdraws the candidacies of this node only', () => {
-  stand('n2');
+  startCampaign('n2');
   campaign();
   campaign('me', 'f');
   f = f.restarted();
-  const standing = ['e/n1', 'f/n1', 'e/n2'].map((name) => f.value(`!candidacy/${name}`));
-  expect(standing).toEqual([undefined, undefined, { candidate: 'c', incarnation: 1 }] satisfies (Plain | undefined)[]);
+  const memberStatus = ['e/n1', 'f/n1', 'e/n2'].map((name) => f.value(`!candidacy/${name}`));
+  expect(memberStatus).toEqual([undefined, undefined, { candidate: 'c', incarnation: 1 }] satisfies (
+    | Plain
+    | undefined
+  )[]);
 });
 
 it('a terminating actor withdraws only its own candidacies', () => {

@@ -7,7 +7,7 @@ describe('rumours about other members', () => {
   it('add a new member and ignore duplicates', () => {
     const member = new Member();
     member.hear('n2', 1, alive('n9', 4));
-    expect(member.standing('n9')).toBe('alive 4');
+    expect(member.statusOf('n9')).toBe('alive 4');
     const seen = member.observed('member-alive').length;
     member.hear('n2', 1, alive('n9', 4));
     expect(member.observed('member-alive').length).toBe(seen);
@@ -17,7 +17,7 @@ describe('rumours about other members', () => {
     const member = new Member();
     member.hear('n2', 1, alive('n3', 10));
     member.hear('n2', 1, suspect('n3', 9, 'n2'));
-    expect(member.standing('n3')).toBe('alive 10');
+    expect(member.statusOf('n3')).toBe('alive 10');
   });
 
   it('get a correction if they are stale', () => {
@@ -30,9 +30,9 @@ describe('rumours about other members', () => {
   it('do not clear a suspicion with an alive of the same incarnation', () => {
     const member = new Member();
     member.hear('n2', 1, suspect('n3', 1, 'n2'), alive('n3', 1));
-    expect(member.standing('n3')).toBe('suspect 1');
+    expect(member.statusOf('n3')).toBe('suspect 1');
     member.hear('n2', 1, alive('n3', 2));
-    expect(member.standing('n3')).toBe('alive 2');
+    expect(member.statusOf('n3')).toBe('alive 2');
     member.passAnsweredMs(30_000);
     expect(member.observed('member-dead').filter(({ incarnation }) => incarnation === 1)).toEqual([]);
   });
@@ -40,9 +40,9 @@ describe('rumours about other members', () => {
   it('revive a dead member only with a higher incarnation', () => {
     const member = new Member();
     member.hear('n2', 1, dead('n3', 5, 'n2'), suspect('n3', 5, 'n4'), alive('n3', 5));
-    expect(member.standing('n3')).toBe('dead 5');
+    expect(member.statusOf('n3')).toBe('dead 5');
     member.hear('n2', 1, alive('n3', 6));
-    expect(member.standing('n3')).toBe('alive 6');
+    expect(member.statusOf('n3')).toBe('alive 6');
   });
 
   it('are sent to an accused member that uses an overridden incarnation', () => {
@@ -55,7 +55,7 @@ describe('rumours about other members', () => {
       rumours: expect.arrayContaining([dead('n3', 5, 'n1')]),
     });
     member.hear('n3', 6);
-    expect(member.standing('n3')).toBe('alive 6');
+    expect(member.statusOf('n3')).toBe('alive 6');
   });
 
   it('are rejected if malformed or beyond membersMax', () => {
@@ -80,9 +80,9 @@ describe('suspicion', () => {
     member.hear('n2', 1, suspect('n3', 1, 'n2'));
     // The suspicion timeout is at least 4 * max(1, log10 5) * 500 ms, and six times as long without confirmations.
     member.passAnsweredMs(11_900);
-    expect(member.standing('n3')).toBe('suspect 1');
+    expect(member.statusOf('n3')).toBe('suspect 1');
     member.passAnsweredMs(200);
-    expect(member.standing('n3')).toBe('dead 1');
+    expect(member.statusOf('n3')).toBe('dead 1');
   });
 
   it('expires sooner when confirmed, measured from its start', () => {
@@ -97,7 +97,7 @@ describe('suspicion', () => {
       { confirmations: 2, timeoutMs: 2000, remainingMs: 1000 },
     ]);
     member.passAnsweredMs(1010);
-    expect(member.standing('n3')).toBe('dead 1');
+    expect(member.statusOf('n3')).toBe('dead 1');
   });
 
   it('counts each accuser once', () => {
@@ -119,7 +119,7 @@ describe('suspicion', () => {
     member.passAnsweredMs(8000);
     member.hear('n2', 1, suspect('n3', 2, 'n2'));
     member.passAnsweredMs(8000);
-    expect(member.standing('n3')).toBe('suspect 2');
+    expect(member.statusOf('n3')).toBe('suspect 2');
   });
 });
 
@@ -175,9 +175,9 @@ describe('probing (SWIM section 3.1)', () => {
     const asked = ['n2', 'n3', 'n4', 'n5'].filter((node) => member.sentTo(node, 'ping-req').length > 0);
     expect(asked.length).toBe(3);
     expect(asked).not.toContain(target);
-    expect(member.standing(target)).toBe('alive 0');
+    expect(member.statusOf(target)).toBe('alive 0');
     member.passMs(300);
-    expect(member.standing(target)).toBe('suspect 0');
+    expect(member.statusOf(target)).toBe('suspect 0');
   });
 
   it('accepts an indirect ack', () => {
@@ -188,7 +188,7 @@ describe('probing (SWIM section 3.1)', () => {
     member.passMs(210);
     member.say(relay, { type: 'ack', sequence, of: target, incarnation: 1, rumours: [] });
     member.passMs(300);
-    expect(member.standing(target)).toBe('alive 0');
+    expect(member.statusOf(target)).toBe('alive 0');
     expect(member.observed('probe-relayed')).toMatchObject([{ member: target }]);
   });
 
@@ -198,7 +198,7 @@ describe('probing (SWIM section 3.1)', () => {
     const { target, sequence } = member.state.probe ?? { target: '', sequence: 0 };
     member.say(target, { type: 'ack', sequence: sequence + 1, of: target, incarnation: 0, rumours: [] });
     member.passMs(500);
-    expect(member.standing(target)).toBe('suspect 0');
+    expect(member.statusOf(target)).toBe('suspect 0');
   });
 
   it('pings on behalf of another member and forwards the ack', () => {
@@ -229,7 +229,7 @@ describe('probing (SWIM section 3.1)', () => {
     const member = new Member();
     member.hear('n2', 1, suspect('n3', 1, 'n2'));
     member.say('n2', { type: 'suspicion-due', member: 'n3', incarnation: 1 });
-    expect(member.standing('n3')).toBe('suspect 1');
+    expect(member.statusOf('n3')).toBe('suspect 1');
   });
 });
 
@@ -238,7 +238,7 @@ describe('push/pull', () => {
     const member = new Member(['n1', 'n2', 'n3', 'n4']);
     member.hear('n2', 1, alive('n3', 9), dead('n4', 3, 'n2'));
     member.say('n2', { type: 'sync', incarnation: 1, rumours: [alive('n3', 4), alive('n7', 2)] });
-    expect(member.standing('n7')).toBe('alive 2');
+    expect(member.statusOf('n7')).toBe('alive 2');
     const answer = member.sentTo('n2', 'rumours').at(-1);
     expect(answer?.rumours).toContainEqual(alive('n3', 9));
     expect(answer?.rumours).toContainEqual(dead('n4', 3, 'n1'));

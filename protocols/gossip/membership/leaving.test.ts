@@ -66,7 +66,7 @@ describe('leaving', () => {
     member.ask('rejoin');
     expect(member.state).toMatchObject({ hasLeft: false, incarnation: own + 1 });
     member.passAnsweredMs(20_000);
-    expect(member.standing('n3')).toBe('dead 1');
+    expect(member.statusOf('n3')).toBe('dead 1');
   });
 });
 
@@ -101,11 +101,11 @@ describe('a member that has left', () => {
   it('is not probed, and is revived only by a higher incarnation', () => {
     const member = new Member(['n1', 'n2', 'n3'], { deadProbePeriods: 1 });
     member.hear('n2', 1, dead('n3', 0, 'n2'), left('n3', 0), dead('n3', 0, 'n2'), alive('n3', 0));
-    expect(member.standing('n3')).toBe('left 0');
+    expect(member.statusOf('n3')).toBe('left 0');
     member.passAnsweredMs(5000);
     expect(member.sentTo('n3', 'ping')).toEqual([]);
     member.hear('n2', 1, alive('n3', 1));
-    expect(member.standing('n3')).toBe('alive 1');
+    expect(member.statusOf('n3')).toBe('alive 1');
   });
 });
 
@@ -131,9 +131,9 @@ describe('tombstones', () => {
     member.passAnsweredMs(4000);
     member.hear('n2', 1, alive('y', 3), left('y', 3));
     member.passAnsweredMs(5980);
-    expect(member.standing('x')).toBe('dead 3');
+    expect(member.statusOf('x')).toBe('dead 3');
     member.hear('n2', 1, alive('x', 3));
-    expect(member.standing('x')).toBe('dead 3');
+    expect(member.statusOf('x')).toBe('dead 3');
     member.passAnsweredMs(40);
     expect([...member.state.members.keys()]).toEqual(['n2', 'y']);
     member.passAnsweredMs(4000);
@@ -148,7 +148,7 @@ describe('tombstones', () => {
     member.passAnsweredMs(9000);
     member.hear('n2', 1, alive('x', 4), dead('x', 4, 'n2'));
     member.passAnsweredMs(9000);
-    expect(member.standing('x')).toBe('dead 4');
+    expect(member.statusOf('x')).toBe('dead 4');
     member.passAnsweredMs(1100);
     expect(member.state.members.has('x')).toBe(false);
   });
@@ -176,7 +176,7 @@ describe('tombstones', () => {
     const member = new Member(['n1', 'n2', 'n3'], options);
     member.hear('n2', 1, dead('n3', 0, 'n2'));
     member.passAnsweredMs(30_000);
-    expect(member.standing('n3')).toBe('dead 0');
+    expect(member.statusOf('n3')).toBe('dead 0');
     expect(member.sentTo('n3', 'ping').length).toBeGreaterThan(5);
   });
 });

@@ -52,7 +52,7 @@ describe('local health (Lifeguard section IV-A)', () => {
     member.passMs(210);
     expect(nackAll(member, target, sequence).length).toBe(3);
     member.passMs(300);
-    expect(member.standing(target)).toBe('suspect 0');
+    expect(member.statusOf(target)).toBe('suspect 0');
     expect(member.state.health).toBe(0);
   });
 

@@ -51,7 +51,7 @@ export class Member {
   say(from: string, message: MembershipMessage): void {
     this.node.tell('n1/membership', message, { from: `${from}/membership` });
   }
-  standing(member: string): string {
+  statusOf(member: string): string {
     const found = this.state.members.get(member);
     return `${found?.status} ${found?.incarnation}`;
   }

@@ -16,7 +16,7 @@ const rumour: fc.Arbitrary<Rumour> = fc.record({
 function viewAfter(rumours: readonly Rumour[]): readonly string[] {
   const member = new Member();
   for (const heard of rumours) member.hear('n5', 0, heard);
-  return MEMBERS.map((name) => `${name} ${member.standing(name)}`);
+  return MEMBERS.map((name) => `${name} ${member.statusOf(name)}`);
 }
 
 it('a member reaches the same view regardless of the order and duplication of rumours', () => {

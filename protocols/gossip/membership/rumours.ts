@@ -36,10 +36,11 @@ export function receiveRumours(
     const correction = applyRumour(context, state, rumour);
     if (correction !== undefined) corrections.push(correction);
   };
-  const owed = applyRumour(context, state, sender);
-  // `owed` is set if this node considers the sender suspect, dead or departed, or knows a newer incarnation of it.
+  const mustSend = applyRumour(context, state, sender);
+  // `mustSend` is set if this node considers the sender suspect, dead or departed, or knows a newer incarnation of it.
   // Report that to the sender, but report a suspicion only if Lifeguard's buddy system is enabled.
-  if (owed !== undefined && (owed.status !== 'suspect' || state.options.buddySystem)) corrections.push(owed);
+  if (mustSend !== undefined && (mustSend.status !== 'suspect' || state.options.buddySystem))
+    corrections.push(mustSend);
   const count = Math.min(message.rumours.length, RUMOURS_RECEIVED_MAX);
   for (let index = 0; index < count; index++) receive(message.rumours[index] as Rumour);
   return corrections;

@@ -37,11 +37,14 @@ export function sampleMembers(
  * Returns the fields piggybacked on every message: the sender's incarnation, then corrections for the receiver, then
  * the least-sent updates.
  */
-export function piggyback(state: MembershipState, owed: readonly Rumour[]): { incarnation: number; rumours: Rumour[] } {
+export function piggyback(
+  state: MembershipState,
+  mustSend: readonly Rumour[],
+): { incarnation: number; rumours: Rumour[] } {
   const { rumoursPerMessage, retransmitMultiplier } = state.options;
   const limit = retransmitLimit(retransmitMultiplier, groupSize(state));
-  const room = Math.max(0, rumoursPerMessage - owed.length);
-  return { incarnation: state.incarnation, rumours: [...owed, ...takeUpdates(state.news, room, limit)] };
+  const room = Math.max(0, rumoursPerMessage - mustSend.length);
+  return { incarnation: state.incarnation, rumours: [...mustSend, ...takeUpdates(state.news, room, limit)] };
 }
 
 /** Applies the membership updates in a message. If any were stale, sends the newer state back to the sender. */

@@ -49,7 +49,7 @@ describe('news', () => {
   it('is limited to 256 rumours per received message', () => {
     const member = new Member(['n1', 'n2']);
     member.hear('n2', 0, ...Array.from({ length: 257 }, (_, n) => alive(`x${n}`, 1)));
-    expect([member.standing('x255'), member.state.members.has('x256')]).toEqual(['alive 1', false]);
+    expect([member.statusOf('x255'), member.state.members.has('x256')]).toEqual(['alive 1', false]);
   });
 });
 

@@ -61,7 +61,7 @@ describe('member statuses', () => {
   it('are accepted up to the highest incarnation that can still be refuted', () => {
     const member = new Member();
     member.hear('n2', 1, alive('n3', INCARNATION_MAX), alive('n4', INCARNATION_MAX + 1));
-    expect([member.standing('n3'), member.standing('n4')]).toEqual([`alive ${INCARNATION_MAX}`, 'alive 0']);
+    expect([member.statusOf('n3'), member.statusOf('n4')]).toEqual([`alive ${INCARNATION_MAX}`, 'alive 0']);
   });
 });
 
@@ -73,12 +73,12 @@ describe('a suspicion', () => {
     member.hear('n9', 0, alive(target, 1));
     member.passMs(500);
     expect(member.observed('probe-failed')).toMatchObject([{ member: target, incarnation: 0 }]);
-    expect(member.standing(target)).toBe('alive 1');
+    expect(member.statusOf(target)).toBe('alive 1');
     member.hear('n9', 0, suspect(target, 1, 'n9'), suspect(target, 2, 'n9'));
     member.say('n1', { type: 'suspicion-due', member: target, incarnation: 1 });
-    expect(member.standing(target)).toBe('suspect 2');
+    expect(member.statusOf(target)).toBe('suspect 2');
     member.say('n1', { type: 'suspicion-due', member: target, incarnation: 2 });
-    expect(member.standing(target)).toBe('dead 2');
+    expect(member.statusOf(target)).toBe('dead 2');
   });
 
   it('is not confirmed by an accusation of an earlier incarnation', () => {

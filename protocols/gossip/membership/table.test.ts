@@ -9,7 +9,7 @@ import {
   type Standing,
 } from './table.js';
 
-const standing: fc.Arbitrary<Standing> = fc.record({
+const memberStatus: fc.Arbitrary<Standing> = fc.record({
   incarnation: fc.integer({ min: 0, max: 3 }),
   status: fc.constantFrom('alive', 'suspect', 'dead', 'left'),
 });
@@ -60,7 +60,7 @@ describe('precedence (SWIM section 4.2)', () => {
 
   it('merges commutatively, associatively and idempotently', () => {
     fc.assert(
-      fc.property(standing, standing, standing, (a, b, c) => {
+      fc.property(memberStatus, memberStatus, memberStatus, (a, b, c) => {
         expect(merge(a, b)).toEqual(merge(b, a));
         expect(merge(a, merge(b, c))).toEqual(merge(merge(a, b), c));
         expect(merge(a, a)).toEqual(a);

@@ -61,8 +61,8 @@ export function refutingIncarnation(own: number, accused: number): number {
  */
 export const INCARNATIONS_PER_START = 1_048_576;
 
-export function firstIncarnationOf(life: number): number {
-  return life * INCARNATIONS_PER_START;
+export function firstIncarnationOf(startCount: number): number {
+  return startCount * INCARNATIONS_PER_START;
 }
 
 /** Higher incarnations are rejected as invalid, because there would be no room to refute them. */

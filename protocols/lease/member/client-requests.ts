@@ -32,7 +32,7 @@ export function executeForClient(
   if (requestId === '') {
     failAll(context, [reply], '', 'invalid', `${verb}: requestId is empty; give each request a unique id`);
   } else if (under !== undefined) {
-    if (under.purpose.for === 'client' && under.purpose.verb === verb) under.purpose.replies.push(reply);
+    if (under.continuation.for === 'client' && under.continuation.verb === verb) under.continuation.replies.push(reply);
     else
       failAll(
         context,

@@ -29,8 +29,8 @@ export function observeElection(context: MemberContext, member: Member, election
     election,
     client,
     candidates: new Map(),
-    toldRevision: 0,
-    told: undefined,
+    reportedRevision: 0,
+    reported: undefined,
     watchId: '',
   };
   member.observers.set(observer.serial, observer);
@@ -53,10 +53,15 @@ function findObserver(member: Member, client: AnyAddress, election: string): Ele
 
 function sendLastLeader(
   context: MemberContext,
-  { election, client, told: lastSent, toldRevision }: ElectionObserver,
+  { election, client, reported: lastSent, reportedRevision }: ElectionObserver,
 ): void {
   if (lastSent === undefined) return;
-  context.send<LeaseAnswer>(client, { type: 'leader-observed', election, leader: lastSent, revision: toldRevision });
+  context.send<LeaseAnswer>(client, {
+    type: 'leader-observed',
+    election,
+    leader: lastSent,
+    revision: reportedRevision,
+  });
 }
 
 /**
@@ -116,8 +121,8 @@ function notifyIfChanged(
   if (oldest === undefined || !isChanged(oldest, observer)) return;
   const { election } = observer;
   const leader = leaderOf(oldest);
-  observer.told = leader;
-  observer.toldRevision = oldest.modRevision;
+  observer.reported = leader;
+  observer.reportedRevision = oldest.modRevision;
   const { token, candidate } = leader;
   const observed: MemberObservation = {
     type: 'leader-observed',
@@ -139,10 +144,10 @@ function notifyIfChanged(
  */
 function isChanged(
   { createRevision, modRevision }: KeyValue,
-  { told: lastSent, toldRevision }: ElectionObserver,
+  { reported: lastSent, reportedRevision }: ElectionObserver,
 ): boolean {
   const sentToken = lastSent?.token ?? 0;
-  return createRevision > sentToken || (createRevision === sentToken && modRevision > toldRevision);
+  return createRevision > sentToken || (createRevision === sentToken && modRevision > reportedRevision);
 }
 
 function oldestOf(candidates: ReadonlyMap<string, KeyValue>): KeyValue | undefined {

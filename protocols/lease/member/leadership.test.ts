@@ -109,7 +109,7 @@ class Observing extends IsolatedMember {
     const changes = [{ revision, events }];
     this.store({ type: 'store-watch-batch', session: this.state.name, watchId, ...place, changes });
   }
-  told(): unknown[] {
+  sentToClient(): unknown[] {
     return this.node.sent.flatMap(({ message }) =>
       message.type === 'leader-observed' ? [(message as unknown as { leader: { candidate: string } }).leader] : [],
     );
@@ -130,7 +130,7 @@ describe('an election observer', () => {
     member.happens(11, gone(candidate(3, 11)));
     member.happens(12, gone(candidate(9, 12)), gone(candidate(6, 12)));
     member.happens(13, put(candidate(13)));
-    expect(member.told()).toEqual([
+    expect(member.sentToClient()).toEqual([
       { candidate: 'of 7', token: 3 },
       { candidate: 'of 10', token: 3 },
       { candidate: 'of 6', token: 6 },
@@ -154,7 +154,7 @@ describe('an election observer', () => {
       member.store({ ...failed, session: member.state.name, watchId: member.watchId ?? '' });
       member.reads(20, found);
     }
-    expect(member.told()).toEqual([
+    expect(member.sentToClient()).toEqual([
       { candidate: 'of 3', token: 3 },
       { candidate: 'of 6', token: 6 },
     ]);
@@ -165,7 +165,7 @@ describe('an election observer', () => {
     member.observes('n2/other');
     member.ask({ type: 'unobserve-election', election: 'e' }, 1, 'n2/other');
     member.reads(8, candidate(3));
-    expect([member.told(), member.state.observers.size]).toEqual([[], 1]);
+    expect([member.sentToClient(), member.state.observers.size]).toEqual([[], 1]);
     const stays = new Observing();
     stays.reads(8, candidate(3));
     stays.ask({ type: 'unobserve-election', election: 'e' }, 1, 'n2/other');
@@ -177,10 +177,10 @@ describe('an election observer', () => {
   it('gets the last leader again on a repeated request, and is rejected beyond the limit', () => {
     const member = new Observing({ maxWatches: 1 });
     member.observes();
-    expect(member.told()).toEqual([]);
+    expect(member.sentToClient()).toEqual([]);
     member.reads(8, candidate(3));
     member.observes();
-    expect(member.told()).toEqual([
+    expect(member.sentToClient()).toEqual([
       { candidate: 'of 3', token: 3 },
       { candidate: 'of 3', token: 3 },
     ]);

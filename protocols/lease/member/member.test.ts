@@ -187,7 +187,7 @@ describe('lease member', () => {
     const member = new IsolatedMember({ namespace: 'tenant/' });
     member.ask({ type: 'watch-range', watchId: 'w', prefix: 'k', from: 'k1', end: 'k5', fromRevision: 5 });
     const watch = [...member.state.watches.values()].find(({ owner }) => owner.for === 'client');
-    expect(watch?.wishes).toEqual({ prefix: 'tenant/k', from: 'tenant/k1', end: 'tenant/k5' });
+    expect(watch?.filter).toEqual({ prefix: 'tenant/k', from: 'tenant/k1', end: 'tenant/k5' });
     const changes = [{ revision: 5, events: [event('tenant/k1')] }];
     const place = { session: member.state.name, watchId: watch?.id ?? '', fromRevision: 5, nextRevision: 6 };
     member.store({ type: 'store-watch-batch', ...place, revision: 5, changes });

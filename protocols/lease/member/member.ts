@@ -184,12 +184,12 @@ function onStore(): Handlers {
     'store-kept'(context, member, message) {
       recordResponse(context, member);
       checkDeadline(context, member);
-      const continuation = takePending(member, keepAliveId(message.attempt))?.purpose;
+      const continuation = takePending(member, keepAliveId(message.attempt))?.continuation;
       if (continuation?.for === 'client') handleKeepAliveResponse(context, continuation, message);
       else handleKept(context, member, message);
     },
     'store-lease-gone'(context, member, message) {
-      const continuation = takePending(member, keepAliveId(message.attempt))?.purpose;
+      const continuation = takePending(member, keepAliveId(message.attempt))?.continuation;
       if (continuation?.for === 'client') handleKeepAliveResponse(context, continuation, message);
       else handleLeaseGone(context, member, message.leaseId);
     },
@@ -222,7 +222,7 @@ function onTimers(): Handlers {
     'retry-due'(context, member) {
       checkDeadline(context, member);
       for (const pending of retryDue(context, member)) {
-        if (pending.purpose.for === 'client') failTimedOut(context, pending, pending.purpose);
+        if (pending.continuation.for === 'client') failTimedOut(context, pending, pending.continuation);
       }
     },
     'round-due': (context, member) => sendRound(context, member),
@@ -236,7 +236,7 @@ function handleExecuted(
 ): void {
   const pending = takePending(member, requestId);
   if (pending === undefined || retryIfUnknown(context, member, pending, outcome)) return;
-  const { purpose: continuation } = pending;
+  const { continuation } = pending;
   switch (continuation.for) {
     case 'client':
       if (!handleProclaimOutcome(context, continuation, outcome))
@@ -266,7 +266,7 @@ function handleReadResponse(
   member: Member,
   message: Extract<StoreAnswer, { type: 'store-read-done' | 'store-read-failed' }>,
 ): void {
-  const continuation = takePending(member, message.readId)?.purpose;
+  const continuation = takePending(member, message.readId)?.continuation;
   const isLeaderRead =
     continuation?.for === 'client' && continuation.verb === 'leader' && message.type === 'store-read-done';
   if (isLeaderRead) return handleLeaderRead(context, continuation, message.revision, message.results);
@@ -284,7 +284,7 @@ function handleReadResponse(
 }
 
 function handleLeaseResponse(context: MemberContext, member: Member, message: LeaseReading): void {
-  const continuation = takePending(member, message.readId)?.purpose;
+  const continuation = takePending(member, message.readId)?.continuation;
   if (continuation?.for === 'client') replyToLeaseQuery(context, member, continuation, message);
 }
 

@@ -43,7 +43,7 @@ class Registered extends IsolatedMember {
       ),
     ).size;
   }
-  told(): string[] {
+  sentToClient(): string[] {
     return this.answers().flatMap((answer) =>
       answer.type === 'members'
         ? [
@@ -129,10 +129,10 @@ describe('a membership watcher', () => {
   it('is notified immediately and on each actual change', () => {
     const member = new Registered();
     member.ask({ type: 'watch-members' });
-    expect(member.told()).toEqual(['n1']);
+    expect(member.sentToClient()).toEqual(['n1']);
     const after = (['put', 'put', 'delete', 'delete'] as const).map((kind, index) => {
       member.happens(7 + index, kind, 'n2');
-      return member.told().slice(1);
+      return member.sentToClient().slice(1);
     });
     expect(after).toEqual([['n1,n2'], ['n1,n2'], ['n1,n2', 'n1'], ['n1,n2', 'n1']]);
   });
@@ -142,7 +142,7 @@ describe('a membership watcher', () => {
     member.ask({ type: 'watch-members' });
     member.findsAfterCompaction('n1');
     member.findsAfterCompaction('n1', 'n2');
-    expect(member.told()).toEqual(['n1', 'n1,n2']);
+    expect(member.sentToClient()).toEqual(['n1', 'n1,n2']);
   });
 
   it('waits for the first response from the store', () => {

@@ -22,7 +22,7 @@ export function request(
   const pending: Pending = {
     id,
     request: message,
-    purpose: continuation,
+    continuation,
     firstSentMs: nowMs,
     lastSentMs: nowMs,
     nextSendMs: nowMs,
@@ -57,7 +57,7 @@ export function executeOwn(
  */
 export function retryIfUnknown(context: MemberContext, member: Member, pending: Pending, outcome: Outcome): boolean {
   const isInDoubt = outcome.kind === 'failed' && (outcome.error === 'unknown' || outcome.error === 'unavailable');
-  if (!isInDoubt || pending.purpose.for === 'client' || pending.request.type !== 'store-execute') return false;
+  if (!isInDoubt || pending.continuation.for === 'client' || pending.request.type !== 'store-execute') return false;
   const { command } = pending.request;
   if (command.kind !== 'txn') return false;
   const id = nextRequestId(member);

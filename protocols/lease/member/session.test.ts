@@ -156,7 +156,7 @@ describe('a session', () => {
       detail: '',
     });
     const continuations = (): string[] =>
-      [...member.state.pending.values()].map(({ purpose: continuation }) => continuation.for);
+      [...member.state.pending.values()].map(({ continuation }) => continuation.for);
     expect(continuations()).toEqual(expect.arrayContaining(['registration', 'refresh']));
     member.store({ type: 'store-lease-gone', leaseId: 'lease-1', attempt: 0 });
     expect(continuations().filter((continuation) => continuation !== 'roll-call')).toEqual(['session']);
@@ -169,9 +169,9 @@ describe('a session', () => {
     expect(member.answers().at(-1)).toMatchObject({ type: 'elected' });
     member.passMs(900);
     expect(member.answers().at(-1)).toEqual({ type: 'resigned', election: 'e' });
-    expect(
-      [...member.state.pending.values()].filter(({ purpose: continuation }) => continuation.for === 'resignation'),
-    ).toEqual([]);
+    expect([...member.state.pending.values()].filter(({ continuation }) => continuation.for === 'resignation')).toEqual(
+      [],
+    );
   });
 
   it('is revoked when the node stops', () => {

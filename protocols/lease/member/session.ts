@@ -131,7 +131,7 @@ export function loseSession(context: MemberContext, member: Member, reason: 'dea
 }
 
 function dropRequestsOfSession(context: MemberContext, member: Member): void {
-  for (const [id, { purpose: continuation }] of member.pending) {
+  for (const [id, { continuation }] of member.pending) {
     switch (continuation.for) {
       case 'entry':
       case 'check':

@@ -115,7 +115,7 @@ export type ClientVerb =
 export interface Pending {
   readonly id: string;
   readonly request: StoreRequest;
-  readonly purpose: Continuation;
+  readonly continuation: Continuation;
   readonly firstSentMs: number;
   lastSentMs: number;
   nextSendMs: number;
@@ -130,13 +130,13 @@ export type WatchFilter = Pick<WatchSpec, 'prefix' | 'from' | 'end' | 'without' 
 
 export interface MemberWatch {
   readonly id: string;
-  readonly wishes: WatchFilter;
+  readonly filter: WatchFilter;
   /** Whether the client wants a progress notification whenever the watch advances without events. */
-  readonly tellsProgress: boolean;
+  readonly notifiesProgress: boolean;
   /** Whether the client has requested a single progress notification. */
   isProgressWanted: boolean;
   /** The `nextRevision` at the last progress notification. */
-  toldRevision: number;
+  reportedRevision: number;
   readonly owner:
     | { readonly for: 'client'; readonly client: AnyAddress; readonly watchId: string; readonly reply: ReplyTo }
     | { readonly for: 'candidacy'; readonly election: string; readonly serial: number }
@@ -178,9 +178,9 @@ export interface ElectionObserver {
   readonly client: AnyAddress;
   /** The candidates by key, as seen by the watch. */
   candidates: Map<string, KeyValue>;
-  /** The last leader reported to the client. `toldRevision` is the mod revision of that leader's key. */
-  told: ElectionLeader | undefined;
-  toldRevision: number;
+  /** The last leader reported to the client. `reportedRevision` is the mod revision of that leader's key. */
+  reported: ElectionLeader | undefined;
+  reportedRevision: number;
   watchId: string;
 }
 

@@ -29,7 +29,7 @@ class Watching extends IsolatedMember {
     this.store({ type: 'store-watch-batch', session, watchId, revision: nextRevision - 1, changes, ...place });
   }
   /** The watch's entry in the last `store-watch` message. */
-  told(): WatchSpec | undefined {
+  sentWatchSpec(): WatchSpec | undefined {
     return this.sentToStore('store-watch')
       .at(-1)
       ?.watches.find(({ watchId }) => watchId === this.watchId);
@@ -49,10 +49,10 @@ describe('watch rounds', () => {
     const options = { prefix: 'p', from: 'pa', end: 'pz', without: ['delete' as const], previous: true };
     const member = new Watching(options);
     member.passMs(20);
-    expect(member.told()).toEqual({ watchId: member.watchId, ...options, nextRevision: 5 });
+    expect(member.sentWatchSpec()).toEqual({ watchId: member.watchId, ...options, nextRevision: 5 });
     member.batch({ fromRevision: 5, nextRevision: 6, nextEvent: 2, revision: 6 }, 5, 6);
     member.passMs(300);
-    expect(member.told()).toEqual({ watchId: member.watchId, ...options, nextRevision: 6, nextEvent: 2 });
+    expect(member.sentWatchSpec()).toEqual({ watchId: member.watchId, ...options, nextRevision: 6, nextEvent: 2 });
   });
 
   it('are sent soon after a change, coalesced, and otherwise periodically', () => {
@@ -95,14 +95,14 @@ describe('a client’s watch', () => {
   it('requests a report in each round until its client has received the progress', () => {
     const member = new Watching();
     member.passMs(20);
-    expect(member.told()).not.toHaveProperty('report');
+    expect(member.sentWatchSpec()).not.toHaveProperty('report');
     member.ask({ type: 'watch-progress-wanted', watchId: 'mine' });
     member.passMs(20);
-    expect(member.told()).toMatchObject({ report: true });
+    expect(member.sentWatchSpec()).toMatchObject({ report: true });
     member.batch({ fromRevision: 5, nextRevision: 5 });
     expect(member.heard()).toEqual(['up to 4']);
     member.passMs(300);
-    expect(member.told()).not.toHaveProperty('report');
+    expect(member.sentWatchSpec()).not.toHaveProperty('report');
   });
 
   it('ignores messages for an earlier incarnation that used the same watch ids', () => {

@@ -21,16 +21,16 @@ export function startWatch(
   options: WatchFilter,
   fromRevision: number,
   owner: MemberWatch['owner'],
-  tellsProgress = false,
+  notifiesProgress = false,
 ): string {
   member.counter += 1;
   const id = `w${member.counter}`;
   const watch: MemberWatch = {
     id,
-    wishes: options,
-    tellsProgress,
+    filter: options,
+    notifiesProgress,
     isProgressWanted: false,
-    toldRevision: 0,
+    reportedRevision: 0,
     owner,
     nextRevision: fromRevision,
     nextEvent: 0,
@@ -68,7 +68,7 @@ function observe(context: MemberContext, observation: MemberObservation): void {
 }
 
 function observeStart(context: MemberContext, member: Member, watch: MemberWatch): void {
-  const { from, end, without, prefix } = watch.wishes;
+  const { from, end, without, prefix } = watch.filter;
   observe(context, {
     type: 'watch-started',
     watch: watchName(member, watch.id),
@@ -101,7 +101,7 @@ export function sendRound(context: MemberContext, member: Member): void {
   member.roundSentMs = context.nowMs();
   const watches = [...member.watches.values()].map((watch) => ({
     watchId: watch.id,
-    ...watch.wishes,
+    ...watch.filter,
     nextRevision: watch.nextRevision,
     ...(watch.nextEvent > 0 ? { nextEvent: watch.nextEvent } : {}),
     ...(watch.isProgressWanted ? { report: true } : {}),
@@ -212,11 +212,11 @@ function assemble(watch: MemberWatch, batch: Batch): readonly Change[] {
 export function notifyProgress(context: MemberContext, watch: MemberWatch, lastGiven: number, batch: Batch): void {
   const { owner, nextRevision } = watch;
   if (owner.for !== 'client') return;
-  const isChanged = watch.tellsProgress && nextRevision > lastGiven + 1 && nextRevision > watch.toldRevision;
+  const isChanged = watch.notifiesProgress && nextRevision > lastGiven + 1 && nextRevision > watch.reportedRevision;
   const isWanted = watch.isProgressWanted && nextRevision > batch.revision;
   if (!isChanged && !isWanted) return;
   if (isWanted) watch.isProgressWanted = false;
-  watch.toldRevision = nextRevision;
+  watch.reportedRevision = nextRevision;
   context.send<LeaseAnswer>(owner.client, {
     type: 'watch-progress',
     watchId: owner.watchId,

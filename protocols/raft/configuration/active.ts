@@ -1,8 +1,10 @@
 import { hasTopPriority } from '../election/priorities.js';
 import { lastIndex, type LogEntry } from '../log/log.js';
 import { observeRaft } from '../observations.js';
+import { sleepsWhenIdle } from '../parameters.js';
 import { setFollowers } from '../replication/progress.js';
 import type { RaftState, RaftTurn } from '../state.js';
+import { notifyStatus, resumeHeartbeats } from '../status.js';
 import { isVoter, membersOf } from './configuration.js';
 
 /** The index of the entry that holds the active configuration. */
@@ -68,6 +70,8 @@ export function followConfiguration(turn: RaftTurn): void {
   const { context, state } = turn;
   if (state.role === 'leader') {
     setFollowers(state.progress, state.peers, lastIndex(state.log), context.nowMs());
+    resumeHeartbeats(turn);
+    if (sleepsWhenIdle(state.parameters)) notifyStatus(turn);
   }
   observeConfiguration(turn);
 }

@@ -50,6 +50,7 @@ import {
   type CoordinatorTurn,
   type Continuation,
 } from './state.js';
+import { countRequest, updateSleep } from './sleep.js';
 import { startWatch, endWatchesOf, onUnwatch, onWatch, refuseWatch, serveAll, serveChange } from './watches.js';
 
 /** The first cluster version in which all members understand lease checkpoints in the log. */
@@ -75,8 +76,7 @@ export const raftCoordinatorActor: Actor<CoordinatorState, CoordinatorMessage, C
       'keep-lease': (context, state, message) => onKeepLease({ context, state }, message),
       'lease-keeping'(context, state, message) {
         const continuation = continuationOfResponse({ context, state });
-        if (continuation?.for === 'keep-lease-elsewhere')
-          onLeaseKeeping({ context, state }, continuation.replyTo, message);
+        if (continuation?.for === 'keep-lease-elsewhere') onLeaseKeeping({ context, state }, continuation, message);
       },
       'member-view'(context, state, message) {
         if (onMemberView({ context, state }, message)) advanceElections({ context, state });
@@ -98,6 +98,7 @@ export const raftCoordinatorActor: Actor<CoordinatorState, CoordinatorMessage, C
       },
       ...onLessorTimers,
       'member-view-due': (context, state) => onMemberViewDue({ context, state }),
+      'sleep-due': (context, state) => updateSleep({ context, state }),
       'takeover-due': (context, state, message) => onTakeoverDue({ context, state }, message),
     },
     signals: {
@@ -125,6 +126,7 @@ function change(
   command: StoreCommand | PackedTransaction,
   continuation: Continuation,
 ): void {
+  countRequest(turn);
   propose(turn.context, turn.state, requestId, command, continuation, { direct: false });
 }
 
@@ -135,6 +137,7 @@ function onRead(turn: CoordinatorTurn, { operations }: CoordinatorMessageOf<'rea
     ? 'operations: a read accepts only get and range; use a transaction for writes'
     : findOperationsFault('operations', operations, defaultStoreLimits);
   if (problem !== undefined) return failClient(turn, replyTo, '', 'invalid', problem);
+  countRequest(turn);
   query(turn.context, turn.state, { kind: 'read', operations }, { for: 'read', replyTo });
 }
 
@@ -153,6 +156,8 @@ function onRaftStatus(turn: CoordinatorTurn, message: CoordinatorMessageOf<'raft
   const { context, state } = turn;
   const hasLostLeadership = message.role !== 'leader' && state.role === 'leader';
   handleStatus(context, state, message);
+  state.isSole = message.maySleep === true;
+  updateSleep(turn);
   if (hasLostLeadership) stopView(turn);
   if (message.role === 'leader') leadView(turn, message.inContact);
   advanceElections(turn);

@@ -18,7 +18,8 @@ import type { CoordinatorParameters } from './state.js';
 
 /**
  * Coordination by a store that Raft replicates across the members themselves, without separate store nodes. The options
- * are Raft's parameters and `checkpointEveryMs`.
+ * are Raft's parameters, `checkpointEveryMs` and `sleepsWhenIdle`. With `sleepsWhenIdle: true`, the only member of a
+ * cluster stops its periodic timers and tells its clients to do the same.
  */
 export const raftCoordinator: Coordinator = Object.freeze({
   name: 'raft',

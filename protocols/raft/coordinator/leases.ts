@@ -1,18 +1,21 @@
-import { keepAlive, type KeepAliveReplies } from '../../replicated-store/index.js';
-import type { ReplyTo } from '../../../runtime/actor/context.js';
+import { keepAlive, unpinLease, type KeepAliveReplies } from '../../replicated-store/index.js';
 import { answerClient, failClient } from './replies.js';
-import { coordinatorAddress, type CoordinatorMessageOf, type CoordinatorTurn } from './state.js';
+import { pinWhileAsleep } from './sleep.js';
+import { coordinatorAddress, type Continuation, type CoordinatorMessageOf, type CoordinatorTurn } from './state.js';
 
 /** Forwards a keep-alive to the coordinator on the Raft leader. */
 export function onLeaseKeepAlive(turn: CoordinatorTurn, message: CoordinatorMessageOf<'lease-keep-alive'>): void {
   const { context, state } = turn;
-  const { leaseId } = message;
+  const { leaseId, pin } = message;
   const replyTo = context.replyTo();
   if (state.leader === '') return failClient(turn, replyTo, '', 'unavailable', 'no leader is known');
   context.ask(
     coordinatorAddress(state.leader),
     { type: 'keep-lease', leaseId },
-    { timeoutMs: state.options.raftTimeoutMs, tag: { for: 'keep-lease-elsewhere', replyTo, leaseId } },
+    {
+      timeoutMs: state.options.raftTimeoutMs,
+      tag: { for: 'keep-lease-elsewhere', replyTo, leaseId, ...(pin === true && { pin }) },
+    },
   );
 }
 
@@ -20,6 +23,7 @@ export function onKeepLease(
   { context, state }: CoordinatorTurn,
   { leaseId }: CoordinatorMessageOf<'keep-lease'>,
 ): void {
+  unpinLease(context, state, leaseId);
   keepAlive(context, state, { replyTo: context.replyTo(), leaseId, attempt: 0 }, coordinatorAnswers);
 }
 
@@ -39,10 +43,11 @@ export const coordinatorAnswers: KeepAliveReplies = Object.freeze({
 /** Relays the response from the leader's coordinator to the client. */
 export function onLeaseKeeping(
   turn: CoordinatorTurn,
-  replyTo: ReplyTo,
+  { replyTo, pin }: Extract<Continuation, { for: 'keep-lease-elsewhere' }>,
   message: CoordinatorMessageOf<'lease-keeping'>,
 ): void {
   const { leaseId, ttlMs, error } = message;
-  if (error === '') return answerClient(turn, replyTo, { type: 'lease-kept', leaseId, ttlMs });
-  failClient(turn, replyTo, '', error, `lease ${leaseId} was not renewed`);
+  if (error !== '') return failClient(turn, replyTo, '', error, `lease ${leaseId} was not renewed`);
+  const isPinned = pin === true && pinWhileAsleep(turn, leaseId);
+  answerClient(turn, replyTo, { type: 'lease-kept', leaseId, ttlMs, ...(isPinned && { isPinned }) });
 }

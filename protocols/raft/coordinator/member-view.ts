@@ -25,7 +25,7 @@ export function leadView(turn: CoordinatorTurn, inContact: readonly string[]): v
 
 export function onMemberViewDue(turn: CoordinatorTurn): void {
   const { context, state } = turn;
-  if (context.sender !== context.self || state.role !== 'leader') return;
+  if (context.sender !== context.self || state.role !== 'leader' || state.isSole) return;
   broadcastView(turn);
   context.setTimer(VIEW_TIMER, VIEW_INTERVAL_MS, { type: 'member-view-due' });
 }

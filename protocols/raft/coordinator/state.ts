@@ -22,6 +22,7 @@ const internalMessages = messages('raft-coordinator', {
   'member-view': { term: t.int, alive: t.array(t.string) },
   ...lessorTimerFields,
   'member-view-due': {},
+  'sleep-due': {},
   'takeover-due': { election: t.string },
 });
 export const raftCoordinatorMessages = combineMessages('raft-coordinator', coordinatorRequests, internalMessages);
@@ -61,6 +62,11 @@ export interface CoordinatorState extends Lessor {
   isFull: boolean;
   /** Whether all members understand the compact (packed) encoding of transactions. */
   mayPack: boolean;
+  /** Whether Raft runs with `sleepsWhenIdle` and leads a group without other members. */
+  isSole: boolean;
+  /** Whether the clients may stop polling. See `sleep.ts`. */
+  maySleep: boolean;
+  requestsSinceWake: number;
 }
 
 export type CoordinatorParameters = LessorOptions & {
@@ -83,6 +89,9 @@ export function initialCoordinator(parameters: CoordinatorParameters): Coordinat
     memberViewers: new Set(),
     isFull: false,
     mayPack: false,
+    isSole: false,
+    maySleep: false,
+    requestsSinceWake: 0,
   };
 }
 
@@ -111,6 +120,6 @@ export type Continuation =
       readonly watchId: string;
       readonly prefix: string;
     }
-  | { readonly for: 'keep-lease-elsewhere'; readonly replyTo: ReplyTo; readonly leaseId: string }
+  | { readonly for: 'keep-lease-elsewhere'; readonly replyTo: ReplyTo; readonly leaseId: string; readonly pin?: true }
   | { readonly for: 'campaign'; readonly election: string; readonly client: string }
   | { readonly for: 'resign'; readonly election: string; readonly replyTo: ReplyTo };

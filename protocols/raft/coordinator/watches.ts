@@ -48,7 +48,12 @@ export function startWatch(
   }
   state.watchers.set(key, { client, watchId });
   context.watch(client);
-  answerClient(turn, replyTo, { type: 'watch-started', watchId, revision: fromRevision });
+  answerClient(turn, replyTo, {
+    type: 'watch-started',
+    watchId,
+    revision: fromRevision,
+    ...(state.maySleep && { maySleep: true }),
+  });
   serveWatch(turn, key);
 }
 

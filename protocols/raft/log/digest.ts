@@ -78,7 +78,7 @@ export class Digest {
 
   private composite(value: Exclude<Plain, null | string | number | boolean>): void {
     if (value instanceof Uint8Array) {
-      this.beginBytes(value.length);
+      this.startBytes(value.length);
       this.octets(value);
     } else if (Array.isArray(value)) {
       this.mark(7);
@@ -96,7 +96,7 @@ export class Digest {
   }
 
   /** Starts a byte string of this length. Add its contents with one or more calls to `octets`. */
-  beginBytes(length: number): void {
+  startBytes(length: number): void {
     this.mark(6);
     this.word(length);
   }

@@ -8,6 +8,7 @@ import {
 import { appendEntry, lastIndex, prefixHashAt, requestBytesAt, truncateFrom, type LogEntry } from './log.js';
 import { observeRaft } from '../observations.js';
 import type { RaftTurn } from '../state.js';
+import { resumeHeartbeats } from '../status.js';
 
 /** The storage key that holds `currentTerm` and `votedFor` (Figure 2, "persistent state on all servers"). */
 export const HARD_STATE_CELL = 'hard-state';
@@ -42,7 +43,10 @@ export function appendEntries(turn: RaftTurn, entries: readonly LogEntry[]): voi
  * Adds the current handler's disk write to `pendingWrites`. When the write completes, `advanceDurableIndex` raises
  * `durableIndex` to the last log index recorded here. Until then, the runtime holds back outgoing messages.
  */
-export function recordPendingWrite({ context, state }: RaftTurn): void {
+export function recordPendingWrite(turn: RaftTurn): void {
+  const { context, state } = turn;
+  // The heartbeat timer detects a stalled disk.
+  if (state.parameters.checkDisk) resumeHeartbeats(turn);
   const lsn = context.storage.pendingLsn();
   state.pendingWrites.push({ lsn, index: lastIndex(state.log), sinceMs: context.nowMs() });
 }

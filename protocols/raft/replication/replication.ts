@@ -16,7 +16,7 @@ import { recordAccepted, recordRejected, type Progress } from './progress.js';
 import { heartbeatToAll, progressOf, replicateTo } from './sending.js';
 import { recordChunkReceived, recordSnapshotAccepted } from '../snapshots/sending.js';
 import { answeringPeer, memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
-import { refreshContacts } from '../status.js';
+import { maySleep, refreshContacts } from '../status.js';
 
 /** Leader: sends a round of heartbeats, which also retransmits lost appends. */
 export function onHeartbeatDue(turn: RaftTurn): void {
@@ -31,6 +31,7 @@ export function onHeartbeatDue(turn: RaftTurn): void {
   confirmRound(turn);
   continueTransfer(turn);
   yieldToPriority(turn);
+  if (maySleep(state) && state.pendingWrites.length === 0 && state.transfer === undefined) return;
   context.setTimer(HEARTBEAT_TIMER, state.parameters.heartbeatMs, { type: 'heartbeat-due' });
 }
 

@@ -85,7 +85,7 @@ export function onSnapshotDue(turn: RaftTurn): void {
 
 function startJoining(size: number): Joining {
   const digest = new Digest();
-  digest.beginBytes(size);
+  digest.startBytes(size);
   return { image: new Uint8Array(size), at: 0, lanes: digest.lanes };
 }
 

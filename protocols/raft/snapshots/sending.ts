@@ -45,7 +45,7 @@ export function sendChunk({ context, state }: RaftTurn, peer: NodeId, progress: 
 function continueHashing({ snapshot, bytes, naming }: OutgoingSnapshot, length: number): OutgoingSnapshot {
   const { head } = snapshot;
   const digest = naming === undefined ? new Digest() : Digest.resumed(naming.lanes);
-  if (naming === undefined) digest.beginBytes(head.size);
+  if (naming === undefined) digest.startBytes(head.size);
   const from = naming?.at ?? 0;
   digest.octets(sliceOf(bytes, from, length));
   if (from + length < head.size)

@@ -145,6 +145,8 @@ export interface StoreClient<C = object> {
    * ends.
    */
   readonly heldRefusals: Map<string, Settled<C>>;
+  /** True while the coordinator says that the actor need not poll. See `watch-started`. */
+  maySleep?: boolean;
 }
 
 /**
@@ -179,6 +181,8 @@ export interface Mirror {
   reading: MirrorReading | undefined;
   /** Sequence number of the latest page request. Responses to older requests are ignored. */
   epoch: number;
+  /** True if no reload is scheduled, because the client may sleep. */
+  isAsleep?: boolean;
 }
 
 /** The keys from the end of the previous page up to `endKey`, read at `revision`. `endKey` is '' for the last page. */

@@ -69,6 +69,7 @@ export function openMirror(
     pageSize: isWhole ? 0 : FIRST_PAGE,
     reading: undefined,
     epoch: 0,
+    isAsleep: false,
   };
   client.mirrors.set(name, mirror);
   readMirror(context, client, mirror);
@@ -113,7 +114,16 @@ export function readOn(context: StoreContext, client: StoreClient, mirror: Mirro
     client.options.askTimeoutMs,
     { store: 'mirror', mirror: mirror.name, epoch: mirror.epoch },
   );
-  scheduleResync(context, client, mirror, mirror.resyncMs);
+  if (client.maySleep !== true) return scheduleResync(context, client, mirror, mirror.resyncMs);
+  context.cancelTimer(`mirror/${mirror.name}`);
+  mirror.isAsleep = true;
+}
+
+/** Resumes the periodic reloads that were suspended while the client slept. */
+export function wakeMirrors(context: StoreContext, client: StoreClient): void {
+  for (const mirror of client.mirrors.values()) {
+    if (mirror.isAsleep === true) scheduleResync(context, client, mirror, mirror.resyncMs);
+  }
 }
 
 /**
@@ -248,7 +258,9 @@ function scheduleResync(context: StoreContext, client: StoreClient, mirror: Mirr
   readOnIn(context, mirror, delayMs + jitterMs);
 }
 
-function readOnIn(context: StoreContext, { name }: Mirror, delayMs: number): void {
+function readOnIn(context: StoreContext, mirror: Mirror, delayMs: number): void {
+  const { name } = mirror;
+  mirror.isAsleep = false;
   context.setTimer(`mirror/${name}`, delayMs, { type: 'resync-mirror', mirror: name });
 }
 

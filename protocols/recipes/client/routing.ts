@@ -15,7 +15,16 @@ import {
 } from './client.js';
 import { isRunningLow } from './first-keys.js';
 import { endBatch, sendWaiting } from './lanes.js';
-import { mirrorEvents, mirrorRead, pageFailed, readMirror, readOn, watchEnded, type Change } from './mirror.js';
+import {
+  mirrorEvents,
+  mirrorRead,
+  pageFailed,
+  readMirror,
+  readOn,
+  wakeMirrors,
+  watchEnded,
+  type Change,
+} from './mirror.js';
 import { releaseRefusal, takeRefusal } from './refusals.js';
 import { tagOf } from './tags.js';
 
@@ -48,6 +57,8 @@ type StoreMessage = Extract<
   }
 >;
 
+type EventMessage = Exclude<StoreMessage, { type: 'watch-started' }>;
+
 type StoreOwner = { readonly store: StoreClient };
 type ContinuationOf<State extends StoreOwner> = State['store'] extends StoreClient<infer C extends object> ? C : never;
 type OnEvent<State extends StoreOwner, Ctx> = (
@@ -64,9 +75,14 @@ function clientOf<State extends StoreOwner>({ store }: State): StoreClient<Conti
   return store as StoreClient<ContinuationOf<State>>;
 }
 
-/** Returns handlers for all messages of an actor's store client. The handlers call `onEvent` synchronously. */
+/**
+ * Returns handlers for all messages of an actor's store client. The handlers call `onEvent` synchronously.
+ * @param onWake Called when `store.maySleep` becomes false. An actor that has stopped its periodic timers must restart
+ * them.
+ */
 export function storeHandlers<State extends StoreOwner, Ctx extends StoreContext>(
   onEvent: OnEvent<State, Ctx>,
+  onWake?: (context: Ctx, state: State) => void,
 ): {
   readonly [K in StoreMessage['type']]: (
     context: Ctx,
@@ -74,7 +90,7 @@ export function storeHandlers<State extends StoreOwner, Ctx extends StoreContext
     message: Extract<StoreMessage, { type: K }>,
   ) => void;
 } {
-  const handle = (context: Ctx, state: State, message: StoreMessage): void => {
+  const handle = (context: Ctx, state: State, message: EventMessage): void => {
     for (const event of takeMessage(context, clientOf(state), message)) onEvent(context, state, event);
   };
   return {
@@ -82,7 +98,14 @@ export function storeHandlers<State extends StoreOwner, Ctx extends StoreContext
     'read-done': handle,
     'watch-events': handle,
     'watch-ended': handle,
-    'watch-started': handle,
+    'watch-started'(context, state, { maySleep = false }) {
+      const { store } = state;
+      const isWaking = store.maySleep === true && !maySleep;
+      store.maySleep = maySleep;
+      if (!isWaking) return;
+      wakeMirrors(context, store);
+      onWake?.(context, state);
+    },
     failed: handle,
     'retry-request': handle,
     'fail-request': handle,
@@ -107,7 +130,7 @@ const FULL_FOR_MS = 1_000;
 function takeMessage<C extends object>(
   context: StoreContext,
   client: StoreClient<C>,
-  message: StoreMessage,
+  message: EventMessage,
 ): readonly StoreEvent<C>[] {
   switch (message.type) {
     case 'txn-done':
@@ -131,8 +154,6 @@ function takeMessage<C extends object>(
       if (mirror !== undefined) watchEnded(context, client, mirror);
       return [];
     }
-    case 'watch-started':
-      return [];
     case 'failed':
       if (message.error === 'invalid') return takeInvalid(context, client, message.detail);
       return takeFailure(context, client, context.answerTag, message.error);

@@ -9,7 +9,7 @@ export interface LeaseTimes {
    */
   readonly options: { readonly checkpointEveryMs: number };
   readonly store: { readonly leases: ReadonlyMap<string, Pick<Lease, 'ttlMs' | 'remainingMs'>> };
-  /** Each lease's deadline on the monotonic clock. Every lease has a deadline unless its expiry has been proposed. */
+  /** Each lease's deadline on the monotonic clock. Every lease has a deadline unless its expiry has been proposed. The deadline of a pinned lease is Infinity. */
   readonly deadlines: Map<string, number>;
   /** Leases whose expiry is proposed but not yet committed. Absent in an unreplicated store. */
   readonly ending?: ReadonlyMap<string, unknown>;
@@ -69,7 +69,7 @@ export function rearm(context: LeaseClockContext, server: LeaseTimes): void {
   }
   server.ringsAtMs = undefined;
   context.cancelTimer('expiry');
-  if (next !== undefined) armTimerAt(context, server, next);
+  if (next !== undefined && next < Infinity) armTimerAt(context, server, next);
 }
 
 export function checkpointAfter(context: LeaseClockContext, server: LeaseTimes, delayMs: number): void {

@@ -32,7 +32,7 @@ export function grantLease(store: Store, ttlMs: number, chosenId: string): Outco
   if (store.leases.has(chosenId)) {
     return failed(
       'lease-exists',
-      `leaseId: "${chosenId}" is a lease that lives; choose another, or let the store draw one`,
+      `leaseId: "${chosenId}" is already in use; choose another id, or let the store generate one`,
     );
   }
   const leaseId = chosenId === '' ? generateLeaseId(store) : chosenId;

@@ -30,7 +30,7 @@ it('returns a point-in-time view in key order while the store changes', () => {
         for (const one of before) apply(store, one);
         const { entries } = imageOfStore(store);
         freezeEntries(store);
-        const read = [];
+        const read: unknown[] = [];
         for (let part = 0; ; part++) {
           for (const one of meanwhile[part] ?? []) apply(store, one);
           const found = readFrozen(store, most);

@@ -61,7 +61,7 @@ class TcpCluster {
       this.testCase.disturbances.map(async (disturbance) => {
         await sleep(disturbance.atMs);
         while (this.testCase.isReadyToDisturb?.(this.records) === false) await sleep(POLL_MS);
-        await this.#begin(disturbance);
+        await this.#inject(disturbance);
         await sleep(disturbance.forMs);
         await this.#end(disturbance);
       }),
@@ -74,7 +74,7 @@ class TcpCluster {
     for (const relay of this.#relays.values()) await relay.close();
   }
 
-  async #begin(disturbance: Disturbance): Promise<void> {
+  async #inject(disturbance: Disturbance): Promise<void> {
     switch (disturbance.kind) {
       case 'restart':
         return this.#nodes.get(disturbance.node)?.stop();

@@ -5,7 +5,7 @@ import type { Deployment, NodeEntrance } from '../../actor/deployed-node.js';
 import type { Envelope } from '../../actor/envelope.js';
 import type { ObservedRecord } from '../../actor/observation.js';
 import type { WorkResult } from '../../ports.js';
-import type { Answer, Input, IncarnationHeader, Reading } from '../../recording/events.js';
+import type { ReadValue, Input, IncarnationHeader, Reading } from '../../recording/events.js';
 import { TappedNode, type Outside } from '../../recording/tapped-node.js';
 import { requestOf } from '../../storage/disk-script.js';
 import { NodeSetupError } from '../setup-error.js';
@@ -151,11 +151,11 @@ export class Recorder implements NodeEntrance {
     this.#attempt((writer) => writer.write([...given, ...frameOf(outcome)]));
   }
 
-  #read<T extends Answer>(ask: (outside: Outside) => T): T {
+  #read<T extends ReadValue>(ask: (outside: Outside) => T): T {
     try {
-      const answer = ask(this.#outside);
-      this.#readings.push(answer);
-      return answer;
+      const reading = ask(this.#outside);
+      this.#readings.push(reading);
+      return reading;
     } catch (error) {
       this.#readings.push({ thrown: (error as Error).message });
       throw error;

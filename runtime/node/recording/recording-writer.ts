@@ -16,7 +16,7 @@ export class RecordingWriter {
   ) {
     makeDirectory(folder, 0o700);
     const incarnations = recordedIncarnationsIn(folder);
-    this.#bytes = incarnations.reduce((sum, life) => sum + statSync(recordingFile(folder, life)).size, 0);
+    this.#bytes = incarnations.reduce((sum, incarnation) => sum + statSync(recordingFile(folder, incarnation)).size, 0);
     this.#file = recordingFile(folder, (incarnations.at(-1) ?? 0) + 1);
   }
 

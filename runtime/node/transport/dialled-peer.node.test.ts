@@ -36,17 +36,17 @@ interface Dialled {
   /** The connections that n1 has opened to n2's address. */
   readonly connections: RawPeer[];
   /** Sets the response to every future connection. */
-  answerWith(...bytes: readonly Uint8Array[]): void;
+  respondWith(...bytes: readonly Uint8Array[]): void;
 }
 
 /** Starts n1 with a queued message for n2, and a fake server at n2's address. */
 async function dialled(limits: Partial<TransportLimits> = {}): Promise<Dialled> {
   const connections: RawPeer[] = [];
   const events: TransportEvent[] = [];
-  let answer: readonly Uint8Array[] = [];
+  let response: readonly Uint8Array[] = [];
   const server = createServer((socket) => {
     connections.push(rawPeerOn(socket));
-    for (const bytes of answer) socket.write(bytes);
+    for (const bytes of response) socket.write(bytes);
   });
   await new Promise<void>((resolve) => server.listen(0, HOST, resolve));
   const transport = new TcpTransport({
@@ -70,7 +70,7 @@ async function dialled(limits: Partial<TransportLimits> = {}): Promise<Dialled> 
     server.close();
   });
   transport.send(message);
-  return { transport, events, connections, answerWith: (...bytes) => void (answer = bytes) };
+  return { transport, events, connections, respondWith: (...bytes) => void (response = bytes) };
 }
 
 const kindsOf = ({ frames }: RawPeer): readonly number[] => frames.map(({ kind }) => kind);
@@ -84,11 +84,11 @@ describe("a server at a peer's address", () => {
     ['uses another protocol version', { protocolVersion: 99 }, 'wrong-version'],
   ])('that %s is refused and gets no messages, which go to the real peer later', async (_, changes, code) => {
     const n1 = await dialled();
-    n1.answerWith(introduction(FRAME.welcome, changes));
+    n1.respondWith(introduction(FRAME.welcome, changes));
     await n1.transport.open();
     await expect.poll(() => refusalIn(n1.connections[0]?.frames ?? []), POLL_OPTIONS).toMatchObject({ code });
     expect(n1.transport.isConnectedTo('n2')).toBe(false);
-    n1.answerWith(introduction(FRAME.welcome));
+    n1.respondWith(introduction(FRAME.welcome));
     await expect.poll(() => kindsOf(n1.connections.at(-1)!), POLL_OPTIONS).toEqual([FRAME.hello, FRAME.envelope]);
     expect(n1.connections.slice(0, -1).flatMap(kindsOf)).not.toContain(FRAME.envelope);
     expect(n1.events).toMatchObject([
@@ -103,7 +103,7 @@ describe("a server at a peer's address", () => {
   ])('is disconnected if it sends a message %s', async (_, before) => {
     const n1 = await dialled();
     const magic = before.length === 0 ? [MAGIC] : [];
-    n1.answerWith(...before, ...magic, envelopeFrame({ ...message, from: 'n2/b', to: 'n1/a' }));
+    n1.respondWith(...before, ...magic, envelopeFrame({ ...message, from: 'n2/b', to: 'n1/a' }));
     await n1.transport.open();
     await expect
       .poll(() => refusalIn(n1.connections[0]?.frames ?? []), POLL_OPTIONS)
@@ -112,13 +112,13 @@ describe("a server at a peer's address", () => {
 
   it('is reported again after a successful connection in between', async () => {
     const n1 = await dialled();
-    n1.answerWith(introduction(FRAME.welcome, { cluster: 'other' }));
+    n1.respondWith(introduction(FRAME.welcome, { cluster: 'other' }));
     await n1.transport.open();
     const reported = (): readonly string[] => n1.events.map(({ type }) => type);
     await expect.poll(reported, POLL_OPTIONS).toEqual(['refused-by-peer']);
-    n1.answerWith(introduction(FRAME.welcome));
+    n1.respondWith(introduction(FRAME.welcome));
     await expect.poll(reported, POLL_OPTIONS).toContain('peer-connected');
-    n1.answerWith(introduction(FRAME.welcome, { cluster: 'other' }));
+    n1.respondWith(introduction(FRAME.welcome, { cluster: 'other' }));
     n1.connections.at(-1)!.socket.destroy();
     await expect
       .poll(reported, POLL_OPTIONS)

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { sized } from '../../../checks/vitest/long-run.fixture.js';
 import { qualified } from '../../model/namespaces/names.js';
 import { doneKey, KEYS } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
@@ -30,7 +31,7 @@ it.each<[string, Omit<ListQuery, 'limit'>, readonly Where[]]>([
     const { open, done } = node.listAmid({ limit: 100, ...query }, (n) => later[n] && node.move(...later[n]));
     expect(idsOf([...open, ...done]).sort()).toEqual([...moving, ...resting]);
   });
-  fc.assert(property, { numRuns: 100, seed: 1 });
+  fc.assert(property, { numRuns: sized(50, 300), seed: 1 });
 });
 
 it('misses no run when whole pages of runs move', () => {
@@ -46,7 +47,7 @@ it('misses no run when whole pages of runs move', () => {
     const { open } = node.listAmid({ limit: 101 }, (n) => moves[n] && node.move(...moves[n]));
     expect(idsOf(open).sort()).toEqual(all);
   });
-  fc.assert(property, { numRuns: 20, seed: 1 });
+  fc.assert(property, { numRuns: sized(10, 60), seed: 1 });
 });
 
 it.each(EACH_READING)('a page is complete if an upgrade moves the runs to their places after read %i', (at) => {

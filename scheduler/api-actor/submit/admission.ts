@@ -127,7 +127,7 @@ function endBatch(
     const end = { continuation, revision: settled.revision, results: result.results, left: 0 };
     if (!result.succeeded) return [{ kind: 'lost', ...end }];
     if (refusal === null) return [{ kind: 'done', position, ...end }];
-    rejectSubmission(context, continuation, refusal);
+    rejectSubmission(context, continuation, refusal, { isOverQuota: true });
     return [];
   });
 }

@@ -74,7 +74,8 @@ export function dispatch(context: DispatcherContext, state: LeaderState): void {
   }
   leadership.assignments.isBehind = candidate !== undefined || isPrefetchSuspended;
   const wakeInMs = holdMs > 0 ? holdMs : untilNextMs(leadership.queues, round);
-  context.setTimer('dispatch', Math.max(1, Math.ceil(wakeInMs)), { type: 'dispatch-now' });
+  if (wakeInMs === Infinity) context.cancelTimer('dispatch');
+  else context.setTimer('dispatch', Math.max(1, Math.ceil(wakeInMs)), { type: 'dispatch-now' });
   if (parts.length === 0) return;
   transactAll(context, state.store, LANE, parts);
   // Lets the simulator depose the leader while the assignments are in flight.

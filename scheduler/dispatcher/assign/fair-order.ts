@@ -52,7 +52,8 @@ export function hasDueWork({ store, leadership: { queues } }: LeaderState, timeM
 /** Starts a round of at most `most` assignments. */
 export function startRound(state: LeaderState, timeMs: number, workers: readonly FreeWorker[], most: number): Round {
   const unqueued = firstEntries(state.store, MIRRORS.due, state.leadership.assignments.inFlight.size + most + 1);
-  return { timeMs, unqueued, workers, taken: 0, wakeInMs: state.options.planEveryMs };
+  const wakeInMs = state.store.maySleep === true ? Infinity : state.options.planEveryMs;
+  return { timeMs, unqueued, workers, taken: 0, wakeInMs };
 }
 
 /**

@@ -7,7 +7,7 @@ import { workerLost } from '../../model/execution/execution.js';
 import { announcementType, decode, shortLeaseType, type Claim } from '../../model/execution/records.js';
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { observed } from '../../observations.js';
+import { lostAttemptOf, observed } from '../../observations.js';
 import { holdIn, releaseHold } from '../../store/cancellation-hold.js';
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
@@ -71,12 +71,10 @@ function graceMsOf(context: DispatcherContext, state: State, { leaseMs }: TaskDe
 
 function reclaim(context: DispatcherContext, state: State, before: StoredPlaced, workerRevision: number): void {
   const { execution } = before.value;
-  const { executionId, attempt, claim } = execution;
   const after = workerLost(execution, clusterMs(context, state), context.random('retry-jitter'));
-  const isStillGone = isUnchanged(workerKey(claim?.worker ?? ''), workerRevision);
+  const isStillGone = isUnchanged(workerKey(execution.claim?.worker ?? ''), workerRevision);
   const transaction = moveOn(before, after, 0, [state.leadership.guard, isStillGone]);
-  const lost = { executionId, attempt, state: after.state };
-  send(context, state, transaction, { kind: 'reclaim', key: placeOf(execution), lost });
+  send(context, state, transaction, { kind: 'reclaim', key: placeOf(execution), lost: lostAttemptOf(after) });
 }
 
 function send(

@@ -50,6 +50,17 @@ export function closeIdleBreakers(context: DispatcherContext, state: LeaderState
   breakersChanged(context, state, changes);
 }
 
+/**
+ * When `closeIdleBreakers` can next close a breaker (monotonic), or Infinity. Starts reading the list of open breakers
+ * if necessary. A breaker with an attempt in flight is skipped, because the end of that attempt triggers a check.
+ */
+export function nextIdleBreakerMs(context: DispatcherContext, state: LeaderState): number {
+  if (!knowsBreakers(context, state, '')) return Infinity;
+  const { counts, breakers } = state.leadership;
+  const idle = [...breakers.circuits].filter(([key]) => !counts.running.has(key));
+  return Math.min(...idle.map(([, { pausedMs }]) => (pausedMs ?? Infinity) + IDLE_MS));
+}
+
 export function breakersChanged(
   context: DispatcherContext,
   state: LeaderState,

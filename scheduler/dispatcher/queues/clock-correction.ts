@@ -37,8 +37,11 @@ export interface ClockCorrection {
   nextDueMs: number;
 }
 
-/** The leader periodically checks waiting runs for timestamps in the future. `nextMs` is the next check (monotonic). */
-export type ClockCheck = { nextMs: number };
+/**
+ * The leader periodically checks waiting runs for timestamps in the future. `nextMs` is the earliest time for the next
+ * check (monotonic). `isOwed` is true if the last check was skipped.
+ */
+export type ClockCheck = { nextMs: number; isOwed: boolean };
 
 type AnyState = BaseState & { readonly leadership: Leadership | null; clockCorrection: ClockCorrection | null };
 type State = AnyState & LeaderWith<{ readonly queues: Queues; readonly clockCheck: ClockCheck }>;
@@ -76,7 +79,8 @@ export function noteStoredAt(context: DispatcherContext, state: AnyState, stored
  */
 export function checkForClockCorrection(context: DispatcherContext, state: State): void {
   const { queues, clockCheck } = state.leadership;
-  if (!isReady(state) || !queues.areKnown || context.nowMs() < clockCheck.nextMs) return;
+  clockCheck.isOwed = !isReady(state) || !queues.areKnown || context.nowMs() < clockCheck.nextMs;
+  if (clockCheck.isOwed) return;
   clockCheck.nextMs = context.nowMs() + CHECK_EVERY_MS;
   const nowMs = clusterMs(context, state);
   const inQueues = [...queues.byPrefix.values()].flatMap(

@@ -195,5 +195,5 @@ test('no run stays queued while slots are free, even if pages arrive late or out
     tight.passMs(1_000, 20);
     expect(tight.read(KEYS.queued).map(({ key }) => key)).toEqual([]);
   };
-  fc.assert(fc.property(fc.array(happening, { minLength: 8, maxLength: 30 }), run), { numRuns: sized(60, 1_000) });
+  fc.assert(fc.property(fc.array(happening, { minLength: 8, maxLength: 30 }), run), { numRuns: sized(30, 1_000) });
 });

@@ -92,7 +92,12 @@ export function queuesRead(
   for (const [prefix, entries] of byQueue(found)) takeScanPage(context, state, pageOf(prefix, entries));
   if (last !== undefined) return readQueues(context, state, { ...continuation, from: endOfQueue(queueOf(last.key)) });
   state.leadership.queues.areKnown = true;
-  context.setTimer('queues', RESCAN_MS, { type: 'watch-queues' });
+  if (state.store.maySleep !== true) context.setTimer('queues', RESCAN_MS, { type: 'watch-queues' });
+}
+
+/** Resumes the periodic scans after the dispatcher has slept. */
+export function rescanLater(context: DispatcherContext): void {
+  if (!context.hasTimer('queues')) context.setTimer('queues', RESCAN_MS, { type: 'watch-queues' });
 }
 
 function byQueue(found: readonly KeyValue[]): ReadonlyMap<string, readonly KeyValue[]> {

@@ -75,6 +75,11 @@ export function revokeOverdueStarts(context: DispatcherContext, state: LeaderSta
   if (isFenceOlder(state, PERIODIC_SHARE, nowMs)) moveFence(context, state);
 }
 
+/** When `revokeOverdueStarts` will next revoke all reservations (monotonic). Infinity if none has been made. */
+export function nextRevocationMs({ leadership, options }: LeaderState): number {
+  return leadership.reservations.fence.usedSinceMs + PERIODIC_SHARE * options.retentionLeastMs;
+}
+
 function isFenceOlder({ leadership, options }: LeaderState, share: number, nowMs: number): boolean {
   return nowMs - leadership.reservations.fence.usedSinceMs >= share * options.retentionLeastMs;
 }

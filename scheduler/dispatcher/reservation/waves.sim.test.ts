@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { sized } from '../../../checks/vitest/long-run.fixture.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import type { WorkInput } from '../../model/executors/work.js';
@@ -91,6 +92,6 @@ it('for any arrival and completion times, slots are never overbooked and never i
       pass(30);
       expect(member.running).toHaveLength(Math.min(open, SLOTS));
     }),
-    { numRuns: 60 },
+    { numRuns: sized(30, 300) },
   );
 });

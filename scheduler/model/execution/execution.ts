@@ -137,14 +137,16 @@ export function givenBack(execution: Execution, atMs: number, random: Random): E
 /** Cancels a run. A running attempt may already have had its side effect. A saga first runs its compensations. */
 export function cancelled(execution: Execution, atMs: number, detail: string): Execution {
   if (execution.state === 'RUNNING') {
-    return undoing(execution, 'cancelled', detail) ?? ended(execution, 'CANCELLED', 'cancelled', atMs, detail);
+    return (
+      startCompensation(execution, 'cancelled', detail) ?? ended(execution, 'CANCELLED', 'cancelled', atMs, detail)
+    );
   }
   assertMayFollow(execution, 'CANCELLED');
   return { ...execution, state: 'CANCELLED', finishedMs: atMs };
 }
 
 /** Starts compensating an unsuccessful workflow run. Returns undefined if there is nothing to compensate. */
-export function undoing(run: Execution, outcome: AttemptOutcome, detail: string): Execution | undefined {
+export function startCompensation(run: Execution, outcome: AttemptOutcome, detail: string): Execution | undefined {
   if (run.undo !== undefined) return run;
   const { executor } = run.task;
   if (executor.kind !== 'workflow') return undefined;

@@ -57,7 +57,7 @@ export type Claim = Infer<typeof claimType>;
 /**
  * The compensation state of an unsuccessful workflow run. When compensation ends, the run gets `outcome` and `detail`.
  */
-export const undoingType = t.object({
+export const compensationType = t.object({
   state: t.oneOf('UNDOING', 'UNDONE', 'UNDO_FAILED'),
   outcome: attemptOutcomeType,
   detail: t.string,
@@ -120,7 +120,7 @@ export const executionType = t.object({
   /** For a workflow step: whether it has a compensation. */
   canBeUndone: t.optional(t.bool),
   /** For a workflow run that is being compensated, or has been: the state and the cause. */
-  undo: t.optional(undoingType),
+  undo: t.optional(compensationType),
 });
 export type Execution = Infer<typeof executionType>;
 

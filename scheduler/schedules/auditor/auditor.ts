@@ -99,10 +99,10 @@ export const auditor: Actor<AuditorState, AuditorMessage, SchedulerOptions & Pla
   start(context, state) {
     askForTime(context);
     openMirrors(context, state);
-    context.setTimer('audit', state.options.auditEveryMs, { type: 'audit-now' });
+    auditLater(context, state);
   },
   on: {
-    ...storeHandlers<AuditorState, AuditorContext>(onStore),
+    ...storeHandlers<AuditorState, AuditorContext>(onStore, auditLater),
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
@@ -123,6 +123,11 @@ function onStore(context: AuditorContext, state: AuditorState, event: StoreEvent
     changes.length === entriesOf(state.store, mirror).size && changes.every(({ before }) => before === undefined);
   for (const change of isFirst ? changes.slice(-INITIAL_CHANGES_REPORTED) : changes)
     reportChange(context, state, change);
+  if (state.moved.size > 0) auditLater(context, state);
+}
+
+function auditLater(context: AuditorContext, { options }: AuditorState): void {
+  if (!context.hasTimer('audit')) context.setTimer('audit', options.auditEveryMs, { type: 'audit-now' });
 }
 
 function openMirrors(context: AuditorContext, state: AuditorState): void {
@@ -335,7 +340,8 @@ function reportUnknown(context: AuditorContext, state: AuditorState, taskId: str
  * been audited.
  */
 function auditNow(context: AuditorContext, state: AuditorState): void {
-  context.setTimer('audit', state.options.auditEveryMs, { type: 'audit-now' });
+  const awaitsTicks = [...state.missing.values()].some(({ isReported }) => !isReported);
+  if (state.store.maySleep !== true || awaitsTicks) auditLater(context, state);
   const unaccounted = new Map<string, number>();
   for (const [key, tick] of state.missing) {
     if (tick.isInferred && isOfOtherGeneration(state, tick)) {

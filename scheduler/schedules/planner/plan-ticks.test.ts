@@ -328,9 +328,9 @@ test('skips ticks older than the retention period unless they must run, and reco
       const cursor = newSchedule(taskOf(policy), START_MS, 's');
       const whole = plan(cursor, nowMs) ?? { ticks: [], executions: [], cursor };
       const kept = plan(cursor, nowMs, situation) ?? { ticks: [], executions: [], cursor };
-      const isOwed = ({ nominalMs, outcome }: Tick): boolean =>
+      const isDue = ({ nominalMs, outcome }: Tick): boolean =>
         outcome === 'ran' || outcome === 'skipped-overlap' || nominalMs >= nowMs - situation.retentionMs;
-      const first = whole.ticks.findIndex(isOwed);
+      const first = whole.ticks.findIndex(isDue);
       expect(kept.ticks).toEqual(first < 0 ? [] : whole.ticks.slice(policy.misfire === 'run-all' ? 0 : first));
       expect(kept.executions).toEqual(whole.executions);
       expect(nextDueMs(kept.cursor, calendar)).toBe(nextDueMs(whole.cursor, calendar));

@@ -75,6 +75,13 @@ export function nextDueMs(cursor: Cursor, calendar: Calendar): number | undefine
   return nominalMs === undefined ? undefined : jitteredMs(calendar, cursor, nominalMs);
 }
 
+/** When the next tick after `nowMs` becomes due, with or without its jitter. Infinity if there is none. */
+export function nextChangeMs(cursor: Cursor, calendar: Calendar, nowMs: number): number {
+  const firstMs = nextTickOf(calendar, cronOf(cursor), cursor.throughMs);
+  const jittered = firstMs === undefined ? Infinity : jitteredMs(calendar, cursor, firstMs);
+  return Math.min(jittered > nowMs ? jittered : Infinity, nextTickOf(calendar, cronOf(cursor), nowMs) ?? Infinity);
+}
+
 function planDue(input: PlanInput): Plan | undefined {
   const { nowMs, calendar, maxTicks, maxExecutions } = input;
   const cursor = withoutForgotten(input);

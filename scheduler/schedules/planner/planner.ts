@@ -16,6 +16,7 @@ import {
   VERSION_MIRROR,
 } from '../../upgrade/cluster-version.js';
 import { forgetAllDue } from '../../../runtime/collections/timer-heap.js';
+import { endedRunOf, unwatchRuns } from './awaited-runs.js';
 import { reapAll, reapSettled } from './reaper.js';
 import {
   isLeader,
@@ -71,10 +72,10 @@ export const planner: Actor<PlannerState, PlannerMessage, SchedulerOptions & Pla
     if (state.options.assigns) followVersion(context, state.store);
     election.join(context, state);
     reapAll(context, state);
-    context.setTimer('prune', state.options.pruneEveryMs, { type: 'prune-now' });
+    pruneLater(context, state);
   },
   on: {
-    ...storeHandlers<PlannerState, PlannerContext>(onStore),
+    ...storeHandlers<PlannerState, PlannerContext>(onStore, wake),
     ...election.handlers,
     members(_context, state, { members }) {
       state.membersAlive = members.filter(({ alive }) => alive).length;
@@ -82,6 +83,7 @@ export const planner: Actor<PlannerState, PlannerMessage, SchedulerOptions & Pla
     'cluster-time'(context, state, { epochMs }) {
       state.epochMs = epochMs;
       checkAll(context, state);
+      pruneLater(context, state);
     },
     'plan-now'(context, state) {
       if (state.leadership !== null && context.faultPoint('planner.resign-early')) election.rejoin(context, state);
@@ -97,6 +99,11 @@ export const planner: Actor<PlannerState, PlannerMessage, SchedulerOptions & Pla
     stopping: election.resign,
   },
 });
+
+function wake(context: PlannerContext, state: PlannerState): void {
+  planAll(context, state);
+  pruneLater(context, state);
+}
 
 function onElected(context: PlannerContext, state: PlannerState, leadership: Leadership): void {
   state.leadership = { ...leadership, sinceMs: clusterMs(context, state) };
@@ -118,9 +125,9 @@ function mirrorClaims(context: PlannerContext, state: PlannerState): void {
   }
 }
 
-function onStepDown(_context: PlannerContext, state: PlannerState): void {
+function onStepDown(context: PlannerContext, state: PlannerState): void {
   state.plannings.clear();
-  state.awaited.clear();
+  unwatchRuns(context, state);
   state.unsupported.clear();
   forgetAllDue(state.due);
   state.checkedMs = 0;
@@ -133,6 +140,8 @@ function onStore(context: PlannerContext, state: PlannerState, event: StoreEvent
   if (event.kind === 'settled') return onSettled(context, state, event.settled);
   if (event.mirror === VERSION_MIRROR) return mirrorClaims(context, state);
   if (event.mirror === MIRRORS.schedules) return schedulesChanged(context, state, event.changes);
+  const endedId = event.mirror.startsWith(KEYS.openExecutions) ? endedRunOf(context, state, event.mirror) : undefined;
+  if (endedId !== undefined) return executionGone(context, state, endedId);
   for (const change of event.changes) {
     if (event.mirror === MIRRORS.open && change.after === undefined) {
       executionGone(context, state, lastPartOf(change.key));
@@ -164,9 +173,15 @@ function onSettled(context: PlannerContext, state: LeaderState, settled: Settled
   }
 }
 
+function pruneLater(context: PlannerContext, { options }: PlannerState): void {
+  if (!context.hasTimer('prune')) context.setTimer('prune', options.pruneEveryMs, { type: 'prune-now' });
+}
+
 /** Checks whether the store holds any history that might need pruning. */
 export function pruneOld(context: PlannerContext, state: PlannerState): void {
-  context.setTimer('prune', state.options.pruneEveryMs, { type: 'prune-now' });
+  // The retention actor sends the next `prune-now` when there may be something to delete.
+  if (state.store.maySleep === true && isReady(state)) return requestRemoval(context, state, { remindsPlanner: true });
+  pruneLater(context, state);
   if (!isReady(state)) return;
   const prefixes = [KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts];
   const operations = prefixes.map((prefix): Operation => ({ kind: 'range', prefix, limit: 1 }));
@@ -179,10 +194,15 @@ export function pruneOld(context: PlannerContext, state: PlannerState): void {
  */
 export function pruneFound(context: PlannerContext, state: LeaderState, results: readonly OperationResult[]): void {
   if (results.every((result) => result.kind === 'range' && result.found.length === 0)) return;
+  requestRemoval(context, state, {});
+}
+
+function requestRemoval(context: PlannerContext, state: LeaderState, extra: { readonly remindsPlanner?: true }): void {
   context.send(addressOf(context.node, RETENTION_ACTOR), {
     type: 'remove-old',
     guard: state.leadership.guard,
     nowMs: clusterMs(context, state),
     includesRollouts: hasReached(state.store, VERSION_12),
+    ...extra,
   });
 }

@@ -1,4 +1,4 @@
-import { observed } from '../../observations.js';
+import { lostAttemptOf, observed } from '../../observations.js';
 import { transact, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { workerLost } from '../../model/execution/execution.js';
 import { claimKey, lastPartOf, openKey } from '../../store/keys.js';
@@ -21,6 +21,8 @@ import {
  * Reclaims attempts from dead workers, `reapGraceMs` after the worker's claim disappears. Each run is retried or fails.
  */
 export function reapAll(context: PlannerContext, state: PlannerState): void {
+  // The cluster never goes back from a dispatcher to claims, so the timer is not needed after waking up either.
+  if (state.store.maySleep === true && isAssigning(state.store)) return;
   context.setTimer('reap', state.options.reapEveryMs, { type: 'reap-now' });
   if (!isReady(state) || isAssigning(state.store)) return;
   const open = entriesOf(state.store, MIRRORS.open);
@@ -50,12 +52,12 @@ function isClaimed(state: PlannerState, { executionId, claim }: Execution): bool
 }
 
 function reapOne(context: PlannerContext, state: LeaderState, before: Stored<Execution>): void {
-  const { executionId, attempt } = before.value;
+  const { executionId } = before.value;
   const after = workerLost(before.value, clusterMs(context, state), context.random('retry-jitter'));
   const otherClaim = entriesOf(state.store, MIRRORS.claims).get(claimKey(executionId))?.modRevision ?? 0;
   const transaction = reapExecution(before, after, otherClaim);
   const guarded: Transaction = { ...transaction, compare: [state.leadership.guard, ...transaction.compare] };
-  const continuation: ReapContinuation = { kind: 'reap', lost: { executionId, attempt, state: after.state } };
+  const continuation: ReapContinuation = { kind: 'reap', lost: lostAttemptOf(after) };
   state.reaping.add(executionId);
   transact(context, state.store, guarded, continuation);
 }

@@ -19,7 +19,8 @@ import {
   type Planning,
   type WaitingContinuation,
 } from './state.js';
-import { isReplacing, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
+import { watchRun } from './awaited-runs.js';
+import { isReplacing, nextChangeMs, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
 import { cronOf, validateTimetables, isAheadOfClock } from '../../store/schedule.js';
 import {
   MAX_EXECUTIONS_PER_PLAN,
@@ -79,8 +80,12 @@ export function planAll(context: PlannerContext, state: PlannerState): void {
     if (taskId === undefined) break;
     planIfDue(context, state, taskId, nowMs);
   }
-  const { planEveryMs } = state.options;
-  wakeIn(context, Math.min((nextDue(state.due) ?? Infinity) - nowMs, planEveryMs));
+  const dueMs = nextDue(state.due) ?? Infinity;
+  if (state.store.maySleep !== true) return wakeIn(context, Math.min(dueMs - nowMs, state.options.planEveryMs));
+  // Sleeping until the next tick does not make the next check late.
+  state.checkedMs = Math.max(nowMs, dueMs);
+  if (dueMs < Infinity) wakeIn(context, dueMs - nowMs);
+  else context.cancelTimer('plan');
 }
 
 function isBusy({ store }: PlannerState): boolean {
@@ -118,8 +123,12 @@ function planIfDue(context: PlannerContext, state: LeaderState, taskId: string, 
     recordCheck(planning, Math.max(planning.checkedMs, dueAtMs), nowMs, state.options);
   const dueMs = Math.max(dueAtMs, nowMs + Math.ceil(planning.pausedUntilMs - context.nowMs()));
   if (dueMs > nowMs) return setDue(state.due, taskId, dueMs);
-  planOne(context, state, planning, cursor);
-  if (!planning.inFlight) setDue(state.due, taskId, nowMs + state.options.planEveryMs);
+  const outcome = planOne(context, state, planning, cursor);
+  if (planning.inFlight) return;
+  if (outcome !== 'watches-last') return setDue(state.due, taskId, nowMs + state.options.planEveryMs);
+  // Until the run ends, only another tick can change the plan. Sleeping until then does not make the next check late.
+  planning.checkedMs = nextChangeMs(cursor.value, context.calendar, nowMs);
+  if (planning.checkedMs < Infinity) setDue(state.due, taskId, planning.checkedMs);
 }
 
 function wakeIn(context: PlannerContext, delayMs: number): void {
@@ -149,7 +158,13 @@ function dueOf(
   return nowMs + Math.ceil(planning.aheadSinceMs + SURE_AHEAD_MS - context.nowMs());
 }
 
-function planOne(context: PlannerContext, state: LeaderState, planning: Planning, cursor: Stored<Cursor>): void {
+/** Returns `watches-last` if the due ticks wait for the latest run, and a watch will report its end. */
+function planOne(
+  context: PlannerContext,
+  state: LeaderState,
+  planning: Planning,
+  cursor: Stored<Cursor>,
+): 'watches-last' | void {
   const { task, lastExecutionId } = cursor.value;
   const isPlaced = isAssigning(state.store);
   const last = isPlaced ? undefined : entriesOf(state.store, MIRRORS.open).get(openKey(lastExecutionId));
@@ -177,8 +192,9 @@ function planOne(context: PlannerContext, state: LeaderState, planning: Planning
     missedMs: Math.max(state.missedMs, planning.missedMs),
   });
   if (plan === undefined) {
-    if (isLastOpen) awaitLast(state, planning, cursor.value, isPlaced);
-    return;
+    if (!isLastOpen) return;
+    awaitLast(state, planning, cursor.value, isPlaced);
+    return isPlaced && watchRun(context, state, task.id, lastExecutionId) ? 'watches-last' : undefined;
   }
   planning.inFlight = true;
   const { guard, sinceMs } = state.leadership;

@@ -10,7 +10,7 @@ import { workPrefix } from '../../store/keys.js';
 import { isStorable } from '../../store/progress.js';
 import { followVersion, isAssigning } from '../../upgrade/cluster-version.js';
 import { sendEnded } from '../../dispatcher/reservation/worker-side.js';
-import { leaseHandlers, leaseTag } from '../attempt/leases.js';
+import { leaseHandlers, leaseTag, resumeRenewals } from '../attempt/leases.js';
 import { recordProgress } from '../attempt/machine.js';
 import { attemptOfWork, countUnfinished, findAttempt } from '../attempt/state.js';
 import { applyAssignments, checkpointRead, endExpiredAttempts } from './assignments.js';
@@ -37,7 +37,7 @@ import {
   type RunnerState,
 } from './state.js';
 
-const store = storeHandlers<RunnerState, RunnerContext>(onStore);
+const store = storeHandlers<RunnerState, RunnerContext>(onStore, wake);
 const leases = leaseHandlers(onLease, store.failed);
 
 /**
@@ -146,7 +146,14 @@ function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent<R
   startPrefetched(context, state);
 }
 
-function replyWithStats(context: RunnerContext, { slots, prefetch, ttlMs, confirmedMs, delays }: RunnerState): void {
+function wake(context: RunnerContext, state: RunnerState): void {
+  resumeRenewals(context, state);
+  if (state.isSole && state.leases.size > 0) onLease(context, state);
+}
+
+function replyWithStats(context: RunnerContext, state: RunnerState): void {
+  const { slots, prefetch, ttlMs, delays } = state;
+  const confirmedMs = state.leases.get(ttlMs)?.isPinned === true ? context.nowMs() : state.confirmedMs;
   const leaseLeftMs = confirmedMs === 0 ? 0 : Math.max(0, Math.floor(confirmedMs + ttlMs - context.nowMs()));
   context.reply({ type: 'runner-figures', slots, prefetch: prefetch.depth, leaseLeftMs, delays });
 }

@@ -9,7 +9,7 @@ import { shortLeaseKey, workerKey } from '../../store/keys.js';
 import type { Announcement } from '../../model/execution/records.js';
 import { hasReached, VERSION_MIRROR } from '../../upgrade/cluster-version.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
-import { dropLease, leaseFor, revoke, revokeAll } from '../attempt/leases.js';
+import { dropLease, leaseFor, resumeRenewals, revoke, revokeAll } from '../attempt/leases.js';
 import { endExpiredAttempts } from './assignments.js';
 import { machine } from './reports.js';
 import {
@@ -106,6 +106,7 @@ export function onLease(context: RunnerContext, state: RunnerState): void {
 export function stopBeingSole(context: RunnerContext, state: RunnerState): void {
   if (!state.isSole) return;
   state.isSole = false;
+  resumeRenewals(context, state);
   state.confirmedMs = context.nowMs();
   const leasesMs = [...state.attempts.values()].map(({ execution }) => execution.task.leaseMs);
   state.ttlMs = Math.min(DEFAULT_LEASE_MS, ...leasesMs);

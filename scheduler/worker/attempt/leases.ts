@@ -10,7 +10,17 @@ export const leaseTimers = messages('worker-lease', { 'lease-due': { ttlMs: t.in
 type LeaseMessage = MessageOf<typeof leaseTimers> | CoordinatorAnswer;
 type LeaseContext = Pick<
   Context<MessageOf<typeof leaseTimers>>,
-  'node' | 'ask' | 'send' | 'setTimer' | 'uniqueId' | 'nowMs' | 'random' | 'answerTag' | 'observe' | 'faultPoint'
+  | 'node'
+  | 'ask'
+  | 'send'
+  | 'setTimer'
+  | 'cancelTimer'
+  | 'uniqueId'
+  | 'nowMs'
+  | 'random'
+  | 'answerTag'
+  | 'observe'
+  | 'faultPoint'
 >;
 
 /**
@@ -49,12 +59,16 @@ export interface WorkerLease {
   stage: LeaseStage;
   /** Retries of the grant request reuse this id. */
   readonly grantRequestId: string;
+  /** True while the coordinator keeps the lease alive without renewals. */
+  isPinned?: boolean;
 }
 
 /** The part of an actor's state that holds leases. The actor keeps one lease for each distinct TTL. */
 export interface HoldsLeases {
   readonly options: SchedulerOptions;
   readonly leases: Map<number, WorkerLease>;
+  readonly isSole?: boolean;
+  readonly store?: { readonly maySleep?: boolean };
 }
 
 export const leaseTag = tagOf<{
@@ -88,7 +102,8 @@ export function leaseHandlers<S extends HoldsLeases, C extends LeaseContext>(
     },
     'lease-granted': (context, state, { leaseId }) =>
       onEvent(context, state, { isGranted: leaseGranted(context, state, leaseId) }),
-    'lease-kept': (context, state) => onEvent(context, state, { lostId: leaseKept(context, state) }),
+    'lease-kept': (context, state, { isPinned }) =>
+      onEvent(context, state, { lostId: leaseKept(context, state, isPinned) }),
     'lease-due': (context, state, { ttlMs }) => onEvent(context, state, { lostId: leaseDue(context, state, ttlMs) }),
     'lease-revoked': () => undefined,
   };
@@ -120,8 +135,9 @@ function leaseDue(context: LeaseContext, state: HoldsLeases, ttlMs: number): str
   updateStage(context, lease);
   if (lease.stage === 'lost') return loseLease(state, lease);
   const tag = leaseTag.make({ lease: 'keep', ttlMs, leaseId, askedMs: context.nowMs() });
+  const request = { type: 'lease-keep-alive', leaseId, ...(wantsPin(state) && { pin: true }) } as const;
   if (!context.faultPoint('worker.skip-renewal'))
-    askCoordinator(context, { type: 'lease-keep-alive', leaseId }, Math.max(1, Math.floor(ttlMs / 2)), tag);
+    askCoordinator(context, request, Math.max(1, Math.floor(ttlMs / 2)), tag);
   scheduleRenewal(context, lease);
   return undefined;
 }
@@ -132,6 +148,9 @@ function leaseGranted(context: LeaseContext, state: HoldsLeases, leaseId: string
   if (request === undefined) return false;
   request.lease.leaseId = leaseId;
   confirm(context, request.lease, request.askedMs);
+  // Only a renewal can pin the lease.
+  const { ttlMs } = request.lease;
+  if (wantsPin(state)) context.setTimer(`lease/${ttlMs}`, 0, { type: 'lease-due', ttlMs });
   return request.lease.stage !== 'lost';
 }
 
@@ -139,13 +158,29 @@ function leaseGranted(context: LeaseContext, state: HoldsLeases, leaseId: string
  * Handles a successful renewal. If the lease has already expired locally, ignores the renewal and returns the lease's
  * id. The worker may have abandoned attempts by then. A live lease would stop anyone from reclaiming them.
  */
-export function leaseKept(context: LeaseContext, state: HoldsLeases): string | undefined {
+export function leaseKept(context: LeaseContext, state: HoldsLeases, isPinned = false): string | undefined {
   const request = findRequest(context, state, 'keep');
   if (request === undefined) return undefined;
   const { lease, askedMs } = request;
   if (leaseStage(context.nowMs(), lease.confirmedMs, lease.ttlMs) === 'lost') return loseLease(state, lease);
   confirm(context, lease, askedMs);
+  lease.isPinned = isPinned && wantsPin(state);
+  if (lease.isPinned) context.cancelTimer(`lease/${lease.ttlMs}`);
   return undefined;
+}
+
+/** Only a sole worker stops renewing its lease, because its attempts do not depend on the lease. */
+function wantsPin({ isSole, store }: HoldsLeases): boolean {
+  return isSole === true && store?.maySleep === true;
+}
+
+/** Starts renewing the pinned leases again. They have been alive until now. */
+export function resumeRenewals(context: LeaseContext, state: HoldsLeases): void {
+  for (const lease of state.leases.values()) {
+    if (lease.isPinned !== true) continue;
+    lease.isPinned = false;
+    confirm(context, lease, context.nowMs());
+  }
 }
 
 /** Finds the lease that the current response is for. Returns undefined if the response is stale. */

@@ -18,7 +18,7 @@ import {
   type AttemptResult,
 } from '../../model/executors/work.js';
 import { storedValue, type ValueTypes } from '../../model/values/value-types.js';
-import { observed, type SchedulerObservation } from '../../observations.js';
+import { lostAttemptOf, observed, type SchedulerObservation } from '../../observations.js';
 import { reportOutcome } from '../../rollouts/choice.js';
 import { isStorable, withProgress } from '../../store/progress.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
@@ -223,5 +223,7 @@ function withTimeoutDetected(
 function reportStored(after: Execution, token: number, revision: number): SchedulerObservation {
   const { executionId, attempt, state } = after;
   if (isSnoozing(after)) return { type: 'attempt-snoozed', executionId, attempt: attempt + 1, token, revision };
-  return observed.attemptReported({ executionId, attempt, token, revision, outcome: lastOutcome(after), state });
+  const outcome = lastOutcome(after);
+  const report = { executionId, attempt, token, revision, outcome, state };
+  return observed.attemptReported(outcome === 'lost' ? { ...report, ...lostAttemptOf(after) } : report);
 }

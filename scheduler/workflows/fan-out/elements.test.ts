@@ -90,9 +90,9 @@ test('cancelling a run cancels its running elements', () => {
     { value: { kind: 'run-ended', open: ['flow=1+sales+1', 'flow=1+sales+2'] } },
   ]);
   const saga = startWorkflowRun(runOf([listed, { ...shops, undo: work }]), 10, random);
-  const undoing = cancelled(move(saga.run, { shops: done(1) }).run, 20, 'by hand');
+  const compensating = cancelled(move(saga.run, { shops: done(1) }).run, 20, 'by hand');
   const off: StepEnd = { state: 'CANCELLED', result: null, reason: 'it was cancelled' };
-  expect(move(undoing, { 'sales+1': off, 'sales+2': off })).toMatchObject({
+  expect(move(compensating, { 'sales+1': off, 'sales+2': off })).toMatchObject({
     started: [['shops+undo', undefined]],
     states: { sales: 'FAILED' },
   });

@@ -8,8 +8,8 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 it('identical requests reach the route once per second', async () => {
-  let answers = 0;
-  const route = cached<Route>({ path: '/', purpose: 'read', respond: () => plainText(200, String(++answers)) });
+  let responses = 0;
+  const route = cached<Route>({ path: '/', purpose: 'read', respond: () => plainText(200, String(++responses)) });
   const ask = async (query: string): Promise<Reply['body']> => {
     const asked: RouteRequest = {
       named: {},

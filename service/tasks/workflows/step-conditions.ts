@@ -36,18 +36,18 @@ type AtPaths<Value, Prefix extends string = '', Levels = [1, 2, 3]> = Levels ext
   : never;
 
 /** Compares a step's result, or its field at `path`: `{ step: 'order', path: 'total', above: 100 }`. */
-export type StepComparison<Answers> = {
-  [Id in keyof Answers]: { readonly step: Id } & (
-    | ({ readonly path?: never } & Operator<Answers[Id]>)
-    | AtPaths<NonNullable<Answers[Id]>>
+export type StepComparison<StepResults> = {
+  [Id in keyof StepResults]: { readonly step: Id } & (
+    | ({ readonly path?: never } & Operator<StepResults[Id]>)
+    | AtPaths<NonNullable<StepResults[Id]>>
   );
-}[keyof Answers];
+}[keyof StepResults];
 
 /** One comparison, an array of comparisons that must all hold, or `{ any: [...] }`. At most 20 comparisons. */
-export type StepCondition<Answers> =
-  | StepComparison<Answers>
-  | readonly StepComparison<Answers>[]
-  | { readonly any: readonly StepComparison<Answers>[] };
+export type StepCondition<StepResults> =
+  | StepComparison<StepResults>
+  | readonly StepComparison<StepResults>[]
+  | { readonly any: readonly StepComparison<StepResults>[] };
 
 type Written = { readonly step: string; readonly path?: string };
 

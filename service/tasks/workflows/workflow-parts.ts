@@ -71,8 +71,8 @@ export function functionPart(position: Position, work: TaskFunction, options: St
   const { undo, undoOptions = {}, ...taskOptions } = checkedOfStep(options);
   const undoWork: TaskFunction = (input, context) => {
     const { [id]: own } = context.steps;
-    const answer = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
-    return undo?.(input as never, answer as never, taskContextOf(context));
+    const returned = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
+    return undo?.(input as never, returned as never, taskContextOf(context));
   };
   return {
     functions: (owner) => [

@@ -9,23 +9,23 @@ export interface WorkflowOptions extends Pick<TaskOptions, keyof typeof FIELDS.t
 }
 
 /** The outcome of each step: its result, or the reason why it has none. */
-export type Ends<Answers> = {
-  readonly [Id in keyof Answers]:
-    | { readonly state: 'SUCCEEDED'; readonly result: Answers[Id] }
+export type Ends<StepResults> = {
+  readonly [Id in keyof StepResults]:
+    | { readonly state: 'SUCCEEDED'; readonly result: StepResults[Id] }
     | { readonly state: 'FAILED' | 'CANCELLED' | 'SKIPPED' | 'UNREACHED'; readonly reason: string };
 };
 
 /** A step's function. It receives the workflow's input, and the results of the steps in its `after` list. */
-export type StepHandler<Input, Before, Answer> = (
+export type StepHandler<Input, Before, Returned> = (
   input: Input,
   before: Before,
   context: TaskContext,
-) => Answer | Promise<Answer>;
+) => Returned | Promise<Returned>;
 
 /** The ids of the steps that return arrays. */
-export type ListsIn<Answers> = {
-  [Id in keyof Answers & string]: Answers[Id] extends readonly unknown[] ? Id : never;
-}[keyof Answers & string];
+export type ListsIn<StepResults> = {
+  [Id in keyof StepResults & string]: StepResults[Id] extends readonly unknown[] ? Id : never;
+}[keyof StepResults & string];
 export type ElementOf<List> = List extends readonly (infer Element)[] ? Element : never;
 
 /** The task options that do not apply to a step. */
@@ -40,13 +40,13 @@ export interface EachOptions extends Omit<TaskOptions, RunLevelOption> {
 }
 
 /** Options of a step, including its compensation. */
-export interface StepOptions<Input, Answer> extends Omit<TaskOptions, RunLevelOption> {
+export interface StepOptions<Input, Returned> extends Omit<TaskOptions, RunLevelOption> {
   /**
    * Reverses the step's effect if the workflow run does not succeed. This compensation runs after all later steps have
-   * been compensated. `answer` is the step's result, or undefined if the result was too large or the step's outcome is
+   * been compensated. `returned` is the step's result, or undefined if it was too large or the step's outcome is
    * unknown. A compensation is retried, so it must be idempotent, and it must succeed when the step had no effect.
    */
-  readonly undo?: (input: Input, answer: Answer | undefined, context: TaskContext) => unknown;
+  readonly undo?: (input: Input, returned: Returned | undefined, context: TaskContext) => unknown;
   /**
    * Options for `undo`. Omitted options, and omitted fields of `retry`, are inherited from the step. `heartbeatMs` is
    * never inherited.
@@ -66,6 +66,6 @@ export type PlannedStep<Inputs> = {
 }[keyof Inputs];
 
 /** The result of each step. The result of a skipped step is null. */
-export type Results<Answers, Skippable> = [Skippable] extends [never]
-  ? Answers
-  : { readonly [Id in keyof Answers]: Id extends Skippable ? Answers[Id] | null : Answers[Id] };
+export type Results<StepResults, Skippable> = [Skippable] extends [never]
+  ? StepResults
+  : { readonly [Id in keyof StepResults]: Id extends Skippable ? StepResults[Id] | null : StepResults[Id] };

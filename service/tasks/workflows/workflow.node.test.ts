@@ -161,10 +161,10 @@ test('a run whose compensation failed is compensated by a single successor, howe
   const first = await trip.submit(null);
   await expect(first.result()).rejects.toThrow();
   isBroken = false;
-  const undoing = await first.retry();
-  await expect(undoing.result()).rejects.toThrow();
-  await (await undoing.retry()).result();
-  expect((await first.retry()).id).toBe(undoing.id);
+  const compensating = await first.retry();
+  await expect(compensating.result()).rejects.toThrow();
+  await (await compensating.retry()).result();
+  expect((await first.retry()).id).toBe(compensating.id);
   expect(journal).toEqual(['book', 'unbook', 'book', 'pay']);
 });
 

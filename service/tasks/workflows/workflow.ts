@@ -54,15 +54,15 @@ import type { Stored } from '../../values/stored.js';
 import { validInput } from '../input.js';
 
 /** The workflow's type after adding step `Id`. If a step in `Before` can be skipped, then so can `Id`. */
-type With<Input, Parsed, Answers, Skippable, Id extends string, Before, Answer> = Workflow<
+type With<Input, Parsed, StepResults, Skippable, Id extends string, Before, Returned> = Workflow<
   Input,
-  Answers & Readonly<Record<Id, Answer>>,
+  StepResults & Readonly<Record<Id, Returned>>,
   Skippable | (Before extends Skippable ? Id : never),
   Parsed
 >;
 
 /** A step's return value, as later steps and `Run.result` receive it. */
-type Kept<Answer> = Stored<Awaited<Answer>>;
+type Kept<Returned> = Stored<Awaited<Returned>>;
 
 /** The part of a workflow's type that matters to a parent workflow. */
 interface Child<Input, Result> {
@@ -73,14 +73,14 @@ type InputsOf<Children> = {
   [Name in keyof Children]: Children[Name] extends Child<infer Input, unknown> ? Input : never;
 };
 type ResultOf<One> = One extends Child<never, infer Result> ? Result : never;
-type StepsAnswering<Answers, Answer> = {
-  [Id in keyof Answers & string]: Answers[Id] extends Answer ? Id : never;
-}[keyof Answers & string];
+type StepsAnswering<StepResults, Returned> = {
+  [Id in keyof StepResults & string]: StepResults[Id] extends Returned ? Id : never;
+}[keyof StepResults & string];
 
 /**
  * A task made of steps, each a function or another workflow. Created by `Scheduler.workflow`.
  *
- * `Answers` maps step ids to their result types, `Skippable` is the ids of steps that a condition may skip, and
+ * `StepResults` maps step ids to their result types, `Skippable` is the ids of steps that a condition may skip, and
  * `Parsed` is the input as the steps receive it.
  *
  * @example
@@ -92,7 +92,7 @@ type StepsAnswering<Answers, Answer> = {
  * const { ship: tracking } = await (await order.submit(input)).result();
  * ```
  */
-export class Workflow<Input, Answers extends object, Skippable = never, Parsed = Input> extends Submittable {
+export class Workflow<Input, StepResults extends object, Skippable = never, Parsed = Input> extends Submittable {
   readonly #parts: Part[] = [];
 
   /** @internal */
@@ -110,12 +110,12 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
    * Adds a step that starts when the steps in `after` have succeeded, and registers its handler as `Scheduler.handle`
    * does. A result is passed on to later steps only if it has at most 32,768 characters of JSON.
    */
-  step<const Id extends string, Answer, Before extends keyof Answers & string = never>(
+  step<const Id extends string, Returned, Before extends keyof StepResults & string = never>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Pick<Answers, Before>, Answer>,
-    options: StepOptions<Parsed, Kept<NoInfer<Answer>>> = {},
-  ): With<Input, Parsed, Answers, Skippable, Id, Before, Kept<Answer>> {
+    handler: StepHandler<Parsed, Pick<StepResults, Before>, Returned>,
+    options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
+  ): With<Input, Parsed, StepResults, Skippable, Id, Before, Kept<Returned>> {
     return this.#addFunction({ id, after }, handler, options);
   }
 
@@ -123,23 +123,23 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
    * Like `step`, but the step runs only if the results of the steps in `after` meet the condition. Otherwise the step
    * and the steps that depend on it are skipped.
    */
-  stepIf<const Id extends string, Answer, Before extends keyof Answers & string>(
+  stepIf<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
     after: readonly Before[],
-    condition: NoInfer<StepCondition<Pick<Answers, Before>>>,
-    handler: StepHandler<Parsed, Pick<Answers, Before>, Answer>,
-    options: StepOptions<Parsed, Kept<NoInfer<Answer>>> = {},
-  ): With<Input, Parsed, Answers, Skippable | Id, Id, never, Kept<Answer>> {
+    condition: NoInfer<StepCondition<Pick<StepResults, Before>>>,
+    handler: StepHandler<Parsed, Pick<StepResults, Before>, Returned>,
+    options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
+  ): With<Input, Parsed, StepResults, Skippable | Id, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, if: conditionOf(condition) }, handler, options);
   }
 
   /** Like `step`, but also runs if some steps in `after` were skipped. Their results are null. */
-  join<const Id extends string, Answer, Before extends keyof Answers & string>(
+  join<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Results<Pick<Answers, Before>, Skippable>, Answer>,
-    options: StepOptions<Parsed, Kept<NoInfer<Answer>>> = {},
-  ): With<Input, Parsed, Answers, Skippable, Id, never, Kept<Answer>> {
+    handler: StepHandler<Parsed, Results<Pick<StepResults, Before>, Skippable>, Returned>,
+    options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
+  ): With<Input, Parsed, StepResults, Skippable, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, when: 'not-failed' }, handler, options);
   }
 
@@ -149,22 +149,22 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
    * outcome of each step in `after`. An oversized result appears as `{ notKept }`. The workflow run still fails
    * afterwards.
    */
-  onFailure<const Id extends string, Answer, Before extends keyof Answers & string>(
+  onFailure<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Ends<Pick<Answers, Before>>, Answer>,
-    options: StepOptions<Parsed, Kept<NoInfer<Answer>>> = {},
-  ): With<Input, Parsed, Answers, Skippable | Id, Id, never, Kept<Answer>> {
+    handler: StepHandler<Parsed, Ends<Pick<StepResults, Before>>, Returned>,
+    options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
+  ): With<Input, Parsed, StepResults, Skippable | Id, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, when: 'failed' }, handler, options, endsOf);
   }
 
   /** Like `onFailure`, but runs whatever the outcomes of the steps in `after`. */
-  always<const Id extends string, Answer, Before extends keyof Answers & string>(
+  always<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Ends<Pick<Answers, Before>>, Answer>,
-    options: StepOptions<Parsed, Kept<NoInfer<Answer>>> = {},
-  ): With<Input, Parsed, Answers, Skippable, Id, never, Kept<Answer>> {
+    handler: StepHandler<Parsed, Ends<Pick<StepResults, Before>>, Returned>,
+    options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
+  ): With<Input, Parsed, StepResults, Skippable, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, when: 'always' }, handler, options, endsOf);
   }
 
@@ -172,17 +172,21 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
    * Adds a step that runs once per array element. The step named in `over` must return the array, with at most 1,000
    * elements. The new step's result is an array of the handler's results, in the same order.
    */
-  each<const Id extends string, const Over extends ListsIn<Answers>, Answer>(
+  each<const Id extends string, const Over extends ListsIn<StepResults>, Returned>(
     id: Id,
     over: Over,
-    handler: (element: ElementOf<Answers[Over]>, input: Parsed, context: TaskContext) => Answer | Promise<Answer>,
+    handler: (
+      element: ElementOf<StepResults[Over]>,
+      input: Parsed,
+      context: TaskContext,
+    ) => Returned | Promise<Returned>,
     options: EachOptions = {},
-  ): With<Input, Parsed, Answers, Skippable, Id, Over, Kept<Answer>[]> {
+  ): With<Input, Parsed, StepResults, Skippable, Id, Over, Kept<Returned>[]> {
     requireHandler(id, handler);
     const { atOnce = DEFAULT_ELEMENTS_AT_ONCE, ...taskOptions } = withConcurrency(options, FIELDS.forEach.atOnce);
     const work: TaskFunction = (input, context) =>
       handler(
-        requireKept(over, context.element ?? null) as ElementOf<Answers[Over]>,
+        requireKept(over, context.element ?? null) as ElementOf<StepResults[Over]>,
         input as Parsed,
         taskContextOf(context),
       );
@@ -190,27 +194,27 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
   }
 
   /** Adds a step that runs once per shard, on the worker that owns the shard. Its result is an array in shard order. */
-  sharded<const Id extends string, Answer, Before extends keyof Answers & string = never>(
+  sharded<const Id extends string, Returned, Before extends keyof StepResults & string = never>(
     id: Id,
     after: readonly Before[],
     shards: Shards,
     handler: (
       input: Parsed,
-      before: Pick<Answers, Before>,
+      before: Pick<StepResults, Before>,
       context: TaskContext & { readonly shard: Shard },
-    ) => Answer | Promise<Answer>,
+    ) => Returned | Promise<Returned>,
     options: Omit<TaskOptions, RunLevelOption> = {},
-  ): With<Input, Parsed, Answers, Skippable, Id, Before, Kept<Answer>[]> {
+  ): With<Input, Parsed, StepResults, Skippable, Id, Before, Kept<Returned>[]> {
     return this.#addFunction({ id, after, ...shardsOf(shards) }, handler, options);
   }
 
   /** Adds a step that runs once on every matching live worker. Its result maps node names to their results. */
-  broadcast<const Id extends string, Answer, Before extends keyof Answers & string = never>(
+  broadcast<const Id extends string, Returned, Before extends keyof StepResults & string = never>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Pick<Answers, Before>, Answer>,
+    handler: StepHandler<Parsed, Pick<StepResults, Before>, Returned>,
     options: BroadcastOptions & Omit<TaskOptions, RunLevelOption> = {},
-  ): With<Input, Parsed, Answers, Skippable, Id, Before, Readonly<Record<string, Kept<Answer>>>> {
+  ): With<Input, Parsed, StepResults, Skippable, Id, Before, Readonly<Record<string, Kept<Returned>>>> {
     const [fanOut, taskOptions] = broadcastOf(options);
     return this.#addFunction({ id, after, ...fanOut }, handler, taskOptions);
   }
@@ -220,19 +224,19 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
    * the result of the step named in `from`. The new step's result holds the results of the child's steps. Workflows
    * nest up to four levels deep.
    */
-  workflow<const Id extends string, From extends keyof Answers & string, Result>(
+  workflow<const Id extends string, From extends keyof StepResults & string, Result>(
     id: Id,
     from: From,
-    child: Child<NoInfer<Answers[From]>, Result>,
+    child: Child<NoInfer<StepResults[From]>, Result>,
     options?: { readonly route?: Route },
-  ): With<Input, Parsed, Answers, Skippable, Id, From, Result>;
+  ): With<Input, Parsed, StepResults, Skippable, Id, From, Result>;
   /** Adds another workflow as a step that runs after the steps in `after`, with this workflow's input. */
-  workflow<const Id extends string, Result, Before extends keyof Answers & string = never>(
+  workflow<const Id extends string, Result, Before extends keyof StepResults & string = never>(
     id: Id,
     after: readonly Before[],
     child: Child<Parsed, Result>,
     options?: { readonly route?: Route },
-  ): With<Input, Parsed, Answers, Skippable, Id, Before, Result>;
+  ): With<Input, Parsed, StepResults, Skippable, Id, Before, Result>;
   workflow(id: string, from: string | readonly string[], child: unknown, options = {}): unknown {
     const routed = checkedOptions(options, { route: true });
     const inputFrom = typeof from === 'string' ? from : undefined;
@@ -240,12 +244,12 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
   }
 
   /** Like `each`, but runs a workflow for each element, with the element as its input. */
-  eachWorkflow<const Id extends string, const Over extends ListsIn<Answers>, Result>(
+  eachWorkflow<const Id extends string, const Over extends ListsIn<StepResults>, Result>(
     id: Id,
     over: Over,
-    child: Child<NoInfer<ElementOf<Answers[Over]>>, Result>,
+    child: Child<NoInfer<ElementOf<StepResults[Over]>>, Result>,
     options: Pick<EachOptions, 'concurrency' | 'atOnce' | 'route'> = {},
-  ): With<Input, Parsed, Answers, Skippable, Id, Over, Result[]> {
+  ): With<Input, Parsed, StepResults, Skippable, Id, Over, Result[]> {
     const given = checkedOptions(options, { concurrency: true, atOnce: true, route: true });
     const { atOnce = DEFAULT_ELEMENTS_AT_ONCE, ...routed } = withConcurrency(given, FIELDS.forEach.atOnce);
     const forEach = { step: over, list: [], atOnce };
@@ -259,19 +263,27 @@ export class Workflow<Input, Answers extends object, Skippable = never, Parsed =
   planned<
     const Id extends string,
     Templates extends Readonly<Record<string, Child<never, unknown>>>,
-    By extends StepsAnswering<Answers, readonly PlannedStep<InputsOf<Templates>>[]>,
+    By extends StepsAnswering<StepResults, readonly PlannedStep<InputsOf<Templates>>[]>,
   >(
     id: Id,
     by: By,
     templates: Templates,
-  ): With<Input, Parsed, Answers, Skippable, Id, By, Readonly<Record<string, ResultOf<Templates[keyof Templates]>>>> {
+  ): With<
+    Input,
+    Parsed,
+    StepResults,
+    Skippable,
+    Id,
+    By,
+    Readonly<Record<string, ResultOf<Templates[keyof Templates]>>>
+  > {
     const parts = Object.entries(templates).map(([use, child]) => Workflow.#asPart(child, { id: use, after: [] }, use));
     return this.#add(workflowPart({ id, after: [by], plannedBy: by }, parts, undefined));
   }
 
   /** Like `Task.submit`. Priority, limit and route apply to all steps. The result maps step ids to their results. */
-  async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Results<Answers, Skippable>>> {
-    const schedule = scheduleOfSubmission(options, Date.now());
+  async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Results<StepResults, Skippable>>> {
+    const schedule = scheduleOfSubmission(options, this.submitter.time?.wallMs() ?? Date.now());
     const stored = await validInput(this.name, this.schema, input);
     const task = this.#definition(this.name, stored, schedule, options);
     this.submitter.inspect(this.name, optionsOfSubmission(this.options, options));

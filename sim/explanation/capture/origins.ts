@@ -4,7 +4,7 @@ import { isCompound } from '../state/state-changes.js';
 import { valueAt } from '../state/state-reads.js';
 import type { Turn } from './turn.js';
 import type { AnyContext, Handled } from './watched-programs.js';
-import { Witness } from './witness.js';
+import { TurnCapture } from './turn-capture.js';
 
 /** Asks which handler call last changed a given path in an actor's state. */
 export interface OriginQuery {
@@ -28,7 +28,7 @@ interface Followed extends OriginQuery {
  * every handler call. Following messages back from a violation would miss such writes, because an actor can store a
  * value and only use it much later, when a timer fires.
  */
-export class Origins extends Witness {
+export class Origins extends TurnCapture {
   private readonly all: readonly Followed[];
   private readonly open = new Map<AnyAddress, readonly Followed[]>();
 

@@ -4,7 +4,7 @@ import type { RunResult, RunSettings, TraceRecord } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { timeOfUs } from '../../trace/first-difference.js';
 import type { RunHooks } from '../../world/run-hooks.js';
-import { Witness } from './witness.js';
+import { TurnCapture } from './turn-capture.js';
 
 /** An actor's state at one point in a run. */
 export interface ActorStateAtStep {
@@ -48,11 +48,11 @@ export function stateAtStep(
     record.node === moment.node ? record.step <= moment.step : record.atUs <= moment.atUs;
   const ofNode = steps.filter((record) => record.node === node && isUntil(record));
   const own = ofNode.filter(({ what }) => what.startsWith(`${path}: `)).slice(-TURNS_SEARCHED_MAX);
-  const witness = new Witness(new Set(own.map(({ step }) => `${node}:${step}`)));
-  if (own.length > 0) execute({ ...witness.hooks(scenario), untilStep: at });
-  const last = own.findLast(({ step }) => witness.states.get(`${node}:${step}`)?.after !== undefined);
+  const capture = new TurnCapture(new Set(own.map(({ step }) => `${node}:${step}`)));
+  if (own.length > 0) execute({ ...capture.hooks(scenario), untilStep: at });
+  const last = own.findLast(({ step }) => capture.states.get(`${node}:${step}`)?.after !== undefined);
   if (last === undefined) return [...new Set(ofNode.map(({ what }) => what.slice(0, what.indexOf(': '))))];
-  const { before, after } = witness.states.get(`${node}:${last.step}`)!;
+  const { before, after } = capture.states.get(`${node}:${last.step}`)!;
   const handled = last.what.slice(path.length + 2);
   const isLost = trace.some(
     (record) => isEndOf(node, record) && timeOfUs(record) >= last.atUs && timeOfUs(record) <= moment.atUs,

@@ -2,6 +2,7 @@ import type { AnyActorDefinition, Signals } from '../../../runtime/actor/actor.j
 import type { Context } from '../../../runtime/actor/context.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import type { Scenario } from '../../scenario.js';
+import { needsMachine, type MachineHost } from '../../world/host/machine.js';
 
 export type AnyContext = Context<Message>;
 
@@ -36,7 +37,7 @@ export function watchedPrograms(programs: Scenario['programs'], watcher: TurnWat
   );
 }
 
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- what handlers take is private to the definition
+// oxlint-disable-next-line typescript/no-explicit-any -- what handlers take is private to the definition
 type AnyHandler = (context: any, state: any, ...rest: any[]) => void;
 
 class WatchedActors {
@@ -71,6 +72,7 @@ class WatchedActors {
       ...(signals === undefined ? {} : { signals: signalHandlers }),
       // If the actor has no `start` handler, do not add one, because calling it would add a step to the run.
       ...(start === undefined ? {} : { start: this.handler(original, start, () => ({ kind: 'start' })) }),
+      ...(needsMachine(original) ? { bindTo: (host: MachineHost) => this.definition(original.bindTo(host)) } : {}),
     };
     this.known.set(original, watched);
     return watched;

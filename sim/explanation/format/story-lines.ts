@@ -11,6 +11,7 @@ import {
   type StoryEvent,
 } from '../story/story-event.js';
 import { TurnWriter } from './turn-lines.js';
+import { nodeOf } from '../../../runtime/actor/address.js';
 
 /** One of the events that led to a violation, formatted for display. */
 export interface StoryLine {
@@ -71,7 +72,9 @@ function describeNodeEvent(
   ];
 }
 
-function describeLoss({ from, to, type, by, count, message }: LossEvent, writer: TurnWriter): string {
+function describeLoss({ from, to, type, by, count, message, isTcp }: LossEvent, writer: TurnWriter): string {
+  if (isTcp === true)
+    return `${by} drops ${count} TCP ${count === 1 ? 'packet' : 'packets'} from ${nodeOf(from)} to ${nodeOf(to)}`;
   const more = count === 1 ? '' : `, and ${count - 1} more like it`;
   return `${by} drops a message from ${from} to ${to}: ${writer.contents(message ?? { type })}${more}`;
 }

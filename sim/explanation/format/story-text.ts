@@ -1,6 +1,7 @@
 import { cut } from './short-value.js';
 import type { Story, StoryEvent } from '../story/story-event.js';
 import { endLines, storyLines, type StoryLine } from './story-lines.js';
+import { TurnWriter } from './turn-lines.js';
 
 /**
  * One printed row of the events that led to a violation. `place` holds the time and step columns, and is blank except
@@ -42,24 +43,19 @@ export function storyRows(
       place: row === 0 ? place : ' '.repeat(place.length),
       text: row === 0 ? `${kind === 'violation' ? '! ' : '  '}${text}` : `    ${text}`,
     }));
+  const writer = new TurnWriter(story);
   const events = storyLines(story).flatMap(({ atMs, step, kind, lines }, index) => {
     const event = story.events[index]!;
     const column = sideColumn?.of(event, story.events[index + 1]) ?? '';
     const isWhole = event.kind === 'node' || (event.kind === 'turn' && (event.isViolation || event.isKey === true));
     const shown = isBrief
-      ? [cut(headlineOf(lines), room - 1)]
+      ? [cut(event.kind === 'turn' ? writer.headline(event) : lines[0]!, room - 1)]
       : lines.flatMap((line) => (isWhole ? inRows(line, room) : [cut(line, room - 1)]));
     return rowsOf(kind, placeOf(atMs, step.padEnd(stepWidth), column.padEnd(sideColumnWidth)), shown);
   });
   if (isBrief) return events;
   const end = placeOf('end', ' '.repeat(stepWidth), ' '.repeat(sideColumnWidth));
   return [...events, ...endLines(story).flatMap((line) => rowsOf('node', end, inRows(line, room)))];
-}
-
-function headlineOf([first = '', ...rest]: StoryLine['lines']): string {
-  const observed = rest.filter((line) => line.startsWith('observes '));
-  const [actor] = first.split(' ', 1);
-  return observed.length === 0 ? first : `${actor} ${observed.join('; ')}`;
 }
 
 /** The header row. */

@@ -6,6 +6,7 @@ import type { StateRead } from '../state/state-reads.js';
 import type { ContextCall, ContextInput, Story, TurnEvent } from '../story/story-event.js';
 import { findSubjects, type Subjects } from '../story/subjects.js';
 import { actorAddressOf, type Sent } from '../capture/turn.js';
+import { stepHeadline, stepLines, stepSummary } from '../process/step-lines.js';
 
 /**
  * How much detail to print for one handler call, by importance: the call that violated the property, a direct cause of
@@ -18,6 +19,10 @@ const ROOM = Object.freeze({
   other: { contents: 170, observations: 2, inputs: 2, reads: 0, changes: 3, sends: 1, calls: 3 },
 });
 type Room = (typeof ROOM)['key'];
+const PROCESS_ROOM = Object.freeze({ key: { lines: 12, details: 6 }, other: { lines: 4, details: 3 } });
+
+/** `handlerScenario` emits this observation in every step of a handler, only to trigger faults. */
+const HANDLER_STEP = 'handler-step';
 
 const VALUE_MAX = 60;
 const RELEVANT_VALUE_MAX = 140;
@@ -45,13 +50,17 @@ export class TurnWriter {
   }
 
   lines(event: TurnEvent): readonly string[] {
-    const { turn, changes, sinceLastLife, twin, isKey } = event;
-    const room = event.isViolation ? ROOM.violating : isKey === true ? ROOM.key : ROOM.other;
+    const { turn, changes, sinceLastIncarnation, twin } = event;
+    const room = roomOf(event);
+    if (event.process !== undefined) {
+      const details = stepLines(event.process, room === ROOM.other ? PROCESS_ROOM.other : PROCESS_ROOM.key);
+      return [stepHeadline(event.process), ...details, ...this.observations(event, room)];
+    }
     const parts = [
       ['reads', [...this.inputs(event, room), this.reads(event, room)].join(' ').trimEnd()],
-      sinceLastLife === undefined
+      sinceLastIncarnation === undefined
         ? ['changes', changes?.length === 0 && turn.isDone ? 'nothing' : this.changes(changes ?? [], room.changes)]
-        : ['state compared with before its restart:', this.changes(sinceLastLife, 2 * room.changes)],
+        : ['state compared with before its restart:', this.changes(sinceLastIncarnation, 2 * room.changes)],
       ['calls', this.calls(event, room)],
       ['sends', this.sends(event, room)],
       [`state compared with step ${twin?.step}:`, this.changes(twin?.differences ?? [], room.changes)],
@@ -62,6 +71,14 @@ export class TurnWriter {
       ...parts.filter(([, text]) => text !== '').map((part) => part.join(' ')),
       ...(turn.isDone ? [] : ['throws']),
     ];
+  }
+
+  /** Summarises a turn in one line: what the actor observed, or else what it handled. */
+  headline(event: TurnEvent): string {
+    const room = roomOf(event);
+    const observed = this.observations(event, room).join('; ');
+    if (event.process !== undefined) return [stepSummary(event.process), ...this.observations(event, room)].join('; ');
+    return `${actorAddressOf(event.turn)} ${observed === '' ? this.handled(event, room) : observed}`;
   }
 
   /** Formats a message or observation. Short fields are shown in full, and long fields share the remaining space. */
@@ -92,7 +109,8 @@ export class TurnWriter {
     return `${how}: ${this.contents(message, room.contents)}${again}`;
   }
 
-  private observations({ observations, evidence = [] }: TurnEvent, room: Room): readonly string[] {
+  private observations({ observations: all, evidence = [] }: TurnEvent, room: Room): readonly string[] {
+    const observations = all.filter(({ type }) => type !== HANDLER_STEP);
     const worthOf = (one: (typeof observations)[number]): number => this.said(one) + (evidence.includes(one) ? 10 : 0);
     const shown = topItems(observations, room.observations, worthOf, ({ type }) => type);
     const lines = shown.map((one) => `observes ${this.contents(one, worthOf(one) > 0 ? room.contents : VALUE_MAX)}`);
@@ -217,4 +235,8 @@ function isFalling(before: unknown, after: unknown): boolean {
 
 function listed(texts: readonly string[], left: number): string {
   return [...texts, ...(left > 0 ? [`and ${left} more`] : [])].join('; ');
+}
+
+function roomOf({ isViolation, isKey }: TurnEvent): Room {
+  return isViolation ? ROOM.violating : isKey === true ? ROOM.key : ROOM.other;
 }

@@ -36,8 +36,12 @@ export function chooseTurns(failure: Failure, room: number): readonly TurnEvent[
   const causes = causesOf(failure, failure.focus);
   const loops = loopsOf(failure);
   const count = Math.min(room, TURNS_MAX);
-  const keys = [...new Set([...keyTurnsOf(failure, causes), ...loops.keys()])].slice(0, count);
-  return withBest(failure, keys, scoresOf(failure, causes), count).map((turn) => {
+  const keys = [...new Set([...keyTurnsOf(failure, causes), ...loops.keys()])]
+    .filter((turn) => !failure.isOfProcess(turn))
+    .slice(0, count);
+  // The steps of processes explain a failure in a process, so actors appear only as direct causes.
+  const isInProcess = failure.focus !== undefined && failure.isOfProcess(failure.focus);
+  return (isInProcess ? keys : withBest(failure, keys, scoresOf(failure, causes), count)).map((turn) => {
     const repeats = loops.get(turn);
     return { ...failure.eventOf(turn, keys.includes(turn)), ...(repeats === undefined ? {} : { repeats }) };
   });
@@ -90,6 +94,7 @@ function loopsOf(failure: Failure): ReadonlyMap<Turn, number> {
       : focus === undefined || address === actorAddressOf(focus);
   const loops = new Map<string, readonly [Turn, number]>();
   for (const turn of past) {
+    if (failure.isOfProcess(turn)) continue;
     if (turn.atUs < untilUs - untilUs / PARTS || !(isInvolved(actorAddressOf(turn)) || isInvolved(turn.from))) continue;
     const sort = `${turn.actor} ${turn.type}`;
     loops.set(sort, [turn, (loops.get(sort)?.[1] ?? 0) + 1]);
@@ -139,7 +144,7 @@ function withBest(
 ): readonly Turn[] {
   const least = scores.size <= 2 * TURNS_MAX ? -Infinity : LEAST_WORTH;
   const left = [...scores]
-    .filter(([turn, score]) => score > least && !isBystander(failure, turn))
+    .filter(([turn, score]) => score > least && !isBystander(failure, turn) && !failure.isOfProcess(turn))
     .map(([turn, score]) => ({ turn, score, sort: sortOf(failure, turn) }));
   const chosen = [...keys];
   while (chosen.length < count) {

@@ -1,6 +1,6 @@
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
-import type { Observation } from '../../../runtime/actor/observation.js';
+import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Violation } from '../../properties/property.js';
 import type { RunResult, TraceRecord } from '../../run.js';
 import type { Evidence } from './evidence.js';
@@ -8,6 +8,7 @@ import type { TurnEvent } from './story-event.js';
 import { findSubjects, type Subjects } from './subjects.js';
 import type { Suspect } from '../state/suspects.js';
 import { actorAddressOf, type Turn } from '../capture/turn.js';
+import { nodesWithProcess, PROCESS_PATH, processStepsOf, type ProcessSteps } from '../process/process-steps.js';
 
 /** The results of analysing a violation, which are used to choose the events that explain it. */
 export interface Clues {
@@ -18,6 +19,8 @@ export interface Clues {
   readonly suspects: readonly Suspect[];
   /** The steps that last wrote the fields in `suspects`, most relevant first. */
   readonly origins: readonly StepAddress[];
+  /** The run's narration, if it has processes. */
+  readonly narration?: readonly ObservedRecord[] | undefined;
 }
 
 const SOURCES_MAX = 3;
@@ -48,6 +51,8 @@ export class Failure {
   readonly focus: Turn | undefined;
   /** The nodes involved in the violation. */
   readonly nodes: ReadonlySet<NodeId>;
+  readonly processNodes: ReadonlySet<NodeId>;
+  readonly processSteps: ProcessSteps;
   private readonly evidence: Evidence;
   private readonly observations: ReadonlyMap<StepAddress, readonly Observation[]>;
 
@@ -55,9 +60,11 @@ export class Failure {
     readonly result: RunResult,
     readonly turns: ReadonlyMap<StepAddress, Turn>,
     readonly violation: Violation,
-    { evidence, subjects, suspects, origins }: Clues,
+    { evidence, subjects, suspects, origins, narration = [] }: Clues,
   ) {
     this.evidence = evidence;
+    this.processNodes = nodesWithProcess(narration);
+    this.processSteps = processStepsOf(narration);
     this.trace = result.trace ?? [];
     this.untilUs = Math.round(violation.atMs * 1000);
     this.past = [...turns.values()].filter(({ atUs }) => atUs <= this.untilUs);
@@ -82,7 +89,12 @@ export class Failure {
 
   /** Whether the failure concerns a node's recovery from its disk. */
   get isOfStorage(): boolean {
-    return !this.isAtEnd && (this.violating === undefined || this.violating.type === 'start');
+    const { isAtEnd, violating } = this;
+    return !isAtEnd && (violating === undefined || (violating.type === 'start' && !this.isOfProcess(violating)));
+  }
+
+  isOfProcess({ node, actor }: Turn): boolean {
+    return actor === PROCESS_PATH && this.processNodes.has(node);
   }
 
   observed({ step }: Turn): readonly Observation[] {

@@ -7,6 +7,7 @@ import type { StateRead } from '../state/state-reads.js';
 import type { StateChange } from '../state/state-changes.js';
 import type { Subjects } from './subjects.js';
 import type { Sent, Turn } from '../capture/turn.js';
+import type { ProcessStep } from '../process/process-steps.js';
 
 /** The events that led to a violation. */
 export interface Story {
@@ -69,9 +70,27 @@ export interface TurnEvent {
   /** The arguments of a signal, such as the ask that timed out. */
   readonly signalled?: readonly unknown[];
   /** For a restart: the differences between the actor's last state and its state after starting. */
-  readonly sinceLastLife?: readonly StateChange[];
+  readonly sinceLastIncarnation?: readonly StateChange[];
   /** For a liveness violation: how often the actor handled a similar input near the end of the run. */
   readonly repeats?: number;
+  /** Set if the actor is a process. The details that only actors have are then absent. */
+  readonly process?: ProcessDetails;
+}
+
+/** A step of a process, and how it relates to other steps. */
+export interface ProcessDetails extends ProcessStep {
+  /** The HTTP request that started the work which this step continues. */
+  readonly request?: string;
+  /** Set if the step belongs to work that overlaps with an earlier run of the same code. */
+  readonly overlaps?: {
+    /** The steps at which the earlier run and this one started. */
+    readonly first: StepAddress;
+    readonly second: StepAddress;
+    /** Where the earlier run was waiting when this one started. */
+    readonly waiting?: { readonly step: StepAddress; readonly place: string };
+    /** The lines at which the earlier run got the same value. */
+    readonly sameValues: readonly { readonly step: StepAddress; readonly place: string; readonly value: string }[];
+  };
 }
 
 /**
@@ -128,6 +147,8 @@ export interface LossEvent {
   readonly type: string;
   readonly by: string;
   readonly count: number;
+  /** The messages are TCP segments of any type. */
+  readonly isTcp?: true;
   /** The first dropped message, with its contents. */
   readonly message: Sent['message'] | undefined;
 }

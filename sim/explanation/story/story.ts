@@ -3,6 +3,8 @@ import { chooseTurns } from './choose-turns.js';
 import type { DiskLog } from '../capture/disk-log.js';
 import type { Failure } from './failure.js';
 import { RECOVERING, type FaultEvent, type LossEvent, type NodeEvent, type StoryEvent } from './story-event.js';
+import { chooseProcessSteps } from '../process/choose-steps.js';
+import { isBetweenProcesses } from '../process/process-steps.js';
 
 /**
  * The maximum number of events chosen to explain a violation, so that the explanation can be read in about a minute.
@@ -23,7 +25,11 @@ export function eventsOf(failure: Failure, disks: DiskLog): readonly StoryEvent[
   // not count towards `EVENTS_MAX`.
   const others = new Set(faults.flatMap(nodesHitBy).filter((node) => !failure.nodes.has(node)));
   const ofOthers = nodeEventsOf(failure, disks, others);
-  return [...around, ...ofOthers, ...chooseTurns(failure, EVENTS_MAX - around.length)].sort(inOrder);
+  const crashes = [...around, ...ofOthers]
+    .filter((event) => event.kind === 'node')
+    .filter(({ observation }) => observation.type === 'node-crashed');
+  const turns = [...chooseTurns(failure, EVENTS_MAX - around.length), ...chooseProcessSteps(failure, crashes)];
+  return [...around, ...ofOthers, ...turns].sort(inOrder);
 }
 
 /** Compares events by time. */
@@ -89,17 +95,18 @@ function nearest<E extends StoryEvent>(events: readonly E[], atUs: number, count
  * fault, and the smallest group wins. A message that was dropped many times is probably one that the protocol resends
  * anyway, such as a heartbeat.
  */
-function lossesOf({ trace, turns, untilUs, nodes }: Failure): readonly LossEvent[] {
+function lossesOf({ trace, turns, untilUs, nodes, processNodes }: Failure): readonly LossEvent[] {
   const losses = new Map<string, LossEvent>();
   for (const record of trace) {
     if (record.kind !== 'lost' || record.atUs > untilUs) continue;
     const { atUs, from, to, type, by, causeStep } = record;
     if (nodes.size > 0 && !nodes.has(nodeOf(from)) && !nodes.has(nodeOf(to))) continue;
-    const key = `${from} ${to} ${type} ${by}`;
+    const isTcp = isBetweenProcesses(record, processNodes);
+    const key = `${from} ${to} ${isTcp ? '' : type} ${by}`;
     const known = losses.get(key);
     const step = `${nodeOf(from)}:${causeStep}`;
     const message = turns.get(step)?.sent.find((sent) => sent.to === to && sent.message.type === type)?.message;
-    const first = known ?? { kind: 'loss', atUs, step, from, to, type, by, count: 0, message };
+    const first = known ?? { kind: 'loss', atUs, step, from, to, type, by, count: 0, message, ...(isTcp && { isTcp }) };
     losses.set(key, { ...first, count: first.count + 1 });
   }
   return [...losses.values()].sort((a, b) => a.count - b.count || b.atUs - a.atUs).slice(0, LOSSES_MAX);

@@ -11,8 +11,8 @@ import type { RunHooks } from '../../world/run-hooks.js';
 import { watchedPrograms, type AnyContext, type TurnWatcher } from '../capture/watched-programs.js';
 
 /**
- * Uses the original seed up to a point in time. After that, message latencies and the actors' random numbers come from
- * another seed. The faults and the workload stay the same.
+ * Uses the original seed up to a point in time. After that, message latencies and the random numbers of actors and
+ * processes come from another seed. The faults and the workload stay the same.
  */
 export class OtherFuture implements TurnWatcher {
   private nowUs = 0;
@@ -26,7 +26,7 @@ export class OtherFuture implements TurnWatcher {
     private readonly otherSeed: number,
   ) {}
 
-  hooks(): Pick<RunHooks, 'effects' | 'programsOf' | 'onSend' | 'arrivals'> {
+  hooks(): Pick<RunHooks, 'effects' | 'programsOf' | 'onSend' | 'arrivals' | 'machineRandom'> {
     const { scenario, spec } = this;
     const programs = watchedPrograms(scenario.programs, this);
     const own = this.latenciesOf(spec.seed);
@@ -34,6 +34,7 @@ export class OtherFuture implements TurnWatcher {
     const arrivals = spec.arrivals === undefined ? own : arrivalStrategyOf(spec.arrivals, own);
     return {
       programsOf: () => programs,
+      machineRandom: (name, own) => this.switching(name, own),
       effects: ({ kind, atUs }) => {
         if (kind === 'turn') this.nowUs = atUs;
       },
@@ -52,11 +53,7 @@ export class OtherFuture implements TurnWatcher {
 
   methods(context: AnyContext): Partial<AnyContext> {
     return {
-      random: (purpose) => {
-        const own = context.random(purpose);
-        const chosen = (): Random => (this.isOther ? this.otherStream(context, purpose) : own);
-        return { uint32: () => chosen().uint32(), between: (low, high) => chosen().between(low, high) };
-      },
+      random: (purpose) => this.switching(`${context.self}/${context.incarnation}/${purpose}`, context.random(purpose)),
     };
   }
 
@@ -73,9 +70,13 @@ export class OtherFuture implements TurnWatcher {
     return arrivalsOf(scenario, spec.setup, hashText(`seed ${seed}`), nodeHashes);
   }
 
-  private otherStream(context: AnyContext, purpose: string): Random {
-    const name = `${this.otherSeed}/${context.self}/${context.incarnation}/${purpose}`;
-    const known = this.streams.get(name) ?? randomStream(name);
+  private switching(name: string, own: Random): Random {
+    const chosen = (): Random => (this.isOther ? this.otherStream(name) : own);
+    return { uint32: () => chosen().uint32(), between: (low, high) => chosen().between(low, high) };
+  }
+
+  private otherStream(name: string): Random {
+    const known = this.streams.get(name) ?? randomStream(`${this.otherSeed}/${name}`);
     this.streams.set(name, known);
     return known;
   }

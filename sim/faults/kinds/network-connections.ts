@@ -28,7 +28,7 @@ const reset: FaultEntry = {
   ...reconnecting,
   bothWays: true,
   begin(control, target, params, planned) {
-    for (const links of target.links) control.loseInFlight(planned, links);
+    for (const links of target.links) control.loseInFlight(planned, links, true);
     reconnecting.begin(control, target, params, planned);
   },
   draw(random, context) {

@@ -18,6 +18,7 @@ const WHAT: Readonly<Record<EffectKind, string>> = {
   disk: 'disk bytes',
   timer: 'timer',
   work: 'work',
+  output: 'process output',
 };
 const SHOWN_MAX = 120;
 
@@ -44,9 +45,20 @@ function describe(a: Fields | undefined, b: Fields | undefined, first: string, s
   const isSameThing = a[0] === b[0] && a[1] === b[1] && a[2] === b[2] && a[4] === b[4];
   if (!isSameThing) return `${named(a)} ${first}, ${named(b)} ${second}`;
   if (a[3] !== b[3]) return `${WHAT[a[0]]} ${a[4]}: at ${a[3]} us ${first}, at ${b[3]} us ${second}`;
+  if (a[0] === 'output')
+    return `${WHAT.output} to ${a[4]}: ${differingText(String(a[5]), String(b[5]), first, second)}`;
   const { path, one, other } = differingField(a[5], b[5], '');
   const field = path === '' ? '' : ` field ${path}`;
   return `${WHAT[a[0]]} ${a[4]}${field}: ${shown(one)} ${first}, ${shown(other)} ${second}`;
+}
+
+/** Shows both texts from the start of the first line that differs. */
+function differingText(one: string, other: string, first: string, second: string): string {
+  let at = 0;
+  while (at < one.length && one[at] === other[at]) at++;
+  const start = Math.max(one.slice(0, at).lastIndexOf('\n') + 1, at - SHOWN_MAX / 2);
+  const excerpt = (text: string): string => shown(text.slice(start).split(/\r?\n/, 1)[0]);
+  return `${excerpt(one)} ${first}, ${excerpt(other)} ${second}`;
 }
 
 function named([kind, node, step, , subject]: Fields): string {

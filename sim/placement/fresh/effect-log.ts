@@ -2,6 +2,7 @@ import { toJson } from '../../artifact/plain-json.js';
 import { sourceLocationOf, UNKNOWN_PLACE } from '../../guard/source-location.js';
 import type { Effect, EffectListener } from '../../world/host/effects.js';
 import { isOwnFrame } from '../../loading/own-frame.js';
+import { runningPlace } from '../../process/tracing/thread-control.js';
 
 /**
  * A run's effects (the actions of its nodes, such as sends and writes), serialised so that equal effects give equal
@@ -29,7 +30,8 @@ const CHARACTERS_MAX = 64_000_000;
 
 /** Formats an effect as one line: kind, node, step, time, subject, value. */
 function lineOf({ kind, node, step, atUs, subject, value }: Effect): string {
-  return JSON.stringify([kind, node, step, atUs, subject, toJson(value)]);
+  const plain = kind === 'output' ? Buffer.from(value as Uint8Array).toString('latin1') : toJson(value);
+  return JSON.stringify([kind, node, step, atUs, subject, plain]);
 }
 
 /** Records a run's effects. */
@@ -65,7 +67,7 @@ export function effectComparer({ lines, isCut }: EffectLog): {
       const expected = lines[next++];
       const actual = lineOf(effect);
       if (actual === expected) return;
-      const place = sourceLocationOf(String(new Error('here').stack), isOwnFrame);
+      const place = runningPlace() ?? sourceLocationOf(String(new Error('here').stack), isOwnFrame);
       found = { expected, actual, turn, location: place === UNKNOWN_PLACE ? undefined : place };
     },
     difference() {

@@ -36,7 +36,7 @@ async function execute(request: FreshRequest): Promise<FreshResult> {
   const { scenario, spec, isGuarded, before, ownModules = [], isRecorded, expected } = request;
   const placed = await PlacedRun.load(scenario, { kind: 'inline' }, isGuarded);
   for (const seed of before)
-    placed.runHere({ seed, ...(spec.params === undefined ? {} : { params: spec.params }) }, {});
+    await placed.run({ seed, ...(spec.params === undefined ? {} : { params: spec.params }) }, {});
   const copies = await loadModuleCopies(scenario, ownModules);
   const incarnations: Incarnation[] = [];
   const programsOf: ProgramsOf = (node, incarnation) => {
@@ -46,7 +46,7 @@ async function execute(request: FreshRequest): Promise<FreshResult> {
   const recorder = isRecorded ? effectRecorder() : undefined;
   const comparer = expected === undefined ? undefined : effectComparer(expected);
   const effects = comparer?.listener ?? recorder?.listener;
-  const { result, escapes } = placed.runHere(spec, { programsOf, effects });
+  const { result, escapes } = await placed.run(spec, { programsOf, effects });
   const { fingerprint, steps, verdict, violations } = result;
   const log = recorder?.log();
   const difference = comparer?.difference();

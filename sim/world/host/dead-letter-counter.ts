@@ -2,6 +2,7 @@ import { nodeOf, type AnyAddress, type NodeId } from '../../../runtime/actor/add
 import type { Message } from '../../../runtime/schema/data.js';
 import type { DeadLetterCount, LossReason } from '../../run.js';
 import { WORKLOAD_ADDRESS } from '../outside-work.js';
+import type { ClosedPorts } from './closed-ports.js';
 import { workAddress } from './simulated-work.js';
 
 /**
@@ -23,9 +24,14 @@ interface Lost {
 export class DeadLetterCounter {
   private readonly counts = new Map<string, DeadLetterCount & { count: number }>();
 
-  constructor(private readonly place: () => { readonly node: NodeId; readonly step: number; readonly atUs: number }) {}
+  constructor(
+    private readonly place: () => { readonly node: NodeId; readonly step: number; readonly atUs: number },
+    private readonly closedPorts: ClosedPorts,
+  ) {}
 
-  add({ reason, from, to, message: { type }, detail = '' }: Lost): void {
+  add({ reason, from, to, message, detail = '' }: Lost): void {
+    const { type } = message;
+    if ((reason === 'not-up' || reason === 'no-such-actor') && this.closedPorts.take(reason, from, to, message)) return;
     // Workload requests and the side effects of `simulateWork` are sent from made-up addresses. Replies to those
     // addresses are expected to be undeliverable, so they are not counted.
     if (to === WORKLOAD_ADDRESS || (reason === 'no-such-actor' && to === workAddress(nodeOf(to)))) return;

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import { asPlain, type Plain } from '../../../runtime/schema/data.js';
 import type { NodePorts, Random } from '../../../runtime/ports.js';
 
-export type EffectKind = 'turn' | 'message' | 'observation' | 'draw' | 'disk' | 'timer' | 'work';
+export type EffectKind = 'turn' | 'message' | 'observation' | 'draw' | 'disk' | 'timer' | 'work' | 'output';
 
 /** One action of a node, reported as it happens. Effects are used to compare two runs of a seed. */
 export interface Effect {
@@ -50,11 +50,11 @@ export function listenedPorts(ports: NodePorts, where: NodePosition, listener: E
       },
     },
     work: {
+      ...ports.work,
       start(workId, kind, input) {
         report('work', kind, input);
         ports.work.start(workId, kind, input);
       },
-      cancel: (workId) => ports.work.cancel(workId),
     },
     random: (name) => listenedRandom(ports.random(name), (value) => report('draw', name, value)),
     observe(record) {

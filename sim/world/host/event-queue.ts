@@ -6,6 +6,7 @@ export const EVENT_TIMER = 1;
 export const EVENT_DISK = 2;
 export const EVENT_WORK = 3;
 export const EVENT_EFFECTS = 4;
+export const EVENT_CALL = 5;
 
 /**
  * Each event is addressed to one incarnation of a node, so that timers and disk callbacks are dropped after a restart.

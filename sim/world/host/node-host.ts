@@ -1,7 +1,8 @@
+import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import { ActorNode } from '../../../runtime/actor/actor-node.js';
-import type { NodeId } from '../../../runtime/actor/address.js';
+import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import { assert, AssertionFailure } from '../../../runtime/assert.js';
-import { copyPlain, type Plain } from '../../../runtime/schema/data.js';
+import { copyPlain, type Message, type Plain } from '../../../runtime/schema/data.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Disk, NodePorts } from '../../../runtime/ports.js';
@@ -15,9 +16,11 @@ import { drawFate, foldWord } from '../../fate.js';
 import type { NodePlan } from '../../scenario.js';
 import { lostRecord } from '../../trace/lost-record.js';
 import { listenedPorts, type NodePosition } from './effects.js';
+import { ClosedPorts } from './closed-ports.js';
 import { DeadLetterCounter } from './dead-letter-counter.js';
 import * as event from './event-queue.js';
 import { EventQueue, orderOf } from './event-queue.js';
+import { needsMachine, type MachineHost } from './machine.js';
 import { NodeRecorder } from './node-recorder.js';
 import type { NodeWorld } from './node-world.js';
 import { Outgoing } from './outgoing.js';
@@ -27,6 +30,8 @@ import { effectEnvelope, SimulatedWork, type OpenWork } from './simulated-work.j
 import { ZeroDelays } from './zero-delays.js';
 
 const LOST_IN_FLIGHT = 0x6c6f7374;
+
+type PendingEffects = Pick<OpenWork, 'effects'> & Partial<OpenWork>;
 
 /** Lifecycle events that the simulator adds to a node's observations. */
 export type LifecycleObservation = {
@@ -78,9 +83,12 @@ export class NodeHost {
    * back to the original one, which is the key that goes into the fingerprint.
    */
   private readonly displaced = new Map<number, number>();
-  readonly deadLetters = new DeadLetterCounter(() => this.place());
+  private readonly closedPorts = new ClosedPorts((to, message) => this.sendWithoutActor(to, message));
+  readonly deadLetters = new DeadLetterCounter(() => this.place(), this.closedPorts);
   private readonly outgoing: Outgoing;
-  private readonly account: NodeRecorder;
+  private readonly recorder: NodeRecorder;
+  /** Set once the node has run a process. */
+  machineHost: MachineHost | undefined;
 
   constructor(
     private readonly world: NodeWorld,
@@ -90,7 +98,7 @@ export class NodeHost {
     this.id = plan.id;
     this.clock = new NodeClock(world.epochUs);
     this.work = new SimulatedWork(world.seed, plan.id, world.scenario);
-    this.account = new NodeRecorder(world, index, plan.id, this.clock);
+    this.recorder = new NodeRecorder(world, index, plan.id, this.clock);
     this.outgoing = new Outgoing(world, index, this.clock, () => this.nextOrder(), this.deadLetters);
     this.program = plan.program;
     const diskKey = foldWord(world.seedHash, world.names.nodeHashes[index]!);
@@ -103,7 +111,7 @@ export class NodeHost {
         const { names } = world;
         return drawFate(diskKey, names.typeOf(purpose).hash, names.typeOf(file).hash, occurrence);
       },
-      onBytes: (kind, file, bytes) => this.account.bytes(kind, file, bytes, this.place().step),
+      onBytes: (kind, file, bytes) => this.recorder.bytes(kind, file, bytes, this.place().step),
     });
     this.diskFaults = new ActiveDiskFaults(this.disk);
     this.diskPort = world.hooks.tamper?.disk?.(plan.id, this.disk) ?? this.disk;
@@ -137,6 +145,7 @@ export class NodeHost {
   wipeDisk(isRenewed: boolean): void {
     assert(this.actorNode === undefined, `cannot wipe the disk of ${this.id} while it is up`);
     this.disk.wipe();
+    this.machineHost?.machine?.wipeDisk();
     this.diskFaults.isHonest = true;
     this.storageChecker.reset();
     this.leastIncarnation = isRenewed ? this.lastIncarnation + 1 : 1;
@@ -146,17 +155,23 @@ export class NodeHost {
     assert(this.actorNode === undefined, `${this.id} is already up`);
     const { world, plan } = this;
     this.generation++;
+    this.closedPorts.hasCrashedProcess = false;
     this.clock.startIncarnation();
     world.links.restarted(this.index);
     const program = (world.hooks.programsOf?.(this.id, this.generation) ?? world.scenario.programs)[this.program];
     assert(program !== undefined, `${this.id}: the scenario has no program named ${this.program}`);
+    const specs = program(this.id, copyPlain(plan.params));
+    if (typeof specs?.map !== 'function')
+      throw new TypeError(`programs.${this.program} must return a list, as in () => [nodeProcess(url)]`);
     const picks = randomStream(`${world.seed}/${this.id}/${this.generation}/pick`);
     const { beforeTurn, trace, settings } = world;
     const { effects } = world.hooks;
+    const actors = specs.map((spec) => this.bindToMachine(spec));
+    const ports = this.machineHost?.embedding?.wrapPorts(this.ports()) ?? this.ports();
     this.actorNode = new ActorNode({
       node: this.id,
-      actors: program(this.id, copyPlain(plan.params)),
-      ports: effects === undefined ? this.ports() : listenedPorts(this.ports(), this.position(), effects),
+      actors,
+      ports: effects === undefined ? ports : listenedPorts(ports, this.position(), effects),
       storage: this.storageChecker.watch(
         writeAheadLog(this.diskPort, world.storage, (point) => this.faultPoints.pass(point)),
       ),
@@ -167,7 +182,7 @@ export class NodeHost {
       leastIncarnation: this.leastIncarnation,
       ...(beforeTurn === undefined && trace === undefined && effects === undefined
         ? {}
-        : { beforeTurn: (step, actorPath, what) => this.account.turn(step, actorPath, what) }),
+        : { beforeTurn: (step, actorPath, what) => this.recorder.turn(step, actorPath, what) }),
     });
     this.actorNode.start();
     this.afterEntry();
@@ -181,6 +196,16 @@ export class NodeHost {
     if (this.actorNode === undefined) return;
     this.observeOwn({ type: 'node-crashed' });
     this.endIncarnation(kind);
+  }
+
+  /** Describes what the node's actors and its process are waiting for. */
+  waits(): readonly string[] {
+    return [...(this.machineHost?.machine?.waits() ?? []), ...(this.actorNode?.waits() ?? [])];
+  }
+
+  /** Ends the node's process, if it has one, because the run is over. */
+  dispose(): void {
+    this.machineHost?.machine?.dispose();
   }
 
   pause(): void {
@@ -254,7 +279,7 @@ export class NodeHost {
     const sentAtUs = queue.sentAtUs[slot]!;
     const payload = queue.takePayload(slot);
     if (generation !== event.ANY_INCARNATION && generation !== this.generation) return;
-    if (kind === event.EVENT_EFFECTS) return this.sendEffects(payload as OpenWork);
+    if (kind === event.EVENT_EFFECTS) return this.sendEffects(payload as PendingEffects);
     const { actorNode } = this;
     if (kind === event.EVENT_MESSAGE)
       this.world.hooks.onArrival?.(payload as Envelope, sentAtUs, this.clock.nowUs, this.isUp);
@@ -263,7 +288,7 @@ export class NodeHost {
       return;
     }
     if (kind === event.EVENT_TIMER && this.cancelledTimers.size > 0 && this.cancelledTimers.delete(number)) return;
-    this.account.event(kind, order, number, this.step);
+    this.recorder.event(kind, order, number, this.step);
     try {
       this.enter(actorNode, kind, number, sentAtUs, payload);
     } catch (error) {
@@ -283,7 +308,8 @@ export class NodeHost {
         actorNode.timerFired(number);
         break;
       case event.EVENT_DISK:
-        (payload as () => void)();
+      case event.EVENT_CALL:
+        (payload as (actors: ActorNode) => void)(actorNode);
         break;
       case event.EVENT_WORK:
         this.finishWork(actorNode, number);
@@ -294,16 +320,9 @@ export class NodeHost {
   private deliverTo(actorNode: ActorNode, sent: Envelope, sentAtUs: number): void {
     const { world } = this;
     const envelope = world.hooks.tamper?.envelope?.(sent, this.clock.nowUs) ?? sent;
-    this.account.delivery(envelope, this.step + 1, sentAtUs);
-    if (world.watches !== undefined) this.watch(envelope);
+    this.recorder.delivery(envelope, this.step + 1, sentAtUs);
+    if (world.watches !== undefined) this.recorder.sighting(envelope);
     actorNode.receive(envelope);
-  }
-
-  private watch({ from, message }: Envelope): void {
-    const { names, watches } = this.world;
-    const sender = names.indexOfAddress(from);
-    if (sender < 0) return;
-    watches?.message('delivered', sender, this.index, names.typeOf(message.type).hash, this.clock.nowUs);
   }
 
   private finishWork(actorNode: ActorNode, workId: number): void {
@@ -335,10 +354,42 @@ export class NodeHost {
     this.actorNode = undefined;
     this.isPaused = false;
     this.haltReason = undefined;
+    this.closedPorts.hasCrashedProcess = kind === 'process';
     this.cancelledTimers.clear();
     this.work.endIncarnation();
+    this.machineHost?.machine?.crash(kind);
     this.disk.crash(kind);
     this.disk.reboot();
+  }
+
+  private bindToMachine(spec: ActorSpec): ActorSpec {
+    if (!needsMachine(spec.definition)) return spec;
+    const { world } = this;
+    this.machineHost ??= {
+      seed: world.seed,
+      node: this.id,
+      isClient: this.plan.role === 'client',
+      nodes: world.names.nodes,
+      machine: undefined,
+      step: () => this.place().step,
+      replaceRandom: world.hooks.machineRandom,
+      diskFaults: () => this.diskFaults.current,
+      send: (to, message) => this.sendWithoutActor(to, message),
+      recordOutput: (subject, bytes) => this.recorder.output(subject, bytes, this.place().step),
+      fail: (property, text, place = '') =>
+        world.diagnose({ ...this.place(), actor: spec.name, isAssertion: true, property, text, place }),
+      suspendGuard: () => world.hooks.guard?.leave(),
+      callActors: (delayUs, call) => this.scheduleOwn(delayUs, event.EVENT_CALL, this.generation, 0, call),
+      reboot: () => {
+        this.crash('process');
+        this.start();
+      },
+    };
+    return { ...spec, definition: spec.definition.bindTo(this.machineHost) };
+  }
+
+  private sendWithoutActor(to: AnyAddress, message: Message): void {
+    this.scheduleOwn(0, event.EVENT_EFFECTS, event.ANY_INCARNATION, 0, { effects: [{ to, message }] });
   }
 
   private place(): { readonly node: NodeId; readonly step: number; readonly atUs: number } {
@@ -375,7 +426,7 @@ export class NodeHost {
       ...(guard === undefined ? {} : { guard }),
       random: (name) => randomStream(`${this.world.seed}/${this.id}/${this.actorNode?.incarnation ?? 0}/${name}`),
       observe: (record) => this.observe(record),
-      ...(this.world.isNarrated ? { narrate: (record) => this.narrate(record) } : {}),
+      ...(this.world.isNarrated ? { narrate: (record) => this.recorder.narration(record) } : {}),
       diagnose: ({ actor, step, error }) => this.diagnose(actor, step, error),
       deadLetter: (letter) => this.deadLetters.add(letter),
       // The node's code is still running, so the halt is deferred until the current call returns.
@@ -385,7 +436,8 @@ export class NodeHost {
 
   private diagnose(actor: string, step: number, error: unknown): void {
     const isAssertion = error instanceof AssertionFailure;
-    this.world.diagnose({ node: this.id, actor, step, atUs: this.clock.nowUs, isAssertion, text: textOf(error) });
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.world.diagnose({ node: this.id, actor, step, atUs: this.clock.nowUs, isAssertion, text });
   }
 
   private nextOrder(): number {
@@ -412,8 +464,8 @@ export class NodeHost {
     this.scheduleOwn(work.durationUs, event.EVENT_WORK, this.generation, workId, undefined);
   }
 
-  private sendEffects(work: OpenWork): void {
-    if (work.isCancelled && !work.survivesCancel) return;
+  private sendEffects(work: PendingEffects): void {
+    if (work.isCancelled === true && work.survivesCancel !== true) return;
     for (const { to, message } of work.effects) {
       this.outgoing.send(effectEnvelope(this.id, ++this.effectSequence, this.step, to, message));
     }
@@ -422,11 +474,7 @@ export class NodeHost {
   private observe(made: ObservedRecord): void {
     const { world, index } = this;
     this.storageChecker.observed(made.actor, made.step);
-    world.observe(index, this.account.observation(made));
-  }
-
-  private narrate(made: ObservedRecord): void {
-    this.world.narrate(this.index, { ...made, atUs: this.clock.nowUs });
+    world.observe(index, this.recorder.observation(made));
   }
 
   private observeOwn(observation: LifecycleObservation): void {
@@ -434,8 +482,4 @@ export class NodeHost {
     const lamport = this.actorNode?.lamport ?? 0;
     this.observe({ node: this.id, incarnation, step: this.step, atUs: 0, actor: '', lamport, observation });
   }
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

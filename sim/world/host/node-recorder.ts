@@ -30,6 +30,12 @@ export class NodeRecorder {
     hooks.effects?.({ kind: 'disk', ...this.at(step), subject: `${kind} ${file}`, value: bytes });
   }
 
+  /** Records bytes that a process wrote to a socket or a file. */
+  output(subject: string, bytes: Uint8Array, step: number): void {
+    this.world.chains.bytes(this.index, bytes);
+    this.world.hooks.effects?.({ kind: 'output', ...this.at(step), subject, value: bytes });
+  }
+
   /** @param step The step that will handle the message. */
   delivery(envelope: Envelope, step: number, sentAtUs: number): void {
     const { world, index } = this;
@@ -39,6 +45,18 @@ export class NodeRecorder {
     const { from, to, message, causeStep } = envelope;
     const at = this.at(step);
     world.trace.add(at.atUs, index, { kind: 'delivery', ...at, from, to, type: message.type, causeStep, sentAtUs });
+  }
+
+  /** Reports a delivered message to the faults that it may trigger. */
+  sighting({ from, message }: Envelope): void {
+    const { names, watches } = this.world;
+    const sender = names.indexOfAddress(from);
+    if (sender < 0) return;
+    watches?.message('delivered', sender, this.index, names.typeOf(message.type).hash, this.clock.nowUs);
+  }
+
+  narration(made: ObservedRecord): void {
+    this.world.narrate(this.index, { ...made, atUs: this.clock.nowUs });
   }
 
   turn(step: number, actorPath: string, what: string): void {

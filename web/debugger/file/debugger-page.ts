@@ -9,7 +9,7 @@ import { STYLE } from './style.js';
 
 /**
  * Builds the debugger as one HTML file. The file's Content Security Policy blocks all network requests, even from the
- * scenario's code.
+ * scenario's code. The exception is a served page that needs `orrery ui` for reruns. It contains no code of the user's.
  */
 export async function debuggerPage(data: PageData): Promise<string> {
   const { outputFiles } = await build({
@@ -21,7 +21,9 @@ export async function debuggerPage(data: PageData): Promise<string> {
   });
   const script = outputFiles[0]!.text;
   const hash = createHash('sha256').update(script).digest('base64');
-  const policy = `default-src 'none'; script-src 'sha256-${hash}'; worker-src blob:; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'`;
+  const runner = data.simulation?.runner;
+  const connect = runner !== undefined && 'isServed' in runner && runner.isServed ? "connect-src 'self'; " : '';
+  const policy = `default-src 'none'; ${connect}script-src 'sha256-${hash}'; worker-src blob:; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'`;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">

@@ -20,9 +20,17 @@ export interface PageData {
 export interface Simulation {
   readonly order: RunOrder;
   readonly timing: Timing;
-  readonly bundle: SimulatorBundle;
+  readonly runner: SimulatorBundle | NodeRunner;
   /** The command line that replays the run. */
   readonly replayCommand: string;
+}
+
+/** Used for a scenario with processes, which only Node can run. */
+export interface NodeRunner {
+  /** The user's files that the processes ran. */
+  readonly sources: SimulatorBundle['sources'];
+  /** Whether `orrery ui` serves the page, and can therefore rerun the simulation. */
+  readonly isServed: boolean;
 }
 
 /** The simulator and the scenario, bundled as a web worker script. */
@@ -41,7 +49,8 @@ type Column = 'seriesIndex' | 'atUs' | 'sinceUs' | 'step' | 'causeStep';
  * well.
  */
 type PackedTimeline = Omit<Timeline, Column> & Record<Column, number[]>;
-type PackedData = Omit<PageData, 'run'> & { run: Omit<ShownRun, 'timeline'> & { timeline: PackedTimeline } };
+type PackedRun = Omit<ShownRun, 'timeline'> & { timeline: PackedTimeline };
+type PackedData = Omit<PageData, 'run'> & { run: PackedRun };
 
 const codec = new Packr({ useRecords: false, useToJSON: false, variableMapSize: true, copyBuffers: true });
 
@@ -52,6 +61,16 @@ export function packPageData(data: PageData): Uint8Array {
 export function unpackPageData(bytes: Uint8Array): PageData {
   const data = codec.unpack(bytes) as PackedData;
   return { ...data, run: { ...data.run, timeline: unpackTimeline(data.run.timeline) } };
+}
+
+/** Packs the response to a request for a rerun. */
+export function packRun(run: ShownRun): Uint8Array {
+  return codec.pack({ ...run, timeline: packTimeline(run.timeline) } satisfies PackedRun);
+}
+
+export function unpackRun(bytes: Uint8Array): ShownRun {
+  const run = codec.unpack(bytes) as PackedRun;
+  return { ...run, timeline: unpackTimeline(run.timeline) };
 }
 
 function packTimeline(timeline: Timeline): PackedTimeline {

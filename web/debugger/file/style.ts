@@ -96,6 +96,7 @@ button.wide[aria-pressed=true] { font-weight: 700; }
 .headline { padding: 8px 12px 4px; font-weight: 600; font-size: 12px; }
 #details[aria-busy=true] { opacity: 0.6; transition: opacity 0s 0.15s; }
 .tree { padding: 0 12px; }
+.text { margin-bottom: 5px; white-space: pre-wrap; overflow-wrap: anywhere; }
 .parts { margin-left: 3px; padding-left: 12px; border-left: 1px solid var(--line); }
 .call > .link { float: right; }
 .call > details { clear: both; }

@@ -1,6 +1,6 @@
 import { shortValue } from '../../../sim/explanation/format/short-value.js';
 import type { PageData } from '../file/page-data.js';
-import { seriesOf, type Timeline } from '../timeline/timeline.js';
+import { addressOf, seriesOf, type Timeline } from '../timeline/timeline.js';
 
 const NUMBERS = new Intl.NumberFormat('en', { maximumFractionDigits: 3 });
 
@@ -18,7 +18,10 @@ export function eventHeadline(timeline: Timeline, event: number): string {
   const who = `${timeline.lanes[lane]}${actor === '' ? '' : `/${actor}`}`;
   switch (kind) {
     case 'turn':
-      return from === '' ? `${who} handles ${type}` : `${who} receives ${type} from ${from}`;
+      return (
+        timeline.labels?.[addressOf(timeline, event)]?.long ??
+        (from === '' ? `${who} handles ${type}` : `${who} receives ${type} from ${from}`)
+      );
     case 'observation':
       return `${who} observes ${type}`;
     case 'lost':

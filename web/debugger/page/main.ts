@@ -6,6 +6,7 @@ import { followLinks } from './links.js';
 import { sourcePanel } from './panels/source-panel.js';
 import { stepPanel } from './panels/step-panel.js';
 import { tabs } from './panels/tabs.js';
+import { RecordedSimulator } from './recorded-simulator.js';
 import { Session, type OpenRun } from './session.js';
 import { SimulatorClient } from './simulator-client.js';
 import { toolbar } from './toolbar.js';
@@ -25,11 +26,16 @@ async function readData(): Promise<PageData> {
  */
 function openOriginal({ run, simulation }: PageData, status: HTMLElement): OpenRun {
   if (simulation === undefined) return run;
+  const { order, runner } = simulation;
+  if (!('code' in runner)) {
+    fill(status, 'Recorded in Node, fingerprint ', element('code', {}, run.fingerprint));
+    return { ...run, plan: order.runCase.plan, simulator: new RecordedSimulator(run, runner.isServed) };
+  }
   const progress = element('progress', { value: 0 });
   fill(status, 'Simulating ', progress);
-  const simulator = new SimulatorClient(simulation.bundle.code, (share) => (progress.value = share));
+  const simulator = new SimulatorClient(runner.code, (share) => (progress.value = share));
   simulator
-    .ask('record', simulation.order, run.timeline)
+    .ask('record', order, run.timeline)
     .then((fingerprint) => {
       if (fingerprint !== run.fingerprint)
         throw new Error(`its fingerprint is ${fingerprint}, but was ${run.fingerprint} in Node`);
@@ -41,7 +47,7 @@ function openOriginal({ run, simulation }: PageData, status: HTMLElement): OpenR
       simulator.end('States and messages are not shown, because this browser did not reproduce the run.');
       fill(status, span('bad', `✕ Not reproduced in this browser: ${error.message}`));
     });
-  return { ...run, plan: simulation.order.runCase.plan, simulator };
+  return { ...run, plan: order.runCase.plan, simulator };
 }
 
 function show(data: PageData): void {
@@ -50,7 +56,7 @@ function show(data: PageData): void {
   const session = new Session(data, openOriginal(data, status));
   const whatIf = simulation && new WhatIf(session, simulation);
   const lists = tabs(session, whatIf);
-  const source = simulation && sourcePanel(session, simulation.bundle);
+  const source = simulation && sourcePanel(session, simulation.runner);
   fill(
     document.body,
     element('header', {}, span('brand', 'Orrery'), element('h1', {}, title), status),

@@ -6,19 +6,22 @@ import { findDivergence } from '../timeline/divergence.js';
 import { search } from '../timeline/search.js';
 import type { ShownRun } from '../timeline/shown-run.js';
 import { countBelow, findEvent, NO_EVENT, type Series } from '../timeline/timeline.js';
-import type { SimulatorClient } from './simulator-client.js';
+import type { SimulatorAccess } from './simulator-client.js';
 import { Viewport } from './viewport.js';
 
 /** A run loaded in the debugger. A run recorded by real processes has no fault plan and no simulator. */
 export interface OpenRun extends ShownRun {
   readonly plan?: FaultPlan;
-  readonly simulator?: SimulatorClient;
+  readonly simulator?: SimulatorAccess;
 }
 
 /**
  * The topics of change notifications. `runs`: the list of runs changed. `active`: the panels switched to another run.
  */
 type Topic = 'runs' | 'active' | 'selection' | 'inspection' | 'filters' | 'matches' | 'view' | 'fault' | 'what-if';
+
+/** These messages between processes are hidden until the user selects them in the filters. */
+const TCP_NOISE = ['tcp-ack', 'tcp-probe'];
 
 /** The debugger's UI state. Components update it and subscribe to it. */
 export class Session {
@@ -52,6 +55,7 @@ export class Session {
     readonly original: OpenRun,
   ) {
     this.active = original;
+    if (original.steps !== undefined) for (const type of TCP_NOISE) this.hiddenTypes.add(`turn ${type}`);
     this.stretch(original.story.length > 1);
   }
 

@@ -4,14 +4,15 @@ import type { Simulation } from '../file/page-data.js';
 import { addFault, messageFault } from '../replay/plan-edits.js';
 import { NO_EVENT, seriesOf } from '../timeline/timeline.js';
 import type { Session } from './session.js';
-import { SimulatorClient } from './simulator-client.js';
+import { RecordedSimulator } from './recorded-simulator.js';
+import { SimulatorClient, type SimulatorAccess } from './simulator-client.js';
 
 export const PLAN_FILE = 'what-if-plan.json';
 
 /** Reruns the same seed and workload with an edited fault plan. */
 export class WhatIf {
   /** The simulation in progress, and the fraction that is complete. */
-  pending: SimulatorClient | undefined;
+  pending: SimulatorAccess | undefined;
   progress = 0;
   /** Why the last edited fault plan could not be run, or ''. */
   refusal = '';
@@ -40,7 +41,7 @@ export class WhatIf {
     } = this.session;
     if (event === NO_EVENT || inspection === undefined || inspection instanceof Error) return undefined;
     const { kind, lane, fromLane, type } = seriesOf(timeline, event);
-    if (kind !== 'turn' || fromLane < 0 || inspection.turn === undefined) return undefined;
+    if (kind !== 'turn' || fromLane < 0 || (inspection.turn ?? inspection.recorded) === undefined) return undefined;
     const [{ occurrence }, sentAtUs] = [inspection, timeline.sinceUs[event]!];
     if (occurrence === 0) return 'This message is a duplicate created by a fault. Edit that fault to remove it.';
     if (sentAtUs >= this.simulation.timing.faultUs)
@@ -59,12 +60,15 @@ export class WhatIf {
 
   /** @param earlier The undo stack. */
   async run(plan: FaultPlan, earlier = this.plans): Promise<void> {
-    const { order, bundle } = this.simulation;
+    const { order, runner } = this.simulation;
     // `cutAtMs` ends a minimised run right after its violation. Run the edited plan to the end instead. Otherwise an
     // edit that only delays the violation would seem to have fixed it.
     const { cutAtMs: _cut, ...uncut } = order.runCase;
     this.cancel();
-    const simulator = new SimulatorClient(bundle.code, (share) => this.reportProgress(share));
+    const simulator: SimulatorAccess =
+      'code' in runner
+        ? new SimulatorClient(runner.code, (share) => this.reportProgress(share))
+        : new RecordedSimulator(this.session.original, runner.isServed);
     this.pending = simulator;
     this.reportProgress(0);
     try {

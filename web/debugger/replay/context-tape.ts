@@ -81,29 +81,29 @@ export class ContextTape {
   private member(context: object, key: string, name: string): () => unknown {
     const read = (): unknown => Reflect.get(context, key);
     const own = read();
-    if (typeof own !== 'function') return () => this.answer(name, read);
+    if (typeof own !== 'function') return () => this.resultOf(name, read);
     const method: Method = (...args) => {
       const given = name === 'spawn' ? args.with(1, this.adopt(args[1])) : args;
-      const result = this.answer(name, () => (own as Method).apply(context, given));
+      const result = this.resultOf(name, () => (own as Method).apply(context, given));
       this.playback?.listener?.(name, args, result);
       return result;
     };
     return () => method;
   }
 
-  private answer(name: string, ask: () => unknown): unknown {
+  private resultOf(name: string, ask: () => unknown): unknown {
     const isPort = PORTS.has(name);
     if (this.playback !== undefined) {
-      const answer = this.results[this.playback.position++];
-      if (answer instanceof Thrown) throw answer.error;
-      return isPort ? answer : snapshotOf(answer);
+      const resultOf = this.results[this.playback.position++];
+      if (resultOf instanceof Thrown) throw resultOf.error;
+      return isPort ? resultOf : snapshotOf(resultOf);
     }
     if (this.isRecording) return ask();
     this.isRecording = true;
     try {
-      const answer = isPort ? this.taped(ask() as object, name) : ask();
-      this.results.push(isPort ? answer : snapshotOf(answer));
-      return answer;
+      const resultOf = isPort ? this.taped(ask() as object, name) : ask();
+      this.results.push(isPort ? resultOf : snapshotOf(resultOf));
+      return resultOf;
     } catch (error) {
       this.results.push(new Thrown(error));
       throw error;

@@ -3,7 +3,7 @@ import { triedSeeds } from '../../../checks/vitest/tried-seeds.fixture.js';
 import { BUILT_IN_NAMES, builtInReference } from '../../../testing/built-in-scenarios.js';
 import { actor, messages, t } from '../../../runtime/index.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { Witness } from '../../../sim/explanation/index.js';
+import { TurnCapture } from '../../../sim/explanation/index.js';
 import { runInline, scenario, type RunSpec, type Scenario } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { prepareRun } from '../../../sim/world/inputs/prepared-run.js';
@@ -61,11 +61,11 @@ describe.each(isThorough ? BUILT_IN_NAMES : ['runtime', 'scheduler-raft'])('a re
       const spec = isThorough ? { seed } : { seed, cutAtMs: 3000 };
       const { run, ...shown } = record(given, spec);
       const turns = run.search('turn').filter((_, index, all) => index % Math.ceil(all.length / 40) === 0);
-      const witness = new Witness(new Set(turns.map((event) => addressOf(shown.timeline, event))));
+      const capture = new TurnCapture(new Set(turns.map((event) => addressOf(shown.timeline, event))));
       expect(shown.fingerprint).toBe(
-        runInline(given, spec, { calendar: createCalendar(), ...witness.hooks(given) }).fingerprint,
+        runInline(given, spec, { calendar: createCalendar(), ...capture.hooks(given) }).fingerprint,
       );
-      const seen = [...witness.states].filter(([, { after }]) => after !== undefined).reverse();
+      const seen = [...capture.states].filter(([, { after }]) => after !== undefined).reverse();
       expect(seen.length).toBeGreaterThan(10);
       for (const [step, { after }] of seen)
         expect(run.inspect(findStep(shown.timeline, step)).held?.state, step).toEqual(after);

@@ -1,11 +1,11 @@
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { Witness, type StateChange } from '../../../sim/explanation/index.js';
+import { TurnCapture, type StateChange } from '../../../sim/explanation/index.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import type { Scenario } from '../../../sim/scenario.js';
 import { RunInProgress } from '../../../sim/world/run-in-progress.js';
 import { runInline } from '../../../sim/world/run-inline.js';
 import { search } from '../timeline/search.js';
-import type { ShownRun } from '../timeline/shown-run.js';
+import type { RecordedStep, ShownRun } from '../timeline/shown-run.js';
 import { showSimulatedRun, WITNESSED_STEPS_MAX } from '../timeline/simulated-run.js';
 import {
   addressOf,
@@ -50,6 +50,8 @@ export interface Inspection<State = unknown> {
    * run yet.
    */
   readonly held: { readonly state: State; readonly step: string; readonly isLost: boolean } | undefined;
+  /** Set instead of `turn` and `held` in a run with processes. */
+  readonly recorded?: RecordedStep | undefined;
 }
 
 /** A simulated run whose events can be inspected in any order once it has ended. */
@@ -59,7 +61,7 @@ export class RecordedRun {
   private readonly messages = new MessageLog();
   private readonly trace = new TraceTimeline();
   private readonly run: RunInProgress;
-  private witness: Witness | undefined;
+  private capture: TurnCapture | undefined;
 
   /**
    * @param known The timeline, if it was already built when the debugger file was written.
@@ -140,11 +142,11 @@ export class RecordedRun {
     const { kind, actor, from } = seriesOf(timeline, event);
     if (from !== '') return findStep(timeline, causeOf(timeline, event));
     if (kind !== 'turn') return actor === '' ? NO_EVENT : findStep(timeline, addressOf(timeline, event));
-    if (this.witness === undefined && this.run.result().steps <= WITNESSED_STEPS_MAX) {
-      this.witness = new Witness();
-      runInline(scenario, order.runCase, { ...this.witness.hooks(scenario), maxSteps: order.maxSteps, calendar });
+    if (this.capture === undefined && this.run.result().steps <= WITNESSED_STEPS_MAX) {
+      this.capture = new TurnCapture();
+      runInline(scenario, order.runCase, { ...this.capture.hooks(scenario), maxSteps: order.maxSteps, calendar });
     }
-    return findStep(timeline, this.witness?.turns.get(addressOf(timeline, event))?.cause ?? '');
+    return findStep(timeline, this.capture?.turns.get(addressOf(timeline, event))?.cause ?? '');
   }
 
   search(query: string): number[] {

@@ -1,3 +1,5 @@
+import type { Turn } from '../../../sim/explanation/capture/turn.js';
+import type { ProcessStep } from '../../../sim/explanation/process/process-steps.js';
 import type { Timeline } from './timeline.js';
 
 /** A simulated or recorded run, as the debugger displays it. */
@@ -11,6 +13,20 @@ export interface ShownRun {
   readonly remark: string;
   /** Set only for a simulated run. */
   readonly fingerprint?: string;
+  /** Set only for a run with processes. The keys are `node:step`. */
+  readonly steps?: Readonly<Record<string, RecordedStep>>;
+}
+
+/** The details of one step of a run with processes. */
+export interface RecordedStep {
+  /** The step that caused this one, or ''. */
+  readonly cause: string;
+  /** See `MessageLog.occurrenceAt`. */
+  readonly occurrence: number;
+  /** Set if a process did something to show. */
+  readonly process?: ProcessStep;
+  /** Set if an actor took the step. */
+  readonly turn?: Turn;
 }
 
 /** A description of one event that led to the violation. */

@@ -1,4 +1,11 @@
-import { storyLines, explainRun, type ExecuteRun, type StoryEvent } from '../../../sim/explanation/index.js';
+import {
+  explainRun,
+  raceRemark,
+  storyLines,
+  type ExecuteRun,
+  type Story,
+  type StoryEvent,
+} from '../../../sim/explanation/index.js';
 import { endLines } from '../../../sim/explanation/format/story-lines.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import type { Violation } from '../../../sim/properties/property.js';
@@ -42,20 +49,21 @@ export function showSimulatedRun(run: FinishedRun, rerun: ExecuteRun): ShownRun 
   }
   const summary = `${violation.property}: ${violation.message}`;
   const isTooLong = result.steps > WITNESSED_STEPS_MAX;
-  const story = isTooLong ? [] : storyOf(run, violation, rerun);
+  const explained = isTooLong ? undefined : explainRun(run.scenario, run.runCase, violation, rerun)?.story;
+  const story = explained === undefined ? [] : entriesOf(explained, timeline, violation);
   if (violation.foundAtEnd === 'last-step' && !story.some(({ isViolation }) => isViolation)) {
     story.push({ atUs: timeline.endUs, event: NO_EVENT, isViolation: true, lines: [AT_THE_END, summary] });
   } else if (!story.some(({ isViolation }) => isViolation)) {
     const event = findStep(timeline, violation.step);
     story.push({ atUs: timeline.atUs[event] ?? timeline.endUs, event, isViolation: true, lines: [summary] });
   }
-  const remark = isTooLong ? 'This run is too long for a story. Shorten it with "orrery minimise".' : '';
+  const remark = isTooLong
+    ? 'This run is too long for a story. Shorten it with "orrery minimise".'
+    : ((explained && raceRemark(explained)) ?? '');
   return { timeline, fingerprint, verdict: 'failed', summary, story, remark };
 }
 
-function storyOf({ scenario, runCase, timeline }: FinishedRun, violation: Violation, rerun: ExecuteRun): StoryEntry[] {
-  const story = explainRun(scenario, runCase, violation, rerun)?.story;
-  if (story === undefined) return [];
+function entriesOf(story: Story, timeline: Timeline, violation: Violation): StoryEntry[] {
   const entries = storyLines(story).map(({ kind, lines, step }, index): StoryEntry => {
     const storyEvent = story.events[index]!;
     const isKey = storyEvent.kind === 'turn' && storyEvent.isKey === true;

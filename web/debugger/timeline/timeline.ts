@@ -37,6 +37,8 @@ export interface FaultSpan {
  * into the columns.
  */
 export interface Timeline {
+  /** Descriptions of the steps of processes, by `node:step`. The short one is for the chart. */
+  readonly labels?: Readonly<Record<string, { readonly short: string; readonly long: string }>>;
   readonly lanes: readonly string[];
   readonly series: readonly Series[];
   readonly faults: readonly FaultSpan[];

@@ -37,7 +37,7 @@ export function call(
   times?: readonly [number, number],
 ): string {
   const argument = value === undefined ? {} : { value };
-  const answer = result === undefined ? {} : { value: result };
+  const returned = result === undefined ? {} : { value: result };
   const [calledMs, returnedMs] = times === undefined ? [{}, {}] : times.map((timeMs) => ({ timeMs }));
-  return `${invoke(process, f, { ...argument, ...calledMs })}\n${ok(process, f, { ...answer, ...returnedMs })}`;
+  return `${invoke(process, f, { ...argument, ...calledMs })}\n${ok(process, f, { ...returned, ...returnedMs })}`;
 }

@@ -59,7 +59,7 @@ describe('counter', () => {
 });
 
 describe('append', () => {
-  const txn = (steps: unknown, answers?: unknown): string => call(0, 'txn', steps, answers);
+  const txn = (steps: unknown, returnedSteps?: unknown): string => call(0, 'txn', steps, returnedSteps);
   it.each<[string, readonly string[]]>([
     ['legal', [call(0, 'append', 1), call(0, 'append', 2), call(1, 'read', undefined, [1, 2])]],
     ['illegal', [call(0, 'append', 1), call(0, 'append', 2), call(1, 'read', undefined, [2, 1])]],

@@ -31,15 +31,15 @@ export function multiRegister(initial: Plain = {}): Model<Registers> {
 
 function stepTransaction(registers: Registers, { argument, result }: Operation): Registers | undefined {
   let after = registers;
-  const answers = result === undefined ? undefined : stepsOf(result);
+  const returnedSteps = result === undefined ? undefined : stepsOf(result);
   for (const [index, [kind, name, value]] of stepsOf(argument).entries()) {
     const register = String(name);
     if (WRITES.has(kind)) {
       after = { ...after, [register]: value ?? null };
     } else {
-      const answer = answers?.[index]?.[2];
+      const returned = returnedSteps?.[index]?.[2];
       const held = Object.hasOwn(after, register) ? (after[register] ?? null) : null;
-      if (answer !== undefined && !samePlain(held, answer)) return undefined;
+      if (returned !== undefined && !samePlain(held, returned)) return undefined;
     }
   }
   return after;
@@ -58,7 +58,7 @@ function validateTransaction({ argument, result }: Operation): string | undefine
     return `txn must return its steps with the values read, got ${textOf(result)}`;
   }
   const asked = stepsOf(argument);
-  const other = stepsOf(result).findIndex((answer, index) => !matchesStep(asked[index] ?? [], answer));
+  const other = stepsOf(result).findIndex((returned, index) => !matchesStep(asked[index] ?? [], returned));
   return other < 0
     ? undefined
     : `txn result ${textOf(stepsOf(result)[other] ?? null)} does not match the step ${textOf(asked[other] ?? null)}`;
@@ -68,9 +68,9 @@ function validateTransaction({ argument, result }: Operation): string | undefine
  * Returns true if a step in a transaction's result corresponds to the step that was requested. Both must have the same
  * kind and register, and for a write also the same value.
  */
-function matchesStep([kind, name, value]: Step, answer: Step): boolean {
-  if (READS.has(kind) !== READS.has(answer[0]) || String(name) !== String(answer[1])) return false;
-  return READS.has(kind) || samePlain(value ?? null, answer[2] ?? null);
+function matchesStep([kind, name, value]: Step, returned: Step): boolean {
+  if (READS.has(kind) !== READS.has(returned[0]) || String(name) !== String(returned[1])) return false;
+  return READS.has(kind) || samePlain(value ?? null, returned[2] ?? null);
 }
 
 function isStep(value: Plain): boolean {

@@ -60,8 +60,8 @@ function acquired(state: Mutex, { process, result }: Operation): Mutex | undefin
 
 function validateMutexOperation({ f, argument, result }: Operation): string | undefined {
   if (f === 'use' && typeof argument !== 'number') return `use takes a numeric token, got ${textOf(argument)}`;
-  const isAnswer = result === undefined || result === null || result === false || typeof result === 'number';
-  return f !== 'acquire' || isAnswer
+  const isValidResult = result === undefined || result === null || result === false || typeof result === 'number';
+  return f !== 'acquire' || isValidResult
     ? undefined
     : `acquire must return a numeric token, nil or false, got ${textOf(result)}`;
 }

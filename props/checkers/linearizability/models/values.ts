@@ -18,8 +18,8 @@ export function samePlain(left: Plain, right: Plain): boolean {
 /** A `classOf` for models in which an operation's effect depends only on its name, argument and result. */
 export function classByResult(operation: Operation): string {
   const { f, argument, result } = operation;
-  const answer = result === undefined ? (isOpen(operation) ? '?' : 'unknown') : canonical(result);
-  return `${f} ${canonical(argument)} ${answer}`;
+  const returned = result === undefined ? (isOpen(operation) ? '?' : 'unknown') : canonical(result);
+  return `${f} ${canonical(argument)} ${returned}`;
 }
 
 /** Returns an error message if the operation's name is not in `known`. */

@@ -82,35 +82,35 @@ class TransactionReader {
     const asked = this.stepsOf(operation, operation.argument);
     this.budget.spend(asked.length);
     const { result } = operation;
-    const isAnswered = outcome === 'committed' && result !== undefined && result !== null;
-    const answers = isAnswered ? this.stepsOf(operation, result) : undefined;
-    if (answers !== undefined && answers.length !== asked.length) {
-      const counts = `the invocation has ${formatSteps(asked.length)}, but the result has ${formatSteps(answers.length)}`;
+    const hasResult = outcome === 'committed' && result !== undefined && result !== null;
+    const returnedSteps = hasResult ? this.stepsOf(operation, result) : undefined;
+    if (returnedSteps !== undefined && returnedSteps.length !== asked.length) {
+      const counts = `the invocation has ${formatSteps(asked.length)}, but the result has ${formatSteps(returnedSteps.length)}`;
       throw new HistoryError(this.file, operation.line, `${counts}; expected the same steps, with the values read`);
     }
-    const steps = asked.map((step, index) => this.stepOf(operation, step, answers?.[index]));
+    const steps = asked.map((step, index) => this.stepOf(operation, step, returnedSteps?.[index]));
     return { operation, outcome, steps };
   }
 
-  private stepOf(operation: Operation, asked: readonly Plain[], answer: readonly Plain[] | undefined): Step {
+  private stepOf(operation: Operation, asked: readonly Plain[], returned: readonly Plain[] | undefined): Step {
     const [name, object] = asked;
     const isWrite = WRITES[this.workload].has(name);
     if (!isWrite && !READS.has(name)) throw this.invalidStep(operation, asked);
-    if (answer !== undefined && !matchesStep(asked, answer, isWrite)) {
+    if (returned !== undefined && !matchesStep(asked, returned, isWrite)) {
       throw this.invalid(
         operation,
-        `the result ${JSON.stringify(answer)} does not match the step ${JSON.stringify(asked)}`,
+        `the result ${JSON.stringify(returned)} does not match the step ${JSON.stringify(asked)}`,
       );
     }
     const key = this.keyOf(operation.key, object ?? null);
-    if (!isWrite) return { isWrite, key, value: this.valueRead(operation, answer) };
+    if (!isWrite) return { isWrite, key, value: this.valueRead(operation, returned) };
     if (asked[2] === undefined) throw this.invalidStep(operation, asked);
     return { isWrite, key, value: asked[2] };
   }
 
   /** An empty list may be written as nil. */
-  private valueRead(operation: Operation, answer: readonly Plain[] | undefined): Plain | undefined {
-    const value = answer?.[2];
+  private valueRead(operation: Operation, returned: readonly Plain[] | undefined): Plain | undefined {
+    const value = returned?.[2];
     if (this.workload === 'rw-register' || value === undefined || Array.isArray(value)) return value;
     if (value === null) return [];
     throw this.invalid(operation, `a list read must return a list or nil, got ${JSON.stringify(value)}`);
@@ -148,7 +148,7 @@ function formatSteps(count: number): string {
   return count === 1 ? '1 step' : `${count} steps`;
 }
 
-function matchesStep(asked: readonly Plain[], answer: readonly Plain[], isWrite: boolean): boolean {
-  if (READS.has(answer[0]) === isWrite || plainKey(asked[1] ?? null) !== plainKey(answer[1] ?? null)) return false;
-  return !isWrite || plainKey(asked[2] ?? null) === plainKey(answer[2] ?? null);
+function matchesStep(asked: readonly Plain[], returned: readonly Plain[], isWrite: boolean): boolean {
+  if (READS.has(returned[0]) === isWrite || plainKey(asked[1] ?? null) !== plainKey(returned[1] ?? null)) return false;
+  return !isWrite || plainKey(asked[2] ?? null) === plainKey(returned[2] ?? null);
 }

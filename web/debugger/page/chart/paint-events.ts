@@ -1,4 +1,4 @@
-import { countBelow, NO_EVENT, seriesOf, type EventKind } from '../../timeline/timeline.js';
+import { addressOf, countBelow, NO_EVENT, seriesOf, type EventKind } from '../../timeline/timeline.js';
 import type { EventIndex } from './event-index.js';
 import type { Layout } from './layout.js';
 import type { Colour, Shape, Surface } from './surface.js';
@@ -147,14 +147,16 @@ export class EventPainter {
 
   private name(event: number, gap: number): void {
     const { surface, layout } = this;
-    const { type, lane, kind } = seriesOf(layout.run.timeline, event);
+    const { timeline } = layout.run;
+    const { type, lane, kind } = seriesOf(timeline, event);
+    const label = (kind === 'turn' && timeline.labels?.[addressOf(timeline, event)]?.short) || type;
     const { x, y } = layout.pointOf(event);
     const isBelow = kind === 'observation' && layout.laneHeight >= 36;
-    const right = x + gap + surface.pen.measureText(type).width;
+    const right = x + gap + surface.pen.measureText(label).width;
     const row = isBelow ? -1 - lane : lane;
     if (right > layout.width || this.taken.get(row)?.some(([from, to]) => from < right && x + gap < to)) return;
     this.take(row, x + gap, right + 6);
-    surface.pen.fillText(type, x + gap, isBelow ? y : layout.yOf(lane) - 8);
+    surface.pen.fillText(label, x + gap, isBelow ? y : layout.yOf(lane) - 8);
   }
 
   private take(row: number, left: number, right: number): void {

@@ -1,4 +1,4 @@
-import type { SimulatorBundle } from '../../file/page-data.js';
+import type { Simulation } from '../../file/page-data.js';
 import { box, button, element, fill, note, scrollTo, span, type Child } from '../elements.js';
 import type { Session } from '../session.js';
 import { SourcePlaces, type Place } from './source-places.js';
@@ -7,6 +7,8 @@ export interface SourcePanel {
   readonly panel: HTMLElement;
   /** A link to the innermost stack frame in the actor's own code. */
   linkTo(stack: string): Child;
+  /** A link to a `file:line` of a process. */
+  linkToLine(place: string): Child;
 }
 
 /** Matches a comment, a string or a keyword within one line. */
@@ -18,8 +20,9 @@ const TOKEN_CLASSES = ['', 'note', 'good', 'story'];
  * Shows the source code of the selected event's handler. Highlights the handler, and each line that caused an effect
  * such as a send.
  */
-export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePanel {
-  const options = bundle.sources
+export function sourcePanel(session: Session, runner: Simulation['runner']): SourcePanel {
+  const { sources } = runner;
+  const options = sources
     .map(({ name }, index) => new Option(name, String(index)))
     .sort((a, b) => a.text.localeCompare(b.text));
   const choice = element(
@@ -27,9 +30,9 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
     { ariaLabel: 'File', onchange: () => show({ source: Number(choice.value), line: 0 }) },
     ...options,
   );
-  const sourceMap = new SourcePlaces(bundle);
+  const sourceMap = new SourcePlaces(runner);
   const path = box('path');
-  const pane = element('div', { className: 'pane', tabIndex: 0 }, note('Select a turn to see its handler.'));
+  const pane = element('div', { className: 'pane', tabIndex: 0 }, note('Select a step to see its code.'));
   // Rendered files are cached, because stepping through events switches back and forth between a few files.
   const files = new Map<number, HTMLElement>();
   let marked: readonly Place[] = [];
@@ -41,7 +44,7 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
       if (files.size === 0) pane.replaceChildren();
       files.set(
         place.source,
-        pane.appendChild(box('code', ...bundle.sources[place.source]!.text.split('\n').map(highlighted))),
+        pane.appendChild(box('code', ...sources[place.source]!.text.split('\n').map(highlighted))),
       );
     }
     for (const [source, file] of files) file.classList.toggle('away', source !== place.source);
@@ -51,13 +54,17 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
     scrollTo(pane, lines[place.line]);
   }
   const link = (place: Place, onclick: () => void): HTMLElement =>
-    button(`${bundle.sources[place.source]!.name.split('/').at(-1)}:${place.line + 1}`, onclick, { className: 'link' });
+    button(`${sources[place.source]!.name.split('/').at(-1)}:${place.line + 1}`, onclick, { className: 'link' });
   const showStack = (places: readonly Place[]): void => {
     fill(path, ...places.toReversed().map((place) => link(place, () => show(place))));
     show(places[0]);
   };
   session.on(['inspection'], () => {
-    const turn = session.inspection instanceof Error ? undefined : session.inspection?.turn;
+    const { turn, recorded } = session.inspection instanceof Error ? {} : (session.inspection ?? {});
+    if (recorded !== undefined) {
+      marked = recorded.process?.lines.flatMap(({ place }) => sourceMap.ofText(place)) ?? [];
+      return show(marked[0]);
+    }
     const handler = turn === undefined ? [] : sourceMap.ofFunction(turn.handler);
     const calls = turn?.calls ?? [];
     const mainCall =
@@ -73,6 +80,7 @@ export function sourcePanel(session: Session, bundle: SimulatorBundle): SourcePa
       path,
       pane,
     ),
+    linkToLine: (text) => sourceMap.ofText(text).map((place) => link(place, () => show(place)))[0] ?? text,
     linkTo(stack) {
       const places = sourceMap.ofStack(stack);
       return places[0] && link(places[0], () => showStack(places));

@@ -1,4 +1,4 @@
-import type { SimulatorBundle } from '../../file/page-data.js';
+import type { Simulation, SimulatorBundle } from '../../file/page-data.js';
 
 /** A source file and a line, both as 0-based indexes. */
 export interface Place {
@@ -8,11 +8,20 @@ export interface Place {
 
 /** Maps lines of the simulator bundle back to source files. */
 export class SourcePlaces {
+  private readonly bundle: SimulatorBundle;
   private readonly lines: readonly string[];
   private readonly functions = new Map<string, readonly Place[]>();
 
-  constructor(private readonly bundle: SimulatorBundle) {
-    this.lines = bundle.code.split('\n');
+  constructor(runner: Simulation['runner']) {
+    this.bundle = { code: '', sourceOfLine: [], originalLine: [], ...runner };
+    this.lines = this.bundle.code.split('\n');
+  }
+
+  /** Finds a `file:line`. Returns no result if the page does not have the file. */
+  ofText(place: string): readonly Place[] {
+    const colon = place.lastIndexOf(':');
+    const source = this.bundle.sources.findIndex(({ name }) => name === place.slice(0, colon));
+    return source < 0 ? [] : [{ source, line: Number(place.slice(colon + 1)) - 1 }];
   }
 
   /**

@@ -10,6 +10,8 @@ import type { WhatIf } from '../what-if.js';
 import { eventHeadline, timeText } from '../format.js';
 import type { SourcePanel } from './source-panel.js';
 import { valueRow, valueTree } from './value-tree.js';
+import { lineOutcome } from '../../../../sim/explanation/process/step-lines.js';
+import type { RecordedStep } from '../../timeline/shown-run.js';
 
 /** Shows the selected event: its payload, the handler's effects and state changes, and the resulting state. */
 export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: SourcePanel | undefined): HTMLElement {
@@ -60,10 +62,71 @@ export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: 
           'Effects',
           inBatches(turn.calls, (call) => callRow(call, session, source)),
         ),
-      stateSection(session, inspection),
+      ...(session.active.steps === undefined
+        ? [stateSection(session, inspection)]
+        : recordedSections(inspection.recorded, session, source)),
     );
   });
   return element('section', { className: 'panel', ariaLabel: 'Step' }, head, box('pane', headline, details));
+}
+
+/** The details of a step in a run with processes. Sections without rows are left out. */
+function recordedSections(
+  recorded: RecordedStep | undefined,
+  session: Session,
+  source: SourcePanel | undefined,
+): readonly Child[] {
+  const { lines = [], received = [], sent = [], notes = [], node } = recorded?.process ?? {};
+  const stepLink = (step: string): HTMLElement =>
+    button(step, () => session.select(findStep(session.active.timeline, step)), { className: 'link' });
+  const noteRows = (...kinds: readonly string[]): readonly HTMLElement[] =>
+    notes
+      .filter(({ kind }) => kinds.includes(kind))
+      .map(({ kind, text }) => box(`tree text ${kind === 'stderr' || kind === 'loss' ? 'bad' : ''}`, text));
+  const sections = {
+    Received: received.map(({ from, text, sentAt }) =>
+      box('tree text', text, span('note', ` from ${from}, sent at `, stepLink(sentAt))),
+    ),
+    Code: lines.map((line) => {
+      const { place, continues } = line;
+      const origin =
+        continues !== undefined &&
+        span('note', line.resumes === true ? ' from ' : ' scheduled by ', stepLink(`${node}:${continues}`));
+      return box(
+        'tree call text',
+        source?.linkToLine(place),
+        line.source,
+        ' ',
+        span('story', lineOutcome(line)),
+        origin,
+      );
+    }),
+    Sent: [
+      ...sent.map(({ to, text, receivedAt }) =>
+        box(
+          'tree text',
+          text,
+          span('note', ` to ${to}, `, ...(receivedAt ? ['received at ', stepLink(receivedAt)] : ['not received'])),
+        ),
+      ),
+      ...(recorded?.turn?.sent ?? []).map(({ to, message }) =>
+        box('tree text', shortValue(message, 300), span('note', ` to ${to}`)),
+      ),
+    ],
+    Sockets: noteRows('socket'),
+    Files: noteRows('file', 'loss'),
+    Console: noteRows('stdout', 'stderr'),
+  };
+  const isEmpty = recorded !== undefined && (recorded.process ?? recorded.turn) === undefined;
+  if (isEmpty) return [note('This step ran none of your code.')];
+  return Object.entries(sections).map(
+    ([heading, rows]) =>
+      rows.length > 0 &&
+      section(
+        heading,
+        inBatches(rows, (row) => row),
+      ),
+  );
 }
 
 function sending(session: Session): Child {

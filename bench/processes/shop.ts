@@ -1,0 +1,38 @@
+import { nodeProcess, scenario, type Scenario } from '../../sim/user-index.js';
+
+/** The client spreads its requests over this time. */
+const DURATION_MS = 20_000;
+
+/**
+ * Three Express servers and a client, under the default faults. A run ends at the last response, so it has no idle time.
+ * It fails if fewer than 90 % of the requests succeed, because failed requests would make it cheaper.
+ * @param hasBackups Makes each server call another server for every request.
+ */
+export function shopScenario(requests: number, hasBackups: boolean): Scenario {
+  const servers = ['n1', 'n2', 'n3'];
+  const backupOf = (node: string): string | undefined =>
+    hasBackups ? servers[(servers.indexOf(node) + 1) % servers.length] : undefined;
+  return scenario({
+    name: `shop-${requests}`,
+    programs: {
+      server: (node) => [nodeProcess(new URL('./server.js', import.meta.url), { env: { BACKUP: backupOf(node) } })],
+      client: () => [
+        nodeProcess(new URL('./client.js', import.meta.url), { env: { REQUESTS: requests, DURATION_MS } }),
+      ],
+    },
+    setup: () => ({ nodes: [...servers.map((id) => ({ id, program: 'server' })), { id: 'client', role: 'client' }] }),
+    endsWhen: 'finished',
+    healMs: 2 * DURATION_MS,
+    properties: {
+      always: {
+        requestsSucceed: () => ({
+          watches: ['finished'],
+          observe: ({ observation: { succeeded } }) =>
+            Number(succeeded) >= 0.9 * requests ? undefined : `only ${Number(succeeded)} requests succeeded`,
+          end: () => 'the client did not finish',
+        }),
+      },
+      sometimes: { finished: () => ({ watches: ['finished'], observe: () => true }) },
+    },
+  });
+}

@@ -1,0 +1,72 @@
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import {
+  hasProcessSteps,
+  isBetweenProcesses,
+  nodesWithProcess,
+  processStepsOf,
+  PROCESS_PATH,
+} from '../../../sim/explanation/process/process-steps.js';
+import { stepSummary } from '../../../sim/explanation/process/step-lines.js';
+import type { GuardedResult, PlacedRun } from '../../../sim/placement/placed-run.js';
+import { runWithin } from '../../../sim/placement/run-within.js';
+import { fromEventLoop } from '../../../sim/process/microtasks.js';
+import type { RunResult, RunSettings, TraceRecord } from '../../../sim/run.js';
+import type { RunSpec } from '../../../sim/scenario.js';
+import { formatMs } from '../../../sim/trace/trace-lines.js';
+import { formatCount, renderTable, type Output } from '../../../terminal/output.js';
+
+/** One line that a process wrote to its console. */
+export interface ConsoleLine {
+  readonly atMs: number;
+  readonly step: string;
+  readonly stream: 'stdout' | 'stderr';
+  readonly text: string;
+}
+
+/** If the run has processes, repeats it to record what they did. Runs of actors are not narrated, which is faster. */
+export async function withNarration(
+  placed: PlacedRun,
+  spec: RunSpec,
+  { maxSteps, untilStep }: RunSettings,
+  run: GuardedResult,
+  timeoutMs: number,
+): Promise<GuardedResult> {
+  if (run.result.narration !== undefined || !hasProcessSteps(run.result)) return run;
+  const again = await fromEventLoop(() => runWithin(placed, spec, { maxSteps, untilStep, narrate: true }, timeoutMs));
+  if (typeof again !== 'object') return run;
+  return { ...run, result: { ...run.result, narration: again.ended.result.narration ?? [] } };
+}
+
+export function consoleOf(narration: readonly ObservedRecord[]): readonly ConsoleLine[] {
+  return [...processStepsOf(narration).values()].flatMap(({ atUs, step, notes }) =>
+    notes.flatMap(({ kind, text }) =>
+      kind === 'stdout' || kind === 'stderr'
+        ? text.split('\n').map((line) => ({ atMs: atUs / 1000, step, stream: kind, text: line }))
+        : [],
+    ),
+  );
+}
+
+/** Prints the last lines that the processes wrote to their consoles. */
+export function reportConsole(output: Output, { narration = [] }: RunResult, count: number): void {
+  const lines = consoleOf(narration);
+  if (lines.length === 0 || count === 0) return;
+  const rows = lines.slice(-count).map(({ atMs, step, stream, text }) => [formatMs(atMs * 1000), step, stream, text]);
+  output.print(renderTable(output, ['ms', 'step', '', 'console output'], rows, [0]));
+  if (lines.length > count)
+    output.print(
+      output.colours.dim(`Use --console to see all ${formatCount(lines.length, 'line')} of console output.`),
+    );
+}
+
+/** Describes each step of a process by what the program did. Leaves out TCP segments and the steps without effect. */
+export function readableTrace({ trace = [], narration = [] }: RunResult): readonly TraceRecord[] {
+  const [steps, nodes] = [processStepsOf(narration), nodesWithProcess(narration)];
+  return trace.flatMap((record): readonly TraceRecord[] => {
+    if (record.kind === 'delivery' && isBetweenProcesses(record, nodes)) return [];
+    if (record.kind !== 'step' || !nodes.has(record.node) || !record.what.startsWith(`${PROCESS_PATH}: `))
+      return [record];
+    const step = steps.get(`${record.node}:${record.step}`);
+    return step === undefined ? [] : [{ ...record, what: stepSummary(step) }];
+  });
+}

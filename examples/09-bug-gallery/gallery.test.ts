@@ -1,0 +1,29 @@
+import { explore } from 'orrery/hunt';
+import { describe, expect, test } from 'vitest';
+import { sized } from '../../checks/vitest/long-run.fixture.js';
+import * as scenarios from './scenarios.js';
+
+/** How each bug must show itself, so that an unrelated failure does not count. */
+const SYMPTOMS = {
+  lostUpdate: /6 likes were acknowledged, but the database has [0-5]/,
+  retryWithoutKey: /order \d+ was charged twice/,
+  expiredLock: /invoice \d+ was issued twice/,
+  renameWithoutFsync: /buggy\.[jt]s:\d+: SyntaxError/,
+  missingTimeout: /client did not finish/,
+  earlyAcknowledgement: /order-\d+ was acknowledged, and then lost/,
+  splitMessage: /buggy\.[jt]s:\d+: SyntaxError/,
+  staleCache: /version \d+ was written, but a later read returned/,
+  wallClockDeadline: /the export took more than a minute/,
+  leakedConnection: /client did not finish/,
+};
+
+describe.each(Object.entries(SYMPTOMS))('%s', (name, symptom) => {
+  test('is found within 200 seeds, and the fixed program passes the same seed', async () => {
+    const { failure } = await explore(scenarios[name], { seeds: 200 });
+    expect(failure?.result.violations[0]?.message).toMatch(symptom);
+    const { seed } = failure!.result;
+    const seeds = sized({ first: seed, last: seed + 1 }, { first: 1, last: 200 });
+    const fixed = await explore(scenarios[`${name}Fixed`], { seeds });
+    expect([fixed.failure?.result.violations, fixed.ruledOut]).toEqual([undefined, []]);
+  });
+});

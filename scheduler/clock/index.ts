@@ -1,0 +1,2 @@
+export type { ClockState } from './clock.js';
+export { CLOCK_ACTOR } from './cluster-time-user.js';

@@ -1,0 +1,149 @@
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import type { Turn } from '../capture/turn.js';
+import type { Failure } from '../story/failure.js';
+import type { ProcessDetails, TurnEvent } from '../story/story-event.js';
+import type { ProcessStep } from './process-steps.js';
+import { findOverlap, tasksOf, type Overlap, type Task } from './tasks.js';
+
+const STEPS_MAX = 14;
+const EVIDENCE_STEPS_MAX = 3;
+const STEPS_OF_TASK_MAX = 4;
+const STEPS_OF_LOSS_MAX = 4;
+/** A library that has received something passes it on to the user's code within this time. */
+const HAND_OVER_US = 1000;
+
+/**
+ * Picks the steps of processes that best explain a failure: those that the property points to, two tasks that raced,
+ * what a crash lost, and then the causes of all these, nearest first.
+ * @param crashes The crashes that the explanation shows.
+ */
+export function chooseProcessSteps(failure: Failure, crashes: readonly Moment[]): readonly TurnEvent[] {
+  if (failure.processNodes.size === 0) return [];
+  const history = new History([...failure.processSteps.values()].filter(({ atUs }) => atUs <= failure.untilUs));
+  const keyTurns = [failure.focus, ...failure.evidenceTurns.slice(-EVIDENCE_STEPS_MAX)].filter(
+    (turn) => turn !== undefined,
+  );
+  const own = keyTurns.filter((turn) => failure.isOfProcess(turn));
+  // The observations of a process that was blocked appear in a later step, which runs no code.
+  const pointedTo = own.flatMap((turn) => history.steps.get(turn.step) ?? history.lastBefore(turn) ?? []);
+  const causing = keyTurns.flatMap(({ cause }) => history.steps.get(cause) ?? []);
+  const lastOfNodes = failure.isAtEnd ? [...failure.nodes].map((node) => ({ node, atUs: failure.untilUs })) : [];
+  const keys = new Set([...pointedTo, ...causing, ...lastOfNodes.flatMap((end) => history.lastBefore(end) ?? [])]);
+  const overlap = findOverlap(history.tasks, keys);
+  const racing = overlap === undefined ? [] : [overlap.first, overlap.second].flatMap(mainStepsOf);
+  const interrupted = crashes.flatMap((crash) => history.lastBefore(crash) ?? []);
+  const needed = new Set([...keys, ...racing, ...history.stepsOfLosses(), ...interrupted]);
+  const chosen = history.withCauses(needed);
+  const turns = new Set([...own, ...[...chosen].flatMap(({ step }) => failure.turns.get(step) ?? [])]);
+  return [...turns].flatMap((turn) => {
+    const step = history.steps.get(turn.step);
+    const event = failure.eventOf(turn, step === undefined || needed.has(step));
+    if (step !== undefined && event.observations.length === 0 && isImplied(step, chosen)) return [];
+    return { ...event, process: step === undefined ? emptyStep(turn) : history.detailsOf(step, overlap) };
+  });
+}
+
+interface Moment {
+  readonly node: NodeId;
+  readonly atUs: number;
+}
+
+/** The steps up to the violation, and how they caused each other. */
+class History {
+  readonly steps: ReadonlyMap<StepAddress, ProcessStep>;
+  readonly tasks: readonly Task[];
+
+  constructor(private readonly past: readonly ProcessStep[]) {
+    this.steps = new Map(past.map((step) => [step.step, step]));
+    this.tasks = tasksOf(past);
+  }
+
+  /** The node's last step that ran the user's code, up to this time. */
+  lastBefore({ node, atUs }: Moment): ProcessStep | undefined {
+    return this.past.findLast((step) => step.node === node && step.atUs <= atUs && step.lines.length > 0);
+  }
+
+  /** The last step that found something missing after a crash, and the last changes to those files. */
+  stepsOfLosses(): readonly ProcessStep[] {
+    const finder = this.past.findLast(({ notes }) => notes.some(({ kind }) => kind === 'loss'));
+    if (finder === undefined) return [];
+    const lost = finder.notes.flatMap(({ kind, paths = [] }) => (kind === 'loss' ? paths : []));
+    const changes = this.earlierOnNode(finder).filter(({ notes }) =>
+      notes.some(({ paths = [] }) => paths.some((path) => lost.includes(path))),
+    );
+    return [finder, ...changes.slice(-STEPS_OF_LOSS_MAX)];
+  }
+
+  /** Adds related steps, breadth first, while there is room. */
+  withCauses(needed: ReadonlySet<ProcessStep>): ReadonlySet<ProcessStep> {
+    if (this.past.length <= STEPS_MAX) return new Set(this.past);
+    const chosen = new Set(needed);
+    const size = (): number => [...chosen].filter((step) => !isImplied(step, chosen)).length;
+    for (const step of chosen) {
+      const receivers = step.sent.flatMap(({ receivedAt = '' }) => this.steps.get(receivedAt) ?? []);
+      for (const related of [...this.causesOf(step), ...receivers]) if (size() < STEPS_MAX) chosen.add(related);
+    }
+    return chosen;
+  }
+
+  detailsOf(step: ProcessStep, overlap: Overlap | undefined): ProcessDetails {
+    const task = this.tasks.find(({ steps }) => steps.includes(step));
+    const start = task?.steps[0];
+    const request = start === step ? undefined : start?.received.at(-1)?.request;
+    const isSecond = overlap?.second.steps.includes(step) === true;
+    return {
+      ...step,
+      ...(request !== undefined && { request }),
+      ...(isSecond && { overlaps: describeOverlap(step, overlap) }),
+    };
+  }
+
+  private causesOf(step: ProcessStep): readonly ProcessStep[] {
+    const senders = step.received.map(({ sentAt }) => sentAt);
+    const continued = step.lines.flatMap(({ continues }) =>
+      continues === undefined ? [] : `${step.node}:${continues}`,
+    );
+    const known = [...senders, ...continued].flatMap((address) => this.steps.get(address) ?? []);
+    if (senders.length > 0) return known;
+    // Libraries spread a request or a file operation over callbacks that run none of the user's code.
+    const previous = this.earlierOnNode(step).at(-1);
+    if (previous === undefined) return known;
+    const isHandOver = previous.lines.length === 0 && step.atUs - previous.atUs <= HAND_OVER_US;
+    return step.lines.length === 0 || isHandOver ? [previous, ...known] : known;
+  }
+
+  private earlierOnNode(step: ProcessStep): readonly ProcessStep[] {
+    return this.past.slice(0, this.past.indexOf(step)).filter(({ node }) => node === step.node);
+  }
+}
+
+/** The first step of a task, and those of the others that produced a value or ended it. */
+function mainStepsOf({ steps }: Task): readonly ProcessStep[] {
+  const rest = steps
+    .slice(1)
+    .filter((step) => step === steps.at(-1) || step.lines.some(({ value }) => value !== undefined));
+  return [steps[0]!, ...rest.slice(1 - STEPS_OF_TASK_MAX)];
+}
+
+/** Whether a step only sends messages that are shown where they arrive. */
+function isImplied({ lines, notes, received, sent }: ProcessStep, chosen: ReadonlySet<ProcessStep>): boolean {
+  const isShown = (address: StepAddress | undefined): boolean => [...chosen].some(({ step }) => step === address);
+  return lines.length + notes.length + received.length === 0 && sent.every(({ receivedAt }) => isShown(receivedAt));
+}
+
+function describeOverlap(step: ProcessStep, { first, second }: Overlap): NonNullable<ProcessDetails['overlaps']> {
+  const sameValues = step.lines.flatMap(({ place, value }) => {
+    const same = first.lines.find(({ line }) => line.place === place && line.value === value);
+    return same === undefined || value === undefined ? [] : [{ place, value, step: same.step.step }];
+  });
+  const last = first.steps.findLast(({ atUs }) => atUs <= step.atUs);
+  // The first await of a step is the outermost, which the reader is most likely to know.
+  const line = step === second.steps[0] ? last?.lines.find(({ waits }) => waits === true) : undefined;
+  const waiting = last && line && { waiting: { step: last.step, place: line.place } };
+  return { first: first.steps[0]!.step, second: second.steps[0]!.step, sameValues, ...waiting };
+}
+
+function emptyStep({ step, node, atUs }: Turn): ProcessStep {
+  return { step, node, atUs, cause: '', lines: [], received: [], sent: [], notes: [] };
+}

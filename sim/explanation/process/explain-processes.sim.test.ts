@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { createCalendar } from '../../../runtime/node/calendar.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import { BANK } from '../../process/bank.fixture.js';
+import { fromEventLoop } from '../../process/microtasks.js';
+import { processScenario, writeProject, type Mains } from '../../process/simulate.fixture.js';
+import { runInline } from '../../world/run-inline.js';
+import { explainRun, raceRemark, storyLines, tryOtherSeeds, type ExecuteRun } from '../index.js';
+
+const calendar = createCalendar();
+
+/** Explains the first seed that fails. */
+function explain(files: Record<string, string>, mains: Mains, faults: readonly PlannedFault[] = []) {
+  const folder = writeProject(files);
+  const scenario = processScenario(folder, mains);
+  const execute: ExecuteRun = (runCase, options) => runInline(scenario, runCase, { ...options, calendar });
+  return fromEventLoop(() => {
+    for (let seed = 1; seed <= 30; seed++) {
+      const { setup, plan, violations } = runInline(scenario, { seed, plan: { faults } }, { calendar });
+      if (violations[0] === undefined) continue;
+      const [runCase, target] = [{ seed, setup, plan }, violations[0]];
+      const { story } = explainRun(scenario, runCase, target, execute)!;
+      const lines = [...storyLines(story).flatMap((event) => event.lines), raceRemark(story) ?? ''];
+      const text = lines.join('\n').replaceAll(`${folder}/`, '').replaceAll(/ +/g, ' ');
+      return { text, otherSeeds: () => [...tryOtherSeeds(scenario, runCase, target, [0], execute)].at(-1)![0]! };
+    }
+    throw new Error('no seed failed');
+  });
+}
+
+test('the explanation of a lost update shows the two requests that raced, among ten', async () => {
+  const { text } = await explain(BANK, { n1: 'server.ts', c1: 'client.mjs' });
+  const [, first] = /while (n1:\d+) is still waiting at server.ts:8/.exec(text) ?? [];
+  expect(text).toContain('n1 receives from c1: POST /balance\n');
+  expect(text).toContain(`server.ts:6 const current: Cents = balance; // → 120 (the same as in ${first})`);
+  expect(text).toContain(`n1 continues ${first} (POST /balance) after setTimeout(20)`);
+  expect(text.match(/balance = current \+ 10; \/\/ → 130/g)).toHaveLength(2);
+  expect(text).toContain('prints: \\u001b[31m<b>balance 130');
+  expect(text).toContain('sends to c1: 200 OK 130 (for POST /balance)');
+  expect(text).toContain('c1 receives from n1: 200 OK 190 (for GET /balance)');
+  expect(text).toMatch(/Possible race: .* Both got 120 at server.ts:6, and 130 at server.ts:9\.$/);
+  expect(text).not.toMatch(/tcp-|handles timer|→ 110/);
+});
+
+test('the explanation of a missing fsync shows the write, the crash and what was lost', async () => {
+  const program = `import fs from 'node:fs';
+    if (fs.existsSync('/db.json')) JSON.parse(fs.readFileSync('/db.json', 'utf8'));
+    let count = 0;
+    setInterval(() => {
+      fs.writeFileSync('/db.tmp', JSON.stringify({ count: ++count }));
+      fs.renameSync('/db.tmp', '/db.json');
+    }, 10);`;
+  const target = { kind: 'node', node: 'n1' } as const;
+  const crash = { name: 'f1', fault: 'crash', at: { ms: 500 }, target, forMs: 10, params: { loss: 'power' } };
+  const { text } = await explain({ 'main.mjs': program }, { n1: 'main.mjs' }, [crash]);
+  expect(text).toMatch(
+    /writes 12 bytes to \/db.tmp: \{"count":\d+\}\nrenames \/db.tmp to \/db.json\n[^]*node-crashed[^]*lost in the crash: .*lost unsynced changes[^]*main.mjs:2 if/,
+  );
+});
+
+test('other seeds change the random numbers of a process', async () => {
+  const program = `setTimeout(() => { if (Math.random() < 0.3) throw new Error('unlucky'); }, 100);`;
+  const { otherSeeds } = await explain({ 'main.mjs': program }, { n1: 'main.mjs' });
+  const { failed, tried } = await fromEventLoop(otherSeeds);
+  expect(failed).toBeLessThan(tried);
+});

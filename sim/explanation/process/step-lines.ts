@@ -1,0 +1,99 @@
+import type { RanLine } from '../../world/host/machine.js';
+import { cut } from '../format/short-value.js';
+import type { ProcessDetails, Story } from '../story/story-event.js';
+import type { Note } from './process-steps.js';
+import type { Transfer } from './traffic.js';
+
+const SUMMARY_EFFECTS_MAX = 3;
+const PRINTED_LENGTH_MAX = 300;
+const SAME_VALUES_MAX = 3;
+
+/** The most source lines and other details that are printed for a step. */
+export interface StepRoom {
+  readonly lines: number;
+  readonly details: number;
+}
+
+/** Says why a process ran: for a message, to continue earlier work, or for another callback. */
+export function stepHeadline({ node, cause, lines, received, request }: ProcessDetails): string {
+  const [first] = received;
+  if (first !== undefined) return `${node} ${describeReceived(first)}`;
+  if (cause === 'start') return `${node} starts its process`;
+  const [line] = lines;
+  if (line?.resumes !== true || line.continues === undefined) return cause === '' ? node : `${node} handles ${cause}`;
+  return `${node} continues ${node}:${line.continues}${request === undefined ? '' : ` (${request})`} after ${cause}`;
+}
+
+/** Describes a step in one line. */
+export function stepSummary(step: ProcessDetails): string {
+  const place = step.lines.slice(0, 1).map((line) => `runs ${line.place}`);
+  const notes = step.notes.filter(({ kind }) => kind !== 'stdout' && kind !== 'stderr');
+  const effects = [...notes.map(describeNote), ...step.sent.map(describeSent)];
+  return [stepHeadline(step), ...place, ...effects.slice(0, SUMMARY_EFFECTS_MAX)].join('; ');
+}
+
+/** Formats what a process did in a step, without the headline. */
+export function stepLines(step: ProcessDetails, room: StepRoom): readonly string[] {
+  const { received, sent, notes, overlaps } = step;
+  const waiting = overlaps?.waiting;
+  const losses = notes.filter(({ kind }) => kind === 'loss');
+  const effects = [...notes.filter((note) => !losses.includes(note)).map(describeNote), ...sent.map(describeSent)];
+  return [
+    ...shortened(received.slice(1).map(describeReceived), room.details),
+    ...(waiting === undefined ? [] : [`while ${waiting.step} is still waiting at ${waiting.place}`]),
+    ...shortened(losses.map(describeNote), room.details),
+    ...sourceLines(step, room.lines),
+    ...shortened(effects, room.details),
+  ];
+}
+
+/** Points out two overlapping runs of the same code that got the same values, as they do in a lost update. */
+export function raceRemark({ events }: Story): string | undefined {
+  const overlaps = events.flatMap((event) => (event.kind === 'turn' && event.process?.overlaps) || []);
+  const values = overlaps.flatMap(({ sameValues }) => sameValues).map(({ place, value }) => `${value} at ${place}`);
+  if (values.length === 0) return undefined;
+  const { first, second } = overlaps[0]!;
+  const both = [...new Set(values)].slice(0, SAME_VALUES_MAX).join(', and ');
+  return `Possible race: ${second} started before the work of ${first} had finished. Both got ${both}.`;
+}
+
+function describeReceived({ from, text }: Transfer): string {
+  return `receives from ${from}: ${text}`;
+}
+
+function describeSent({ to, text, receivedAt }: Transfer): string {
+  return `sends to ${to}${receivedAt === undefined ? ' (not received)' : ''}: ${text}`;
+}
+
+function describeNote({ kind, text: raw }: Note): string {
+  // Test runners print this text too, and they pass escape codes on to the terminal.
+  const text = raw.replaceAll(/[^\P{Cc}\n\t]/gu, (code) => `\\u${code.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  if (kind === 'loss') return `lost in the crash: ${text}`;
+  if (kind !== 'stdout' && kind !== 'stderr') return text;
+  const [first = '', ...rest] = text.split('\n');
+  const more = rest.length === 0 ? '' : ` (and ${rest.length} more ${rest.length === 1 ? 'line' : 'lines'})`;
+  return `prints${kind === 'stderr' ? ' to stderr' : ''}: ${cut(first, PRINTED_LENGTH_MAX)}${more}`;
+}
+
+/** Says what happened on a line besides running it. Returns '' if nothing did. */
+export function lineOutcome({ value, waits, resumes }: RanLine): string {
+  const outcomes = [resumes && 'resumes', value !== undefined && `→ ${value}`].filter(Boolean).join(' ');
+  return waits === true ? `${outcomes}${outcomes === '' ? '' : ', '}waits` : outcomes;
+}
+
+function sourceLines({ lines, overlaps }: ProcessDetails, count: number): readonly string[] {
+  const width = Math.max(...lines.map(({ place }) => place.length));
+  const texts = lines.map((line) => {
+    const same = overlaps?.sameValues.find(({ place, value }) => place === line.place && value === line.value);
+    const outcome = `${lineOutcome(line)}${same === undefined ? '' : ` (the same as in ${same.step})`}`;
+    return `${line.place.padEnd(width)}  ${line.source}${outcome === '' ? '' : `  // ${outcome}`}`;
+  });
+  return shortened(texts, count);
+}
+
+/** Keeps the first texts and, because they are nearer to the outcome, more of the last ones. */
+function shortened(texts: readonly string[], count: number): readonly string[] {
+  if (texts.length <= count + 1) return texts;
+  const head = Math.floor(count / 3);
+  return [...texts.slice(0, head), `… ${texts.length - count} more lines`, ...texts.slice(head - count)];
+}

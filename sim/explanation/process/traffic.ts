@@ -1,0 +1,113 @@
+import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import { wireMessages, type WireMessage } from './wire-text.js';
+
+type Side = 'client' | 'server';
+
+/** A message that one process wrote to a socket. */
+export interface Transfer {
+  readonly from: string;
+  readonly to: string;
+  readonly text: string;
+  /** For an HTTP request: the method and the target. */
+  readonly request?: string;
+  /** The step that wrote its first byte. */
+  readonly sentAt: StepAddress;
+  /** The step that read its last byte. Absent if it never arrived. */
+  readonly receivedAt?: StepAddress;
+}
+
+/** Only this much of each direction of a connection is decoded. Later writes are shown by their length. */
+const STREAM_BYTES_MAX = 8_000_000;
+const SLICE_BYTES = 4096;
+
+/** How far a stream had been written or read after a step. */
+interface Mark {
+  readonly step: StepAddress;
+  readonly end: number;
+}
+
+/** One direction of a connection. */
+interface Stream {
+  bytes: string;
+  readonly writes: Mark[];
+  readonly reads: Mark[];
+}
+
+/** Each stream is named after the side that writes it. */
+type Connection = Readonly<Record<Side, Stream>> & { readonly name: string };
+
+/** The host names in the name of a connection, such as `n2:32768->n1:80`. */
+export function hostsOf(connection: string): Readonly<Record<Side, string>> {
+  const [client = '', server = ''] = connection.split('->').map((end) => end.replace(/:\d+$/, ''));
+  return { client, server };
+}
+
+/** Reassembles messages from the reads and writes of sockets, which can split and merge them. */
+export class Traffic {
+  private readonly all: Connection[] = [];
+  /** A restarted node can reuse a name, so each side finds the connection that it opened last. */
+  private readonly open: Record<Side, Map<string, Connection>> = { client: new Map(), server: new Map() };
+
+  connect(name: string): void {
+    const connection = { name, client: newStream(), server: newStream() };
+    this.all.push(connection);
+    this.open.client.set(name, connection);
+  }
+
+  accept(name: string): void {
+    const connection = this.open.client.get(name);
+    if (connection !== undefined) this.open.server.set(name, connection);
+  }
+
+  write(name: string, side: Side, step: StepAddress, bytes: Uint8Array): void {
+    const stream = this.open[side].get(name)?.[side];
+    if (stream === undefined) return;
+    addMark(stream.writes, step, bytes.length);
+    for (let at = 0; at < bytes.length && stream.bytes.length < STREAM_BYTES_MAX; at += SLICE_BYTES)
+      stream.bytes += String.fromCharCode(...bytes.subarray(at, at + SLICE_BYTES));
+  }
+
+  read(name: string, side: Side, step: StepAddress, bytes: Uint8Array): void {
+    const stream = this.open[side].get(name)?.[side === 'client' ? 'server' : 'client'];
+    if (stream !== undefined) addMark(stream.reads, step, bytes.length);
+  }
+
+  transfers(): readonly Transfer[] {
+    return this.all.flatMap(({ name, client, server }) => {
+      const hosts = hostsOf(name);
+      const requests = messagesOf(client, []);
+      const responses = messagesOf(
+        server,
+        requests.flatMap(({ request }) => request ?? []),
+      );
+      return [
+        ...transfersOf(requests, client, hosts.client, hosts.server),
+        ...transfersOf(responses, server, hosts.server, hosts.client),
+      ];
+    });
+  }
+}
+
+function newStream(): Stream {
+  return { bytes: '', writes: [], reads: [] };
+}
+
+function addMark(marks: Mark[], step: StepAddress, length: number): void {
+  marks.push({ step, end: (marks.at(-1)?.end ?? 0) + length });
+}
+
+function messagesOf({ bytes, writes }: Stream, requests: readonly string[]): readonly WireMessage[] {
+  const writeEnds = writes.map(({ end }) => end);
+  return wireMessages(bytes, writeEnds, requests);
+}
+
+function transfersOf(messages: readonly WireMessage[], stream: Stream, from: string, to: string): readonly Transfer[] {
+  const { writes, reads } = stream;
+  let [write, read] = [0, 0];
+  return messages.map(({ start, end, ...contents }) => {
+    while (writes[write]!.end <= start) write++;
+    while (read < reads.length && reads[read]!.end < end) read++;
+    const receivedAt = reads[read]?.step;
+    return { from, to, ...contents, sentAt: writes[write]!.step, ...(receivedAt && { receivedAt }) };
+  });
+}

@@ -1,0 +1,33 @@
+import { networkInterfaces } from '../net/hosts.js';
+import type { Process } from '../process.js';
+import { patchedModule, type Exports } from './host-modules.js';
+
+const MEMORY_BYTES = 8 * 1024 * 1024 * 1024;
+const CORES = 2;
+const HOME = '/home/node';
+
+/** `node:os` describes the same small machine on every host. */
+export function osModule({ system, params }: Process): Exports {
+  const core = (): object => ({
+    model: 'simulated',
+    speed: 3000,
+    times: { user: 0, nice: 0, sys: 0, idle: 0, irq: 0 },
+  });
+  return patchedModule('os', {
+    hostname: () => system.host.node,
+    uptime: () => system.nowUs / 1e6,
+    release: () => '6.0.0',
+    version: () => 'simulated',
+    cpus: () => Array.from({ length: CORES }, core),
+    availableParallelism: () => CORES,
+    loadavg: () => [0, 0, 0],
+    totalmem: () => MEMORY_BYTES,
+    freemem: () => MEMORY_BYTES / 2,
+    homedir: () => params.env['HOME'] ?? HOME,
+    tmpdir: () => params.env['TMPDIR'] ?? '/tmp',
+    userInfo: () => ({ uid: 1000, gid: 1000, username: 'node', homedir: HOME, shell: null }),
+    networkInterfaces: () => networkInterfaces(system.host),
+    getPriority: () => 0,
+    setPriority: () => undefined,
+  });
+}

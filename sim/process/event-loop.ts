@@ -1,0 +1,136 @@
+import { AsyncResource } from 'node:async_hooks';
+import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
+
+/** Keeps a process running while it is open and referenced, like one of libuv's handles. */
+export class Handle {
+  private isOpen = false;
+  private isReferenced = true;
+
+  constructor(private readonly loop: { referenced: number }) {}
+
+  get hasRef(): boolean {
+    return this.isReferenced;
+  }
+
+  setRef(isReferenced: boolean): void {
+    this.update(this.isOpen, isReferenced);
+  }
+
+  setOpen(isOpen: boolean): void {
+    this.update(isOpen, this.isReferenced);
+  }
+
+  private update(isOpen: boolean, isReferenced: boolean): void {
+    this.loop.referenced += Number(isOpen && isReferenced) - Number(this.isOpen && this.isReferenced);
+    this.isOpen = isOpen;
+    this.isReferenced = isReferenced;
+  }
+}
+
+/** A function that the event loop will call. It sees the `AsyncLocalStorage` values of the code that created it. */
+export class Callback extends Handle {
+  readonly resource = new AsyncResource('SimulatedCallback');
+  /** Identifies the callback in the event loop while it is scheduled. */
+  key: string | undefined;
+
+  /** @param cause Says why the function is called, such as `setTimeout(100)`. It is shown in explanations. */
+  constructor(
+    loop: EventLoop,
+    readonly cause: string,
+    readonly run: () => void,
+  ) {
+    super(loop);
+  }
+}
+
+/**
+ * Orders callbacks as Node's event loop does: the timers and I/O completions that are due, then the immediates that
+ * were queued so far. It only queues callbacks. Its owner takes and runs them.
+ */
+export class EventLoop {
+  /** The number of handles that keep the process running. */
+  referenced = 0;
+  private readonly scheduled = new Map<string, Callback>();
+  private readonly dueTimesUs = newDueTimes();
+  private immediates: string[] = [];
+  /** The immediates of the current iteration, last first. Newer immediates wait for the next iteration. */
+  private currentImmediates: string[] = [];
+  private sequence = 0;
+
+  constructor(private readonly nowUs: () => number) {}
+
+  /** When the next callback is due, or Infinity. */
+  get nextDueUs(): number {
+    const hasImmediates = this.immediates.length + this.currentImmediates.length > 0;
+    return hasImmediates ? this.nowUs() : (nextDue(this.dueTimesUs) ?? Infinity);
+  }
+
+  /** Calls a function after a delay. Until then it keeps the process running, unless it is unreferenced. */
+  after(delayUs: number, cause: string, run: () => void): Callback {
+    const callback = new Callback(this, cause, run);
+    this.reschedule(callback, delayUs);
+    return callback;
+  }
+
+  /** Schedules a callback again, whether or not it has run. */
+  reschedule(callback: Callback, delayUs: number): void {
+    // The delay is at least 1 µs, so that a chain of callbacks cannot stop the clock.
+    setDue(this.dueTimesUs, this.add(callback), this.nowUs() + Math.max(1, Math.round(delayUs)));
+  }
+
+  immediately(cause: string, run: () => void): Callback {
+    const callback = new Callback(this, cause, run);
+    this.immediates.push(this.add(callback));
+    return callback;
+  }
+
+  cancel(callback: Callback): void {
+    if (callback.key === undefined) return;
+    forgetDue(this.dueTimesUs, callback.key);
+    this.scheduled.delete(callback.key);
+    callback.key = undefined;
+    callback.setOpen(false);
+  }
+
+  /** Returns an open handle. */
+  openHandle(): Handle {
+    const handle = new Handle(this);
+    handle.setOpen(true);
+    return handle;
+  }
+
+  /** Lets the queued immediates run before any timer. Node does this after it has polled for I/O. */
+  finishPolling(): void {
+    if (this.currentImmediates.length > 0 || this.immediates.length === 0) return;
+    this.currentImmediates = this.immediates.reverse();
+    this.immediates = [];
+  }
+
+  /** Removes and returns the next callback that is due. */
+  take(): Callback | undefined {
+    for (let key = this.takeKey(); key !== undefined; key = this.takeKey()) {
+      const callback = this.scheduled.get(key);
+      if (callback === undefined) continue;
+      this.cancel(callback);
+      return callback;
+    }
+    return undefined;
+  }
+
+  private takeKey(): string | undefined {
+    const key = this.currentImmediates.pop() ?? takeDue(this.dueTimesUs, this.nowUs());
+    if (key !== undefined) return key;
+    this.finishPolling();
+    return this.currentImmediates.pop();
+  }
+
+  private add(callback: Callback): string {
+    this.cancel(callback);
+    // Callbacks with the same due time are ordered by key.
+    const key = (this.sequence++).toString(36).padStart(8, '0');
+    callback.key = key;
+    callback.setOpen(true);
+    this.scheduled.set(key, callback);
+    return key;
+  }
+}

@@ -1,0 +1,144 @@
+// Each function of `node:fs` is written once, as a generator that yields its system calls. This file runs such a
+// generator synchronously, with a callback, or as a promise.
+import { types } from 'node:util';
+import type { Process } from '../process.js';
+import { Errno, systemError } from './errors.js';
+import { FileSystem, type Sync } from './file-system.js';
+
+const LATENCIES_US = {
+  /** The call needs only the system's memory, so disk faults do not delay it. */
+  memory: [10, 100],
+  read: [20, 200],
+  write: [20, 200],
+  directory: [20, 500],
+  sync: [100, 2000],
+} as const;
+
+const STALL_POLL_US = { first: 1000, max: 100_000 };
+/** A callback cannot see a fault end, so faults delay its synchronous calls by at most this long in total. */
+const BLOCKING_FAULT_US_MAX = 2_000_000;
+
+export type StepKind = keyof typeof LATENCIES_US;
+
+interface Step {
+  readonly kind: StepKind;
+  readonly syscall: string;
+  readonly paths: readonly string[];
+  /** A step of the kind `sync` returns a `Sync`. */
+  readonly effect: () => unknown;
+}
+
+export type Steps<T = void> = Generator<Step, T, unknown>;
+
+type Outcome = { readonly error: unknown } | { readonly value: unknown };
+
+/** Makes one system call. The name and the paths appear in its error. */
+export function* call<T>(kind: StepKind, syscall: string, paths: readonly string[], effect: () => T): Steps<T> {
+  return (yield { kind, syscall, paths, effect }) as T;
+}
+
+/** Calls a function of the program. An asynchronous operation waits if the function returns a promise. */
+export function* waitFor(effect: () => unknown): Steps<unknown> {
+  return yield { kind: 'memory', syscall: '', paths: [], effect };
+}
+
+/** Runs a system call, and converts its failure to Node's error. */
+export function callNow<T>(syscall: string, paths: readonly string[], effect: () => T): T {
+  try {
+    return effect();
+  } catch (error) {
+    throw error instanceof Errno ? systemError(error.code, syscall, ...paths) : error;
+  }
+}
+
+export function runSync<T>(process: Process, steps: Steps<T>): T {
+  if (!process.isAlive) throw new Error('the process has ended');
+  const files = process.system.device(FileSystem);
+  files.reportLosses();
+  let next = steps.next();
+  while (next.done !== true) {
+    const step = next.value;
+    const delayUs = Math.min(faultDelayUs(process, step), BLOCKING_FAULT_US_MAX - files.faultDelayUs);
+    files.faultDelayUs += delayUs;
+    if (delayUs > 0) files.block(delayUs);
+    const outcome = attempt(step);
+    if (step.kind === 'sync' && 'value' in outcome)
+      files.block(latencyUs(process, step), (outcome.value as Sync).finish);
+    next = resume(steps, outcome);
+  }
+  return next.value;
+}
+
+/** Throws if the arguments are invalid. `cause` names the function in explanations. */
+export function runAsync<T>(
+  process: Process,
+  cause: string,
+  steps: Steps<T>,
+  resolve: (value: T) => void,
+  reject: (error: unknown) => void,
+): void {
+  const advance = (outcome: Outcome): void => {
+    let next: IteratorResult<Step, T>;
+    try {
+      next = resume(steps, outcome);
+    } catch (error) {
+      return reject(error);
+    }
+    if (next.done === true) resolve(next.value);
+    else start(process, cause, next.value, advance);
+  };
+  const first = steps.next();
+  process.system.device(FileSystem).reportLosses();
+  if (first.done === true) process.loop.after(0, cause, () => resolve(first.value));
+  else start(process, cause, first.value, advance);
+}
+
+export function runPromise<T>(process: Process, cause: string, steps: Steps<T>): Promise<T> {
+  return new Promise((resolve, reject) => runAsync(process, cause, steps, resolve, reject));
+}
+
+function start(process: Process, cause: string, step: Step, done: (outcome: Outcome) => void): void {
+  if (!process.isAlive) return;
+  const isStalled = (): boolean => faultDelayUs(process, step) === Infinity;
+  // A thread of Node's pool makes the call at any time before the callback, so the seed picks the earliest or the
+  // latest moment. A sync always starts early, so that it does not cover writes that were made after it.
+  const isEarly = step.kind === 'sync' || (process.system.random('files').between(0, 1) === 0 && !isStalled());
+  const early = isEarly ? attempt(step) : undefined;
+  const complete = (pollUs: number): void => {
+    if (isStalled())
+      return void process.loop.after(pollUs, cause, () => complete(Math.min(2 * pollUs, STALL_POLL_US.max)));
+    const outcome = early ?? attempt(step);
+    if (step.kind === 'sync' && 'value' in outcome) (outcome.value as Sync).finish();
+    if (!('value' in outcome && types.isPromise(outcome.value))) return done(outcome);
+    outcome.value.then(
+      (value) => done({ value }),
+      (error: unknown) => done({ error }),
+    );
+  };
+  const delayUs = latencyUs(process, step) + (isStalled() ? 0 : faultDelayUs(process, step));
+  process.loop.after(delayUs, cause, () => complete(STALL_POLL_US.first));
+}
+
+function attempt({ syscall, paths, effect }: Step): Outcome {
+  try {
+    return { value: callNow(syscall, paths, effect) };
+  } catch (error) {
+    return { error };
+  }
+}
+
+function resume<T>(steps: Steps<T>, outcome: Outcome): IteratorResult<Step, T> {
+  return 'error' in outcome ? steps.throw(outcome.error) : steps.next(outcome.value);
+}
+
+function latencyUs({ system }: Process, { kind }: Step): number {
+  const [min, max] = LATENCIES_US[kind];
+  return system.random('files').between(min, max);
+}
+
+/** Returns Infinity while the disk is stalled. */
+function faultDelayUs({ system }: Process, { kind }: Step): number {
+  if (kind === 'memory') return 0;
+  const { stalled, extraLatencyUs = 0 } = system.host.diskFaults();
+  return stalled === true ? Infinity : extraLatencyUs;
+}

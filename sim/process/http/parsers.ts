@@ -1,0 +1,49 @@
+// Node keeps idle HTTP parsers in one list per thread. A parser that is in use is never garbage collected, and it keeps
+// its socket alive. So each process gets a list of its own, and its parsers are closed when it ends.
+import { IncomingMessage } from 'node:http';
+import { hostModule } from '../builtins/host-modules.js';
+import type { Replacement } from '../globals.js';
+import type { Process } from '../process.js';
+import { Messages } from './messages.js';
+
+/** Node's native parser. Its callbacks have numeric keys. */
+export interface Parser {
+  [callback: number]: (() => void) | null;
+  incoming: IncomingMessage | null;
+  onIncoming(message: IncomingMessage, shouldKeepAlive: boolean): number;
+  close(): void;
+}
+
+const { parsers, HTTPParser } = hostModule<{
+  readonly parsers: { readonly ctor: () => Parser };
+  readonly HTTPParser: { readonly kOnMessageBegin: number };
+}>('_http_common');
+const createParser = parsers.ctor;
+
+export const ON_MESSAGE_BEGIN = HTTPParser.kOnMessageBegin;
+
+export function parserReplacements(process: Process): readonly Replacement[] {
+  const create = (): Parser => {
+    const parser = createParser();
+    process.onDispose(() => parser.close());
+    return withOwnMessages(parser, process.local(Messages).IncomingMessage.prototype);
+  };
+  return [
+    [parsers, 'ctor', create],
+    [parsers, 'list', []],
+    // Node would close a surplus parser from a real `setImmediate` callback.
+    [parsers, 'max', Infinity],
+  ];
+}
+
+/** A client cannot choose the class of its responses, so the parser changes it before the program sees them. */
+function withOwnMessages(parser: Parser, prototype: object): Parser {
+  let incoming: IncomingMessage | null = null;
+  return Object.defineProperty(parser, 'incoming', {
+    get: () => incoming,
+    set(message: IncomingMessage | null) {
+      if (message?.constructor === IncomingMessage) Object.setPrototypeOf(message, prototype);
+      incoming = message;
+    },
+  });
+}

@@ -1,0 +1,237 @@
+import type { AnyActorDefinition, Handlers } from '../../runtime/actor/actor.js';
+import { nodeOf, type AnyAddress, type NodeId } from '../../runtime/actor/address.js';
+import type { Context } from '../../runtime/actor/context.js';
+import type { Observation } from '../../runtime/actor/observation.js';
+import { assert } from '../../runtime/assert.js';
+import type { Random } from '../../runtime/ports.js';
+import { randomStream } from '../../runtime/random.js';
+import { copyPlain, type Message } from '../../runtime/schema/data.js';
+import type { MessageOf } from '../../runtime/schema/schema.js';
+import type { CrashKind } from '../disk/index.js';
+import type { TcpSegment } from '../network/tcp-segments.js';
+import type { Machine, MachineHost } from '../world/host/machine.js';
+import { EventLoop } from './event-loop.js';
+import { ProcessMessages, type ProcessParams } from './messages.js';
+import { requireWorkingDrain } from './microtasks.js';
+import { Network } from './net/network.js';
+import type { Device, OperatingSystem } from './process.js';
+import { SimulatedProcess, type Ending } from './simulated-process.js';
+
+type ProcessContext = Context<MessageOf<typeof ProcessMessages>>;
+type TimerName = 'callback' | 'system';
+
+const RESTART_DELAY_US = 1_000_000;
+const CLIENT_DELAY_US = 100_000;
+
+/** Runs a node's process as an actor. Each turn of the actor is one callback of the process and its microtasks. */
+export class SimulatedMachine implements Machine, OperatingSystem {
+  loop = new EventLoop(() => this.nowUs);
+  process: SimulatedProcess | undefined;
+  nowUs = 0;
+  private wallAheadUs = 0;
+  /** The context of the current turn. */
+  private context: ProcessContext | undefined;
+  private readonly devices = new Map<unknown, Device>();
+  private readonly randoms = new Map<string, Random>();
+  /** When each of the actor's timers will fire. */
+  private dueUs = { callback: Infinity, system: Infinity };
+  /** The time by which the process has been blocked in this turn. */
+  private blockedUs = 0;
+  /** Until this time, the process is still busy with an earlier turn. */
+  private busyUntilUs = 0;
+  private starts = 0;
+
+  constructor(readonly host: MachineHost) {}
+
+  get wallUs(): number {
+    return this.nowUs + this.wallAheadUs;
+  }
+
+  get isNarrated(): boolean {
+    return this.context?.isNarrated === true;
+  }
+
+  device<T extends Device>(type: new (system: OperatingSystem) => T): T {
+    if (!this.devices.has(type)) this.devices.set(type, new type(this));
+    return this.devices.get(type) as T;
+  }
+
+  random(purpose: string): Random {
+    let stream = this.randoms.get(purpose);
+    if (stream === undefined) {
+      const name = `${this.host.node}/machine/${purpose}`;
+      const own = randomStream(`${this.host.seed}/${name}`);
+      stream = this.host.replaceRandom?.(name, own) ?? own;
+      this.randoms.set(purpose, stream);
+    }
+    return stream;
+  }
+
+  block(durationUs: number): void {
+    this.flush();
+    this.nowUs += durationUs;
+    this.blockedUs += durationUs;
+  }
+
+  send(to: AnyAddress, message: Message): void {
+    if (this.blockedUs === 0) return this.currentContext().send(to, message);
+    this.later(copyPlain(message), (copy) => this.currentContext().send(to, copy));
+  }
+
+  observe(observation: Observation): void {
+    if (this.blockedUs === 0) return this.currentContext().observe(observation);
+    this.later(copyPlain(observation), (copy) => this.currentContext().observe(copy));
+  }
+
+  narrate(record: Observation): void {
+    this.context?.narrate(record);
+  }
+
+  /** Starts the process when the node comes up. A client waits first, so that the servers are listening. */
+  boot(params: ProcessParams): void {
+    if (!this.host.isClient) return this.start(params);
+    this.busyUntilUs = Infinity;
+    this.loop.after(CLIENT_DELAY_US, 'start', () => {
+      this.unblock();
+      this.start(params);
+    });
+  }
+
+  private start(params: ProcessParams): void {
+    this.process = new SimulatedProcess(this, params, ++this.starts, (ending) => this.ended(params, ending));
+    this.process.start();
+  }
+
+  /** Runs one turn of the actor. */
+  turn(context: ProcessContext, work: () => void): void {
+    this.host.suspendGuard();
+    this.context = context;
+    const startUs = Math.round(context.nowMs() * 1000);
+    this.nowUs = startUs;
+    this.wallAheadUs = Math.round(context.wallMs() * 1000) - startUs;
+    try {
+      work();
+      this.flush();
+      if (this.blockedUs > 0) this.stayBusy();
+      const callbackDueUs = Math.max(this.process?.loop.nextDueUs ?? Infinity, this.busyUntilUs);
+      this.setTimer(context, 'callback', callbackDueUs, startUs);
+      this.setTimer(context, 'system', this.loop.nextDueUs, startUs);
+    } finally {
+      this.context = undefined;
+      this.blockedUs = 0;
+    }
+  }
+
+  /** Runs a turn for a message from outside. The message waits if the process is still blocked. */
+  receive(context: ProcessContext, work: () => void): void {
+    if (this.busyUntilUs > 0) return context.stash();
+    this.turn(context, () => {
+      work();
+      this.process?.loop.finishPolling();
+    });
+  }
+
+  fire(context: ProcessContext, timer: TimerName): void {
+    this.dueUs[timer] = Infinity;
+    this.turn(context, () => {
+      if (timer === 'system') this.loop.take()?.run();
+      else if (this.busyUntilUs === 0) this.process?.runNextCallback();
+    });
+  }
+
+  crash(kind: CrashKind): void {
+    this.dispose();
+    this.loop = new EventLoop(() => this.nowUs);
+    this.dueUs = { callback: Infinity, system: Infinity };
+    this.busyUntilUs = 0;
+    for (const device of this.devices.values()) device.crash?.(kind);
+  }
+
+  wipeDisk(): void {
+    for (const device of this.devices.values()) device.wipeDisk?.();
+  }
+
+  resetConnections(peers: readonly NodeId[]): void {
+    this.device(Network).resetConnections(peers);
+  }
+
+  waits(): readonly string[] {
+    if (this.process === undefined) return ['its process has exited'];
+    const places = this.process.waits();
+    return places.length === 0 ? ['its process is idle'] : places.map((place) => `waiting at ${place}`);
+  }
+
+  dispose(): void {
+    this.process?.dispose();
+    this.process = undefined;
+  }
+
+  private ended(params: ProcessParams, { code, signal, failure, isFatal }: Ending): void {
+    this.process = undefined;
+    this.observe({ type: 'process-exited', code, signal });
+    for (const device of this.devices.values()) device.processEnded?.();
+    if (failure !== undefined && (isFatal || !params.restart))
+      this.host.fail(failure.property, failure.text, failure.place);
+    else if (params.restart && code !== 0) this.loop.after(RESTART_DELAY_US, 'restart', () => this.start(params));
+  }
+
+  private flush(): void {
+    for (const device of this.devices.values()) device.flush?.();
+  }
+
+  /** Delays an output until the node's clock has caught up with the blocked process. */
+  private later<T>(output: T, emit: (output: T) => void): void {
+    this.loop.after(0, 'output', () => emit(output));
+  }
+
+  private stayBusy(): void {
+    this.busyUntilUs = this.nowUs + 1;
+    this.loop.after(0, 'unblock', () => this.unblock());
+  }
+
+  private unblock(): void {
+    this.busyUntilUs = 0;
+    this.currentContext().unstashAll();
+  }
+
+  private setTimer(context: ProcessContext, name: TimerName, dueUs: number, nowUs: number): void {
+    // An overdue timer keeps its place among the events that were delayed by a pause.
+    if (Math.max(dueUs, nowUs) === Math.max(this.dueUs[name], nowUs)) return;
+    this.dueUs[name] = dueUs;
+    if (dueUs === Infinity) context.cancelTimer(name);
+    else context.setTimer(name, Math.max(0, dueUs - nowUs) / 1000, { type: name });
+  }
+
+  private currentContext(): ProcessContext {
+    assert(this.context !== undefined, 'a process produced output outside of its turn');
+    return this.context;
+  }
+}
+
+/** Returns the definition of the actor that runs this node's process. */
+export function bindTo(host: MachineHost): AnyActorDefinition {
+  requireWorkingDrain();
+  const machine = (host.machine ??= new SimulatedMachine(host)) as SimulatedMachine;
+  const segment = (context: ProcessContext, _state: null, message: TcpSegment): void =>
+    machine.receive(context, () => machine.device(Network).receive(nodeOf(context.sender), message));
+  const on: Handlers<null, MessageOf<typeof ProcessMessages>> = {
+    callback: (context) => machine.fire(context, 'callback'),
+    system: (context) => machine.fire(context, 'system'),
+    signal: (context, _state, { signal }) => machine.receive(context, () => machine.process?.receiveSignal(signal)),
+    message: (context, _state, { value }) => machine.receive(context, () => machine.process?.receiveMessage(value)),
+    'tcp-syn': segment,
+    'tcp-syn-ack': segment,
+    'tcp-data': segment,
+    'tcp-fin': segment,
+    'tcp-ack': segment,
+    'tcp-probe': segment,
+    'tcp-reset': segment,
+  };
+  return {
+    messages: ProcessMessages,
+    init: () => null,
+    start: (context: ProcessContext, _state, params: ProcessParams) =>
+      machine.turn(context, () => machine.boot(params)),
+    on,
+  };
+}

@@ -1,0 +1,36 @@
+import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
+import { TcpSegments } from '../network/tcp-segments.js';
+
+/** The name of the actor that runs a node's process. A node has at most one process. */
+export const PROCESS_ACTOR = 'process';
+
+const Inputs = messages('process', {
+  signal: { signal: t.string },
+  message: { value: t.plain },
+});
+
+/**
+ * A message that a workload item or an actor can send to `<node>/process`. `signal` delivers a signal such as
+ * `SIGTERM`. `message` emits the value as `process.on('message')`.
+ */
+export type ProcessMessage = MessageOf<typeof Inputs>;
+
+const Timers = messages('process', {
+  /** Runs the process's next callback. */
+  callback: {},
+  /** Runs the operating system's next callback, such as a retransmission or the restart of the process. */
+  system: {},
+});
+
+export const ProcessMessages = combineMessages('process', Inputs, Timers, TcpSegments);
+
+/** How to start a process. These are the parameters of its actor. */
+export type ProcessParams = {
+  /** The `file:` URL or the absolute path of the main module. */
+  readonly module: string;
+  readonly env: Readonly<Record<string, string>>;
+  readonly args: readonly string[];
+  readonly restart: boolean;
+  readonly hiddenFiles?: readonly string[];
+  readonly extraFiles?: readonly string[];
+};

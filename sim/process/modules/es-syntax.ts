@@ -1,0 +1,118 @@
+// Rewrites an ES module as the body of a function, which each process calls to get its own instance of the module.
+// Node can instantiate a module only once, except through `vm.SourceTextModule`, which needs a command-line flag.
+import type { AnyNode, ExportDefaultDeclaration, Identifier, ImportDeclaration, Literal, Program } from 'acorn';
+import { boundNames, type Edits } from './edits.js';
+import { instrument, SCOPE } from './instrument.js';
+
+/** Stands for `* as name` in place of an export's name. */
+export const NAMESPACE = '*';
+
+/** One `import` or `export … from` statement. */
+export interface ModuleRequest {
+  readonly specifier: string;
+  /** The exports that the statement imports. The module's link function receives their values in this order. */
+  readonly imported: readonly string[];
+  /** Pairs of the name under which this module exports a value, and its name in the other module. */
+  readonly reexported: readonly (readonly [name: string, source: string])[];
+  /** Whether the statement is `export * from`. */
+  readonly reexportsAll: boolean;
+}
+
+const DEFAULT_VARIABLE = '$orreryDefault';
+const GAP = String.raw`(?:\s|/\*[^]*?\*/|//.*)*`;
+const EXPORT_DEFAULT = new RegExp(`^export${GAP}default`);
+const FUNCTION_KEYWORDS = new RegExp(`^(?:async${GAP})?function(?:${GAP}\\*)?`);
+
+/**
+ * Imports become local variables, which the loader assigns through one link function per request. Exports become
+ * getters. The loader links again whenever an exported variable changes, which keeps the bindings live.
+ */
+export function rewriteEsModule(
+  program: Program,
+  edits: Edits,
+  file: string,
+): { readonly body: string; readonly requests: readonly ModuleRequest[] } {
+  const requests: ModuleRequest[] = [];
+  const variables: (readonly string[])[] = [];
+  const exports = new Map<string, string>();
+  for (const statement of program.body) {
+    const request = requestOf(statement);
+    if (request !== undefined) {
+      requests.push(request);
+      variables.push(statement.type === 'ImportDeclaration' ? statement.specifiers.map(({ local }) => local.name) : []);
+      edits.replace(statement.start, statement.end, ';');
+    } else if (statement.type === 'ExportDefaultDeclaration') {
+      exports.set('default', rewriteDefault(statement, edits));
+    } else if (statement.type === 'ExportNamedDeclaration') {
+      const { declaration, specifiers } = statement;
+      for (const name of boundNames(declaration)) exports.set(name, name);
+      for (const { exported, local } of specifiers) exports.set(nameOf(exported), nameOf(local));
+      edits.replace(statement.start, declaration?.start ?? statement.end, ';');
+    }
+  }
+  const exported = new Set(exports.values());
+  instrument(program, edits, file, exported);
+  for (const statement of program.body) {
+    const declaration = 'declaration' in statement ? statement.declaration : statement;
+    const isDefault = statement.type === 'ExportDefaultDeclaration';
+    if (isDefault || boundNames(declaration).some((name) => exported.has(name)))
+      edits.append(statement.end, `;${SCOPE}.changed();`);
+  }
+  const declarations = variables.flat().map((name) => `let ${name};`);
+  const getters = [...exports].map(([name, variable]) => `[${JSON.stringify(name)},()=>${variable}]`);
+  const links = variables.map((names) => `(${SCOPE})=>{[${names.join()}]=${SCOPE}}`);
+  const start = `${declarations.join('')}if(${SCOPE}.start([${getters.join()}],[${links.join()}]))await ${SCOPE}.imports;`;
+  // The function runs synchronously unless the module or one of its imports has a top-level await.
+  const body = `return async function(){'use strict';try{${start}${edits.apply()}\n;${SCOPE}.finish()}catch(error){${SCOPE}.fail(error)}}`;
+  return { body, requests };
+}
+
+function requestOf(statement: AnyNode): ModuleRequest | undefined {
+  const nothing = { imported: [], reexported: [], reexportsAll: false };
+  switch (statement.type) {
+    case 'ImportDeclaration':
+      return { ...nothing, specifier: nameOf(statement.source), imported: statement.specifiers.map(importedName) };
+    case 'ExportAllDeclaration': {
+      const { source, exported } = statement;
+      const request = { ...nothing, specifier: nameOf(source) };
+      return exported
+        ? { ...request, reexported: [[nameOf(exported), NAMESPACE]] }
+        : { ...request, reexportsAll: true };
+    }
+    case 'ExportNamedDeclaration': {
+      if (!statement.source) return undefined;
+      const reexported = statement.specifiers.map(({ exported, local }) => [nameOf(exported), nameOf(local)] as const);
+      return { ...nothing, specifier: nameOf(statement.source), reexported };
+    }
+    default:
+      return undefined;
+  }
+}
+
+function importedName(specifier: ImportDeclaration['specifiers'][number]): string {
+  if (specifier.type === 'ImportSpecifier') return nameOf(specifier.imported);
+  return specifier.type === 'ImportDefaultSpecifier' ? 'default' : NAMESPACE;
+}
+
+/** Returns the variable that holds the default export. */
+function rewriteDefault({ start, declaration }: ExportDefaultDeclaration, edits: Edits): string {
+  const keywordsEnd = start + EXPORT_DEFAULT.exec(edits.source.slice(start, declaration.start))![0].length;
+  const isDeclaration = declaration.type === 'FunctionDeclaration' || declaration.type === 'ClassDeclaration';
+  if (isDeclaration && declaration.id) {
+    edits.replace(start, keywordsEnd, ';');
+    return declaration.id.name;
+  }
+  if (declaration.type === 'FunctionDeclaration') {
+    // It stays a declaration, because a module in an import cycle may call it before this module has run.
+    edits.replace(start, keywordsEnd, ';');
+    const keywords = FUNCTION_KEYWORDS.exec(edits.source.slice(declaration.start, declaration.body.start))![0];
+    edits.append(declaration.start + keywords.length, ` ${DEFAULT_VARIABLE}`);
+  } else {
+    edits.replace(start, keywordsEnd, `;const ${DEFAULT_VARIABLE}=`);
+  }
+  return DEFAULT_VARIABLE;
+}
+
+function nameOf(node: Identifier | Literal): string {
+  return node.type === 'Identifier' ? node.name : String(node.value);
+}

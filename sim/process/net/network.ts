@@ -1,0 +1,205 @@
+import { addressOf, type NodeId } from '../../../runtime/actor/address.js';
+import { resetFor, type TcpSegment } from '../../network/tcp-segments.js';
+import type { CrashKind } from '../../disk/index.js';
+import type { Callback } from '../event-loop.js';
+import { PROCESS_ACTOR } from '../messages.js';
+import type { Device, OperatingSystem } from '../process.js';
+import { Connection, type Syn } from './connection.js';
+import { ANY_V4, ANY_V6, isV6 } from './hosts.js';
+
+/** The operating system's side of a socket. It outlives its process until the written bytes have been delivered. */
+export interface Endpoint {
+  readonly connection: Connection;
+  readonly peer: NodeId;
+  /** The process's side of the socket. */
+  owner: EndpointOwner | undefined;
+  /** Whether the connection still has to be handed to a listener. */
+  awaitsAccept: boolean;
+  timer: Callback | undefined;
+  timerDueUs: number;
+}
+
+export interface EndpointOwner {
+  /** Called from outside the process when a segment has arrived. It may enter the process. */
+  runEvents(): void;
+  /** Called when the connection has changed at a time when the process cannot be entered. */
+  scheduleEvents(): void;
+}
+
+/** A Unix socket has its path as `address`, and the port 0. */
+export interface Listener {
+  readonly address: string;
+  readonly port: number;
+  readonly isV6Only: boolean;
+  /** Called from outside the process. */
+  accept(endpoint: Endpoint): void;
+}
+
+const EPHEMERAL_PORTS = { first: 32_768, count: 28_232 };
+const LOOPBACK_DELAY_US = 20;
+
+/** The TCP stack of a node. */
+export class Network implements Device {
+  readonly listeners = new Set<Listener>();
+  private readonly endpoints = new Map<number, Endpoint>();
+  /** The clients that have a server socket here, so that a repeated SYN does not create a second one. */
+  private readonly clients = new Set<string>();
+  private readonly changed = new Set<Endpoint>();
+  private lastId = 0;
+  private portsTaken = 0;
+
+  constructor(private readonly system: OperatingSystem) {}
+
+  /** Returns an ephemeral port on which nothing listens. */
+  freePort(): number {
+    for (;;) {
+      const port = EPHEMERAL_PORTS.first + (this.portsTaken++ % EPHEMERAL_PORTS.count);
+      if (![...this.listeners].some((listener) => listener.port === port)) return port;
+    }
+  }
+
+  /** Returns false if the address is in use. */
+  listen(listener: Listener): boolean {
+    const overlaps = (other: Listener): boolean =>
+      serves(other, listener.address, listener.port) || serves(listener, other.address, other.port);
+    if ([...this.listeners].some(overlaps)) return false;
+    this.listeners.add(listener);
+    return true;
+  }
+
+  connect(peer: NodeId, addresses: Omit<Syn, 'type' | 'source'>): Endpoint {
+    const id = ++this.lastId;
+    return this.add(peer, new Connection(id, 'client', { type: 'tcp-syn', source: id, ...addresses }));
+  }
+
+  /** Call this after using a connection. Its segments leave at the end of the turn, so that writes share them. */
+  touch(endpoint: Endpoint): void {
+    this.changed.add(endpoint);
+  }
+
+  close(endpoint: Endpoint): void {
+    const { connection } = endpoint;
+    endpoint.owner = undefined;
+    if (!connection.isEstablished && !this.isLocal(endpoint)) return this.forget(endpoint);
+    connection.close();
+    this.touch(endpoint);
+  }
+
+  receive(from: NodeId, segment: TcpSegment): void {
+    if (segment.type === 'tcp-syn') return this.receiveSyn(from, segment);
+    const endpoint = this.endpoints.get(segment.target);
+    const reset = endpoint === undefined ? resetFor(segment) : endpoint.connection.receive(segment, this.system.nowUs);
+    if (reset !== undefined) return this.send(from, [reset]);
+    if (endpoint === undefined) return;
+    this.touch(endpoint);
+    if (endpoint.awaitsAccept && endpoint.connection.isEstablished) this.accept(endpoint);
+    endpoint.owner?.runEvents();
+  }
+
+  /** Resets the connections to these nodes, as a firewall that has lost its state does. It needs no turn. */
+  resetConnections(peers: readonly NodeId[]): void {
+    const { host } = this.system;
+    for (const { connection, peer } of this.endpoints.values()) {
+      if (peer === host.node || !peers.includes(peer) || !connection.isEstablished) continue;
+      host.send(addressOf(host.node, PROCESS_ACTOR), connection.resetByPeer());
+    }
+  }
+
+  flush(): void {
+    for (const endpoint of this.changed) {
+      const { connection } = endpoint;
+      this.changed.delete(endpoint);
+      this.send(endpoint.peer, connection.poll(this.system.nowUs));
+      if (!connection.isFinished) this.setTimer(endpoint);
+      else {
+        this.forget(endpoint);
+        endpoint.owner?.scheduleEvents();
+      }
+    }
+  }
+
+  processEnded(): void {
+    this.listeners.clear();
+    for (const endpoint of this.endpoints.values()) this.close(endpoint);
+  }
+
+  crash(kind: CrashKind): void {
+    const { host, nowUs } = this.system;
+    for (const { connection, peer } of this.endpoints.values()) {
+      if (kind === 'power' || peer === host.node) continue;
+      for (const segment of connection.closeForGood(nowUs)) host.send(addressOf(peer, PROCESS_ACTOR), segment);
+    }
+    for (const collection of [this.listeners, this.endpoints, this.clients, this.changed]) collection.clear();
+    if (kind === 'power') this.portsTaken = 0;
+  }
+
+  private receiveSyn(from: NodeId, syn: Syn): void {
+    if (this.clients.has(clientKey(from, syn))) return;
+    if (this.listenerFor(syn) === undefined) return this.send(from, [resetFor(syn)!]);
+    this.clients.add(clientKey(from, syn));
+    const endpoint = this.add(from, new Connection(++this.lastId, 'server', syn));
+    // A local SYN cannot be an old duplicate. As on Linux, the server has the connection by the time the client has it.
+    if (this.isLocal(endpoint)) this.accept(endpoint);
+  }
+
+  private accept(endpoint: Endpoint): void {
+    endpoint.awaitsAccept = false;
+    const listener = this.listenerFor(endpoint.connection.syn);
+    if (listener === undefined) endpoint.connection.abort();
+    else listener.accept(endpoint);
+  }
+
+  private listenerFor({ address, port }: Syn): Listener | undefined {
+    return [...this.listeners].find((listener) => serves(listener, address, port));
+  }
+
+  private add(peer: NodeId, connection: Connection): Endpoint {
+    const awaitsAccept = connection.side === 'server';
+    const endpoint = { connection, peer, owner: undefined, awaitsAccept, timer: undefined, timerDueUs: Infinity };
+    this.endpoints.set(connection.id, endpoint);
+    this.touch(endpoint);
+    return endpoint;
+  }
+
+  private forget(endpoint: Endpoint): void {
+    const { connection, peer, timer } = endpoint;
+    this.endpoints.delete(connection.id);
+    this.changed.delete(endpoint);
+    if (connection.side === 'server') this.clients.delete(clientKey(peer, connection.syn));
+    if (timer !== undefined) this.system.loop.cancel(timer);
+  }
+
+  private setTimer(endpoint: Endpoint): void {
+    const { loop, nowUs } = this.system;
+    const { connection, timer } = endpoint;
+    const { dueUs } = connection;
+    if (dueUs === endpoint.timerDueUs && timer?.key !== undefined) return;
+    endpoint.timerDueUs = dueUs;
+    if (dueUs === Infinity) return timer && loop.cancel(timer);
+    if (timer === undefined) endpoint.timer = loop.after(dueUs - nowUs, 'tcp', () => this.touch(endpoint));
+    else loop.reschedule(timer, dueUs - nowUs);
+  }
+
+  private send(to: NodeId, segments: readonly TcpSegment[]): void {
+    if (segments.length === 0) return;
+    const { system } = this;
+    const transmit = (): void => segments.forEach((segment) => system.send(addressOf(to, PROCESS_ACTOR), segment));
+    // Without a delay, two local sockets could exchange messages forever while the clock stands still.
+    if (to === system.host.node) system.loop.after(LOOPBACK_DELAY_US, 'loopback', transmit);
+    else transmit();
+  }
+
+  private isLocal({ peer }: Endpoint): boolean {
+    return peer === this.system.host.node;
+  }
+}
+
+function clientKey(node: NodeId, { source }: Syn): string {
+  return `${node}:${source}`;
+}
+
+function serves(listener: Listener, address: string, port: number): boolean {
+  if (listener.port !== port) return false;
+  if (listener.address === ANY_V6) return isV6(address) || !listener.isV6Only;
+  return listener.address === address || (listener.address === ANY_V4 && !isV6(address));
+}

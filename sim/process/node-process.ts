@@ -1,0 +1,86 @@
+import type { ActorSpec } from '../../runtime/actor/actor.js';
+import { nearest } from '../../runtime/parsing/did-you-mean.js';
+import type { MachineActorDefinition } from '../world/host/machine.js';
+import { PROCESS_ACTOR, ProcessMessages, type ProcessParams } from './messages.js';
+
+/** The options of `nodeProcess`. */
+export interface NodeProcessOptions {
+  /** The process's environment variables. The real environment is not inherited. Default: none. */
+  readonly env?: Readonly<Record<string, string | number | boolean | undefined>> | undefined;
+  /** The command-line arguments, which become `process.argv.slice(2)`. Default: none. */
+  readonly args?: readonly string[] | undefined;
+  /**
+   * Starts the process again one second after it fails or is killed by a signal, as a process manager would. Without
+   * this option, an uncaught error or a non-zero exit code fails the run. Default false.
+   */
+  readonly restart?: boolean | undefined;
+  /**
+   * Files and folders of the project that the process must not see, such as a `data` folder that a real run has left.
+   * The paths are relative to the project's folder. Default: none.
+   */
+  readonly hiddenFiles?: readonly string[] | undefined;
+  /**
+   * Real files and folders outside the project that the process can read, such as `../../.env` in a monorepo. The paths
+   * are absolute or relative to the project's folder. The real files never change. Default: none.
+   */
+  readonly extraFiles?: readonly string[] | undefined;
+}
+
+const OPTION_NAMES = ['env', 'args', 'restart', 'hiddenFiles', 'extraFiles'];
+
+const definition: MachineActorDefinition = {
+  messages: ProcessMessages,
+  init: () => null,
+  on: {},
+  start() {
+    throw new Error('nodeProcess() runs only in the simulator; to deploy the program, start it with node');
+  },
+  bindTo(host) {
+    // Scenarios of actors never get here, so they do not pay for loading the simulated Node.js APIs.
+    const load = process.getBuiltinModule('node:module').createRequire(import.meta.url);
+    return (load('./machine.js') as Pick<MachineActorDefinition, 'bindTo'>).bindTo(host);
+  },
+};
+
+/**
+ * Runs an unmodified Node.js program as a simulated node. Return it from one of a scenario's `programs`. The program's
+ * timers, clocks, randomness, sockets and files are simulated, and its modules are evaluated again at every start. The
+ * node's id is its host name.
+ *
+ * @param module The main module (ESM, CommonJS or TypeScript), as `new URL('./server.js', import.meta.url)` or an
+ * absolute path.
+ * @throws TypeError if the module is a relative path or an option is unknown.
+ */
+export function nodeProcess(module: URL | string, options: NodeProcessOptions = {}): ActorSpec {
+  if (!/^(file:|\/|[A-Za-z]:[\\/])/.test(String(module))) {
+    throw new TypeError(
+      `nodeProcess needs a file URL or an absolute path, got ${JSON.stringify(module)}; use new URL('./server.js', import.meta.url)`,
+    );
+  }
+  const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
+  if (unknown !== undefined) {
+    const meant = nearest(unknown, OPTION_NAMES);
+    const remedy = meant === undefined ? `the options are ${OPTION_NAMES.join(', ')}` : `did you mean "${meant}"?`;
+    throw new TypeError(`nodeProcess has no option ${JSON.stringify(unknown)}; ${remedy}`);
+  }
+  const { env = {}, args = [], restart = false, hiddenFiles = [], extraFiles = [] } = options;
+  const variables = Object.entries(env).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, String(value)]],
+  );
+  const params: ProcessParams = {
+    module: String(module),
+    env: Object.fromEntries(variables) as Record<string, string>,
+    args: args.map(String),
+    restart,
+    hiddenFiles: pathList('hiddenFiles', hiddenFiles),
+    extraFiles: pathList('extraFiles', extraFiles),
+  };
+  return { name: PROCESS_ACTOR, definition, params };
+}
+
+function pathList(option: string, paths: unknown): readonly string[] {
+  if (Array.isArray(paths) && paths.every((path) => typeof path === 'string')) return [...paths];
+  throw new TypeError(
+    `nodeProcess needs an array of paths for ${option}, such as ['data'], got ${JSON.stringify(paths)}`,
+  );
+}

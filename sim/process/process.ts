@@ -1,0 +1,90 @@
+// The interfaces on which the simulated Node.js APIs are built.
+import type { AsyncResource } from 'node:async_hooks';
+import type { AnyAddress } from '../../runtime/actor/address.js';
+import type { Observation } from '../../runtime/actor/observation.js';
+import type { Random } from '../../runtime/ports.js';
+import type { Message } from '../../runtime/schema/data.js';
+import type { CrashKind } from '../disk/index.js';
+import type { MachineHost } from '../world/host/machine.js';
+import type { EventLoop } from './event-loop.js';
+import type { ProcessParams } from './messages.js';
+
+/** A part of the operating system, such as the file system. It lasts for the whole run. */
+export interface Device {
+  /** Called at the end of each turn, and before the process blocks. */
+  flush?(): void;
+  /** Called when the process has exited or was killed by a signal. The node is still up. */
+  processEnded?(): void;
+  /** Called when the node goes down. The process is gone, and `processEnded` is not called. */
+  crash?(kind: CrashKind): void;
+  wipeDisk?(): void;
+}
+
+/** The operating system of one node. */
+export interface OperatingSystem {
+  readonly host: MachineHost;
+  /** The system's own callbacks. They outlive the process, but a crash of the node drops them. */
+  readonly loop: EventLoop;
+  /** The monotonic clock. It restarts with the node. */
+  readonly nowUs: number;
+  readonly wallUs: number;
+  /** Whether `narrate` has an effect. Use it only to skip building a record, because it must not change the run. */
+  readonly isNarrated: boolean;
+  /** Returns this node's instance of a device, which is created on first use. */
+  device<T extends Device>(type: new (system: OperatingSystem) => T): T;
+  /** Returns the node's random stream for this purpose. */
+  random(purpose: string): Random;
+  /** Blocks the process for this long, as a synchronous system call does. Its later outputs are delayed accordingly. */
+  block(durationUs: number): void;
+  /** These three need a running turn. */
+  send(to: AnyAddress, message: Message): void;
+  observe(observation: Observation): void;
+  /** Records a detail of the current step for explanations. */
+  narrate(record: Observation): void;
+}
+
+/** One start of a program. */
+export interface Process {
+  readonly system: OperatingSystem;
+  readonly params: ProcessParams;
+  /** The absolute path of the main module. */
+  readonly mainFile: string;
+  readonly pid: number;
+  readonly loop: EventLoop;
+  /** False once the process has ended. Its code may still be on the stack, but must have no effect. */
+  readonly isAlive: boolean;
+  cwd: string;
+  /** The files of the modules that have been loaded, in order. */
+  readonly moduleFiles: readonly string[];
+  /** The time since the process started. Each call counts as a little work, so that a busy wait ends. */
+  uptimeUs(): number;
+  /** The wall clock. Each call counts as a little work. */
+  wallUs(): number;
+  /** Returns the process's instance of a class, which is created on first use. */
+  local<T>(type: new (process: Process) => T): T;
+  /** Returns the process's version of a built-in module. The name has no `node:` prefix. */
+  builtin<T = Record<string, unknown>>(name: string): T;
+  /** Returns the `require` function of a module at this path. */
+  createRequire(file: string): NodeJS.Require;
+  /**
+   * Enters the process from outside, for example with data from a socket: calls the function and then all microtasks.
+   * The function sees the `AsyncLocalStorage` values of `resource`. It must not be called from inside the process.
+   */
+  run(cause: string, callback: () => void, resource?: AsyncResource): void;
+  /** Calls a function, and treats an error that it throws as an uncaught exception. */
+  attempt(callback: () => void): void;
+  /** Writes to standard output or standard error. */
+  print(stream: 'stdout' | 'stderr', text: string): void;
+  /** Ends the process immediately, without an `exit` event, and throws to unwind its stack. */
+  exit(code: number): never;
+  /** Delivers a signal in a later callback. */
+  signal(name: string): void;
+  /**
+   * Fails the run because the program used something that cannot be simulated, and throws. The report gives the user's
+   * file and line.
+   * @param what The API as the user wrote it, such as `child_process.spawn()`.
+   */
+  refuse(what: string, remedy: string): never;
+  /** Registers a function that releases something outside the process's heap. It is called however the process ends. */
+  onDispose(release: () => void): void;
+}

@@ -1,0 +1,326 @@
+import { AsyncResource } from 'node:async_hooks';
+import { constants } from 'node:os';
+import hostProcess from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { inspect, types } from 'node:util';
+import type { Observation } from '../../runtime/actor/observation.js';
+import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
+import { createBuiltin, globalReplacements, prepareThread } from './builtins/index.js';
+import { ProcessObject } from './builtins/process-object.js';
+import { EventLoop } from './event-loop.js';
+import { Globals, onHost, runningProcess } from './globals.js';
+import type { ProcessParams } from './messages.js';
+import { drainMicrotasks, requireWorkingDrain } from './microtasks.js';
+import { ModuleLoader } from './modules/loader.js';
+import { packageFolderOf } from './modules/resolve.js';
+import { mapStack, userPlaceIn } from './modules/source-places.js';
+import type { OperatingSystem, Process } from './process.js';
+import { isRealResource, ResourceWatch } from './resource-watch.js';
+import { CallbackTracer } from './tracer.js';
+import { trackProcess } from './tracing/thread-control.js';
+
+/** How a process ended. */
+export interface Ending {
+  readonly code: number | null;
+  readonly signal: string | null;
+  /** What to report, unless the scenario restarts the process. */
+  readonly failure?: { readonly property: string; readonly text: string; readonly place: string };
+  /** Whether the failure must be reported even if the scenario restarts the process. */
+  readonly isFatal?: boolean;
+}
+
+/** Unwinds the stack of a process that has ended. */
+class ProcessEnded extends Error {}
+
+const FIRST_PID = 100;
+const UNSETTLED_AWAIT_CODE = 13;
+/** After this many clock readings in one callback, each further reading takes a microsecond. */
+const FREE_CLOCK_READINGS = 10_000;
+const IGNORED_SIGNALS = new Set(['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH']);
+
+const resourceWatch = new ResourceWatch((type) => (runningProcess() as SimulatedProcess | undefined)?.created(type));
+
+/** One start of a Node.js program: its modules, globals and event loop. */
+export class SimulatedProcess implements Process {
+  readonly mainFile: string;
+  readonly pid: number;
+  readonly loop: EventLoop;
+  isAlive = true;
+  cwd: string;
+  private readonly startUs: number;
+  private readonly globals = new Globals(this);
+  private readonly tracer = new CallbackTracer(this, (what) => this.stopEndlessLoop(what));
+  private readonly modules = new ModuleLoader(this, this.tracer);
+  private readonly locals = new Map<unknown, unknown>();
+  private readonly builtins = new Map<string, unknown>();
+  private readonly releases: (() => void)[] = [];
+  private ending: Ending | undefined;
+  private callbackCount = 0;
+  private clockReadings = 0;
+
+  constructor(
+    readonly system: OperatingSystem,
+    readonly params: ProcessParams,
+    startCount: number,
+    private readonly onEnded: (ending: Ending) => void,
+  ) {
+    prepareThread();
+    this.mainFile = params.module.startsWith('file:') ? fileURLToPath(params.module) : params.module;
+    this.cwd = packageFolderOf(this.mainFile);
+    this.pid = FIRST_PID + startCount;
+    this.loop = new EventLoop(() => system.nowUs);
+    this.startUs = system.nowUs;
+    const { globals } = this;
+    globals.replace([
+      ...globalReplacements(this),
+      [globalThis, 'globalThis', globals.object],
+      [globalThis, 'global', globals.object],
+      [hostProcess, 'emit', (event: string, ...args: unknown[]) => this.hostEvent(event, args)],
+    ]);
+    globals.object[Symbol.for('orrery.observe')] = (observation: Observation) => this.observe(observation);
+    resourceWatch.acquire();
+    this.onDispose(() => resourceWatch.release());
+    trackProcess(this, { place: () => this.tracer.lastPlace(), abandon: () => this.abandon() });
+  }
+
+  get moduleFiles(): readonly string[] {
+    return this.modules.files;
+  }
+
+  start(): void {
+    this.run('start', () => this.modules.runMain(this.mainFile));
+  }
+
+  runNextCallback(): void {
+    const callback = this.loop.take();
+    if (callback !== undefined) this.run(callback.cause, callback.run, callback.resource);
+  }
+
+  run(cause: string, callback: () => void, resource?: AsyncResource): void {
+    if (!this.isAlive) return;
+    requireWorkingDrain();
+    this.callbackCount++;
+    this.clockReadings = 0;
+    this.tracer.start(resource);
+    this.globals.swap();
+    try {
+      this.call(callback, resource);
+      if (this.loop.referenced === 0) this.exitIfIdle();
+    } finally {
+      this.tracer.finish();
+      this.globals.swap();
+    }
+    if (this.system.isNarrated) this.system.narrate({ type: 'process-callback', cause, lines: this.tracer.lines() });
+    if (this.ending === undefined) return;
+    this.dispose();
+    this.onEnded(this.ending);
+  }
+
+  attempt(callback: () => void): void {
+    if (!this.isAlive) return;
+    try {
+      callback();
+    } catch (error) {
+      this.uncaught(error, 'uncaughtException');
+    }
+  }
+
+  receiveSignal(name: string): void {
+    this.run(name, () => this.handleSignal(name));
+  }
+
+  receiveMessage(value: Plain): void {
+    this.run('message', () => this.object.emit('message', value));
+  }
+
+  signal(name: string): void {
+    if (this.isHandled(name)) this.loop.after(0, name, () => this.handleSignal(name)).setRef(false);
+    else this.handleSignal(name);
+    if (!this.isAlive) throw new ProcessEnded();
+  }
+
+  uptimeUs(): number {
+    this.readClock();
+    return this.system.nowUs - this.startUs;
+  }
+
+  wallUs(): number {
+    this.readClock();
+    return this.system.wallUs;
+  }
+
+  local<T>(type: new (process: Process) => T): T {
+    if (!this.locals.has(type)) this.locals.set(type, new type(this));
+    return this.locals.get(type) as T;
+  }
+
+  builtin<T>(name: string): T {
+    if (!this.builtins.has(name)) this.builtins.set(name, createBuiltin(name, this));
+    return this.builtins.get(name) as T;
+  }
+
+  createRequire(file: string): NodeJS.Require {
+    return this.modules.createRequire(file);
+  }
+
+  print(stream: 'stdout' | 'stderr', text: string): void {
+    if (!this.isAlive || !this.system.isNarrated) return;
+    this.system.narrate({ type: 'process-output', stream, text: mapStack(text) });
+  }
+
+  exit(code: number): never {
+    this.exitWith(code, `the process exited with code ${code} at ${this.currentPlace()}`);
+    throw new ProcessEnded();
+  }
+
+  refuse(what: string, remedy: string): never {
+    this.failRun('process-unsupported', `${what} cannot be simulated (${this.currentPlace()}); ${remedy}`);
+    throw new ProcessEnded();
+  }
+
+  onDispose(release: () => void): void {
+    this.releases.push(release);
+  }
+
+  /** Drops the process without running any of its code. */
+  dispose(): void {
+    this.isAlive = false;
+    for (const release of this.releases.splice(0)) release();
+  }
+
+  /** The user's lines at which an `await` has not finished. */
+  waits(): readonly string[] {
+    return this.tracer.waits();
+  }
+
+  /** Called from an async hook, which must not throw. */
+  created(resourceType: string): void {
+    this.tracer.countMicrotask();
+    if (!this.isAlive || !isRealResource(resourceType)) return;
+    this.failRun(
+      'process-unsupported',
+      `a call at ${this.currentPlace()} started a real asynchronous operation (${resourceType}), which cannot be simulated; replace that call in the simulation`,
+    );
+  }
+
+  private get object(): ProcessObject {
+    return this.local(ProcessObject);
+  }
+
+  private abandon(): void {
+    this.tracer.finish();
+    this.dispose();
+  }
+
+  private call(callback: () => void, resource = new AsyncResource('SimulatedCallback')): void {
+    resource.runInAsyncScope(this.attempt, this, callback);
+    drainMicrotasks();
+  }
+
+  private exitIfIdle(): void {
+    const { object } = this;
+    if (!this.isAlive || object.listenerCount('message') > 0) return;
+    this.call(() => object.emit('beforeExit', object.exitCode ?? 0));
+    if (!this.isAlive || this.loop.referenced > 0) return;
+    const isStuck = this.modules.isMainPending && object.exitCode === undefined;
+    if (isStuck) object.exitCode = UNSETTLED_AWAIT_CODE;
+    this.attempt(() => object.emitExit());
+    const code = Number(object.exitCode ?? 0);
+    const why = isStuck ? `: the await at ${this.tracer.lastPlace()} can never finish` : '';
+    this.exitWith(code, `the process exited with code ${code}${why}`);
+  }
+
+  /** Receives the events that Node emits on the real `process` while this process runs. */
+  private hostEvent(event: string, args: readonly unknown[]): boolean {
+    const { object } = this;
+    this.attempt(() => {
+      if (event === 'uncaughtException') throw args[0];
+      if (event === 'uncaughtExceptionMonitor' || object.emit(event, ...args)) return;
+      if (event === 'unhandledRejection') this.uncaught(args[0], event);
+    });
+    return true;
+  }
+
+  private uncaught(error: unknown, origin: 'uncaughtException' | 'unhandledRejection'): void {
+    if (!this.isAlive) return;
+    const { object } = this;
+    try {
+      object.emit('uncaughtExceptionMonitor', error, origin);
+      if (object.emit('uncaughtException', error, origin)) return;
+      object.exitCode = 1;
+      object.emitExit();
+    } catch (second) {
+      if (!(second instanceof ProcessEnded)) error = second;
+    }
+    const details = mapStack(inspect(error));
+    this.print('stderr', `${details}\n`);
+    // A message such as "fetch failed" means little without its cause.
+    const cause = types.isNativeError(error) && error.cause !== undefined ? ` (${summaryOf(error.cause)})` : '';
+    const summary = summaryOf(error) + cause;
+    const place = userPlaceIn(details) ?? this.tracer.lastPlace();
+    const kind = origin === 'uncaughtException' ? 'uncaught exception' : 'unhandled rejection';
+    this.exitWith(1, `${kind} at ${place}: ${summary.replaceAll(/\s*\n\s*/g, ' ')}\n${details}`, place);
+  }
+
+  private isHandled(signal: string): boolean {
+    return signal !== 'SIGKILL' && this.object.listenerCount(signal) > 0;
+  }
+
+  private handleSignal(name: string): void {
+    const number = (constants.signals as Record<string, number | undefined>)[name];
+    if (number === undefined) this.failRun('process-unsupported', `unknown signal ${name}; use a name such as SIGTERM`);
+    else if (this.isHandled(name)) this.object.emit(name, name, number);
+    else if (!IGNORED_SIGNALS.has(name)) this.end({ code: null, signal: name });
+  }
+
+  private observe(observation: Observation): void {
+    if (!this.isAlive) return;
+    const fields = Object.entries(observation ?? {}).filter(([, value]) => value !== undefined);
+    const defined = Object.fromEntries(fields) as Observation;
+    const problem =
+      typeof defined.type === 'string' ? findNotPlain(defined, 'observation') : 'observation.type: expected a string';
+    if (problem === undefined) return this.system.observe(defined);
+    // Throwing would let an error handler of the program hide the mistake.
+    this.failRun('process-failed', `observe() at ${this.currentPlace()} needs plain data: ${problem}`);
+  }
+
+  private readClock(): void {
+    if (++this.clockReadings > FREE_CLOCK_READINGS && this.isAlive) this.system.block(1);
+  }
+
+  private stopEndlessLoop(what: string): void {
+    const place = this.tracer.lastPlace();
+    this.failRun('process-endless-loop', `endless loop at ${place}: ${what} without returning to the event loop`);
+  }
+
+  private exitWith(code: number, text: string, place = this.tracer.lastPlace()): void {
+    if (code === 0) return this.end({ code, signal: null });
+    // Restarting a program that cannot even start would make a run pass without running it.
+    const isFatal = this.callbackCount === 1;
+    this.end({ code, signal: null, failure: { property: 'process-failed', text, place }, isFatal });
+  }
+
+  private failRun(property: string, text: string): void {
+    this.end({ code: 1, signal: null, failure: { property, text, place: this.tracer.lastPlace() }, isFatal: true });
+  }
+
+  private end(ending: Ending): void {
+    this.ending ??= ending;
+    this.isAlive = false;
+  }
+
+  /** The user's file and line that led to the current call. */
+  private currentPlace(): string {
+    return onHost(() => {
+      const { stackTraceLimit, prepareStackTrace } = Error;
+      Object.assign(Error, { stackTraceLimit: 200, prepareStackTrace: undefined });
+      const stack = String(new Error().stack);
+      Object.assign(Error, { stackTraceLimit, prepareStackTrace });
+      return userPlaceIn(mapStack(stack)) ?? this.tracer.lastPlace();
+    });
+  }
+}
+
+function summaryOf(error: unknown): string {
+  return types.isNativeError(error) ? `${error.name}: ${error.message}` : inspect(error, { breakLength: Infinity });
+}

@@ -1,0 +1,126 @@
+import type { AsyncResource } from 'node:async_hooks';
+import type { RanLine } from '../world/host/machine.js';
+import { describeSite, NO_SITE, shortPath, sourceOfSite } from './modules/source-places.js';
+import type { Process } from './process.js';
+import { LineRecorder } from './tracing/line-recorder.js';
+import { PendingAwaits } from './tracing/pending-awaits.js';
+import { clearPause, isPauseDue } from './tracing/thread-control.js';
+
+/** The most promises, ticks and microtasks that one callback may create. */
+export const MICROTASKS_MAX = 2_000_000;
+/** The most loop iterations in one callback. Only loops in instrumented modules are counted. */
+export const ITERATIONS_MAX = 500_000_000;
+
+const promisePrototype = Object.getOwnPropertyDescriptors(Promise.prototype);
+
+/**
+ * Follows one callback of a process at a time. Instrumented code calls it (see `modules/instrument.ts`). It records
+ * which of the user's lines ran, and stops endless loops. The limits are counts, so a seed always stops at the same
+ * point.
+ */
+export class CallbackTracer {
+  private lastSite = NO_SITE;
+  private recorder: LineRecorder | undefined;
+  private readonly awaits = new PendingAwaits();
+  /** Whether a line needs more than its site to be stored, because it is recorded or a debugger waits for it. */
+  private isWatched = false;
+  private microtasks = 0;
+  private iterations = 0;
+
+  constructor(
+    private readonly process: Process,
+    private readonly onEndlessLoop: (what: string) => void,
+  ) {}
+
+  start(resource: AsyncResource | undefined): void {
+    const { host, isNarrated } = this.process.system;
+    this.microtasks = 0;
+    this.iterations = 0;
+    if (isNarrated) (this.recorder ??= new LineRecorder()).start(host.step(), resource);
+    this.isWatched = isNarrated || isPauseDue(host.node);
+  }
+
+  finish(): void {
+    if (this.microtasks < MICROTASKS_MAX) return;
+    const { then, constructor } = promisePrototype;
+    void Object.defineProperties(Promise.prototype, {
+      then,
+      constructor: constructor as unknown as PropertyDescriptor,
+    });
+  }
+
+  /** The user's lines that the callback ran, in order. They are only recorded in a narrated run. */
+  lines(): readonly RanLine[] {
+    return this.recorder?.lines ?? [];
+  }
+
+  /** The user's lines at which an `await` has not finished. */
+  waits(): readonly string[] {
+    return this.awaits.sites().map((site) => `${describeSite(site)} (${sourceOfSite(site)})`);
+  }
+
+  /** The last of the user's lines that is known to have run. */
+  lastPlace(): string {
+    return this.lastSite === NO_SITE ? shortPath(this.process.mainFile) : describeSite(this.lastSite);
+  }
+
+  /** Called before each of the user's statements and functions. Returns true if a debugger should pause there. */
+  line(site: number): boolean {
+    this.lastSite = site;
+    if (!this.isWatched) return false;
+    this.recording?.run(site);
+    return this.takePause();
+  }
+
+  /** Called with each value that the user's code assigns. */
+  assigned<T>(site: number, value: T): T {
+    if (this.isWatched) this.recording?.assign(site, value);
+    return value;
+  }
+
+  /** Called with the operand of each `await`. A process that has ended never resumes. */
+  awaiting(site: number, value: unknown): unknown {
+    if (site !== NO_SITE) {
+      this.lastSite = site;
+      this.awaits.suspend(site, value);
+      if (this.isWatched) this.recording?.suspend(site);
+    }
+    return this.process.isAlive ? value : new Promise(() => undefined);
+  }
+
+  /** Called when the user's code resumes after an `await`. `pause` runs a `debugger` statement on that line. */
+  resumed<T>(site: number, value: T, pause: () => void): T {
+    this.lastSite = site;
+    this.awaits.resume(site);
+    if (!this.isWatched) return value;
+    this.recording?.resume(site, value);
+    if (this.takePause()) pause();
+    return value;
+  }
+
+  /** Called in each iteration of a loop. */
+  iterate(site: number): void {
+    if (++this.iterations < ITERATIONS_MAX) return;
+    if (site !== NO_SITE) this.lastSite = site;
+    this.onEndlessLoop(`one callback ran ${ITERATIONS_MAX} loop iterations`);
+    throw new RangeError('endless loop');
+  }
+
+  countMicrotask(): void {
+    if (++this.microtasks !== MICROTASKS_MAX) return;
+    this.onEndlessLoop(`one callback created ${MICROTASKS_MAX} promises and ticks`);
+    // V8 cannot be told to stop running microtasks, so the loop is starved instead. `then` now ignores its callbacks,
+    // and without the usual constructor `await` has to call `then`.
+    void Object.assign(Promise.prototype, { then: (): object => new Promise(() => undefined), constructor: undefined });
+  }
+
+  private get recording(): LineRecorder | undefined {
+    return this.recorder?.isFull === false ? this.recorder : undefined;
+  }
+
+  private takePause(): boolean {
+    const isDue = isPauseDue(this.process.system.host.node);
+    if (isDue) clearPause();
+    return isDue;
+  }
+}

@@ -1,0 +1,38 @@
+import { inspect, types } from 'node:util';
+
+const FIRST_PRUNING = 256;
+
+interface Operands {
+  values: unknown[];
+  pruneAt: number;
+}
+
+/** Finds the `await` expressions in the user's code at which a process is waiting. */
+export class PendingAwaits {
+  /** The operands that may not have settled. A rejection is not reported, so their state is checked later. */
+  private readonly bySite = new Map<number, Operands>();
+
+  suspend(site: number, value: unknown): void {
+    const operands = this.bySite.get(site);
+    if (operands === undefined) return void this.bySite.set(site, { values: [value], pruneAt: FIRST_PRUNING });
+    if (operands.values.push(value) < operands.pruneAt) return;
+    operands.values = operands.values.filter(isPending);
+    operands.pruneAt = FIRST_PRUNING + 2 * operands.values.length;
+  }
+
+  resume(site: number): void {
+    // Pruning may have removed the operand of this await, and then the one that is left belongs to another.
+    const operands = this.bySite.get(site);
+    if (operands?.values.length === 1 && operands.pruneAt === FIRST_PRUNING) this.bySite.delete(site);
+  }
+
+  /** The sites, in the order in which they began to wait. */
+  sites(): readonly number[] {
+    return [...this.bySite].filter(([, { values }]) => values.some(isPending)).map(([site]) => site);
+  }
+}
+
+/** Attaching a callback would change the order of microtasks, and would mark a rejection as handled. */
+function isPending(value: unknown): boolean {
+  return types.isPromise(value) && /^[^{]*\{\s*<pending>/.test(inspect(value, { depth: 0, customInspect: false }));
+}

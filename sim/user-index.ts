@@ -1,0 +1,10 @@
+/**
+ * The deterministic simulator. `scenario` defines a cluster, its workload and the properties to check. Its nodes run
+ * actors, or ordinary Node.js programs with `nodeProcess`. `runInline` and `runInlineAsync` run one seed of a scenario.
+ *
+ * @module orrery/sim
+ */
+export * from './index.js';
+export { nodeProcess, type NodeProcessOptions } from './process/node-process.js';
+export type { ProcessMessage } from './process/messages.js';
+export { fromEventLoop, runInlineAsync } from './process/microtasks.js';

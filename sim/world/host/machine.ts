@@ -1,0 +1,91 @@
+import type { AnyActorDefinition } from '../../../runtime/actor/actor.js';
+import type { ActorNode } from '../../../runtime/actor/actor-node.js';
+import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
+import type { NodePorts, Random } from '../../../runtime/ports.js';
+import type { Message } from '../../../runtime/schema/data.js';
+import type { CrashKind, DiskFaults } from '../../disk/index.js';
+
+/**
+ * The operating system of a node that runs a Node.js process (see `sim/process`). It holds what an actor's state
+ * cannot: the process's heap, and the files that survive a crash. One machine lasts for the whole run.
+ */
+export interface Machine {
+  /** Called when the node goes down. */
+  crash(kind: CrashKind): void;
+  /** Called when the node's disk is erased. The node is down. */
+  wipeDisk(): void;
+  /** Describes what the process is waiting for. */
+  waits(): readonly string[];
+  /** Called when a fault resets the node's connections to these nodes. */
+  resetConnections(peers: readonly NodeId[]): void;
+  /** Called when the run has ended. Releases everything that would keep the heap reachable. */
+  dispose(): void;
+}
+
+/** The services that the simulator provides to a machine. */
+export interface MachineHost {
+  readonly seed: number;
+  readonly node: NodeId;
+  /** Whether the node has the role `client`. */
+  readonly isClient: boolean;
+  /** All nodes of the run, in the order of the setup. */
+  readonly nodes: readonly NodeId[];
+  /** Set by the first `bindTo` on this node. */
+  machine: Machine | undefined;
+  /** The number of the node's current step. */
+  step(): number;
+  /** See `RunHooks.machineRandom`. */
+  readonly replaceRandom: ((name: string, own: Random) => Random) | undefined;
+  /** The faults that are active on the node's disk. */
+  diskFaults(): DiskFaults;
+  /** Sends a message without an actor, which also works while the node is down. */
+  send(to: AnyAddress, message: Message): void;
+  /** Adds bytes that the process wrote to the fingerprint. `subject` names their destination. */
+  recordOutput(subject: string, bytes: Uint8Array): void;
+  /**
+   * Fails the run with a violation of the given built-in property. The first line of `text` becomes its message.
+   * @param place The user's `file:line`.
+   */
+  fail(property: string, text: string, place?: string): void;
+  /** Turns off the nondeterminism guard for the rest of the current turn. */
+  suspendGuard(): void;
+  /** Set by `bindTo` if the process hosts the node's other actors, as an application with a `Scheduler` does. */
+  embedding?: Embedding;
+  /** Calls the node's actor runtime after a delay, outside of any turn. A crash drops the call. */
+  callActors(delayUs: number, call: (actors: ActorNode) => void): void;
+  /** Crashes the node and starts it again immediately. Call it only from `callActors`. */
+  reboot(): void;
+}
+
+/** Connects a node's process to the other actors of the node. */
+export interface Embedding {
+  /** Returns ports that pass the actors' work, and their messages for local clients, to the process. */
+  wrapPorts(ports: NodePorts): NodePorts;
+  /** The packages that the process gets instead of loading them. Each function is called at the first import. */
+  readonly packages: ReadonlyMap<string, () => object>;
+}
+
+/** The definition of an actor that needs a machine. The simulator runs the definition that `bindTo` returns. */
+export interface MachineActorDefinition extends AnyActorDefinition {
+  bindTo(host: MachineHost): AnyActorDefinition;
+}
+
+export function needsMachine(definition: AnyActorDefinition): definition is MachineActorDefinition {
+  return 'bindTo' in definition;
+}
+
+/** One of the user's lines that a process ran. A `process-callback` narration record lists them in order. */
+export type RanLine = {
+  /** `file:line`. */
+  readonly place: string;
+  /** The text of the line. */
+  readonly source: string;
+  /** The value that the line assigned or that its `await` returned, as `util.inspect` prints it. */
+  readonly value?: string;
+  /** The line ended with an `await` that did not finish in this step. */
+  readonly waits?: true;
+  /** The line did not run from its start, but from an `await` of an earlier step. */
+  readonly resumes?: true;
+  /** The node's earlier step that reached the `await` or scheduled the callback. */
+  readonly continues?: number;
+};

@@ -1,0 +1,151 @@
+import { AsyncResource, createHook } from 'node:async_hooks';
+import { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { Worker } from 'node:worker_threads';
+import { REAL_TIMERS, virtualTime, type VirtualTime } from '../../runtime/node/real-time.js';
+import { RedirectedGlobals, wrapMethod, type Restore } from './redirected-globals.js';
+import type { RunningHandlers } from './running-handlers.js';
+import type { VirtualClock } from './virtual-clock.js';
+
+/** The fields of Node's `Timeout` that are needed to run it on another clock. They are the same in Node 20 to 24. */
+interface Timeout extends NodeJS.Timeout {
+  _idleTimeout: number;
+  readonly _repeat: number | null;
+  readonly _timerArgs: unknown[] | undefined;
+}
+
+const LONGEST_DELAY_MS = 2 ** 31 - 1;
+/** A handler may poll the time with `setImmediate`. After this many immediates at one time, the clock stops waiting. */
+const IMMEDIATES_MAX = 10_000;
+/** Resources of these types are no sign of I/O that a handler waits for. */
+const NOT_IO: ReadonlySet<string> = new Set([
+  ...['PROMISE', 'TickObject', 'Microtask'],
+  // `console.log`, closing a connection, and synchronous calls of `randomBytes`.
+  ...['WRITEWRAP', 'SHUTDOWNWRAP', 'RANDOMBYTESREQUEST'],
+]);
+/** The functions through which an application sets a timer. */
+const TIMER_API = /^node:(timers|util|internal\/(timers|util|async_hooks|abort_controller|per_context))\b/;
+/** The timers of Node itself, of `fetch` and of test runners are shared between tests, so they stay real. */
+const REAL_TIME_CODE = /^node:|node_modules[\\/](undici|vitest|@vitest|@jest|jest-[\w-]+)[\\/]/;
+
+const scopes = new Map<VirtualTime | undefined, HandlerScope>();
+let restores: readonly Restore[] = [];
+
+const currentScope = (): HandlerScope | undefined => scopes.get(virtualTime());
+const currentClock = (): VirtualClock | undefined => currentScope()?.clock;
+const globals = new RedirectedGlobals(currentClock);
+
+/**
+ * While a scope is open, the handlers and listeners of its scheduler use the virtual clock, and their real I/O is
+ * noticed. Code in any other async context is not affected.
+ */
+export class HandlerScope {
+  readonly #timeouts = new Set<Timeout>();
+  #immediates = { atMs: 0, count: 0 };
+
+  constructor(
+    readonly clock: VirtualClock,
+    readonly handlers: RunningHandlers,
+  ) {}
+
+  open(): void {
+    if (scopes.size === 0) restores = instrument();
+    scopes.set(this.clock, this);
+    this.reclaimGlobals();
+  }
+
+  /** Redirects the globals again if they were redefined, as `vi.stubGlobal` does. */
+  reclaimGlobals(): void {
+    if (scopes.has(this.clock)) globals.redirect();
+  }
+
+  /** Cancels the timers that handlers have left behind. */
+  close(): void {
+    for (const timeout of this.#timeouts) REAL_TIMERS.clearTimeout(timeout);
+    if (scopes.delete(this.clock) && scopes.size === 0) for (const restore of restores) restore();
+  }
+
+  resourceCreated(type: string, resource: object): void {
+    if (type === 'Timeout') {
+      if (isSetByApplication()) this.#takeOver(resource as Timeout);
+    } else if (type === 'Immediate') this.#immediateSet();
+    else if (!(resource instanceof AsyncResource)) this.handlers.current()?.ioStarted();
+  }
+
+  #immediateSet(): void {
+    if (this.handlers.current() === undefined) return;
+    const atMs = this.clock.monotonicMs();
+    if (this.#immediates.atMs !== atMs) this.#immediates = { atMs, count: 0 };
+    if (this.#immediates.count++ < IMMEDIATES_MAX) this.clock.noteImmediate();
+  }
+
+  /**
+   * Moves a timer that Node is creating to the virtual clock. Replacing `setTimeout` would not be enough, because
+   * modules keep references to it, as in `const sleep = promisify(setTimeout)`.
+   */
+  #takeOver(timeout: Timeout): void {
+    const { _idleTimeout: delayMs, _onTimeout: callback, _timerArgs: args = [] } = timeout;
+    const repeats = timeout._repeat !== null;
+    timeout._idleTimeout = LONGEST_DELAY_MS;
+    timeout.unref();
+    const isCleared = (): boolean => typeof timeout._onTimeout !== 'function';
+    let isArmed = true;
+    const wait = { isPending: () => isArmed && !isCleared() };
+    const timer = this.clock.setInterval(() => {
+      const wasCleared = isCleared();
+      if (wasCleared || !repeats) {
+        isArmed = false;
+        timer.cancel();
+        this.#timeouts.delete(timeout);
+        REAL_TIMERS.clearTimeout(timeout);
+      }
+      if (wasCleared) return;
+      // A timer that has fired can still be refreshed, so it must not look cleared.
+      timeout._onTimeout = callback;
+      callback.apply(timeout, args);
+    }, delayMs);
+    timeout.refresh = () => {
+      isArmed = true;
+      timer.refresh();
+      this.handlers.current()?.waitStarted(wait);
+      return timeout;
+    };
+    this.#timeouts.add(timeout);
+    this.handlers.current()?.waitStarted(wait);
+  }
+}
+
+function instrument(): readonly Restore[] {
+  const hook = createHook({ init: resourceCreated }).enable();
+  // A request on an open connection, or to a running thread, creates no async resource.
+  const noteIo = (method: (...args: never[]) => unknown) =>
+    function (this: object, ...args: never[]): unknown {
+      if (!('_isStdio' in this)) currentScope()?.handlers.current()?.ioStarted();
+      return method.apply(this, args);
+    };
+  return [
+    () => void hook.disable(),
+    () => globals.restore(),
+    wrapMethod(Socket.prototype, 'write', noteIo),
+    wrapMethod(Worker.prototype, 'postMessage', noteIo),
+    wrapMethod(performance, 'now', (now) => () => currentClock()?.monotonicMs() ?? now.call(performance)),
+  ];
+}
+
+function resourceCreated(_id: number, type: string, _triggerId: number, resource: object): void {
+  if (!NOT_IO.has(type)) currentScope()?.resourceCreated(type, resource);
+}
+
+/** Whether the code that is creating a timer belongs to the application or its libraries. */
+function isSetByApplication(): boolean {
+  const { prepareStackTrace, stackTraceLimit } = Error as { prepareStackTrace?: unknown; stackTraceLimit: number };
+  const trace: { stack?: readonly NodeJS.CallSite[] } = {};
+  try {
+    Object.assign(Error, { prepareStackTrace: (_error: Error, calls: unknown) => calls, stackTraceLimit: 12 });
+    Error.captureStackTrace(trace, resourceCreated);
+    const files = trace.stack?.map((call) => call.getFileName() ?? '') ?? [];
+    return !REAL_TIME_CODE.test(files.find((file) => file !== '' && !TIMER_API.test(file)) ?? '');
+  } finally {
+    Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  }
+}

@@ -1,0 +1,124 @@
+import type { RunningNode } from '../../runtime/node/index.js';
+import { virtualTime } from '../../runtime/node/real-time.js';
+import { SchedulerClient } from '../../service/client/scheduler-client.js';
+import type { DiskImage, SimulatedDisk } from '../../sim/disk/index.js';
+import type { NodeConfig } from '../../service/config/config.js';
+import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import type { Log } from '../../service/log/log.js';
+import {
+  startHostedNode,
+  type ConfiguredNode,
+  type ConfiguredNodeOptions,
+} from '../../service/node/configured-node.js';
+import type { SchedulerHost } from '../../service/tasks/host.js';
+import { submissionIds, type SubmittingClient } from '../../service/tasks/requests.js';
+import { HandlerScope } from './handler-scope.js';
+import { memoryDisk, startMemoryNode } from './memory-node.js';
+import { RunningHandlers, type WaitLimits } from './running-handlers.js';
+import { TimeDriver } from './time-driver.js';
+import { VirtualClock } from './virtual-clock.js';
+
+/** The data that a closed test scheduler leaves to the next one. */
+export interface StoredData {
+  readonly image: DiskImage;
+  /** How many schedulers have used the data. */
+  readonly generation: number;
+}
+
+/** `result()` advances the clock at most this far. The longest delay of a run is 366 days. */
+const RESULT_MAX_MS = 400 * 86_400_000;
+/** Frequent schedules or intervals would keep `result()` busy for hours before it reached `RESULT_MAX_MS`. */
+const RESULT_MAX_STEPS = 20_000;
+/** The test may time out before `RESULT_MAX_STEPS`, so a warning explains the wait after this many steps. */
+const RESULT_WARNING_STEPS = 1_000;
+
+/** Runs a scheduler's node in memory, on a virtual clock. */
+export class MemoryHost implements SchedulerHost {
+  readonly time: VirtualClock;
+  readonly handlers: RunningHandlers;
+  readonly driver: TimeDriver;
+  readonly scope: HandlerScope;
+  /** The node reports the end of every run, so polling is only a fallback. */
+  readonly maxPollMs = Infinity;
+  readonly #disk: SimulatedDisk;
+  readonly #generation: number;
+  #log: Log = () => undefined;
+  #hasWarnedOfWait = false;
+
+  constructor(
+    nowMs: number,
+    private readonly seed: number,
+    limits: WaitLimits,
+    /** Says why a run has not ended, and what to do. */
+    private readonly explainWait: (runId: string, sinceMs: number) => Promise<string>,
+    { image, generation }: StoredData = { image: new Map(), generation: 0 },
+  ) {
+    this.time = new VirtualClock(nowMs);
+    this.handlers = new RunningHandlers(limits, (handler) => this.#warnOfSlowIo(handler, limits.ioWaitMs));
+    this.scope = new HandlerScope(this.time, this.handlers);
+    this.driver = new TimeDriver(this.scope);
+    this.#disk = memoryDisk(image);
+    this.#generation = generation;
+  }
+
+  get data(): StoredData {
+    return { image: this.#disk.snapshotBytes(), generation: this.#generation + 1 };
+  }
+
+  async startNode(config: NodeConfig, options: ConfiguredNodeOptions): Promise<ConfiguredNode> {
+    this.#log = options.log;
+    const functions = new Map<string, TaskFunction>();
+    const track = (): void => {
+      for (const [name, work] of options.functions ?? []) functions.set(name, this.handlers.tracking(work));
+    };
+    track();
+    // With a journal setting, the node observes every change of a run. That wakes `result()` when a workflow ends.
+    const node = await startHostedNode({ ...config, journal: 'written' }, { ...options, functions }, (runtime) =>
+      startMemoryNode(runtime, this.#disk, `${this.seed}/${this.#generation}`),
+    );
+    const functionsAdded = (): void => {
+      track();
+      node.functionsAdded();
+    };
+    return { ...node, functionsAdded };
+  }
+
+  /** A request normally takes no virtual time. If one waits for a timer, the clock moves, so that it cannot hang. */
+  connect(node: RunningNode): SubmittingClient {
+    const client = new SchedulerClient(node);
+    const send = client.ask.bind(client);
+    const ask: SchedulerClient['ask'] = (request) => {
+      const reply = send(request);
+      const isWatch = request.type === 'instances' && request.unlike !== undefined;
+      if (!isWatch) void this.driver.advanceUntil(reply, Infinity);
+      return reply;
+    };
+    return Object.assign(client, { ask, nextSubmissionId: submissionIds(`test${this.seed}-${this.#generation}-`) });
+  }
+
+  /** In a test, advances the clock until the run has ended. In a handler or listener, only lets others advance it. */
+  async awaitResult(runId: string, result: Promise<unknown>): Promise<unknown> {
+    const sinceMs = this.time.wallMs();
+    if (virtualTime() === this.time) {
+      let isPending = true;
+      this.handlers.current()?.waitStarted({ isPending: () => isPending });
+      return result.finally(() => (isPending = false));
+    }
+    const leftMs = (): number => sinceMs + RESULT_MAX_MS - this.time.wallMs();
+    if (await this.driver.advanceUntil(result, leftMs(), RESULT_WARNING_STEPS)) return result;
+    if (leftMs() > 0 && !this.#hasWarnedOfWait) {
+      this.#hasWarnedOfWait = true;
+      this.#log('warn', 'result-still-waiting', { reason: await this.explainWait(runId, sinceMs) });
+    }
+    if (await this.driver.advanceUntil(result, leftMs(), RESULT_MAX_STEPS - RESULT_WARNING_STEPS)) return result;
+    throw new Error(await this.explainWait(runId, sinceMs));
+  }
+
+  #warnOfSlowIo(handler: string, ioWaitMs: number): void {
+    this.#log('warn', 'clock-stopped-waiting', {
+      handler,
+      reason: `the handler has not returned ${ioWaitMs} ms after it started real I/O, so the virtual clock moves on`,
+      remedy: 'raise ioWaitMs if the I/O needs more time',
+    });
+  }
+}

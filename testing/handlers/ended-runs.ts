@@ -1,0 +1,32 @@
+import type { Execution } from '../../scheduler/index.js';
+import { allSteps, LIMITS, stepsIn, storedValue, type StoredValue } from '../../scheduler/model/index.js';
+import { resultOf } from '../../service/tasks/runs.js';
+import { encodeValue } from '../../service/values/encode.js';
+import type { RunEnded } from './observations.js';
+
+/** A workflow's result holds the results of its steps. */
+const RESULT_DEPTH_MAX = 2 * LIMITS.storedDepth;
+
+/** Describes a finished run for the user's check. */
+export function runEnded(execution: Execution): RunEnded {
+  const { executionId: runId, task, state, undo, history } = execution;
+  const input = inputOf(execution);
+  return {
+    type: 'run-ended',
+    runId,
+    task: task.id,
+    state,
+    ...(input !== undefined && { input }),
+    ...(state === 'SUCCEEDED' && { result: encodeValue(resultOf(execution), 'result', RESULT_DEPTH_MAX) }),
+    ...(undo !== undefined && undo.state !== 'UNDOING' && { undo: undo.state }),
+    attempts: history,
+  };
+}
+
+/** A workflow stores its input in each of its steps. */
+function inputOf({ task }: Execution): StoredValue | undefined {
+  for (const { executor } of [task, ...allSteps(stepsIn(task))]) {
+    if (executor.kind === 'function') return storedValue(executor.input, executor.inputTypes);
+  }
+  return undefined;
+}

@@ -1,0 +1,39 @@
+import type { Random } from '../../runtime/ports.js';
+import { pickOne } from '../../sim/faults/draws.js';
+import type { PlannedFault } from '../../sim/faults/plan.js';
+
+export const HANDLER_FAULTS = Object.freeze(['crash', 'pause', 'partition', 'reset'] as const);
+/** A kind of fault that can interrupt a handler. */
+export type HandlerFault = (typeof HANDLER_FAULTS)[number];
+
+const WEIGHTS: Readonly<Record<HandlerFault, number>> = Object.freeze({ crash: 3, pause: 3, partition: 1, reset: 1 });
+
+/** Most outages are long enough for the default lease of 3 s to expire and for the next attempt to finish. */
+const OUTAGES_MS = Object.freeze([1_000, 8_000, 8_000, 8_000, 8_000, 12_000, 12_000, 40_000]);
+const DOWN_MS = Object.freeze([100, 1_000, 5_000]);
+const RESET_MS = 100;
+
+/**
+ * How many steps the handlers will take is unknown: an HTTP request takes about five, and a handler may make hundreds.
+ * So each gap between two faults is drawn from one of several ranges.
+ */
+const GAPS_IN_STEPS = Object.freeze([2, 5, 5, 12, 12, 30, 150]);
+
+/** Plans faults that each hit a worker immediately after a random step of a running handler. */
+export function drawHandlerFaults(random: Random, kinds: readonly HandlerFault[], count: number): PlannedFault[] {
+  const weighted = kinds.flatMap((kind) => Array<HandlerFault>(WEIGHTS[kind]).fill(kind));
+  let occurrence = 0;
+  return Array.from({ length: count }, (_, index) => {
+    const fault = pickOne(random, weighted);
+    occurrence += random.between(1, pickOne(random, GAPS_IN_STEPS));
+    return {
+      name: `${fault}-${index + 1}`,
+      fault,
+      at: { on: 'handler-step', occurrence },
+      // A partitioned worker loses its lease, but its handlers can still reach the services.
+      target: fault === 'partition' ? { kind: 'observer', others: 'servers' } : { kind: 'observer' },
+      forMs: fault === 'reset' ? RESET_MS : pickOne(random, fault === 'crash' ? DOWN_MS : OUTAGES_MS),
+      params: {},
+    };
+  });
+}

@@ -1,0 +1,174 @@
+import type { AnyActorDefinition, Handlers } from '../../runtime/actor/actor.js';
+import { addressOf, localEdgeOf, nodeOf } from '../../runtime/actor/address.js';
+import type { Context } from '../../runtime/actor/context.js';
+import { SCHEMA_VERSION, type Envelope } from '../../runtime/actor/envelope.js';
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import type { NodePorts } from '../../runtime/ports.js';
+import type { MessageOf } from '../../runtime/schema/schema.js';
+import { isTerminal, schedulerObservation, type WorkInput } from '../../scheduler/index.js';
+import type { SimulatedMachine } from '../../sim/process/machine.js';
+import { PROCESS_ACTOR } from '../../sim/process/messages.js';
+import type { Embedding, MachineHost } from '../../sim/world/host/machine.js';
+import { SimulatedLibrary } from './library.js';
+import { ApplicationMessages, READY_MS, type SubmitRun } from './messages.js';
+import { SimulatedHost, type ActorOutput, type Membership } from './simulated-host.js';
+
+type ApplicationMessage = MessageOf<typeof ApplicationMessages>;
+type ApplicationContext = Context<ApplicationMessage>;
+
+/** The node restarts just before the machine would restart the process alone. */
+const REBOOT_US = 999_000;
+
+/** Passing an observation to the process costs a step, so it gets only those that the library reads. */
+const LIBRARY_READS: ReadonlySet<string> = new Set([
+  'actor-restarted',
+  'attempt-preempted',
+  'attempt-reported',
+  'attempt-snoozed',
+  'execution-reaped',
+  'execution-taken-back',
+  'handler-missing',
+  'version-reached',
+]);
+
+/**
+ * Connects one incarnation of a node's actors to the application in the node's process. The actors' work, replies and
+ * observations wait in a queue until the application has started its scheduler.
+ */
+class NodeEdge implements Embedding {
+  readonly packages = new Map([['orrery/tasks', (): object => this.#loadLibrary()]]);
+  readonly #machine: SimulatedMachine;
+  readonly #queue: { readonly cause: string; readonly output: ActorOutput }[] = [];
+  #library: SimulatedLibrary | undefined;
+  #scheduler: SimulatedHost | undefined;
+
+  constructor(
+    private readonly host: MachineHost,
+    private readonly membership: Membership,
+    private readonly restarts: boolean,
+  ) {
+    this.#machine = host.machine as SimulatedMachine;
+  }
+
+  wrapPorts(ports: NodePorts): NodePorts {
+    const isLocal = (address: string): boolean => nodeOf(address) === localEdgeOf(this.host.node);
+    return {
+      ...ports,
+      work: {
+        start: (workId, kind, input) => {
+          const { attempt, executionId } = input as unknown as WorkInput;
+          this.#post(`attempt ${attempt} of ${executionId}`, ({ work }) => work.start(workId, kind, input));
+        },
+        cancel: (workId) => this.#post('an attempt is aborted', ({ work }) => work.cancel(workId)),
+        abort: (workId) => this.#post('an attempt is aborted', ({ work }) => work.abort?.(workId)),
+      },
+      network: {
+        send: (envelope) =>
+          isLocal(envelope.to)
+            ? this.#post('scheduler reply', ({ clients }) => clients.take(envelope))
+            : ports.network.send(envelope),
+      },
+      deadLetter: (letter) =>
+        isLocal(letter.from)
+          ? this.#post('scheduler reply', ({ clients }) => clients.returnToSender(letter))
+          : ports.deadLetter?.(letter),
+      observe: (record) => {
+        ports.observe(record);
+        if (record.actor === PROCESS_ACTOR) this.#noticeExit(record);
+        else if (isForLibrary(record)) this.#post('scheduler event', ({ observed }) => observed(record));
+      },
+    };
+  }
+
+  passOutput(context: ApplicationContext): void {
+    this.#machine.receive(context, () => {
+      const { cause, output } = this.#queue.shift()!;
+      this.#machine.process?.run(cause, () => this.#scheduler?.receive(output));
+    });
+  }
+
+  submit(context: ApplicationContext, request: SubmitRun): void {
+    this.#machine.receive(context, () => {
+      this.#machine.process?.run(`submission ${request.id}`, () => void this.#library?.submit(request));
+    });
+  }
+
+  #loadLibrary(): object {
+    const process = this.#machine.process!;
+    const scheduler = new SimulatedHost(process, this.membership, () => this.#attach(scheduler));
+    this.#library = new SimulatedLibrary(process, scheduler);
+    return this.#library.exports;
+  }
+
+  #attach(scheduler: SimulatedHost): void {
+    this.#scheduler = scheduler;
+    this.#queue.forEach(() => this.#wake());
+  }
+
+  #post(cause: string, output: ActorOutput): void {
+    this.#queue.push({ cause, output });
+    if (this.#scheduler !== undefined) this.#wake();
+  }
+
+  /** The process can only run in a turn of its actor, so the actor gets one message for each queued output. */
+  #wake(): void {
+    const { node } = this.host;
+    const envelope: Envelope = {
+      from: addressOf(localEdgeOf(node), 'edge'),
+      to: addressOf(node, PROCESS_ACTOR),
+      incarnation: 1,
+      toIncarnation: 0,
+      sequence: 0,
+      causeStep: 0,
+      lamport: 0,
+      traceparent: '',
+      schemaVersion: SCHEMA_VERSION,
+      correlation: 0,
+      stamp: 0,
+      message: { type: 'from-actors' },
+    };
+    this.host.callActors(0, (actors) => actors.receive(envelope));
+  }
+
+  /** On a real machine the actors run in the application's process, so they cannot outlive it. */
+  #noticeExit({ observation }: ObservedRecord): void {
+    if (observation.type !== 'process-exited') return;
+    if (observation['code'] !== 0) {
+      if (this.restarts) this.host.callActors(REBOOT_US, () => this.host.reboot());
+    } else if (this.#scheduler?.isWorking === true) {
+      this.host.fail('process-failed', 'the application exited while its scheduler was running; await close() first');
+    }
+  }
+}
+
+function isForLibrary(record: ObservedRecord): boolean {
+  const changed = schedulerObservation(record, 'execution-changed');
+  return changed === undefined ? LIBRARY_READS.has(record.observation.type) : isTerminal(changed.state);
+}
+
+/** Extends the actor that runs a node's process. It is called at each start of the node. */
+export function bindApplication(
+  host: MachineHost,
+  plain: AnyActorDefinition,
+  membership: Membership,
+  restarts: boolean,
+): AnyActorDefinition {
+  const edge = new NodeEdge(host, membership, restarts);
+  host.embedding = edge;
+  let startProcess: (context: ApplicationContext) => void;
+  const on: Partial<Handlers<null, ApplicationMessage>> = {
+    'from-actors': (context) => edge.passOutput(context),
+    'submit-run': (context, _state, request) => edge.submit(context, request),
+    'start-client': (context) => startProcess(context),
+  };
+  return {
+    ...plain,
+    messages: ApplicationMessages,
+    on: { ...plain.on, ...on },
+    start(context: ApplicationContext, state, params) {
+      startProcess = (current) => plain.start?.(current, state, params);
+      if (membership.isWorker) startProcess(context);
+      else context.setTimer('start', READY_MS, { type: 'start-client' });
+    },
+  };
+}

@@ -1,0 +1,193 @@
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import type { RunningNode } from '../../runtime/node/index.js';
+import { LocalClients } from '../../runtime/node/local-clients.js';
+import { inVirtualTime, type VirtualTime, type VirtualTimer } from '../../runtime/node/real-time.js';
+import { checkedResult, noWork } from '../../runtime/node/work-results.js';
+import type { WorkPort, WorkResult } from '../../runtime/ports.js';
+import { SCHEDULER_ACTOR, schedulerObservation, type SchedulerRequest } from '../../scheduler/index.js';
+import { NEWEST_VERSION, RUNNER_ACTOR } from '../../scheduler/model/index.js';
+import { askActor, readOpenBreakers } from '../../service/client/node-queries.js';
+import { SchedulerClient } from '../../service/client/scheduler-client.js';
+import type { NodeConfig } from '../../service/config/config.js';
+import type { ControlReply, ControlRequestBody } from '../../service/control/control-protocol.js';
+import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import type { ConfiguredNode, ConfiguredNodeOptions } from '../../service/node/configured-node.js';
+import { schedulerPart } from '../../service/node/scheduler-part.js';
+import type { SchedulerHost } from '../../service/tasks/host.js';
+import { submissionIds, type SubmittingClient } from '../../service/tasks/requests.js';
+import type { Process } from '../../sim/process/process.js';
+import { HandlerCalls } from './handler-calls.js';
+import { RELAY_ACTOR } from './relay.js';
+
+/** A node's place in the simulated cluster. A node that is not a worker only sends requests. */
+export interface Membership {
+  readonly workers: readonly string[];
+  readonly isWorker: boolean;
+}
+
+/** The parts of a started scheduler that receive the output of its node's actors. */
+interface Receivers {
+  readonly work: WorkPort;
+  readonly clients: LocalClients;
+  observed(this: void, record: ObservedRecord): void;
+}
+
+export type ActorOutput = (receivers: Receivers) => void;
+
+/** A result reaches the actors this late, so that a fault can fall between a handler's last line and its report. */
+const RESULT_DELAY_US = 2_000;
+
+/** Runs a `Scheduler` in a simulated process. The executors are the production ones, and the kernel runs the actors. */
+export class SimulatedHost implements SchedulerHost {
+  readonly node: string;
+  readonly time: VirtualTime;
+  /** True while the node takes work. */
+  isWorking = false;
+  readonly #clients: LocalClients;
+  #receivers: Receivers | undefined;
+
+  /** @param onStarted Called when the scheduler is ready for `receive`. */
+  constructor(
+    private readonly process: Process,
+    private readonly membership: Membership,
+    private readonly onStarted: () => void,
+  ) {
+    const { host } = process.system;
+    this.node = host.node;
+    this.time = timeOf(process);
+    this.#clients = new LocalClients(host.node, (envelope) => {
+      if (process.isAlive) host.callActors(0, (actors) => actors.receive(envelope));
+    });
+  }
+
+  receive(output: ActorOutput): void {
+    inVirtualTime(this.time, () => output(this.#receivers!));
+  }
+
+  async startNode(config: NodeConfig, options: ConfiguredNodeOptions): Promise<ConfiguredNode> {
+    if (this.#receivers !== undefined)
+      this.process.refuse('a second Scheduler in one process', 'create one scheduler and share it');
+    const handle = this.process.loop.openHandle();
+    const { isWorker } = this.membership;
+    const node = isWorker ? this.#localNode() : this.#relayedNode();
+    const own = isWorker ? await this.#startWorker(node, config, options) : this.#startClient();
+    const client = new SchedulerClient(node);
+    this.process.system.observe({ type: 'scheduler-started' });
+    return {
+      node,
+      reload: () => ({ taken: [], needRestart: [] }),
+      ask: (request) => askNode(node, client, request),
+      functionsAdded: own.functionsAdded,
+      async stop() {
+        await own.stop();
+        client.close();
+        handle.setOpen(false);
+      },
+    };
+  }
+
+  connect(node: RunningNode): SubmittingClient {
+    const prefix = `${this.node.replaceAll('.', '-')}-${this.process.pid}-`;
+    return Object.assign(new SchedulerClient(node), { nextSubmissionId: submissionIds(prefix) });
+  }
+
+  async #startWorker(node: RunningNode, given: NodeConfig, options: ConfiguredNodeOptions): Promise<Started> {
+    const { host } = this.process.system;
+    // A node that has peers never acts as a sole node, which is what the simulated actors assume too.
+    const peers = Object.fromEntries(this.membership.workers.map((worker) => [worker, given.listen]));
+    const config = { ...given, node: host.node, peers };
+    const calls = this.process.system.device(HandlerCalls);
+    const functions = new Map<string, TaskFunction>();
+    const part = await schedulerPart(config, functions, options.log);
+    const done = (workId: number, result: WorkResult): void => {
+      const checked = withoutStackFrames(checkedResult(result));
+      if (this.process.isAlive) host.callActors(RESULT_DELAY_US, (actors) => actors.workDone(workId, checked));
+    };
+    // A new cluster refuses some features until its members have agreed on a version.
+    await new Promise<void>((resolve) => {
+      this.#attach(part.work!({ done, lamport: () => host.step() }), (record) => {
+        part.observed?.(record);
+        options.observed?.(record);
+        if (schedulerObservation(record, 'version-reached')?.version === NEWEST_VERSION) resolve();
+      });
+    });
+    this.isWorking = true;
+    await askActor(node, RUNNER_ACTOR, { type: 'offer-slots', slots: config.slots });
+    await part.started?.(node);
+    return {
+      functionsAdded() {
+        for (const [name, work] of options.functions ?? []) functions.set(name, calls.tracking(name, work));
+        part.functionsAdded?.();
+      },
+      stop: async () => {
+        await part.handOver?.();
+        part.endWork?.();
+        this.isWorking = false;
+      },
+    };
+  }
+
+  #startClient(): Started {
+    const ignore = (): void => undefined;
+    this.#attach(noWork(ignore), ignore);
+    return { functionsAdded: ignore, stop: () => Promise.resolve() };
+  }
+
+  #attach(work: WorkPort, observed: Receivers['observed']): void {
+    this.#receivers = { work, observed, clients: this.#clients };
+    this.onStarted();
+  }
+
+  /** The library needs nothing else from a node that has no folder, port or certificates. */
+  #localNode(): RunningNode {
+    const node: Pick<RunningNode, 'connect'> = { connect: (answered, name) => this.#clients.connect(answered, name) };
+    return node as RunningNode;
+  }
+
+  #relayedNode(): RunningNode {
+    const connect: RunningNode['connect'] = (answered, name) => {
+      const client = this.#clients.connect(answered, name);
+      return {
+        ...client,
+        ask: (actor, request) =>
+          actor === SCHEDULER_ACTOR
+            ? client.ask(RELAY_ACTOR, { type: 'relay', request: request as never })
+            : client.ask(actor, request),
+      };
+    };
+    return { connect } as RunningNode;
+  }
+}
+
+interface Started {
+  functionsAdded(this: void): void;
+  stop(): Promise<void>;
+}
+
+/** Answers the control requests of `run.heldBack()`, which reads only these fields of a status and a diagnosis. */
+async function askNode(node: RunningNode, client: SchedulerClient, request: ControlRequestBody): Promise<ControlReply> {
+  const { verb, ...fields } = request;
+  const reply = (result: object): ControlReply => ({ ok: true, result }) as ControlReply;
+  if (verb === 'status') return reply({ type: 'status', version: NEWEST_VERSION, coordinator: 'raft' });
+  if (verb === 'diagnose') return reply({ type: 'diagnosis', openBreakers: (await readOpenBreakers(node)) ?? [] });
+  return client.ask({ type: verb, ...fields } as SchedulerRequest);
+}
+
+/** A failure is stored, so it is part of the fingerprint. Its stack frames depend on the folder and the test runner. */
+function withoutStackFrames(result: WorkResult): WorkResult {
+  return result.ok ? result : { ...result, error: result.error.replace(/\n +at .*/g, '') };
+}
+
+/** The library is evaluated once per thread, so it cannot import the timers of one process. */
+function timeOf(process: Process): VirtualTime {
+  const timers = process.builtin<typeof globalThis>('timers');
+  const cancellable = (timer: object, clear: (timer: never) => void): VirtualTimer =>
+    Object.assign(timer, { cancel: () => clear(timer as never) }) as VirtualTimer;
+  return {
+    monotonicMs: () => process.uptimeUs() / 1000,
+    wallMs: () => Math.floor(process.wallUs() / 1000),
+    setTimeout: (callback, delayMs) => cancellable(timers.setTimeout(callback, delayMs), timers.clearTimeout),
+    setInterval: (callback, delayMs) => cancellable(timers.setInterval(callback, delayMs), timers.clearInterval),
+    setImmediate: (callback) => cancellable(timers.setImmediate(callback), timers.clearImmediate),
+  };
+}

@@ -1,0 +1,71 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join, resolve } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { runHere } from '../../cli/command-line.fixture.js';
+import { BANK } from '../../sim/process/bank.fixture.js';
+import { writeProject } from '../../sim/process/simulate.fixture.js';
+import { findBrowser } from '../dashboard/browser.fixture.js';
+import { launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
+
+describe.skipIf(findBrowser() === undefined)('the debugger for processes', () => {
+  const folder = writeProject(BANK);
+  const errors: string[] = [];
+  let browser: Browser;
+  let page: Page;
+
+  beforeAll(async () => {
+    browser = await launchChromium();
+    page = await newPage(browser);
+    page.on('pageerror', ({ message }) => errors.push(message));
+  });
+  afterAll(() => browser?.close());
+
+  async function textOf(selector: string): Promise<string> {
+    await settled(page);
+    return (await page.locator(selector).allTextContents()).join('\n');
+  }
+
+  /** Delays the first of the two racing requests until the second has finished. */
+  async function delayFirstRequest(): Promise<void> {
+    await page.click('.entry:has-text("→ 120")');
+    await settled(page);
+    await page.fill('[aria-label="Delay in ms"]', '50');
+    await page.click('text=Delay it by');
+  }
+
+  it('shows the lines, traffic and console output of a step in a saved page, which cannot rerun', async () => {
+    expect(await runHere(folder, 'ui', './scenario.ts', '--seed', '1', '--html', 'run.html')).toMatchObject({
+      code: 0,
+    });
+    await openFile(page, join(folder, 'run.html'));
+    await page.click('.entry:has-text("balance 130")');
+    expect(await textOf('[aria-label=Code]')).toContain('balance = current + 10; → 130');
+    expect(await textOf('[aria-label=Sent]')).toContain('200 OK 130 (for POST /balance)');
+    expect(await textOf('[aria-label=Console]')).toContain('<b>balance 130');
+    expect(await textOf('.code .ran')).toContain('balance = current + 10;');
+    await page.keyboard.press('c');
+    await page.waitForSelector('[aria-label=Received]:has-text("POST /balance from c1")');
+    await delayFirstRequest();
+    await page.waitForSelector('.notice:has-text("without --html")');
+    expect(errors).toEqual([]);
+  });
+
+  it('reruns a changed plan through the server, and reports a plan that is invalid', async () => {
+    const ui = spawn(process.execPath, [resolve('dist/cli/main.js'), 'ui', './scenario.ts', '--seed', '1'], {
+      cwd: folder,
+    });
+    onTestFinished(() => void ui.kill('SIGKILL'));
+    let stdout = '';
+    ui.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
+    while (!/http:\S+ /.test(stdout)) await once(ui.stdout, 'data');
+    const url = /http:\S+/.exec(stdout)![0];
+    await page.goto(url);
+    await delayFirstRequest();
+    await page.waitForSelector('.changed .pill.passed');
+    const refused = await fetch(`${url}/what-if`, { method: 'POST', body: '{"faults":[{"name":"f1"}]}' });
+    expect([refused.status, await refused.text()]).toEqual([400, expect.stringContaining('plan.faults')]);
+    expect(errors).toEqual([]);
+  });
+});
