@@ -40,14 +40,19 @@ describe('scenario', () => {
       }
     }
     const defined = scenario(new Definition());
-    expect([setupOf(defined).nodes[0].id, defined.core()]).toEqual(['class', ['class']]);
+    expect([
+      setupOf(defined).nodes[0].id,
+      defined.core?.(setupOf(defined), randomStream('core'), { faults: [] }),
+    ]).toEqual(['class', ['class']]);
   });
 
   test('does not hide a mistake behind a default', () => {
-    const setup = () => [{ id: 'app' }];
-    expect(validateScenario(scenario({ name: 'a', programs }))).toMatch(/^setup: /);
-    expect(validateScenario(scenario({ name: 'a', programs, setup, fault: {} }))).toMatch(/^fault: unknown field/);
-    const bare = { app: nodeProcess('/server.js') };
+    const setup = (() => [{ id: 'app' }]) as never;
+    expect(validateScenario(scenario({ name: 'a', programs } as never))).toMatch(/^setup: /);
+    expect(validateScenario(scenario({ name: 'a', programs, setup, fault: {} } as never))).toMatch(
+      /^fault: unknown field/,
+    );
+    const bare = { app: nodeProcess('/server.js') } as never;
     expect(validateScenario(scenario({ name: 'a', programs: bare, setup }))).toMatch(
       /^programs.app: expected a function/,
     );

@@ -2,10 +2,11 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { scenario } from '../define-scenario.js';
+import type { WorkItem } from '../setup.js';
 import { nodeProcess } from './node-process.js';
 import { simulate, simulateProgram, writeProject } from './simulate.fixture.js';
 
-function serverAndClient(server: string, client: string, workload = []) {
+function serverAndClient(server: string, client: string, workload: WorkItem[] = []) {
   const folder = writeProject({ 'server.mjs': server, 'client.mjs': client });
   return scenario({
     name: 'lifetime',
@@ -36,7 +37,7 @@ test('a client that cannot connect reports the cause', async () => {
 });
 
 test('a program that does not return a list is reported by name', async () => {
-  const programs = { server: () => nodeProcess('/server.js'), client: () => [] };
+  const programs = { server: () => nodeProcess('/server.js') as never, client: () => [] };
   await expect(simulate({ ...serverAndClient('', ''), programs })).rejects.toThrow(
     'programs.server must return a list',
   );

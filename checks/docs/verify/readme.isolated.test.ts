@@ -35,7 +35,7 @@ describe('the README', () => {
 
   it('shows a scenario and a client of fewer than 30 lines together', () => {
     const listings = shown.filter(({ path }) => /(scenario|client)\.ts$/.test(path));
-    expect(listings.flatMap(({ code }) => code.split('\n')).length).toBeLessThan(30);
+    expect(listings.flatMap(({ code }) => String(code).split('\n')).length).toBeLessThan(30);
   });
 });
 
