@@ -1,7 +1,7 @@
 import type { RaftObservation } from '../protocols/raft/index.js';
 import type { Declared, ObservedRecord } from '../runtime/actor/observation.js';
 import type { SchedulerObservation } from '../scheduler/index.js';
-import type { LifecycleObservation } from '../sim/world/host/node-host.js';
+import type { LifecycleObservation } from '../sim/world/host/node-recorder.js';
 import type { WorkObservation } from './scheduler/workloads/instrumented.js';
 import type { AdminObservation } from './scheduler/workloads/node-admin.js';
 import type { OperatorObservation } from './scheduler/workloads/operator.js';

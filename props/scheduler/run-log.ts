@@ -3,7 +3,7 @@ import { isTerminal, type ExecutionChanged, type SchedulerObservation, type Work
 import type { AttemptReported } from '../../scheduler/observations.js';
 import { NEWEST_VERSION, runIdOf, type AttemptResult } from '../../scheduler/model/index.js';
 import type { Observer, Setup } from '../../sim/index.js';
-import type { LifecycleObservation } from '../../sim/world/host/node-host.js';
+import type { LifecycleObservation } from '../../sim/world/host/node-recorder.js';
 import type { WorkObservation } from './workloads/instrumented.js';
 import type { AdminObservation } from './workloads/node-admin.js';
 

@@ -4,7 +4,7 @@ import type { LeaseObservation } from '../../protocols/lease/index.js';
 import type { RaftObservation } from '../../protocols/raft/index.js';
 import type { SchedulerObservation } from '../../scheduler/index.js';
 import type { Violation } from '../../sim/properties/property.js';
-import type { LifecycleObservation } from '../../sim/world/host/node-host.js';
+import type { LifecycleObservation } from '../../sim/world/host/node-recorder.js';
 import type { SpanRule } from './space-time.js';
 
 type Shown =

@@ -135,7 +135,6 @@ function payloadText(bytes: string, length = bytes.length): string {
   // Drop a character that the cut may have split.
   if (length > start.length) start = start.replace(/[\xc0-\xff][\x80-\xbf]*$/, '');
   const text = decodeUtf8(start);
-  // eslint-disable-next-line no-control-regex -- control characters mark binary data
   if (!text || /[\0-\b\x0e-\x1f]/.test(text)) return `(${length} bytes)`;
   return oneLine(text) + (length > start.length ? `… (${length} bytes)` : '');
 }

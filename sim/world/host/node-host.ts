@@ -21,7 +21,7 @@ import { DeadLetterCounter } from './dead-letter-counter.js';
 import * as event from './event-queue.js';
 import { EventQueue, orderOf } from './event-queue.js';
 import { needsMachine, type MachineHost } from './machine.js';
-import { NodeRecorder } from './node-recorder.js';
+import { NodeRecorder, type LifecycleObservation } from './node-recorder.js';
 import type { NodeWorld } from './node-world.js';
 import { Outgoing } from './outgoing.js';
 import { Pace } from './pace.js';
@@ -32,11 +32,6 @@ import { ZeroDelays } from './zero-delays.js';
 const LOST_IN_FLIGHT = 0x6c6f7374;
 
 type PendingEffects = Pick<OpenWork, 'effects'> & Partial<OpenWork>;
-
-/** Lifecycle events that the simulator adds to a node's observations. */
-export type LifecycleObservation = {
-  readonly type: 'node-crashed' | 'node-paused' | 'node-resumed' | 'node-halted';
-};
 
 /**
  * Hosts one simulated node: its event queue, disk and clocks, which survive crashes, and its current incarnation if it

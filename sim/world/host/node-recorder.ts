@@ -5,6 +5,11 @@ import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { NodeClock } from '../../clock/node-clock.js';
 import type { NodeWorld } from './node-world.js';
 
+/** Lifecycle events that the simulator adds to a node's observations. */
+export type LifecycleObservation = {
+  readonly type: 'node-crashed' | 'node-paused' | 'node-resumed' | 'node-halted';
+};
+
 /** Records a node's activity in the fingerprint, the trace and the effect listener. */
 export class NodeRecorder {
   constructor(
