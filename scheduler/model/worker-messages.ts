@@ -7,6 +7,9 @@ export const RUNNER_ACTOR = 'runner';
 /** The path of the worker actor that claims attempts itself, in a cluster without a dispatcher. */
 export const WORKER_ACTOR = 'worker';
 
+/** The path of the actor that holds the sessions of remote workers. */
+export const SESSIONS_ACTOR = 'sessions';
+
 export const runnerRequests = messages('runner-request', {
   /** Stops accepting new attempts. Idempotent. Reply: `attempts-left`. */
   drain: {},

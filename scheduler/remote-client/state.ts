@@ -1,0 +1,133 @@
+import type { WorkInput } from '../model/executors/work.js';
+import { newFailover, type Failover } from './failover.js';
+import { SESSION_LIMITS } from './limits.js';
+import type {
+  RefusalCode,
+  RemoteAttemptId,
+  RemoteProgress,
+  RemoteResult,
+  SessionHandle,
+  StoredResult,
+  WorkerRequest,
+  WorkerSettings,
+} from './protocol.js';
+
+export type RemoteWorkerEvent =
+  /** A session was opened or resumed. */
+  | ({ readonly type: 'connected' } & SessionHandle)
+  /** A request failed, and the worker will reconnect. `address` is the index of the address that was used. */
+  | { readonly type: 'disconnected'; readonly address: number; readonly code: RefusalCode; readonly message: string }
+  | { readonly type: 'stored'; readonly results: readonly StoredResult[] }
+  /** With 0 slots: no attempt is running, every result is stored, and no further attempt will start. */
+  | { readonly type: 'drained' }
+  /** The last event after `closeWorker`. */
+  | { readonly type: 'closed' };
+
+/** The worker's effects. A method must not call back into the state machine before it returns. */
+export interface RemoteWorkerPort {
+  /** Monotonic time in milliseconds. */
+  nowMs(): number;
+  /** A random number in [0, 1). */
+  random(): number;
+  /** Sends a request to the address with this index. Pass the response, or a refusal, to `receiveResponse`. */
+  send(requestId: number, address: number, request: WorkerRequest): void;
+  /** The response to this request is no longer wanted. */
+  abandon(requestId: number): void;
+  /** Calls `wakeWorker` after the delay. Replaces the previous timer. 0 means after the current event loop turn. */
+  setTimer(delayMs: number): void;
+  /** Starts an attempt. Pass its result to `finishWork`, and its progress to `reportProgress`. */
+  startWork(workId: number, work: WorkInput): void;
+  /** Signals an attempt to stop. Its result is still wanted. */
+  abortWork(workId: number): void;
+  /** Stops an attempt. Its result is no longer wanted. */
+  cancelWork(workId: number, reason: string): void;
+  emit(event: RemoteWorkerEvent): void;
+}
+
+export interface RemoteWorkerOptions extends WorkerSettings {
+  /** The start of the session id: up to 48 letters, digits, `.`, `_` and `-`. */
+  readonly name: string;
+  /** The number of addresses at which the cluster can be reached. */
+  readonly addresses: number;
+  /** Default 15,000. */
+  readonly leaseMs?: number;
+}
+
+/** An attempt, from its start until a member has acknowledged its result. */
+export interface HeldAttempt {
+  readonly id: RemoteAttemptId;
+  readonly workId: number;
+  result: RemoteResult | null;
+  progress: RemoteProgress | null;
+}
+
+export interface PendingRequest {
+  readonly type: WorkerRequest['type'];
+  readonly sentMs: number;
+  deadlineMs: number;
+  /** For a report: the attempts whose results it carries. */
+  readonly workIds: readonly number[];
+  /** For a report: the number of results and progress values. */
+  readonly items: number;
+}
+
+/** The state of a remote worker. It holds only data, so an actor can keep it. Times are monotonic. */
+export interface RemoteWorker {
+  readonly name: string;
+  readonly leaseMs: number;
+  readonly failover: Failover;
+  settings: WorkerSettings;
+  /** True if the settings have changed since they were last sent. */
+  hasNewSettings: boolean;
+  /** '' until a session has been opened, and after it has ended. */
+  session: string;
+  /** The highest epoch that the worker has used. */
+  epoch: number;
+  /** Null while the worker is not connected. */
+  handle: SessionHandle | null;
+  /** When the last acknowledged heartbeat was sent. -Infinity if the lease has expired. */
+  confirmedMs: number;
+  /** When to send the next heartbeat, or to connect. */
+  nextMs: number;
+  cursor: number;
+  /** The commands up to this cursor were waiting when the worker connected. */
+  connectedCursor: number;
+  /** By work id. */
+  readonly attempts: Map<number, HeldAttempt>;
+  /** The work ids of the attempts whose result or progress has to be sent. */
+  readonly unsent: Set<number>;
+  /** Limits the results in a report. It is 1 while the worker looks for a result that the member refuses. */
+  resultsMax: number;
+  readonly pending: Map<number, PendingRequest>;
+  /** The last request id or work id. */
+  lastId: number;
+  /** When the timer fires. */
+  timerMs: number;
+  phase: 'working' | 'drained' | 'closing' | 'closed';
+}
+
+/** Creates a worker. Call `wakeWorker` to connect it. `random` is in [0, 1). */
+export function newRemoteWorker(options: RemoteWorkerOptions, random: number): RemoteWorker {
+  const { name, addresses, slots, offer, leaseMs = SESSION_LIMITS.leaseMsDefault } = options;
+  return {
+    name,
+    leaseMs,
+    failover: newFailover(addresses, random),
+    settings: { slots, offer },
+    hasNewSettings: false,
+    session: '',
+    epoch: 0,
+    handle: null,
+    confirmedMs: -Infinity,
+    nextMs: -Infinity,
+    cursor: 0,
+    connectedCursor: 0,
+    attempts: new Map(),
+    unsent: new Set(),
+    resultsMax: SESSION_LIMITS.batchItems,
+    pending: new Map(),
+    lastId: 0,
+    timerMs: Infinity,
+    phase: 'working',
+  };
+}

@@ -1,0 +1,3 @@
+export { SESSIONS_ACTOR } from '../model/worker-messages.js';
+export { workerRequests, workerResponses } from '../remote-client/protocol.js';
+export { responseTimeoutMs, type SessionRequest } from './requests.js';
