@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { findInsecurity } from '../../runtime/node/index.js';
+import { findInsecurity } from '../../runtime/node/transport/security.js';
 import type { RemoteNode } from '../../service/control/remote-client.js';
 import { UsageError } from '../../terminal/usage-error.js';
 import type { NodeFlags } from './flags.js';

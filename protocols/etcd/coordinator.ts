@@ -4,7 +4,8 @@ import { COORDINATOR_ACTOR, type Coordinator, type CoordinatorCluster } from '..
 import { LEASE_STORE_ACTOR, leaseMember, leaseStore } from '../lease/index.js';
 import { ETCD_CHANGES_ACTOR } from './routing.js';
 import { etcdChanges } from './changes.js';
-import { defaultChangeOptions, type ChangeOptions, type ChangeParams } from './state.js';
+import { defaultChangeOptions, type ChangeOptions } from './options.js';
+import type { ChangeParams } from './state.js';
 
 /** Options of the `etcd` coordinator, as plain data. Every field has a default. */
 export type EtcdCoordinatorOptions = {

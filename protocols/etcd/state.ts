@@ -4,32 +4,13 @@ import { combineMessages, messages, type MessageOf } from '../../runtime/schema/
 import { storeAnswers, storeRequests } from '../lease/index.js';
 import type { Outcome, StoreCommand } from '../store/index.js';
 import type { Slot } from './markers.js';
+import type { ChangeOptions } from './options.js';
 
 const timers = messages('etcd-timer', { 'attempt-due': {} });
 
 export const changeMessages = combineMessages('etcd-changes', storeRequests, storeAnswers, timers);
 export type ChangeMessage = MessageOf<typeof changeMessages>;
 export type ChangeContext = Context<ChangeMessage>;
-
-export type ChangeOptions = {
-  /** The initial delay before a write that got no response is retried. The delay doubles up to `retryAtMostMs`. */
-  readonly retryAfterMs: number;
-  readonly retryAtMostMs: number;
-  /** A write is considered abandoned if the client has not retried it for this long. */
-  readonly forgottenAfterMs: number;
-  /** The maximum number of writes in flight. */
-  readonly maxChanges: number;
-  /** How many outcomes are cached for duplicate requests. */
-  readonly outcomesKept: number;
-};
-
-export const defaultChangeOptions: ChangeOptions = Object.freeze({
-  retryAfterMs: 500,
-  retryAtMostMs: 4000,
-  forgottenAfterMs: 3000,
-  maxChanges: 1024,
-  outcomesKept: 10_000,
-});
 
 /** The local address of etcd, and the key prefix of this member's markers. */
 export type ChangeParams = {

@@ -1,12 +1,10 @@
 import { existsSync, unlinkSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
-import { join } from 'node:path';
 import { NodeSetupError, type RunningNode } from '../../runtime/node/index.js';
 import { nextTick, setImmediate, setTimeout } from '../../runtime/node/real-time.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import {
-  CONTROL_SOCKET,
   MAX_CONNECTIONS,
   MAX_LINE_BYTES,
   MAX_REQUESTS_IN_FLIGHT,
@@ -14,11 +12,10 @@ import {
   type ControlResponse,
   type ControlReply,
 } from './control-protocol.js';
+import { controlPath } from './control-path.js';
 import { ControlVerbs } from './control-verbs.js';
 import { LineReader, LineWriter } from './lines.js';
 
-/** The longest socket path that all systems support. */
-const MAX_SOCKET_PATH_BYTES = 103;
 const CLOSE_GRACE_MS = 500;
 const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
 /** A connection is closed after this many malformed lines, because megabytes of them would block the node. */
@@ -88,14 +85,6 @@ export class ControlServer implements NodePart {
       session.close();
     });
   }
-}
-
-export function controlPath(directory: string): string {
-  const path = join(directory, CONTROL_SOCKET);
-  if (Buffer.byteLength(path) <= MAX_SOCKET_PATH_BYTES) return path;
-  throw new NodeSetupError(
-    `${path} is too long for a socket (${MAX_SOCKET_PATH_BYTES} bytes); use a shorter "dataDirectory"`,
-  );
 }
 
 function responseTo(id: ControlResponse['id'], reply: ControlReply): ControlResponse {

@@ -1,5 +1,5 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { type SchedulerObservation } from '../../scheduler/index.js';
+import type { SchedulerObservation } from '../../scheduler/index.js';
 import type { Log } from './log.js';
 import type { StoreObservation } from '../../protocols/lease/observations.js';
 import type { RaftObservation } from '../../protocols/raft/index.js';

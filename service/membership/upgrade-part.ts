@@ -1,7 +1,7 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { performance, sleep } from '../../runtime/node/real-time.js';
-import { schedulerObservation } from '../../scheduler/index.js';
+import { schedulerObservation } from '../../scheduler/observations.js';
 import {
   lagsBehind,
   storeUpgrader,

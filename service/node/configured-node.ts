@@ -2,18 +2,13 @@ import { makeDirectory, startNode, type NodeOptions, type RunningNode } from '..
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { CertificateFiles, peerCertificatesPart } from '../certificates/certificate-files.js';
-import { etcdPart, rangeWarmUpPart } from '../etcd/etcd-part.js';
 import { HealingPart } from '../self-healing/healing-part.js';
-import { apiServerParts } from './api-servers.js';
-import { recordingOptionsOf } from '../recording/recorded-program.js';
 import type { ControlRequestBody, ControlReply } from '../control/control-protocol.js';
-import { ControlServer } from '../control/control-server.js';
 import { ControlVerbs } from '../control/control-verbs.js';
-import { definitionsPart } from '../definitions/submit-definitions.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { schedulerPart } from './scheduler-part.js';
 import { isMember, type NodeConfig } from '../config/config.js';
-import { memberPart, storePart } from './coordination-parts.js';
+import { loadCoordinator, memberPart, storePart } from './coordination-parts.js';
 import { fakeTimersPart, refusedWritesPart } from './warning-parts.js';
 import { DiskProblems } from '../membership/disk-problems.js';
 import { sayFarewell } from '../lifecycle/shutdown.js';
@@ -57,6 +52,8 @@ export interface ConfiguredNode {
 /**
  * Starts a node with all the components that its configuration enables. Releases everything and rejects if a configured
  * file is unusable, the address is taken, or the data directory is in use or damaged.
+ *
+ * Optional components are imported only if they are configured, because loading modules dominates the start-up time.
  */
 export async function startConfiguredNode(config: NodeConfig, options: ConfiguredNodeOptions): Promise<ConfiguredNode> {
   ignoreFakeTimers();
@@ -71,8 +68,10 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const healing = new HealingPart(config, { ...options, recoveries: status.recoveries });
   // Creating the control server throws if the socket path is too long, so do that before anything else is created or
   // opened.
-  const isControlled = options.isControlled ?? true;
-  const control = isControlled ? [new ControlServer(config.dataDirectory, () => status.status(), findOutage)] : [];
+  const server = options.isControlled === false ? undefined : await import('../control/control-server.js');
+  const control = server ? [new server.ControlServer(config.dataDirectory, () => status.status(), findOutage)] : [];
+  const api = config.http && (await import('./api-servers.js'));
+  const recording = config.recording && (await import('../recording/recorded-program.js'));
   makeDirectory(config.dataDirectory, 0o700);
   const tls = config.tls && new CertificateFiles('tls', config.tls, log);
   const parts: readonly NodePart[] = [
@@ -82,7 +81,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     disks,
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership, disks),
-    ...apiServerParts(config, () => status.status(), findOutage, log, tls),
+    ...(api?.apiServerParts(config, () => status.status(), findOutage, log, tls) ?? []),
     ...(await clusterPartsOf(config, options, () => halt.hasHalted)),
     upgradePart(config, log, membership),
     healing,
@@ -93,7 +92,12 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     recordedCoordinator,
   ];
   const runtime: StartRuntime = (given) =>
-    startNode({ ...given, ...(tls === undefined ? {} : { tls: tls.current }), condition: () => disks.condition() });
+    startNode({
+      ...given,
+      ...recording?.recordingOptionsOf(config, log),
+      ...(tls === undefined ? {} : { tls: tls.current }),
+      condition: () => disks.condition(),
+    });
   return startAssembled(config, options, { parts, status, findOutage, halt }, runtime);
 }
 
@@ -139,7 +143,7 @@ async function startAssembled(
   const clockJumped = parts.find((part) => part.clockJumped !== undefined)?.clockJumped;
   const observers = parts.filter((part) => part.observed !== undefined);
   const node = await runtime({
-    ...runtimeOptionsOf(config, log),
+    ...runtimeOptionsOf(config),
     actors: parts.flatMap(({ actors = [] }) => actors),
     ...(work === undefined ? {} : { work }),
     ...(clockJumped === undefined ? {} : { clockJumped }),
@@ -169,7 +173,7 @@ async function startAssembled(
 }
 
 /** The runtime options that depend only on the configuration. */
-function runtimeOptionsOf(config: NodeConfig, log: Log): Omit<NodeOptions, 'actors'> {
+function runtimeOptionsOf(config: NodeConfig): Omit<NodeOptions, 'actors'> {
   return {
     node: config.node,
     cluster: config.cluster,
@@ -180,7 +184,6 @@ function runtimeOptionsOf(config: NodeConfig, log: Log): Omit<NodeOptions, 'acto
     allowPlaintext: config.allowPlaintext,
     journal: config.journal ?? 'written',
     ...(config.journal === undefined ? { notJournaled: ROUTINE_OBSERVATIONS } : {}),
-    ...recordingOptionsOf(config, log),
     // These actors never mutate a message, so messages need not be copied.
     isolation: 'share',
     limits: withoutUndefined(config.limits) as NonNullable<NodeOptions['limits']>,
@@ -190,18 +193,25 @@ function runtimeOptionsOf(config: NodeConfig, log: Log): Omit<NodeOptions, 'acto
 /** The node components that take part in the cluster. Each may depend on those before it in the list. */
 async function clusterPartsOf(
   config: NodeConfig,
-  { log, functions = new Map() }: ConfiguredNodeOptions,
+  { log, functions = new Map(), isControlled = true }: ConfiguredNodeOptions,
   hasHalted: () => boolean,
 ): Promise<readonly NodePart[]> {
   const parts: NodePart[] = [];
-  if (config.stores.includes(config.node)) parts.push(storePart(config, log));
-  if (config.etcd !== undefined) parts.push(etcdPart(config, config.etcd, log));
+  const coordinator = await loadCoordinator(config);
+  const etcd = config.etcd && { settings: config.etcd, ...(await import('../etcd/etcd-part.js')) };
+  if (config.stores.includes(config.node)) parts.push(storePart(coordinator, config, log));
+  if (etcd !== undefined) parts.push(etcd.etcdPart(config, etcd.settings, log));
   if (isMember(config)) {
-    const [member, definitions] = [memberPart(config, log), definitionsPart(config, log)];
+    const member = memberPart(coordinator, config, log);
+    // A controlled node has a configuration file, to which a reload may add `tasks`.
+    const readsTasks = isControlled || config.tasks !== undefined;
+    const definitions = readsTasks
+      ? [(await import('../definitions/submit-definitions.js')).definitionsPart(config, log)]
+      : [];
     const scheduler = await schedulerPart(config, functions, log);
     // Components start in order, so a node without peers raises the cluster version before it submits or accepts work.
-    parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), definitions, scheduler);
-    if (config.etcd !== undefined) parts.push(rangeWarmUpPart());
+    parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler);
+    if (etcd !== undefined) parts.push(etcd.rangeWarmUpPart());
   } else if (config.tasks !== undefined) {
     const reason = `${config.node} only holds the store; move "tasks" to a member, or list this node under "members"`;
     log('warn', 'tasks-not-read', { file: config.tasks.file, reason });

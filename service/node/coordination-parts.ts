@@ -1,23 +1,27 @@
 import { getHeapStatistics } from 'node:v8';
 import type { Coordinator } from '../../protocols/coordinator/index.js';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { changeRelayActor } from '../backup/change-relay.js';
 import { etcdPrefixOf, membersOf, type NodeConfig } from '../config/config.js';
-import { coordinatorOf } from '../config/coordinators.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { sleepsWhenIdle } from './sole-node.js';
 
-export function storePart(config: NodeConfig, log: Log): NodePart {
-  const { storeActors, farewell } = coordinatorOf(config);
+/** Most nodes use Raft, and do not load the other coordinators. */
+export async function loadCoordinator(config: NodeConfig): Promise<Coordinator> {
+  if (config.coordinator === 'raft') return raftCoordinator;
+  return (await import('../config/coordinators.js')).coordinatorOf(config);
+}
+
+export function storePart({ storeActors, farewell }: Coordinator, config: NodeConfig, log: Log): NodePart {
   return { actors: storeActors(...coordinationOf(config)), farewell: farewell.store, observed: warnOfSize(log) };
 }
 
 /** The coordinator's actors on a member node. Throws NodeSetupError if `coordinatorOptions` is invalid. */
-export function memberPart(config: NodeConfig, log: Log): NodePart {
-  const { memberActors, farewell } = coordinatorOf(config);
+export function memberPart({ memberActors, farewell }: Coordinator, config: NodeConfig, log: Log): NodePart {
   try {
     const actors = [...memberActors(...coordinationOf(config)), changeRelayActor];
     return { actors, farewell: farewell.member, ...(config.coordinator === 'raft' && { observed: warnOfSize(log) }) };

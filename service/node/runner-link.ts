@@ -1,7 +1,8 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { schedulerObservation, type WorkInput } from '../../scheduler/index.js';
+import { schedulerObservation } from '../../scheduler/observations.js';
+import type { WorkInput } from '../../scheduler/index.js';
 import {
   releaseVersionOf,
   RUNNER_ACTOR,

@@ -1,10 +1,9 @@
-import { schedulerActors } from '../../scheduler/index.js';
+import { schedulerActors } from '../../scheduler/program.js';
 import { hasRunner, type NodeConfig } from '../config/config.js';
-import { coordinatorOf } from '../config/coordinators.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { exportTraces } from '../tracing/exporting.js';
-import { routerOf } from '../executors/configured-executors.js';
+import { loadExternalExecutors, routerOf } from '../executors/configured-executors.js';
 import type { WorkRouter } from '../executors/work-router.js';
 import { loadFunctions, type TaskFunction } from '../executors/function/function-executor.js';
 import { logObservation } from '../log/observation-log.js';
@@ -13,6 +12,7 @@ import { FailureLog } from '../log/failure-log.js';
 import { instanceFinder } from '../executors/http/service-executor.js';
 import { WorkerOffer } from './worker-offer.js';
 import { withThreadFunctions } from '../executors/threads/thread-functions.js';
+import { loadCoordinator } from './coordination-parts.js';
 import { RunnerLink } from './runner-link.js';
 import { sleepsWhenIdle, SoleNode } from './sole-node.js';
 
@@ -22,6 +22,9 @@ export async function schedulerPart(
   given: ReadonlyMap<string, TaskFunction>,
   log: Log,
 ): Promise<NodePart> {
+  const { guarantees } = await loadCoordinator(config);
+  const instances = instanceFinder();
+  const externalOf = await loadExternalExecutors(config, instances.find);
   const { functions: module } = config.executors;
   const unthreaded = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
   const { functions: loaded, close: closeThreads } = await withThreadFunctions(unthreaded, config.executors.threads);
@@ -30,12 +33,11 @@ export async function schedulerPart(
   // Set up trace export only after loading the user's module of task functions, which may set up tracing itself.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
-  const instances = instanceFinder();
   const sole = new SoleNode(config, () => (router?.runningCount ?? 0) > 0);
   let router: WorkRouter | undefined;
   const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions: [...functions.keys()] }));
   return {
-    actors: schedulerActors(coordinatorOf(config).guarantees, {
+    actors: schedulerActors(guarantees, {
       slots: config.scaling?.minSlots ?? config.slots,
       prefetch: config.prefetch ?? 0,
       abortGraceMs: config.abortGraceMs,
@@ -48,7 +50,7 @@ export async function schedulerPart(
       dedupeKeyMs: config.history.dedupeKeyDays * 86_400_000,
       dedupeKeyCount: config.history.dedupeKeyCount,
     }),
-    work: (host) => (router = routerOf(config, functions, host, failures, link, instances.find, sole.stalledMs)),
+    work: (host) => (router = routerOf(config, functions, host, failures, link, externalOf(host), sole.stalledMs)),
     observed(record) {
       offer.observed(record);
       link.observed(record);

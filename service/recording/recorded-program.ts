@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { schedulerActors } from '../../scheduler/index.js';
+import { schedulerActors } from '../../scheduler/program.js';
 import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/index.js';
 import { changeRelayActor } from '../backup/change-relay.js';
 import { findPackageFile } from '../packaging/package-files.js';

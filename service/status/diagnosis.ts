@@ -1,7 +1,7 @@
 import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { RUNNER_ACTOR } from '../../scheduler/model/index.js';
-import { type RunnerState } from '../../scheduler/worker/index.js';
+import type { RunnerState } from '../../scheduler/worker/index.js';
 import { readOpenBreakers } from '../client/node-queries.js';
 
 /** A node's view of its cluster, in addition to its own status. */

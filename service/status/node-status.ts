@@ -1,7 +1,7 @@
 import { assert } from '../../runtime/assert.js';
 import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { schedulerObservation } from '../../scheduler/index.js';
+import { schedulerObservation } from '../../scheduler/observations.js';
 import { Recoveries, type Recovery } from './recoveries.js';
 import type { NodeConfig } from '../config/config.js';
 import { describeDiskProblem, type DiskProblem, type DiskProblems } from '../membership/disk-problems.js';

@@ -1,5 +1,5 @@
 import { formatDuration } from '../../../runtime/parsing/duration.js';
-import { createCalendar } from '../../../runtime/node/index.js';
+import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import type { CronSchedule } from '../../../scheduler/index.js';
 import { formatCron } from '../task/list-tasks.js';

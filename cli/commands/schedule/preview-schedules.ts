@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { createCalendar } from '../../../runtime/node/index.js';
+import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import { LIMITS, readDefinitions, type TaskDefinition } from '../../../scheduler/index.js';

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { createCalendar } from '../../../runtime/node/index.js';
+import { createCalendar } from '../../../runtime/node/calendar.js';
 import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../../scheduler/index.js';
 import { ControlError } from '../../../service/control/control-client.js';
 import type { ControlResult } from '../../../service/control/control-protocol.js';
