@@ -1,5 +1,4 @@
 export { changedFields } from './changed-fields.js';
-export { readCrontabLine, type CrontabLine } from './parse/crontab.js';
 export { readJson } from './parse/json.js';
 export { FILE_FIELDS, TASK_FIELDS } from './parse/read-definitions.js';
 export { GRPC_FIELDS, HTTP_FIELDS, RUN_FIELDS, SCRIPT_FIELDS } from './parse/read-executor.js';

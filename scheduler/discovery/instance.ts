@@ -16,9 +16,6 @@ export const SERVICE_LIMITS = Object.freeze({
   load: 1_000_000,
 });
 
-export const DEFAULT_TTL_MS = 30_000;
-export const DEFAULT_CHECK = Object.freeze({ everyMs: 5_000, timeoutMs: 2_000, failures: 2 });
-
 const instanceRecordType = t.object({
   registration: registrationType,
   ...healthFields,

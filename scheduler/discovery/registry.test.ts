@@ -4,7 +4,8 @@ import { readServiceUrl } from '../model/executors/executor-fields.js';
 import { KEYS } from '../store/keys.js';
 import { WholeNode } from '../whole-node.fixture.js';
 import { chooseInstance, type Balancer } from './balancer.js';
-import { checked, DEFAULT_CHECK, validateRegistration, registered, SERVICE_LIMITS } from './instance.js';
+import { DEFAULT_CHECK } from '../requests/index.js';
+import { checked, validateRegistration, registered, SERVICE_LIMITS } from './instance.js';
 import type { ServiceInstance } from '../requests/services.js';
 
 const registrationOf = (instance: string, ttlMs = 5_000) => ({

@@ -1,6 +1,6 @@
 export { NEWEST_VERSION, releaseVersionOf, VERSION_11, VERSION_12 } from './cluster-versions.js';
 export { wasGivenBack } from './execution/attempt-effect.js';
-export { reasonOf } from './execution/execution.js';
+export { isTerminal, reasonOf } from './execution/execution.js';
 export { awaitsRetry } from './execution/hand-over.js';
 export {
   declaredId,
@@ -87,6 +87,7 @@ export type { StartLimit } from './start-limit.js';
 export {
   cronSchedule,
   DEFAULT_RETRY,
+  DEFAULT_SIMULATE,
   heartbeatOf,
   isSameTask,
   REPEATED_TIMES,
@@ -100,6 +101,7 @@ export {
 } from './task.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export { functionCall } from './values/input-types.js';
+export { findNotKept, whyNotKept } from './values/not-kept.js';
 export {
   jsonLength,
   namesOnlyBuffers,

@@ -16,4 +16,11 @@ export {
   type TaskChange,
 } from './messages.js';
 export { VERSION_CHANGES, type RolloutStatus, type VersionChange, type VersionStatus } from './rollouts.js';
-export { HEALTHS, registrationType, type Registration, type ServiceInstance } from './services.js';
+export {
+  DEFAULT_CHECK,
+  DEFAULT_TTL_MS,
+  HEALTHS,
+  registrationType,
+  type Registration,
+  type ServiceInstance,
+} from './services.js';

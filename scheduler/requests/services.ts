@@ -55,3 +55,6 @@ export const serviceAnswers = {
   /** `chosen` is null if no instance is healthy. */
   'instance-chosen': { chosen: t.nullable(instanceType) },
 };
+
+export const DEFAULT_TTL_MS = 30_000;
+export const DEFAULT_CHECK = Object.freeze({ everyMs: 5_000, timeoutMs: 2_000, failures: 2 });

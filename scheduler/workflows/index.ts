@@ -1,12 +1,3 @@
 export { nameOfElement } from './fan-out/elements.js';
 export { stepsToRetry } from './retry.js';
-export {
-  answerIn,
-  findNotKept,
-  isObject,
-  LEFT_OUT,
-  outputIn,
-  whyNotKept,
-  WROTE_TOO_MUCH,
-  type Answer,
-} from './step-results.js';
+export { answerIn, isObject, LEFT_OUT, outputIn, WROTE_TOO_MUCH, type Answer } from './step-results.js';

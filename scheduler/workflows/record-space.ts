@@ -3,7 +3,7 @@ import { isPlain } from '../../runtime/schema/data.js';
 import { hasChildren, stepsIn } from '../model/workflow/sub-workflows.js';
 import { stepExecutionId } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
-import { whyNotKept } from './step-results.js';
+import { whyNotKept } from '../model/values/not-kept.js';
 import { shortened, type ElementRun, type StepRun } from '../model/workflow/steps.js';
 import { branchesOf, mapBranches } from '../model/workflow/tree.js';
 import type { TypedResult } from '../model/values/value-types.js';

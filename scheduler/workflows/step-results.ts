@@ -1,5 +1,6 @@
 import { findNotPlain, isPlain, type Plain, type PlainObject } from '../../runtime/schema/data.js';
 import { parseKeepingDigits } from '../../runtime/parsing/decimal.js';
+import { whyNotKept } from '../model/values/not-kept.js';
 
 /**
  * A step's result as data. For a command or an HTTP request, `text` is the output, and `value` is the output parsed as
@@ -16,19 +17,6 @@ export const WROTE_TOO_MUCH = 'wrote more output than is kept; raise maxOutputBy
 
 export function isObject(value: Plain | undefined): value is PlainObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
-}
-
-/** Returns the reason why a result was dropped, or undefined if it was kept. */
-export function whyNotKept(result: Plain): string | undefined {
-  return isObject(result) && typeof result.notKept === 'string' ? result.notKept : undefined;
-}
-
-/** Like `whyNotKept`, but also searches the results of elements and nested steps. */
-export function findNotKept(result: Plain): string | undefined {
-  if (typeof result !== 'object' || result === null || result instanceof Uint8Array) return undefined;
-  const parts: readonly Plain[] = Object.values(result);
-  const own = parts.length === 1 ? whyNotKept(result) : undefined;
-  return own ?? parts.map(findNotKept).find((reason) => reason !== undefined);
 }
 
 /**

@@ -1,6 +1,5 @@
 import { sleep as wait } from '../../runtime/node/real-time.js';
-import { DEFAULT_CHECK } from '../../scheduler/discovery/index.js';
-import type { Registration, ServiceInstance } from '../../scheduler/requests/index.js';
+import { DEFAULT_CHECK, type Registration, type ServiceInstance } from '../../scheduler/requests/index.js';
 
 interface CheckOptions {
   readonly path?: string | undefined;

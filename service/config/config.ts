@@ -12,11 +12,12 @@ import { FileFaultsError } from '../parsing/yaml-text.js';
 import { healingSchema } from './healing-config.js';
 import { recordingSchema } from './recording-config.js';
 import { scalingSchema } from './scaling-config.js';
-import { DEFAULT_ABORT_GRACE_MS, optionalExecutors, withAbsoluteExecutors } from './executors-config.js';
+import { optionalExecutors, withAbsoluteExecutors } from './executors-config.js';
 import { validateCoordinatorOptions, type ConfigError } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint.js';
 import { httpServerSchema } from './http-config.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
+import { DEFAULT_ABORT_GRACE_MS } from './executor-defaults.js';
 
 const MAX_CONFIG_BYTES = 256 * 1024;
 /** The file in a Raft member's data directory that records the founding members and the last known members. */

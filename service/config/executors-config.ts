@@ -1,8 +1,7 @@
 import { z } from 'zod';
 import { ID_FORM, isGrpcTarget, isTaskId, TARGET_FORM } from '../../scheduler/model/index.js';
 import { keyFile, quoted } from '../parsing/secrets.js';
-
-export const DEFAULT_ABORT_GRACE_MS = 30_000;
+import { HEAP_MEGABYTES } from './executor-defaults.js';
 
 const path = z.string().min(1);
 
@@ -15,8 +14,6 @@ const interpreterSchema = z.strictObject({
     .refine((text) => /^(\.\w{1,16})?$/.test(text), { error: 'must be a file extension such as .mjs' })
     .default(''),
 });
-
-export const HEAP_MEGABYTES = Object.freeze({ min: 16, max: 65_536, usual: 512 });
 
 const threadsSchema = z.strictObject({
   module: path,

@@ -11,7 +11,7 @@ import {
 import { leaveUserCode } from '../process/user-code.js';
 import { AttemptTimer, type StallTotal } from './attempt-timer.js';
 import { overdueReason, type Executor, type RunningWork } from './executor.js';
-import { DEFAULT_ABORT_GRACE_MS } from '../config/executors-config.js';
+import { DEFAULT_ABORT_GRACE_MS } from '../config/executor-defaults.js';
 
 /** The cluster operations that running attempts depend on. */
 export interface ClusterLink {

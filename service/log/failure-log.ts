@@ -1,5 +1,6 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { schedulerObservation, type AttemptOutcome, type ExecutionState } from '../../scheduler/index.js';
+import type { AttemptOutcome, ExecutionState } from '../../scheduler/index.js';
+import { schedulerObservation } from '../../scheduler/observations.js';
 import type { WorkInput } from '../../scheduler/model/index.js';
 import { LogSampler } from './log-sampler.js';
 import type { Log } from './log.js';

@@ -1,7 +1,10 @@
 import { createCalendar } from '../../runtime/node/index.js';
 import { findDefinitionFault } from '../../scheduler/definitions/index.js';
 import { submittedExecutionId, type SchedulerRequest, type TaskDefinition } from '../../scheduler/index.js';
-import type { SchedulerClient, SchedulerReply } from '../client/scheduler-client.js';
+import type { SchedulerReply } from '../client/scheduler-client.js';
+import type { Backend } from './backend.js';
+import { withBackend } from './choose-backend.js';
+import { randomSubmissionIds } from './requests.js';
 import { Scheduler } from './scheduler.js';
 
 /**
@@ -13,11 +16,7 @@ export async function declaredTasks(declare: (scheduler: Scheduler) => unknown):
   const tasks = new Map<string, TaskDefinition>();
   const calendar = createCalendar();
   const ask = (request: SchedulerRequest): Promise<SchedulerReply> => {
-    if (request.type !== 'submit') {
-      return Promise.reject(
-        new TypeError('nothing runs while tasks are being declared; only schedule() and submit() can be used here'),
-      );
-    }
+    if (request.type !== 'submit') return refuse();
     const { submissionId, task } = request;
     const reason = findDefinitionFault(task, calendar);
     if (reason !== undefined) return Promise.resolve({ ok: true, result: { type: 'rejected', submissionId, reason } });
@@ -27,11 +26,28 @@ export async function declaredTasks(declare: (scheduler: Scheduler) => unknown):
     const accepted = { submissionId, taskId: task.id, executionId, generation: 0, isDuplicate: false };
     return Promise.resolve({ ok: true, result: { type: 'accepted', ...accepted } });
   };
-  const scheduler = Scheduler.withoutNode({ ask } as SchedulerClient);
+  const backend: Backend = {
+    coordinator: '',
+    log: () => undefined,
+    ask,
+    nextSubmissionId: randomSubmissionIds(),
+    ended: refuse,
+    heldBack: refuse,
+    functionsAdded: () => undefined,
+    close: () => Promise.resolve(),
+  };
+  const scheduler = new Scheduler(withBackend({ folder: '' }, { start: () => Promise.resolve(backend) }));
+  await scheduler.start();
   try {
     await declare(scheduler);
   } finally {
     await scheduler.close();
   }
   return [...tasks.values()];
+}
+
+function refuse(): Promise<never> {
+  return Promise.reject(
+    new TypeError('nothing runs while tasks are being declared; only schedule() and submit() can be used here'),
+  );
 }

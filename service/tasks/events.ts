@@ -1,14 +1,9 @@
 import type { EventEmitter } from 'node:events';
 import { nextTick } from '../../runtime/node/real-time.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { schedulerObservation, type AttemptOutcome, type Execution } from '../../scheduler/index.js';
-import { inItsVersion } from '../../scheduler/rollouts/index.js';
-import { reasonOf } from '../../scheduler/model/index.js';
+import type { AttemptOutcome, ExecutionState } from '../../scheduler/index.js';
 import { inCleanContext } from '../process/async-context.js';
-import { attemptEndIn } from '../log/failure-log.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { isError, thrownText } from '../process/user-code.js';
-import { decodedResult, decodeValue } from '../values/decode.js';
 
 /** Identifies a finished attempt and its outcome. */
 export interface AttemptEnd {
@@ -40,7 +35,7 @@ export interface SchedulerEvents {
   failed: [event: AttemptEvent];
 }
 
-type Details = Omit<AttemptEvent, keyof AttemptEnd>;
+export type AttemptDetails = Omit<AttemptEvent, keyof AttemptEnd>;
 
 const EVENTS = ['completed', 'retrying', 'failed'] as const;
 /**
@@ -52,15 +47,11 @@ const DETAILS_MAX = 4_096;
 /** Emits an event each time this process writes an attempt's outcome to the store. Events are in write order. */
 export class AttemptEvents {
   /** Event details by run id. An entry is kept from the time the handler ends until the outcome is durable. */
-  readonly #details = new Map<string, { readonly attempt: number; readonly details: Details }>();
+  readonly #details = new Map<string, { readonly attempt: number; readonly details: AttemptDetails }>();
   /** Set while an event waits for a store read. Later events are chained to this promise, to keep their order. */
   #queue: Promise<void> | undefined;
 
-  /** `read` resolves with undefined if the run cannot be read. */
-  constructor(
-    private readonly emitter: EventEmitter<SchedulerEvents>,
-    private readonly read: (runId: string) => Promise<Execution | undefined>,
-  ) {}
+  constructor(private readonly emitter: EventEmitter<SchedulerEvents>) {}
 
   /** Wraps a handler to record its input and its result or error. They are included in the attempt's event later. */
   watching(task: string, work: TaskFunction): TaskFunction {
@@ -76,23 +67,25 @@ export class AttemptEvents {
     };
   }
 
-  /** Emits the event for this record, if there is one, and then calls `then`. */
-  observed(record: ObservedRecord, then: () => void): void {
-    // A snoozed attempt emits no event. Drop its details, because the next call reuses the attempt number.
-    const snoozed = schedulerObservation(record, 'attempt-snoozed');
-    if (snoozed !== undefined) this.#details.delete(snoozed.executionId);
-    const end = attemptEndIn(record);
-    if (end === undefined) return then();
-    const { executionId: runId, attempt, outcome, state } = end;
+  /** A snoozed attempt emits no event. Its details are dropped, because the next call reuses the attempt number. */
+  snoozed(runId: string): void {
+    this.#details.delete(runId);
+  }
+
+  /**
+   * Emits the event for an attempt whose outcome has been stored, and then calls `then`.
+   * @param read Provides the details if the handler did not decide the outcome, as after a timeout.
+   */
+  stored(end: AttemptEnd, state: ExecutionState, read: () => Promise<AttemptDetails>, then: () => void): void {
     const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
-    const known = this.#take({ runId, attempt, outcome });
+    const known = this.#take(end);
     if (this.emitter.listenerCount(event) === 0) return then();
-    const emit = (details: Details): void => {
-      this.#emit(event, { runId, attempt, outcome, ...details });
+    const emit = (details: AttemptDetails): void => {
+      this.#emit(event, { ...end, ...details });
       then();
     };
     if (known !== undefined && this.#queue === undefined) return emit(known);
-    const details = known ?? this.read(runId).then((run) => storedDetails({ runId, attempt, outcome }, run));
+    const details = known ?? read();
     const queue: Promise<void> = Promise.all([details, this.#queue]).then(([found]) => {
       if (this.#queue === queue) this.#queue = undefined;
       emit(found);
@@ -100,7 +93,7 @@ export class AttemptEvents {
     this.#queue = queue;
   }
 
-  #keep(runId: string, attempt: number, details: Details): void {
+  #keep(runId: string, attempt: number, details: AttemptDetails): void {
     if ((this.#details.get(runId)?.attempt ?? 0) > attempt) return;
     if (this.#details.size >= DETAILS_MAX) this.#details.delete(this.#details.keys().next().value!);
     this.#details.set(runId, { attempt, details });
@@ -110,7 +103,7 @@ export class AttemptEvents {
    * Removes and returns an attempt's details. After a timeout or a lost lease, the handler's result or error is
    * ignored, because it did not decide the outcome.
    */
-  #take({ runId, attempt, outcome }: AttemptEnd): Details | undefined {
+  #take({ runId, attempt, outcome }: AttemptEnd): AttemptDetails | undefined {
     const kept = this.#details.get(runId);
     if (kept?.attempt !== attempt) return undefined;
     this.#details.delete(runId);
@@ -133,15 +126,4 @@ export class AttemptEvents {
 
 function errorOf(thrown: unknown): Error {
   return isError(thrown) ? thrown : new Error(thrownText(thrown), { cause: thrown });
-}
-
-function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: Execution | undefined): Details {
-  const executor = run && inItsVersion(run).task.executor;
-  const work =
-    executor?.kind === 'function'
-      ? { task: executor.name, input: decodeValue(executor.input, executor.inputTypes) }
-      : { task: run?.task.id ?? runId.replace(/[=~@].*/, ''), input: undefined };
-  if (outcome === 'succeeded') return { ...work, result: run && decodedResult(run) };
-  const ended = run?.history.findLast((one) => one.attempt === attempt);
-  return { ...work, error: new Error(ended === undefined ? `the attempt ended as ${outcome}` : reasonOf(ended)) };
 }

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { AttemptEvent } from './index.js';
 import { temporaryFolder, testScheduler } from './open-schedulers.fixture.js';
-import { configOf } from './settings.js';
+import { configOf } from './embedded/node-config.js';
 
 /** A short handler, and the peak number of its concurrent calls. */
 function overlapping() {

@@ -1,5 +1,5 @@
 import { pathToFileURL } from 'node:url';
-import { HEAP_MEGABYTES } from '../config/executors-config.js';
+import { HEAP_MEGABYTES } from '../config/executor-defaults.js';
 import { ThreadPool, type CallContext } from '../executors/threads/thread-pool.js';
 
 export interface ThreadOptions {

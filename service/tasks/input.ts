@@ -1,6 +1,5 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { LIMITS } from '../../scheduler/index.js';
-import type { StoredValue } from '../../scheduler/model/index.js';
+import { LIMITS, type StoredValue } from '../../scheduler/model/index.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { decodeValue } from '../values/decode.js';
 import { encodeValue, pathOf, UnstorableValue } from '../values/encode.js';

@@ -1,9 +1,8 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
-import { isTerminal, type Execution, type ExecutionState } from '../../scheduler/index.js';
-import { EXECUTION_STATES, runIdOf } from '../../scheduler/model/index.js';
-import type { SchedulerClient } from '../client/scheduler-client.js';
-import { sendRequest } from './requests.js';
+import type { Execution, ExecutionState } from '../../scheduler/index.js';
+import { EXECUTION_STATES, isTerminal, runIdOf } from '../../scheduler/model/index.js';
+import { sendRequest, type SubmittingClient } from './requests.js';
 import { TaskRejected } from './errors.js';
 import { whyFailed, type Run, type Runs } from './runs.js';
 import { requireKnown } from './task-options.js';
@@ -33,7 +32,7 @@ export interface ListedRun<Input = Plain> extends Run<unknown> {
 const PAGE = 200;
 
 export async function* listRuns(
-  client: () => SchedulerClient,
+  client: () => SubmittingClient,
   runs: Runs,
   filter: RunFilter,
 ): AsyncGenerator<ListedRun, void> {

@@ -1,7 +1,6 @@
-import { randomBytes } from 'node:crypto';
 import { schedulerRequests, type SchedulerAnswer, type SchedulerRequest } from '../../scheduler/requests/index.js';
-import { submittedExecutionId, type TaskDefinition } from '../../scheduler/index.js';
-import type { RequestFailure, SchedulerClient } from '../client/scheduler-client.js';
+import { submittedExecutionId, type TaskDefinition } from '../../scheduler/model/index.js';
+import type { RequestFailure, SchedulerReply } from '../client/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { storedInput } from './input.js';
 import { withoutUndefined } from '../client/without-undefined.js';
@@ -9,8 +8,12 @@ import { withoutUndefined } from '../client/without-undefined.js';
 /** How many times to send a submission whose outcome is unknown. Repeats are deduplicated by submission id. */
 const TRIES = 3;
 
-/** A client that also names its submissions. */
-export type SubmittingClient = SchedulerClient & { nextSubmissionId(): string };
+/** Sends requests to the scheduler's API actor, and generates submission ids. */
+export interface SubmittingClient {
+  /** Sends a request, and retries while the cluster is unavailable. Never rejects. */
+  ask(request: SchedulerRequest): Promise<SchedulerReply>;
+  nextSubmissionId(): string;
+}
 
 /**
  * Returns a source of submission ids that start with `prefix`. The ids increase, so that the store inserts each id next
@@ -21,8 +24,11 @@ export function submissionIds(prefix: string): () => string {
   return () => prefix + (submissions++).toString(36).padStart(6, '0');
 }
 
-/** The random prefix distinguishes this process's submissions from those of other processes. */
-export const nextSubmissionId = submissionIds(randomBytes(9).toString('base64url').replace(/^[-_]/, '0'));
+/** Like `submissionIds`, with a random prefix that distinguishes the ids from those of every other client. */
+export function randomSubmissionIds(): () => string {
+  const base64 = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(9))));
+  return submissionIds(base64.replaceAll('+', '-').replaceAll('/', '_').replace(/^[-_]/, '0'));
+}
 
 /** The run that a submission created, or the existing run with the same `key`. The id is '' for a schedule. */
 export interface Accepted {
@@ -53,7 +59,7 @@ export async function runSchedule(client: () => SubmittingClient, taskId: string
 }
 
 async function sendSubmission(
-  client: () => SchedulerClient,
+  client: () => SubmittingClient,
   name: string,
   request: SchedulerRequest,
 ): Promise<Accepted> {
@@ -90,7 +96,7 @@ export function unwrapReply<Result>(reply: { readonly ok: true; readonly result:
 
 /** Sends a request and expects a response of this type. Rejects with `TaskRejected` or `SchedulerUnavailable`. */
 export async function sendRequest<Type extends SchedulerAnswer['type']>(
-  client: SchedulerClient,
+  client: SubmittingClient,
   given: SchedulerRequest,
   type: Type,
 ): Promise<Extract<SchedulerAnswer, { type: Type }>> {
@@ -104,7 +110,7 @@ export async function sendRequest<Type extends SchedulerAnswer['type']>(
 
 /** Yields every page of a paginated request. Rejects like `sendRequest`. */
 export async function* pagesOf<Type extends 'schedules' | 'quotas'>(
-  client: () => SchedulerClient,
+  client: () => SubmittingClient,
   request: Extract<SchedulerRequest, { type: 'schedules' | 'quotas' }> & { readonly type: Type },
 ): AsyncGenerator<Extract<SchedulerAnswer, { type: Type }>, void> {
   let after: string | undefined;

@@ -1,13 +1,9 @@
-import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
-import { isTerminal, schedulerObservation, type Execution, type ExecutionState } from '../../scheduler/index.js';
+import type { Execution, ExecutionState } from '../../scheduler/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { clearTimeout, inVirtualTime, setImmediate, setTimeout } from '../../runtime/node/real-time.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { fannedStepOf, reasonOf, stepExecutionId } from '../../scheduler/model/index.js';
-import { readHeldBack, type Ask } from '../control/held-back.js';
-import { SchedulerUnavailable, TaskFailed } from './errors.js';
-import type { SchedulerHost } from './host.js';
-import { retryRun, unwrapReply, type Accepted, type SubmittingClient } from './requests.js';
+import type { Connection } from './connection.js';
+import { TaskFailed } from './errors.js';
+import { retryRun, unwrapReply, type Accepted } from './requests.js';
 import { requireKnown } from './task-options.js';
 import { decodedResult, decodeValue } from '../values/decode.js';
 
@@ -67,22 +63,12 @@ export interface Run<Result> {
   retry(changes?: { readonly input?: unknown }): Promise<Run<Result>>;
 }
 
-/** This process is not notified when another process finishes a run, so it polls with exponential backoff. */
-const POLL_MIN_MS = 20;
-const POLL_MAX_MS = 2_000;
-
-/** Creates `Run` handles, and wakes the callers that wait for results. */
+/** Creates `Run` handles. */
 export class Runs {
-  /** The wake-up callbacks of waiting callers, by run id. */
-  readonly #waiting = new ShortLivedMap<string, Set<() => void>>();
-  /** The ids of runs submitted in this event loop iteration. `result()` skips its first store read for them. */
-  readonly #new = new Set<string>();
-  #isClosed = false;
-
+  /** @param created Called with the id of a run that is certainly new. */
   constructor(
-    private readonly client: () => SubmittingClient,
-    private readonly askNode: Ask,
-    private readonly host: SchedulerHost,
+    private readonly client: () => Connection,
+    private readonly created: (runId: string) => void = () => undefined,
   ) {}
 
   of<Result>(id: string, isDuplicate = false): Run<Result> {
@@ -92,7 +78,7 @@ export class Runs {
       result: () => this.#result(id) as Promise<Result>,
       state: async () => (await this.#find(id))?.state,
       progress: (step) => this.#progress(executionIdOf(id, step)),
-      heldBack: (step) => this.#heldBack(executionIdOf(id, step)),
+      heldBack: async (step) => this.client().heldBack(executionIdOf(id, step)),
       cancel: async () =>
         unwrapReply(await this.client().ask({ type: 'cancel', executionId: id })).type === 'cancelled',
       retry: async (changes = {}) => {
@@ -102,80 +88,16 @@ export class Runs {
     };
   }
 
-  /**
-   * Returns the handle of a run that was just submitted. Without a deduplication key the run is certainly new, so
-   * `result()` need not check first whether it has already finished.
-   */
+  /** Returns the handle of a run that was just submitted. Without a deduplication key the run is certainly new. */
   submitted<Result>({ executionId, isDuplicate }: Accepted, hasKey: boolean): Run<Result> {
-    if (!hasKey) {
-      if (this.#new.size === 0) inVirtualTime(this.host.time, () => setImmediate(() => this.#new.clear()));
-      this.#new.add(executionId);
-    }
+    if (!hasKey) this.created(executionId);
     return this.of(executionId, isDuplicate);
   }
 
-  /** Wakes the waiting callers immediately when a run finishes in this process. */
-  observed(record: ObservedRecord): void {
-    const report = schedulerObservation(record, 'attempt-reported', 'execution-changed');
-    if (report !== undefined && isTerminal(report.state)) this.#wake(report.executionId);
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    for (const id of this.#waiting.keys()) this.#wake(id);
-  }
-
-  #result(id: string): Promise<unknown> {
-    const result = inVirtualTime(this.host.time, () => this.#ended(id));
-    return this.host.awaitResult?.(id, result) ?? result;
-  }
-
-  async #ended(id: string): Promise<unknown> {
-    const { maxPollMs = POLL_MAX_MS } = this.host;
-    for (let pauseMs = POLL_MIN_MS; !this.#isClosed; pauseMs = Math.min(2 * pauseMs, maxPollMs)) {
-      // Register the wake-up callback before reading the run, so that a run that finishes in between is not missed.
-      const pause = this.#pause(id, pauseMs);
-      try {
-        const execution = this.#new.delete(id) ? undefined : await this.#show(id);
-        if (execution !== undefined && isTerminal(execution.state)) return resultOf(execution);
-        await pause.over;
-      } finally {
-        pause.forget();
-      }
-    }
-    throw new SchedulerUnavailable(`the scheduler was closed before ${id} finished`, false);
-  }
-
-  #pause(id: string, pauseMs: number): { readonly over: Promise<void>; forget(): void } {
-    let wake = (): void => undefined;
-    const over = new Promise<void>((resolve) => (wake = resolve));
-    const timer = setTimeout(wake, pauseMs).unref();
-    const waiting = this.#waiting.get(id) ?? new Set();
-    this.#waiting.set(id, waiting.add(wake));
-    const forget = (): void => {
-      clearTimeout(timer);
-      waiting.delete(wake);
-      if (waiting.size === 0) this.#waiting.delete(id);
-    };
-    return { over, forget };
-  }
-
-  #wake(id: string): void {
-    this.#new.delete(id);
-    for (const wake of this.#waiting.get(id) ?? []) wake();
-  }
-
-  async #show(executionId: string): Promise<Execution | undefined> {
-    const reply = await this.client().ask({ type: 'show', executionId });
-    if (!reply.ok || reply.result.type !== 'shown') return undefined;
-    const { execution } = reply.result;
-    if (execution === null)
-      throw new TaskFailed(
-        `there is no run ${executionId}, or it has been removed from the history`,
-        executionId,
-        'FAILED',
-      );
-    return execution;
+  async #result(id: string): Promise<unknown> {
+    const execution = await this.client().ended(id);
+    if (execution !== null) return resultOf(execution);
+    throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
   }
 
   async #progress<Value>(executionId: string): Promise<RunProgress<Value> | undefined> {
@@ -183,12 +105,6 @@ export class Runs {
     if (progress === undefined) return undefined;
     const { value, types, attempt, atMs } = progress;
     return { value: decodeValue(value, types) as Value, attempt, at: new Date(atMs) };
-  }
-
-  async #heldBack(executionId: string): Promise<string | undefined> {
-    const execution = await this.#find(executionId);
-    if (execution === null) return undefined;
-    return (await readHeldBack(this.askNode, [execution], this.host.time?.wallMs() ?? Date.now())).get(executionId);
   }
 
   async #find(executionId: string): Promise<Execution | null> {

@@ -1,24 +1,22 @@
 import { EventEmitter } from 'node:events';
-import type { Execution } from '../../scheduler/index.js';
 import { FIELDS, namespaceOf, quotaType, type Quota } from '../../scheduler/model/index.js';
 import { inCleanContext, inCleanContextOn } from '../process/async-context.js';
-import type { ConfiguredNode } from '../node/configured-node.js';
 import { lineLog, type Log } from '../log/log.js';
-import type { ControlRequestBody, ControlResult } from '../control/control-protocol.js';
-import { drainRunner } from '../lifecycle/shutdown.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
-import type { SchedulerClient } from '../client/scheduler-client.js';
 import { withoutUndefined } from '../client/without-undefined.js';
-import { nextSubmissionId, sendRequest, pagesOf, unwrapReply, type SubmittingClient } from './requests.js';
+import type { Backend } from './backend.js';
+import { backendOf, type BackendFactory } from './choose-backend.js';
+import { CLOSED } from './connection.js';
+import { sendRequest, pagesOf } from './requests.js';
 import { AttemptEvents, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
-import { hostOf, type SchedulerHost } from './host.js';
+import { nodeClock } from './node-clock.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
 import { Schedules } from './schedules.js';
 import { Services } from './services.js';
-import { configOf, requireSettings, type SchedulerSettings } from './settings.js';
+import { requireSettings, type SchedulerSettings } from './settings.js';
 import type { Submitter } from './submittable.js';
 import { checkedOptions, type TaskOptions } from './task-options.js';
 import { Task } from './task.js';
@@ -26,7 +24,7 @@ import type { WorkflowOptions } from './workflows/workflow-types.js';
 import { Workflow } from './workflows/workflow.js';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../../runtime/schema/data.js';
-import { performance, sleep as wait } from '../../runtime/node/real-time.js';
+import { sleep as wait } from '../../runtime/node/real-time.js';
 import type { Stored, SurvivesStorage } from '../values/stored.js';
 import { parsingInput, splitSchema, type SchemaOption } from './input.js';
 
@@ -38,9 +36,6 @@ export interface QuotaStanding {
 }
 
 const CLOSE_MS = 10_000;
-/** At shutdown, how long to wait for pending requests, such as `run.result()`, after the last attempt has finished. */
-const PENDING_REQUESTS_MS = 500;
-const CLOSED = 'the scheduler is closed';
 
 /**
  * An embedded scheduler for durable tasks, schedules and workflows. Register handlers, then call `start`. It emits
@@ -62,18 +57,15 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly services: Services;
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
   readonly schedules: Schedules;
-  readonly #host: SchedulerHost;
+  readonly #factory: BackendFactory;
   readonly #functions = new Map<string, TaskFunction>();
   readonly #runs: Runs;
-  readonly #events = new AttemptEvents(this, (runId) => this.#readRun(runId));
+  readonly #events = new AttemptEvents(this);
   readonly #submitter: Submitter;
   /** The tasks for which `#warnOfSplitLimit` has already logged a warning. */
   readonly #splitLimits = new Set<string>();
   readonly #settings: SchedulerSettings;
-  #log: Log = () => undefined;
-  #coordinator = '';
-  #node: ConfiguredNode | undefined;
-  #client: SubmittingClient | undefined;
+  #backend: Backend | undefined;
   #starting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   #isClosed = false;
@@ -82,16 +74,19 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     super();
     requireSettings(settings);
     this.#settings = withoutUndefined(settings);
-    this.#host = hostOf(settings);
-    const { time } = this.#host;
-    const client = (): SubmittingClient => this.#connected();
-    this.#runs = new Runs(client, (request) => this.#askNode(request), this.#host);
+    this.#factory = backendOf(settings);
+    const { time } = this.#factory;
+    const client = (): Backend => this.#connected();
+    this.#runs = new Runs(client, (runId) => this.#backend?.created?.(runId));
     this.services = new Services(() => this.#connected(this.#closing !== undefined), time);
-    this.schedules = new Schedules(client, this.#runs, () => this.#coordinator);
+    // Reading a definitions file needs the YAML parser, which most applications never load.
+    this.schedules = new Schedules(client, this.#runs, async (file) =>
+      (await import('./schedule-diff.js')).diffSchedules(file, client),
+    );
     this.#submitter = {
       client,
       runs: this.#runs,
-      time,
+      clock: nodeClock(time),
       inspect: (name, options) => this.#warnOfSplitLimit(name, options),
     };
   }
@@ -170,11 +165,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * changes nothing.
    */
   reload(): { readonly taken: readonly string[]; readonly needRestart: readonly string[] } {
-    this.#connected();
-    if (this.#node === undefined || !('config' in this.#settings)) {
+    const backend = this.#connected();
+    if (backend.reload === undefined || !('config' in this.#settings)) {
       throw new TypeError('reload: only a scheduler with a config has files to reload');
     }
-    return this.#onNode(() => this.#node!.reload(configOf(this.#settings).config));
+    return this.#onNode(() => backend.reload!());
   }
 
   /** Creates a workflow: a task made of steps, which you add with `step`. `schema` validates its input. */
@@ -207,14 +202,6 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       this.#starting = undefined;
       throw error;
     }));
-  }
-
-  /** @internal A scheduler that counts as started, and sends its requests to this client. */
-  static withoutNode(client: SchedulerClient): Scheduler {
-    const scheduler = new Scheduler({ folder: '' });
-    scheduler.#client = Object.assign(client, { nextSubmissionId });
-    scheduler.#starting = Promise.resolve();
-    return scheduler;
   }
 
   /**
@@ -254,77 +241,50 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   /** Calls `code` on the node's clock. The node outlives the caller, so it must not inherit the caller's context. */
   #onNode<T>(code: () => T): T {
-    return inCleanContextOn(this.#host.time, code);
+    return inCleanContextOn(this.#factory.time, code);
   }
 
   #register(name: string, work: TaskFunction): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" already has a handler; choose another name`);
     this.#functions.set(name, this.#events.watching(name, work));
-    this.#onNode(() => this.#node?.functionsAdded());
+    this.#onNode(() => this.#backend?.functionsAdded());
   }
 
   async #start(): Promise<void> {
     const settings = this.#settings;
-    const { config, ignored } = configOf(settings);
-    this.#coordinator = config.coordinator;
-    const write = settings.log ?? warningsOf(lineLog(this.#host.node ?? config.node));
-    const log: Log = (...line) => inCleanContext(() => write(...line));
-    this.#log = log;
-    for (const setting of ignored) log('warn', 'setting-ignored', { ...setting });
-    this.#node = await this.#host.startNode(config, {
-      log,
+    this.#backend = await this.#factory.start({
+      settings,
       functions: this.#functions,
-      isControlled: 'config' in settings,
-      observed: (record) => this.#events.observed(record, () => this.#runs.observed(record)),
-      halted: (reason) => {
-        log('error', 'halted', { reason });
-        void this.close({ graceMs: 0 });
+      events: this.#events,
+      logAs(node) {
+        const write = settings.log ?? warningsOf(lineLog(node));
+        return (...line) => inCleanContext(() => write(...line));
       },
+      halted: () => void this.close({ graceMs: 0 }),
     });
     // Announce the handlers that were registered during startup.
-    this.#node.functionsAdded();
-    this.#client = this.#host.connect(this.#node.node);
+    this.#backend.functionsAdded();
   }
 
   async #close(graceMs: number): Promise<void> {
     await this.#starting?.catch(() => undefined);
     try {
-      if (this.#node !== undefined && this.#client !== undefined) await this.#stop(this.#node, this.#client, graceMs);
+      if (this.#backend !== undefined) {
+        await this.services.close(this.#backend);
+        await this.#backend.close(graceMs);
+      }
     } finally {
       this.#isClosed = true;
-      this.#runs.close();
     }
     // Yield once, so that closed handles are released before the promise resolves.
     await wait(0);
   }
 
-  async #stop(node: ConfiguredNode, client: SchedulerClient, graceMs: number): Promise<void> {
-    await this.services.close(client);
-    await drainRunner(node.node, graceMs);
-    const untilMs = performance.now() + Math.min(graceMs, PENDING_REQUESTS_MS);
-    while (client.waitingCount > 0 && performance.now() < untilMs) await wait(5);
-    client.close();
-    await node.stop();
-  }
-
-  /** Returns the client. Throws before `start` and after `close`. `services` loses access when `close` starts. */
-  #connected(isClosed = this.#isClosed): SubmittingClient {
+  /** Returns the backend. Throws before `start` and after `close`. `services` loses access when `close` starts. */
+  #connected(isClosed = this.#isClosed): Backend {
     if (isClosed) throw new SchedulerUnavailable(CLOSED, false);
-    if (this.#client !== undefined) return this.#client;
+    if (this.#backend !== undefined) return this.#backend;
     throw new SchedulerUnavailable('the scheduler has not been started; call start() and await it', false);
-  }
-
-  async #askNode(request: ControlRequestBody): Promise<ControlResult> {
-    if (this.#node === undefined || this.#client?.isClosed !== false) throw new SchedulerUnavailable(CLOSED, false);
-    return unwrapReply(await this.#node.ask(request));
-  }
-
-  async #readRun(executionId: string): Promise<Execution | undefined> {
-    // Wait for startup to finish. While starting, the node may already reclaim attempts that were running before a
-    // restart.
-    await this.#starting?.catch(() => undefined);
-    const reply = await this.#client?.ask({ type: 'show', executionId });
-    return reply?.ok === true && reply.result.type === 'shown' ? (reply.result.execution ?? undefined) : undefined;
   }
 
   /** In a task name like `mail:welcome`, `mail` is a namespace with separate limits. Warns if that looks unintended. */
@@ -337,7 +297,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       `the colon in "${name}" puts the task in the namespace "${namespace}", so it shares its limit only with tasks ` +
       'of that namespace';
     const remedy = `rename the task to "${name.replace(':', '.')}", or start the limit's key with "${namespace}:" if the namespace is intended`;
-    this.#log('warn', 'limit-split-by-namespace', { task: name, reason, remedy });
+    this.#backend?.log('warn', 'limit-split-by-namespace', { task: name, reason, remedy });
   }
 }
 

@@ -1,10 +1,7 @@
-import { fileURLToPath } from 'node:url';
-import { createCalendar } from '../../runtime/node/index.js';
 import { LAST_TICKS_MAX, LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/requests/index.js';
 import type { CronSchedule } from '../../scheduler/index.js';
 import { isFullTaskId, type TickOutcome } from '../../scheduler/model/index.js';
-import { readChanges, type DeclaredChange } from '../definitions/declared-schedules.js';
-import { readDefinitionsFile } from '../definitions/definitions-file.js';
+import type { DeclaredChange } from '../definitions/declared-schedules.js';
 import { sendRequest, pagesOf, runSchedule, type SubmittingClient } from './requests.js';
 import { TaskRejected } from './errors.js';
 import type { Run, Runs } from './runs.js';
@@ -42,7 +39,7 @@ export class Schedules {
   constructor(
     private readonly client: () => SubmittingClient,
     private readonly runs: Runs,
-    private readonly coordinator: () => string,
+    private readonly diffFile: (file: string | URL) => Promise<readonly DeclaredChange[]>,
   ) {}
 
   /** Lists all schedules, or those of one namespace, sorted by id. */
@@ -76,16 +73,8 @@ export class Schedules {
    * Previews the changes that a definitions file would make, like `orrery schedule diff`, without applying them.
    * Rejects with the file and line if the file is invalid.
    */
-  async diff(file: string | URL): Promise<readonly DeclaredChange[]> {
-    const path = file instanceof URL ? fileURLToPath(file) : file;
-    if (typeof path !== 'string') throw new TaskRejected(`${String(path)} is not a file path or URL`);
-    const tasks = readDefinitionsFile(path, createCalendar(), { mayBeEmpty: true });
-    const ask: Parameters<typeof readChanges>[0] = async (request) => {
-      const responseType = request.type === 'show' ? 'shown' : 'schedules';
-      return { ok: true, result: await sendRequest(this.client(), request, responseType) };
-    };
-    // Never undefined: `ask` throws if the cluster does not respond.
-    return (await readChanges(ask, tasks, { coordinator: this.coordinator() }))!;
+  diff(file: string | URL): Promise<readonly DeclaredChange[]> {
+    return this.diffFile(file);
   }
 
   /**

@@ -1,10 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { sleep as wait, type VirtualTime } from '../../runtime/node/real-time.js';
-import { DEFAULT_TTL_MS } from '../../scheduler/discovery/index.js';
-import type { ServiceInstance } from '../../scheduler/requests/index.js';
-import type { SchedulerClient } from '../client/scheduler-client.js';
+import { DEFAULT_TTL_MS, type ServiceInstance } from '../../scheduler/requests/index.js';
 import { checkOf, keepRenewing, watchInstances } from '../client/service-instances.js';
-import { sendRequest } from './requests.js';
+import { sendRequest, type SubmittingClient } from './requests.js';
 import { SchedulerUnavailable } from './errors.js';
 import { inCleanContextOn } from '../process/async-context.js';
 
@@ -51,7 +49,7 @@ export class Services {
 
   /** @internal */
   constructor(
-    private readonly client: () => SchedulerClient,
+    private readonly client: () => SubmittingClient,
     private readonly time?: VirtualTime,
   ) {
     setMaxListeners(0, this.#closing.signal);
@@ -121,7 +119,7 @@ export class Services {
    * Deregisters this process's instances. If that takes too long, they expire after their TTL.
    * @internal
    */
-  async close(client: SchedulerClient): Promise<void> {
+  async close(client: SubmittingClient): Promise<void> {
     this.#closing.abort();
     const leaving = [...this.#kept.values()].map(({ service, instance }) =>
       this.#deregister(client, service, instance),
@@ -129,7 +127,7 @@ export class Services {
     await Promise.race([Promise.allSettled(leaving), wait(LEAVE_MS, undefined, { ref: false })]);
   }
 
-  async #deregister(client: SchedulerClient, service: string, instance: string): Promise<void> {
+  async #deregister(client: SubmittingClient, service: string, instance: string): Promise<void> {
     const key = `${service}/${instance}`;
     const kept = this.#kept.get(key);
     this.#kept.delete(key);

@@ -1,8 +1,5 @@
-import { statSync } from 'node:fs';
-import { configSchema, readConfig, singleNodeConfig, type NodeConfig } from '../config/config.js';
+import type { ScalingSettings } from '../config/scaling-config.js';
 import type { Log } from '../log/log.js';
-import { prefetchOf, routingSchema, validateWorkerConfig } from '../config/worker-config.js';
-import { scalingOf, type ScalingSettings } from '../config/scaling-config.js';
 
 /** How long finished runs are kept. A run is removed when any limit is exceeded, but is kept for at least a minute. */
 export interface HistorySettings {
@@ -55,17 +52,7 @@ export type SchedulerSettings = {
     }
 );
 
-/** A setting that has no effect, and why. */
-export interface IgnoredSetting {
-  readonly setting: string;
-  readonly reason: string;
-}
-
-const DEFAULT_SLOTS = 32;
-const SETTINGS: readonly string[] = [
-  ...['folder', 'config', 'slots', 'concurrency', 'prefetch', 'abortGraceMs'],
-  ...['labels', 'queues', 'scaling', 'history', 'log'],
-];
+export const DEFAULT_SLOTS = 32;
 
 /** Checks at run time what TypeScript checks at compile time, for applications written in JavaScript. */
 export function requireSettings(settings: object): void {
@@ -74,77 +61,4 @@ export function requireSettings(settings: object): void {
   throw new TypeError(
     "Scheduler: pass either a folder, as in { folder: 'data' }, or a config, as in { config: 'n1.yaml' }",
   );
-}
-
-/**
- * Builds the node's configuration. Earlier releases accepted unknown settings, and any value for `concurrency` and
- * `history`. Such settings are therefore reported as ignored instead of being rejected.
- */
-export function configOf(settings: SchedulerSettings): { config: NodeConfig; ignored: readonly IgnoredSetting[] } {
-  const ignored = Object.keys(settings)
-    .filter((setting) => !SETTINGS.includes(setting))
-    .map((setting) => ({ setting, reason: `unknown setting; the settings are ${SETTINGS.join(', ')}` }));
-  const slots = slotsOf(settings, ignored);
-  const base =
-    'config' in settings ? readConfig(settings.config) : singleNodeConfig(folderOf(settings), slots ?? DEFAULT_SLOTS);
-  const config = {
-    ...base,
-    ...routingOf(settings, base),
-    slots: slots ?? base.slots,
-    prefetch: prefetchOf(base, settings.prefetch),
-    abortGraceMs: abortGraceMsOf(settings, base),
-    ...scalingOf(settings.scaling),
-    history: historyOf(settings, base, ignored),
-  };
-  return { config, ignored };
-}
-
-function slotsOf({ slots, concurrency }: SchedulerSettings, ignored: IgnoredSetting[]): number | undefined {
-  if (concurrency === undefined || concurrency === slots) return slots;
-  const reason =
-    slots === undefined
-      ? configSchema.shape.slots.safeParse(concurrency).error?.issues[0]?.message
-      : `it is an alias of slots, which is set to ${slots}; remove one of the two`;
-  if (reason === undefined) return concurrency;
-  ignored.push({ setting: 'concurrency', reason });
-  return slots;
-}
-
-function abortGraceMsOf(settings: SchedulerSettings, config: NodeConfig): number {
-  const { data, error } = configSchema.shape.abortGraceMs.safeParse(settings.abortGraceMs ?? config.abortGraceMs);
-  if (data === undefined) throw new TypeError(`abortGraceMs: ${error?.issues[0]?.message ?? ''}`);
-  return data;
-}
-
-function historyOf(
-  { history = {} }: SchedulerSettings,
-  config: NodeConfig,
-  ignored: IgnoredSetting[],
-): NodeConfig['history'] {
-  let limits = config.history;
-  const names = Object.keys(limits).join(', ');
-  if (typeof history !== 'object' || (history as unknown) === null) {
-    ignored.push({ setting: 'history', reason: `must be an object with any of ${names}` });
-    return limits;
-  }
-  for (const [name, value] of Object.entries(history)) {
-    const { data, error } = configSchema.shape.history.safeParse({ ...limits, [name]: value });
-    const reason = Object.hasOwn(limits, name) ? error?.issues[0]?.message : `the limits are ${names}`;
-    if (reason !== undefined) ignored.push({ setting: `history.${name}`, reason });
-    limits = data ?? limits;
-  }
-  return limits;
-}
-
-function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'labels' | 'queues'> {
-  const { labels = config.labels, queues = config.queues } = settings;
-  const issues = routingSchema.safeParse({ labels, queues }).error?.issues;
-  const [problem] = issues ?? validateWorkerConfig({ coordinator: config.coordinator, queues });
-  if (problem !== undefined) throw new TypeError(`${problem.path.join('.')}: ${problem.message}`);
-  return { labels: [...labels], queues: [...queues] };
-}
-
-function folderOf({ folder }: { readonly folder: string }): string {
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== false) return folder;
-  throw new TypeError(`folder: ${folder} is a file; pass the path of a folder, which is created if it is missing`);
 }

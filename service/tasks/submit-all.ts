@@ -1,4 +1,4 @@
-import { nextTurn, performance } from '../../runtime/node/real-time.js';
+import { WEB_CLOCK, type Clock } from './clock.js';
 
 /** The maximum number of submissions in flight. */
 const BATCH_SIZE = 256;
@@ -9,19 +9,20 @@ const TURN_MS = 4;
 export async function submitAll<Input, Result>(
   inputs: Iterable<Input>,
   submit: (input: Input) => Promise<Result>,
+  clock: Clock = WEB_CLOCK,
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
   const group: Promise<Result>[] = [];
-  let turnEndsMs = performance.now() + TURN_MS;
+  let turnEndsMs = clock.monotonicMs() + TURN_MS;
   for (const input of inputs) {
     const response = submit(input);
     // The promise is awaited later, with the rest of its batch. Without this handler, an earlier rejection would count
     // as unhandled.
     response.catch(() => undefined);
     if (group.push(response) === BATCH_SIZE) results.push(...(await Promise.all(group.splice(0))));
-    else if (performance.now() >= turnEndsMs) await nextTurn();
+    else if (clock.monotonicMs() >= turnEndsMs) await clock.nextTurn();
     else continue;
-    turnEndsMs = performance.now() + TURN_MS;
+    turnEndsMs = clock.monotonicMs() + TURN_MS;
   }
   return results.concat(await Promise.all(group));
 }

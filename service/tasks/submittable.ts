@@ -1,4 +1,4 @@
-import type { VirtualTime } from '../../runtime/node/real-time.js';
+import type { Clock } from './clock.js';
 import type { Runs } from './runs.js';
 import type { TaskOptions } from './task-options.js';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
@@ -9,8 +9,7 @@ export interface Submitter {
   /** Throws SchedulerUnavailable unless the scheduler is running. */
   readonly client: () => SubmittingClient;
   readonly runs: Runs;
-  /** The scheduler's clock. Undefined in real time. */
-  readonly time: VirtualTime | undefined;
+  readonly clock: Clock;
   /** Logs a warning about options that are valid, but probably not what the application means. */
   inspect(name: string, options: TaskOptions): void;
 }

@@ -1,24 +1,16 @@
-import { types } from 'node:util';
-import {
-  DEFAULT_RETRY,
-  DEFAULT_SIMULATE,
-  LIMITS,
-  type CronSchedule,
-  type Retry,
-  type Route,
-  type Schedule,
-  type StartLimit,
-  type TaskDefinition,
-} from '../../scheduler/index.js';
+import type { CronSchedule, Retry, Route, Schedule, StartLimit, TaskDefinition } from '../../scheduler/index.js';
 import {
   ALIASES,
   bothNamesError,
   cronSchedule,
+  DEFAULT_RETRY,
+  DEFAULT_SIMULATE,
   FIELDS,
   fieldValues,
   functionCall,
   inNamespace,
   isNamespace,
+  LIMITS,
   NAMESPACE_FORM,
   storedKey,
   validateClasses,
@@ -27,13 +19,14 @@ import {
   type FieldSpec,
   type StoredValue,
 } from '../../scheduler/model/index.js';
-import { readCrontabLine, type CrontabLine } from '../../scheduler/definitions/index.js';
+import { readCrontabLine, type CrontabLine } from '../../runtime/cron/crontab.js';
 import { withoutUndefined } from '../client/without-undefined.js';
 import { timeZoneWarning } from '../definitions/time-zone-warning.js';
 import { TaskRejected } from './errors.js';
 import { t } from '../../runtime/schema/schema.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';
+import { isDate } from '../values/kinds.js';
 
 /** A cluster-wide concurrency limit or rate limit for runs. */
 export type LimitOptions = Omit<StartLimit, 'key'> & {
@@ -353,6 +346,6 @@ function rulesOf({ start, end, only, except, skippedTimes, repeatedTimes }: Sche
 }
 
 export function timeMsOf(option: string, time: unknown): number {
-  if (types.isDate(time) && Number.isFinite(time.getTime())) return time.getTime();
+  if (isDate(time) && Number.isFinite(time.getTime())) return time.getTime();
   throw new TaskRejected(`${option}: expected a valid Date, got ${String(time)}`);
 }

@@ -1,5 +1,4 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { inVirtualTime } from '../../runtime/node/real-time.js';
 import { fannedOut, inNamespace, type FanOut } from '../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { TaskRejected } from './errors.js';
@@ -70,7 +69,7 @@ export class Task<Input, Result> extends Submittable {
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result>> {
     const { key = '' } = options;
     const ownOptions = optionsOfSubmission(this.options, options);
-    const schedule = scheduleOfSubmission(options, this.submitter.time?.wallMs() ?? Date.now());
+    const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
     // Stay synchronous without a schema, so that `submitAll` can measure how long encoding blocks the event loop.
     const stored = this.schema === undefined ? storedInput(input) : await validInput(this.name, this.schema, input);
     this.submitter.inspect(this.name, ownOptions);
@@ -86,7 +85,7 @@ export class Task<Input, Result> extends Submittable {
       throw new TaskRejected(
         'key: would deduplicate all inputs into one run; call submit() with a separate key for each',
       );
-    return inVirtualTime(this.submitter.time, () => submitAll(inputs, (input) => this.submit(input, options)));
+    return submitAll(inputs, (input) => this.submit(input, options), this.submitter.clock);
   }
 
   /**

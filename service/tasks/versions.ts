@@ -7,8 +7,7 @@ import {
   type Version,
 } from '../../scheduler/model/index.js';
 import type { RolloutStatus } from '../../scheduler/requests/index.js';
-import type { SchedulerClient } from '../client/scheduler-client.js';
-import { sendRequest } from './requests.js';
+import { sendRequest, type SubmittingClient } from './requests.js';
 import { TaskRejected } from './errors.js';
 
 /** A new version of a task. It gets the runs that match `weight`, `when` and `hash`. Omitted fields match any run. */
@@ -73,7 +72,7 @@ export class Versions {
   /** @internal */
   constructor(
     private readonly name: string,
-    private readonly client: () => SchedulerClient,
+    private readonly client: () => SubmittingClient,
   ) {}
 
   /** Returns the same controls for one namespace, which has its own statistics and is rolled back separately. */

@@ -26,7 +26,7 @@ export function decodedResult({ result, resultTypes }: TypedResult): unknown {
 }
 
 function decodeLeaf(value: Plain, type: string): unknown {
-  if (type === 'Buffer' && value instanceof Uint8Array) return Buffer.from(value);
+  if (type === 'Buffer' && value instanceof Uint8Array && typeof Buffer === 'function') return Buffer.from(value);
   if (type === 'NegativeZero' && value === 0) return -0;
   if (type === 'undefined' && value === null) return undefined;
   if (type === 'Date' && value === null) return new Date(NaN);

@@ -1,7 +1,6 @@
-import { types as is } from 'node:util';
 import type { Plain } from '../../runtime/schema/data.js';
 import { storedValue, type StoredValue, type ValueTypes } from '../../scheduler/model/index.js';
-import { isError, thrownText } from '../process/user-code.js';
+import { isDate, isInstance, kindOf } from './kinds.js';
 
 /** Thrown when a value cannot be stored. The message starts with the path to the offending part. */
 export class UnstorableValue extends TypeError {
@@ -30,7 +29,7 @@ export function encodeValue(given: unknown, name: string, depthMax: number): Sto
     return value === undefined ? { value: null } : storedValue(value, encoder.types);
   } catch (error) {
     // Getters, proxies and toJSON run the application's code.
-    throw error instanceof UnstorableValue ? error : encoder.refusal(`reading it threw: ${thrownText(error)}`);
+    throw error instanceof UnstorableValue ? error : encoder.refusal(`reading it threw: ${messageOf(error)}`);
   }
 }
 
@@ -98,26 +97,29 @@ class Encoder {
 
   /** Encodes an object that is stored as a single string or as bytes. Returns undefined for any other object. */
   #leaf(value: object): Plain | undefined {
-    if (is.isUint8Array(value)) {
-      const bytes = new Uint8Array(value);
-      return Buffer.isBuffer(value) ? this.#typed('Buffer', bytes) : bytes;
+    const kind = kindOf(value);
+    if (kind === 'Uint8Array' && ArrayBuffer.isView(value)) {
+      const bytes = new Uint8Array(value as Uint8Array);
+      return typeof Buffer === 'function' && Buffer.isBuffer(value) ? this.#typed('Buffer', bytes) : bytes;
     }
-    if (is.isDate(value)) {
+    if (isDate(value)) {
       const date = new Date(Date.prototype.getTime.call(value));
       return this.#typed('Date', Number.isNaN(date.getTime()) ? null : date.toISOString());
     }
-    if (is.isBoxedPrimitive(value)) return this.encode(value.valueOf());
-    return kindOf(value) === 'URL' ? this.#typed('URL', String((value as URL).href)) : undefined;
+    if (BOXED_KINDS.includes(kind) && typeof value.valueOf() !== 'object') return this.encode(value.valueOf());
+    return kind === 'URL' ? this.#typed('URL', String((value as URL).href)) : undefined;
   }
 
   #instance(value: object): Plain {
-    if (is.isMap(value) || is.isSet(value)) {
-      const copy = this.#list([...value]);
-      this.types = { ...(this.types as object | undefined), container: is.isMap(value) ? 'Map' : 'Set' };
+    const isMap = isInstance(value, Map);
+    if (isMap || isInstance(value, Set)) {
+      const copy = this.#list([...(value as Iterable<unknown>)]);
+      this.types = { ...(this.types as object | undefined), container: isMap ? 'Map' : 'Set' };
       return copy;
     }
     // An error's name and message are not enumerable, so copy them explicitly.
-    if (isError(value)) return this.#fields(Object.assign({ name: value.name, message: value.message }, value));
+    if (isInstance(value, Error))
+      return this.#fields(Object.assign({ name: value.name, message: value.message }, value));
     const kind = kindOf(value);
     // Reject objects whose contents would be lost: typed arrays, and built-ins without fields, such as a Promise.
     if (ArrayBuffer.isView(value) || (kind !== 'Object' && Object.keys(value).length === 0)) {
@@ -159,11 +161,15 @@ class Encoder {
   }
 }
 
+const BOXED_KINDS: readonly string[] = ['Boolean', 'Number', 'String', 'BigInt', 'Symbol'];
 const TOO_LARGE = 'store large data elsewhere and pass a reference to it';
 
-/** Returns a name such as `Promise`, `RegExp` or `URL`, or `Object` for an ordinary class. Works across realms. */
-function kindOf(value: object): string {
-  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+function messageOf(thrown: unknown): string {
+  try {
+    return String(isInstance(thrown, Error) ? thrown.message : thrown);
+  } catch {
+    return 'a value that cannot be displayed';
+  }
 }
 
 /** Formats a path into a value in JavaScript syntax, such as `input.rows[0]["unit price"]`. */

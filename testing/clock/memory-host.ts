@@ -10,8 +10,8 @@ import {
   type ConfiguredNode,
   type ConfiguredNodeOptions,
 } from '../../service/node/configured-node.js';
-import type { SchedulerHost } from '../../service/tasks/host.js';
-import { submissionIds, type SubmittingClient } from '../../service/tasks/requests.js';
+import type { NodeClient, SchedulerHost } from '../../service/tasks/embedded/host.js';
+import { submissionIds } from '../../service/tasks/requests.js';
 import { HandlerScope } from './handler-scope.js';
 import { memoryDisk, startMemoryNode } from './memory-node.js';
 import { RunningHandlers, type WaitLimits } from './running-handlers.js';
@@ -84,7 +84,7 @@ export class MemoryHost implements SchedulerHost {
   }
 
   /** A request normally takes no virtual time. If one waits for a timer, the clock moves, so that it cannot hang. */
-  connect(node: RunningNode): SubmittingClient {
+  connect(node: RunningNode): NodeClient {
     const client = new SchedulerClient(node);
     const send = client.ask.bind(client);
     const ask: SchedulerClient['ask'] = (request) => {
@@ -97,7 +97,7 @@ export class MemoryHost implements SchedulerHost {
   }
 
   /** In a test, advances the clock until the run has ended. In a handler or listener, only lets others advance it. */
-  async awaitResult(runId: string, result: Promise<unknown>): Promise<unknown> {
+  async awaitResult<Result>(runId: string, result: Promise<Result>): Promise<Result> {
     const sinceMs = this.time.wallMs();
     if (virtualTime() === this.time) {
       let isPending = true;

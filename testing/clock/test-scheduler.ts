@@ -1,4 +1,4 @@
-import { withHost } from '../../service/tasks/host.js';
+import { withHost } from '../../service/tasks/embedded/with-host.js';
 import { Scheduler } from '../../service/tasks/scheduler.js';
 import { MemoryHost, type StoredData } from './memory-host.js';
 import { durationMsOf, LATEST_MS, splitSettings, timeMsOf, type TestSchedulerSettings } from './settings.js';

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { StoredValue } from '../../scheduler/model/index.js';
 import { thrownText } from '../../service/process/user-code.js';
-import { withHost } from '../../service/tasks/host.js';
+import { withHost } from '../../service/tasks/embedded/with-host.js';
 import * as tasks from '../../service/tasks/index.js';
 import { requireSettings } from '../../service/tasks/settings.js';
 import { decodeValue } from '../../service/values/decode.js';

@@ -13,8 +13,8 @@ import type { ControlReply, ControlRequestBody } from '../../service/control/con
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import type { ConfiguredNode, ConfiguredNodeOptions } from '../../service/node/configured-node.js';
 import { schedulerPart } from '../../service/node/scheduler-part.js';
-import type { SchedulerHost } from '../../service/tasks/host.js';
-import { submissionIds, type SubmittingClient } from '../../service/tasks/requests.js';
+import type { NodeClient, SchedulerHost } from '../../service/tasks/embedded/host.js';
+import { submissionIds } from '../../service/tasks/requests.js';
 import type { Process } from '../../sim/process/process.js';
 import { HandlerCalls } from './handler-calls.js';
 import { RELAY_ACTOR } from './relay.js';
@@ -86,7 +86,7 @@ export class SimulatedHost implements SchedulerHost {
     };
   }
 
-  connect(node: RunningNode): SubmittingClient {
+  connect(node: RunningNode): NodeClient {
     const prefix = `${this.node.replaceAll('.', '-')}-${this.process.pid}-`;
     return Object.assign(new SchedulerClient(node), { nextSubmissionId: submissionIds(prefix) });
   }

@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../runtime/parsing/duration.js';
-import { DEFAULT_TTL_MS, validateRegistration } from '../../../scheduler/discovery/index.js';
-import type { Registration } from '../../../scheduler/requests/index.js';
+import { validateRegistration } from '../../../scheduler/discovery/index.js';
+import { DEFAULT_TTL_MS, type Registration } from '../../../scheduler/requests/index.js';
 import { checkOf, keepRenewing } from '../../../service/client/service-instances.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { interruptible } from '../../../terminal/interruptible.js';

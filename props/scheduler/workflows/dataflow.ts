@@ -1,7 +1,6 @@
 import { plainEqual } from '../../../protocols/store/index.js';
 import { isTerminal } from '../../../scheduler/index.js';
-import { runIdOf, taskIdOf } from '../../../scheduler/model/index.js';
-import { whyNotKept } from '../../../scheduler/workflows/index.js';
+import { whyNotKept, runIdOf, taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { ignoring } from '../ignoring.js';
 import { ofEachWork } from '../workers/real-work.js';

@@ -2,7 +2,7 @@ import { CronSyntaxError } from '../../../runtime/cron/cron-syntax-error.js';
 import { DaySet } from '../../../runtime/cron/day-set.js';
 import { formatDuration } from '../../../runtime/parsing/duration.js';
 import type { Calendar, TickRules } from '../../../runtime/ports.js';
-import { readCrontabLine, type CrontabLine } from './crontab.js';
+import { readCrontabLine, type CrontabLine } from '../../../runtime/cron/crontab.js';
 import { fileNames } from '../../model/field-spec.js';
 import { FIELDS } from '../../model/fields.js';
 import { LIMITS } from '../../model/limits.js';

@@ -1,10 +1,11 @@
 import { AsyncResource } from 'node:async_hooks';
 import { pathToFileURL } from 'node:url';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { NodeSetupError } from '../../../runtime/node/index.js';
+import { NodeSetupError } from '../../../runtime/node/setup-error.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import {
   namesOnlyBuffers,
+  whyNotKept,
   type AttemptResult,
   type Shard,
   type StepEnd,
@@ -16,7 +17,6 @@ import { withSignal } from './lazy-signal.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
 import { rejectWork, type Executor, type RunningWork } from '../executor.js';
 import { withoutSnooze } from './snooze.js';
-import { whyNotKept } from '../../../scheduler/workflows/index.js';
 import { decodeValue } from '../../values/decode.js';
 import { NEEDS_VERSION_12 } from '../../values/encode.js';
 

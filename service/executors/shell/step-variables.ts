@@ -1,7 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import { variableOf } from '../../../scheduler/definitions/index.js';
-import { isUndoId, type WorkInput } from '../../../scheduler/model/index.js';
-import { findNotKept, isObject, LEFT_OUT, outputIn, WROTE_TOO_MUCH } from '../../../scheduler/workflows/index.js';
+import { findNotKept, isUndoId, type WorkInput } from '../../../scheduler/model/index.js';
+import { isObject, LEFT_OUT, outputIn, WROTE_TOO_MUCH } from '../../../scheduler/workflows/index.js';
 import { jsonOf } from '../../values/json.js';
 
 /**

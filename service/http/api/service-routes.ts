@@ -1,6 +1,5 @@
 import { z } from 'zod';
-import { DEFAULT_TTL_MS } from '../../../scheduler/discovery/index.js';
-import { HEALTHS } from '../../../scheduler/requests/index.js';
+import { DEFAULT_TTL_MS, HEALTHS } from '../../../scheduler/requests/index.js';
 import { CHOICE_FIELDS, LISTING_FIELDS } from '../../control/control-protocol.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { checkOf } from '../../client/service-instances.js';

@@ -1,6 +1,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../../../runtime/schema/data.js';
 import {
+  findNotKept,
   DEFAULT_RETRY,
   functionCall,
   heartbeatOf,
@@ -11,7 +12,6 @@ import {
   type StepEnd,
   type StoredValue,
 } from '../../../scheduler/model/index.js';
-import { findNotKept } from '../../../scheduler/workflows/index.js';
 import type { FunctionContext, TaskFunction } from '../../executors/function/function-executor.js';
 import { TaskRejected } from '../errors.js';
 import { taskContextOf } from '../handler.js';

@@ -283,7 +283,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
 
   /** Like `Task.submit`. Priority, limit and route apply to all steps. The result maps step ids to their results. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Results<StepResults, Skippable>>> {
-    const schedule = scheduleOfSubmission(options, this.submitter.time?.wallMs() ?? Date.now());
+    const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
     const stored = await validInput(this.name, this.schema, input);
     const task = this.#definition(this.name, stored, schedule, options);
     this.submitter.inspect(this.name, optionsOfSubmission(this.options, options));

@@ -1,4 +1,4 @@
-import type { TickRules } from '../../../runtime/ports.js';
+import type { TickRules } from '../ports.js';
 
 /** A crontab line as an Orrery cron expression, with its rules for daylight saving changes. */
 export interface CrontabLine {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createCalendar } from '../../../runtime/node/calendar.js';
+import { createCalendar } from '../node/calendar.js';
 import { readCrontabLine } from './crontab.js';
 
 const calendar = createCalendar();

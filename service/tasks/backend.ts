@@ -1,0 +1,31 @@
+import type { TaskFunction } from '../executors/function/function-executor.js';
+import type { Log } from '../log/log.js';
+import type { Connection } from './connection.js';
+import type { AttemptEvents } from './events.js';
+import type { SchedulerSettings } from './settings.js';
+
+/** A connection that also runs the handlers of a started `Scheduler`. */
+export interface Backend extends Connection {
+  readonly coordinator: string;
+  readonly log: Log;
+  /** Called with the id of a run that has just been created, and so has not finished yet. */
+  created?(runId: string): void;
+  /** Called after handlers were added. Until then, no runs are assigned to the new handlers. */
+  functionsAdded(): void;
+  /** See `Scheduler.reload`. */
+  reload?(): { readonly taken: readonly string[]; readonly needRestart: readonly string[] };
+  /** See `Scheduler.close`. */
+  close(graceMs: number): Promise<void>;
+}
+
+/** The parts of a `Scheduler` that its backend uses. */
+export interface BackendOwner {
+  readonly settings: SchedulerSettings;
+  /** The handlers by name. The scheduler keeps adding to this map. */
+  readonly functions: ReadonlyMap<string, TaskFunction>;
+  readonly events: AttemptEvents;
+  /** Creates the log. `node` is the name in each line of the default log. */
+  logAs(node: string): Log;
+  /** Called when the backend cannot continue. */
+  halted(): void;
+}

@@ -1,0 +1,20 @@
+import type { Execution } from '../../scheduler/model/index.js';
+import { SchedulerUnavailable } from './errors.js';
+import type { SubmittingClient } from './requests.js';
+
+/** The library's access to a cluster: through a node in this process, or over HTTP. */
+export interface Connection extends SubmittingClient {
+  /**
+   * Resolves with the run once it has finished, or with null if there is no such run. Keeps waiting through outages.
+   * Rejects with `SchedulerUnavailable` if the connection is closed first.
+   */
+  ended(runId: string): Promise<Execution | null>;
+  /** See `Run.heldBack`. */
+  heldBack(executionId: string): Promise<string | undefined>;
+}
+
+export const CLOSED = 'the scheduler is closed';
+
+export function closedBefore(runId: string): SchedulerUnavailable {
+  return new SchedulerUnavailable(`the scheduler was closed before ${runId} finished`, false);
+}

@@ -1,0 +1,154 @@
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import { performance, sleep as wait } from '../../../runtime/node/real-time.js';
+import { reasonOf, type Execution } from '../../../scheduler/model/index.js';
+import { schedulerObservation } from '../../../scheduler/observations.js';
+import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
+import { inItsVersion } from '../../../scheduler/rollouts/index.js';
+import type { SchedulerReply } from '../../client/scheduler-client.js';
+import type { NodeConfig } from '../../config/config.js';
+import { readHeldBack } from '../../control/held-back.js';
+import type { ConfigChanges } from '../../lifecycle/reload.js';
+import { drainRunner } from '../../lifecycle/shutdown.js';
+import { attemptEndIn } from '../../log/failure-log.js';
+import type { Log } from '../../log/log.js';
+import type { ConfiguredNode } from '../../node/configured-node.js';
+import { decodedResult, decodeValue } from '../../values/decode.js';
+import type { Backend, BackendOwner } from '../backend.js';
+import type { AttemptDetails, AttemptEnd } from '../events.js';
+import { unwrapReply } from '../requests.js';
+import type { NodeClient, SchedulerHost } from './host.js';
+import { configOf } from './node-config.js';
+import { RunWatcher } from './run-watcher.js';
+
+/** At shutdown, how long to wait for pending requests, such as `run.result()`, after the last attempt has finished. */
+const PENDING_REQUESTS_MS = 500;
+
+/** A node in this process. It holds the data or is a member of the cluster, and runs the handlers. */
+export class EmbeddedBackend implements Backend {
+  readonly coordinator: string;
+  readonly #runs: RunWatcher;
+  readonly #started: Promise<void>;
+  #node!: ConfiguredNode;
+  #client!: NodeClient;
+
+  private constructor(
+    private readonly host: SchedulerHost,
+    private readonly owner: BackendOwner,
+    config: NodeConfig,
+    readonly log: Log,
+  ) {
+    this.coordinator = config.coordinator;
+    this.#runs = new RunWatcher(this, host);
+    this.#started = this.#start(config);
+  }
+
+  static async start(host: SchedulerHost, owner: BackendOwner): Promise<Backend> {
+    const { config, ignored } = configOf(owner.settings);
+    const log = owner.logAs(host.node ?? config.node);
+    for (const setting of ignored) log('warn', 'setting-ignored', { ...setting });
+    const backend = new EmbeddedBackend(host, owner, config, log);
+    await backend.#started;
+    return backend;
+  }
+
+  ask(request: SchedulerRequest): Promise<SchedulerReply> {
+    return this.#client.ask(request);
+  }
+
+  nextSubmissionId(): string {
+    return this.#client.nextSubmissionId();
+  }
+
+  created(runId: string): void {
+    this.#runs.created(runId);
+  }
+
+  ended(runId: string): Promise<Execution | null> {
+    return this.#runs.ended(runId);
+  }
+
+  async heldBack(executionId: string): Promise<string | undefined> {
+    const shown = unwrapReply(await this.ask({ type: 'show', executionId }));
+    if (shown.type !== 'shown' || shown.execution === null) return undefined;
+    const reasons = await readHeldBack(
+      async (request) => unwrapReply(await this.#node.ask(request)),
+      [shown.execution],
+      this.host.time?.wallMs() ?? Date.now(),
+    );
+    return reasons.get(executionId);
+  }
+
+  functionsAdded(): void {
+    this.#node.functionsAdded();
+  }
+
+  reload(): ConfigChanges {
+    return this.#node.reload(configOf(this.owner.settings).config);
+  }
+
+  async close(graceMs: number): Promise<void> {
+    try {
+      await drainRunner(this.#node.node, graceMs);
+      const untilMs = performance.now() + Math.min(graceMs, PENDING_REQUESTS_MS);
+      while (this.#client.waitingCount > 0 && performance.now() < untilMs) await wait(5);
+      this.#client.close();
+      await this.#node.stop();
+    } finally {
+      this.#runs.close();
+    }
+  }
+
+  async #start(config: NodeConfig): Promise<void> {
+    const { log, owner } = this;
+    this.#node = await this.host.startNode(config, {
+      log,
+      functions: owner.functions,
+      isControlled: 'config' in owner.settings,
+      observed: (record) => this.#observed(record),
+      halted(reason) {
+        log('error', 'halted', { reason });
+        owner.halted();
+      },
+    });
+    this.#client = this.host.connect(this.#node.node);
+  }
+
+  /** Emits the record's event, if it has one, before it wakes the callers that wait for the run. */
+  #observed(record: ObservedRecord): void {
+    const { events } = this.owner;
+    const snoozed = schedulerObservation(record, 'attempt-snoozed');
+    if (snoozed !== undefined) events.snoozed(snoozed.executionId);
+    const stored = attemptEndIn(record);
+    if (stored === undefined) return this.#runs.observed(record);
+    const end = { runId: stored.executionId, attempt: stored.attempt, outcome: stored.outcome };
+    events.stored(
+      end,
+      stored.state,
+      () => this.#readDetails(end),
+      () => this.#runs.observed(record),
+    );
+  }
+
+  async #readDetails(end: AttemptEnd): Promise<AttemptDetails> {
+    // While starting, the node may already reclaim attempts that were running before a restart.
+    const reply = await this.#started.then(
+      () => this.ask({ type: 'show', executionId: end.runId }),
+      () => undefined,
+    );
+    return storedDetails(
+      end,
+      reply?.ok === true && reply.result.type === 'shown' ? (reply.result.execution ?? undefined) : undefined,
+    );
+  }
+}
+
+function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: Execution | undefined): AttemptDetails {
+  const executor = run && inItsVersion(run).task.executor;
+  const work =
+    executor?.kind === 'function'
+      ? { task: executor.name, input: decodeValue(executor.input, executor.inputTypes) }
+      : { task: run?.task.id ?? runId.replace(/[=~@].*/, ''), input: undefined };
+  if (outcome === 'succeeded') return { ...work, result: run && decodedResult(run) };
+  const ended = run?.history.findLast((one) => one.attempt === attempt);
+  return { ...work, error: new Error(ended === undefined ? `the attempt ended as ${outcome}` : reasonOf(ended)) };
+}

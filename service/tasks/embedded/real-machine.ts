@@ -1,0 +1,17 @@
+import type { RunningNode } from '../../../runtime/node/index.js';
+import { SchedulerClient } from '../../client/scheduler-client.js';
+import { startConfiguredNode } from '../../node/configured-node.js';
+import type { Backend, BackendOwner } from '../backend.js';
+import { randomSubmissionIds } from '../requests.js';
+import { EmbeddedBackend } from './embedded-backend.js';
+import type { SchedulerHost } from './host.js';
+
+const REAL_MACHINE: SchedulerHost = Object.freeze({
+  startNode: startConfiguredNode,
+  connect: (node: RunningNode) => Object.assign(new SchedulerClient(node), { nextSubmissionId: randomSubmissionIds() }),
+});
+
+/** Starts a node with a real clock, disk and network. */
+export function startOnRealMachine(owner: BackendOwner): Promise<Backend> {
+  return EmbeddedBackend.start(REAL_MACHINE, owner);
+}
