@@ -13,8 +13,8 @@ export function listWorkers(context: ApiContext, { store }: ApiState): void {
 
 export function workersSettled(context: ApiContext, _state: ApiState, settled: Completed<WorkersContinuation>): void {
   const workers = entriesIn(settled.results).entries.flatMap((entry) => {
-    const { slots = 0, offer = {} } = decode(announcementType, entry)?.value ?? {};
-    return slots === 0 ? [] : [{ node: lastPartOf(entry.key), slots, offer }];
+    const { slots = 0, offer = {}, host } = decode(announcementType, entry)?.value ?? {};
+    return slots === 0 ? [] : [{ node: lastPartOf(entry.key), slots, offer, ...(host && { member: host.node }) }];
   });
   respond(context, settled.continuation, { type: 'workers', workers });
 }

@@ -10,6 +10,13 @@ export const WORKER_ACTOR = 'worker';
 /** The path of the actor that holds the sessions of remote workers. */
 export const SESSIONS_ACTOR = 'sessions';
 
+/** The names of remote workers start with this character, which no node id contains. */
+export const REMOTE_PREFIX = '@';
+
+export function isRemoteWorker(name: string): boolean {
+  return name.startsWith(REMOTE_PREFIX);
+}
+
 export const runnerRequests = messages('runner-request', {
   /** Stops accepting new attempts. Idempotent. Reply: `attempts-left`. */
   drain: {},

@@ -185,7 +185,10 @@ export const schedulerAnswers = messages('scheduler-answer', {
     quotas: t.array(t.object({ namespace: t.string, quota: quotaType, openNow: t.int })),
     next: t.optional(t.string),
   },
-  workers: { workers: t.array(t.object({ node: t.string, slots: t.int, offer: offerType })) },
+  /** For a remote worker, `node` is the id of its session, and `member` is the node that holds the session. */
+  workers: {
+    workers: t.array(t.object({ node: t.string, slots: t.int, offer: offerType, member: t.optional(t.string) })),
+  },
   /** `isDuplicate` is true if the schedule was already in that state. */
   'schedule-changed': { taskId: t.string, change: scheduleChangeType, isDuplicate: t.bool },
   /** `ticks` is the number of ticks that will run again. `generation` distinguishes them from the original ticks. */

@@ -1,4 +1,5 @@
 import { CLUSTER_VERSION_KEY } from '../../protocols/coordinator/index.js';
+import { REMOTE_PREFIX } from '../model/worker-messages.js';
 
 /**
  * The scheduler's keys and key prefixes in the store. Keys are built only in this file. `README.md` explains the
@@ -44,6 +45,8 @@ export const KEYS = Object.freeze({
   workers: 'scheduler/workers/',
   /** Each worker's lease TTL, if it is shorter than the default. These keys outlive the lease. */
   shortLeases: 'scheduler/short-leases/',
+  /** The sessions of remote workers. Each key is attached to its session's lease. */
+  sessions: 'scheduler/sessions/',
   /** Workflow runs that have not started, ordered by due time. */
   dueRuns: 'scheduler/workflows/due/',
   /** Workflow runs in progress. */
@@ -81,6 +84,9 @@ export const runKey = (runId: string): string => `${KEYS.runs}${runId}`;
 export const workflowEventKey = (executionId: string): string => `${KEYS.workflowNews}${executionId}`;
 export const workPrefix = (worker: string): string => `${KEYS.work}${worker}/`;
 export const workerKey = (worker: string): string => `${KEYS.workers}${worker}`;
+/** Covers the runs that are assigned to all remote workers. */
+export const REMOTE_WORK_PREFIX = `${KEYS.work}${REMOTE_PREFIX}`;
+export const sessionKey = (session: string): string => `${KEYS.sessions}${session}`;
 export const shortLeaseKey = (worker: string): string => `${KEYS.shortLeases}${worker}`;
 export const rolloutKey = (name: string): string => `${KEYS.rollouts}${name}`;
 export const rolledBackKey = (name: string): string => `${KEYS.rolledBack}${name}`;

@@ -7,6 +7,7 @@ import { workerLost } from '../../model/execution/execution.js';
 import { announcementType, decode, shortLeaseType, type Claim } from '../../model/execution/records.js';
 import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import type { TaskDefinition } from '../../model/task.js';
+import { isRemoteWorker } from '../../model/worker-messages.js';
 import { lostAttemptOf, observed } from '../../observations.js';
 import { holdIn, releaseHold } from '../../store/cancellation-hold.js';
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
@@ -65,6 +66,8 @@ export function reclaimAbandoned(context: DispatcherContext, state: State): void
 
 /** How long an attempt may keep running after its worker's lease has expired. */
 function graceMsOf(context: DispatcherContext, state: State, { leaseMs }: TaskDefinition, claim: Claim): number {
+  // All attempts of a remote worker stop with its lease, whatever their tasks say.
+  if (isRemoteWorker(claim.worker)) return state.options.reapGraceMs;
   if (leaseMs > DEFAULT_LEASE_MS) return leaseMs;
   return Math.max(0, leaseMs - (workerLeaseMs(context, state, claim) ?? -Infinity)) + state.options.reapGraceMs;
 }

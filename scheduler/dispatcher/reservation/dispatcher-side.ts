@@ -158,7 +158,7 @@ export function expireReservations(context: DispatcherContext, state: LeaderStat
  */
 export function workEnded(context: DispatcherContext, state: LeaderState, message: WorkEnded): void {
   const { reservations } = state.leadership;
-  const worker = nodeOf(context.sender);
+  const { worker = nodeOf(context.sender) } = message;
   for (const { executionId, token } of message.attempts) {
     reservations.ended.set(workPrefix(worker) + executionId, { worker, revision: revisionOfToken(token) });
   }

@@ -91,7 +91,12 @@ export const slotRequests = messages('slot-request', {
   /** Returns a reserved slot that the API actor did not use. */
   'slot-unused': { executionId: t.string },
   /** From a worker: these attempts have ended and their results are being written. The longest took `workMs`. */
-  'work-ended': { attempts: t.array(endedAttemptType), workMs: t.number },
+  'work-ended': {
+    attempts: t.array(endedAttemptType),
+    workMs: t.number,
+    /** The name of a remote worker, since cluster version 12. Default: the sender's node. */
+    worker: t.optional(t.string),
+  },
   /** A worker's response to `probe`, since cluster version 12. */
   'probe-answered': { probeId: t.string, session: t.string },
 });

@@ -10,6 +10,7 @@ interface FreedSlots {
   /** Attempts that have ended but are not yet reported to the dispatcher. `endedWorkMs` is the longest duration. */
   readonly ended: EndedAttempt[];
   endedWorkMs: number;
+  readonly remote?: { readonly name: string };
 }
 
 type Attempt = {
@@ -29,5 +30,6 @@ export function sendEnded(context: WorkerContext, state: FreedSlots): void {
   const [attempts, workMs] = [state.ended.splice(0), state.endedWorkMs];
   state.endedWorkMs = 0;
   const node = dispatcherNode(state.store);
-  if (node !== undefined) context.send(dispatcherOf(node), { type: 'work-ended', attempts, workMs });
+  const sender = state.remote && { worker: state.remote.name };
+  if (node !== undefined) context.send(dispatcherOf(node), { type: 'work-ended', attempts, workMs, ...sender });
 }

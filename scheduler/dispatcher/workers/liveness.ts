@@ -1,7 +1,7 @@
 import { openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
-import { addressOf, nodeOf } from '../../../runtime/actor/address.js';
+import { nodeOf } from '../../../runtime/actor/address.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
-import { RUNNER_ACTOR, type RunnerRequest } from '../../model/worker-messages.js';
+import type { RunnerRequest } from '../../model/worker-messages.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import type { LeaderWith } from '../base-state.js';
@@ -11,7 +11,8 @@ import type { KnownWorker, Roster } from './roster.js';
 /*
  * A worker's announcement (its registration in the store) outlives the worker by up to one lease, and the store extends
  * leases after a restart or failover. So the dispatcher assigns runs only to workers that have just responded to a
- * probe. It sends probes only while it has work.
+ * probe. It sends probes only while it has work. A member responds once for all of its remote workers, and withdraws
+ * the slots of those that have stopped polling.
  */
 
 export const CLOCKS_MIRROR = 'clocks';
@@ -45,7 +46,7 @@ interface WorkerContact {
 }
 
 export interface Liveness {
-  /** The liveness of each worker, by worker name. */
+  /** The liveness of each worker, by the address that is probed. */
   readonly contacts: Map<string, WorkerContact>;
   /** Assignments wait for these workers to respond, until `holdUntilMs` (monotonic) at the latest. */
   readonly awaited: Set<string>;
@@ -59,12 +60,12 @@ export function newLiveness(): Liveness {
 }
 
 /** Whether this worker may be assigned work now. Nodes of older releases do not respond to probes. */
-export function isLive(context: DispatcherContext, state: State, { name, announcement }: KnownWorker): boolean {
-  const contact = state.leadership.liveness.contacts.get(name);
+export function isLive(context: DispatcherContext, state: State, { probed }: Pick<KnownWorker, 'probed'>): boolean {
+  const contact = state.leadership.liveness.contacts.get(probed.address);
   if (contact === undefined) return !hasReached(state.store, VERSION_12);
-  if (contact.session !== announcement.session) return false;
+  if (contact.session !== probed.session) return false;
   // This node's worker is alive as long as the dispatcher is.
-  return name === context.node || context.nowMs() <= contact.trustedUntilMs;
+  return nodeOf(probed.address) === context.node || context.nowMs() <= contact.trustedUntilMs;
 }
 
 /** Call before assigning. Sends probes where needed. Returns how long to wait for responses, or 0 to proceed. */
@@ -72,23 +73,23 @@ export function probeWorkers(context: DispatcherContext, state: State): number {
   if (!hasReached(state.store, VERSION_12)) return 0;
   const { liveness, roster } = state.leadership;
   const nowMs = context.nowMs();
-  for (const worker of roster.workers) {
-    const contact = contactOf(liveness, worker.name);
+  for (const [address, probed] of roster.probed) {
+    const contact = contactOf(liveness, address);
     if (contact.probe !== null || nowMs - contact.answeredMs < REFRESH_MS) continue;
-    const isTrusted = isLive(context, state, worker);
-    if (isTrusted && worker.name === context.node) continue;
-    sendProbe(context, worker.name, contact);
+    const isTrusted = isLive(context, state, { probed });
+    if (isTrusted && nodeOf(address) === context.node) continue;
+    sendProbe(context, address, contact);
     if (isTrusted) contact.trustedUntilMs = nowMs + IN_FLIGHT_TRUST_MS;
-    else holdFor(liveness, worker.name, nowMs);
+    else holdFor(liveness, address, nowMs);
   }
   return Math.max(0, Math.ceil(liveness.holdUntilMs - nowMs));
 }
 
-function contactOf({ contacts }: Liveness, name: string): WorkerContact {
-  const known = contacts.get(name);
+function contactOf({ contacts }: Liveness, address: string): WorkerContact {
+  const known = contacts.get(address);
   if (known !== undefined) return known;
   const contact = { session: '', answeredMs: -Infinity, trustedUntilMs: -Infinity, probe: null, clockWrites: 0 };
-  contacts.set(name, contact);
+  contacts.set(address, contact);
   return contact;
 }
 
@@ -96,42 +97,41 @@ function contactOf({ contacts }: Liveness, name: string): WorkerContact {
  * Delays all assignments by up to `HOLD_MS`, so that this worker can respond to its probe. Delays are never extended
  * and never back to back, so slow workers cannot stall the dispatcher.
  */
-function holdFor(liveness: Liveness, name: string, nowMs: number): void {
+function holdFor(liveness: Liveness, address: string, nowMs: number): void {
   if (nowMs >= liveness.holdUntilMs + TRUST_MS - HOLD_MS) {
     liveness.holdUntilMs = nowMs + HOLD_MS;
     liveness.awaited.clear();
   }
-  if (nowMs < liveness.holdUntilMs) liveness.awaited.add(name);
+  if (nowMs < liveness.holdUntilMs) liveness.awaited.add(address);
 }
 
-function sendProbe(context: DispatcherContext, name: string, contact: WorkerContact): void {
+function sendProbe(context: DispatcherContext, address: string, contact: WorkerContact): void {
   const probeId = context.uniqueId();
   contact.probe = { probeId, sentMs: context.nowMs() };
   // This can be sent before the disk is synced, because a probe neither reports nor changes any state.
-  context.send(addressOf<RunnerRequest>(name, RUNNER_ACTOR), { type: 'probe', probeId }, { beforeDurable: true });
+  context.send(address, { type: 'probe', probeId } satisfies RunnerRequest, { beforeDurable: true });
 }
 
 export function probeAnswered(context: DispatcherContext, state: State, probeId: string, session: string): void {
   const { liveness } = state.leadership;
-  const name = nodeOf(context.sender);
-  const contact = liveness.contacts.get(name);
+  const address = context.sender;
+  const contact = liveness.contacts.get(address);
   if (contact?.probe?.probeId !== probeId) return;
   const nowMs = context.nowMs();
-  if (nowMs - contact.probe.sentMs > PROBE_TIMEOUT_MS) return sendProbe(context, name, contact);
+  if (nowMs - contact.probe.sentMs > PROBE_TIMEOUT_MS) return sendProbe(context, address, contact);
   const trustedUntilMs = nowMs + TRUST_MS;
-  liveness.contacts.set(name, { session, answeredMs: nowMs, trustedUntilMs, probe: null, clockWrites: 0 });
-  if (liveness.awaited.delete(name) && liveness.awaited.size === 0) {
+  liveness.contacts.set(address, { session, answeredMs: nowMs, trustedUntilMs, probe: null, clockWrites: 0 });
+  if (liveness.awaited.delete(address) && liveness.awaited.size === 0) {
     liveness.holdUntilMs = Math.min(liveness.holdUntilMs, nowMs);
   }
 }
 
 /** Call periodically. Repeats unanswered probes and forgets workers that have left. */
 export function repeatProbes(context: DispatcherContext, { store, leadership: { roster, liveness } }: State): void {
-  const names = new Set(roster.workers.map(({ name }) => name));
-  for (const [name, contact] of liveness.contacts) {
-    if (!names.has(name)) liveness.contacts.delete(name);
+  for (const [address, contact] of liveness.contacts) {
+    if (!roster.probed.has(address)) liveness.contacts.delete(address);
     else if (contact.probe !== null && context.nowMs() - contact.probe.sentMs > PROBE_TIMEOUT_MS) {
-      sendProbe(context, name, contact);
+      sendProbe(context, address, contact);
       if (!store.mirrors.has(CLOCKS_MIRROR)) openMirror(context, store, CLOCKS_MIRROR, KEYS.clocks);
     }
   }
@@ -142,14 +142,16 @@ export function repeatProbes(context: DispatcherContext, { store, leadership: { 
  * node proves that it is alive by publishing its clock in the store.
  */
 export function clocksChanged(context: DispatcherContext, state: State, changes: readonly Change[]): void {
+  const { liveness, roster } = state.leadership;
   for (const { key, before, after } of changes) {
-    const name = lastPartOf(key);
-    const contact = state.leadership.liveness.contacts.get(name);
-    const worker = state.leadership.roster.workers.find((one) => one.name === name);
-    if (before === undefined || after === undefined || worker === undefined || !contact?.probe) continue;
-    if (++contact.clockWrites < CLOCK_WRITES_NEEDED) continue;
-    if (contact.clockWrites === CLOCK_WRITES_NEEDED) context.observe({ type: 'worker-unreachable', worker: name });
-    contact.session = worker.announcement.session;
-    contact.trustedUntilMs = context.nowMs() + 1.5 * state.options.clockEveryMs;
+    if (before === undefined || after === undefined) continue;
+    const node = lastPartOf(key);
+    for (const { address, session } of roster.probed.values()) {
+      const contact = liveness.contacts.get(address);
+      if (nodeOf(address) !== node || !contact?.probe || ++contact.clockWrites < CLOCK_WRITES_NEEDED) continue;
+      if (contact.clockWrites === CLOCK_WRITES_NEEDED) context.observe({ type: 'worker-unreachable', worker: node });
+      contact.session = session;
+      contact.trustedUntilMs = context.nowMs() + 1.5 * state.options.clockEveryMs;
+    }
   }
 }

@@ -1,6 +1,7 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../../protocols/store/index.js';
+import { addressOf, type Address } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
 import { announcementType, decode, type Announcement } from '../../model/execution/records.js';
@@ -8,6 +9,7 @@ import { fits, functionType, subscribesTo, type Demand } from '../../model/routi
 import { ownerOf, ringOf, type Ring } from '../../model/routing/ring.js';
 import { DEFAULT_QUEUE } from '../../model/routing/route.js';
 import type { TaskDefinition } from '../../model/task.js';
+import { isRemoteWorker, RUNNER_ACTOR, SESSIONS_ACTOR, type RunnerRequest } from '../../model/worker-messages.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import { addTo, MIRRORS, type LeaderWith } from '../base-state.js';
@@ -18,12 +20,20 @@ import { releaseQueues, type Queues } from '../queues/heads.js';
  * The roster lists the workers that accept runs. It is built from their registrations, and matches tasks to workers.
  */
 
+/** The actor that responds to liveness probes for a worker. All remote workers on one member share that actor. */
+export interface Probed {
+  readonly address: Address<RunnerRequest>;
+  /** The session that the actor had when the worker registered. */
+  readonly session: string;
+}
+
 export interface KnownWorker {
   readonly name: string;
   readonly entry: KeyValue;
   readonly announcement: Announcement;
   /** The worker accepts unrouted tasks of these types. Null means all types. */
   readonly unroutedTypes: ReadonlySet<string> | null;
+  readonly probed: Probed;
 }
 
 export interface FreeWorker extends KnownWorker {
@@ -34,6 +44,8 @@ export interface FreeWorker extends KnownWorker {
 
 export interface Roster {
   workers: readonly KnownWorker[];
+  /** The actors to probe, by address. Each has the session from its newest registration. */
+  probed: ReadonlyMap<string, Probed>;
   /** Incremented when a worker joins, leaves, or changes its labels, queues or task types. */
   generation: number;
   /** How many runs are assigned to each worker, according to the watch cache. */
@@ -53,6 +65,7 @@ const RINGS_MAX = 256;
 export function newRoster(): Roster {
   return {
     workers: [],
+    probed: new Map(),
     generation: 0,
     held: new Map(),
     awaited: new Map(),
@@ -75,23 +88,47 @@ export function countHeld({ held }: Roster, changes: readonly Change[]): void {
  */
 export function updateRoster({ store, leadership: { roster, queues } }: LeaderWith<Parts>): void {
   const before = roster.workers;
+  const known = new Map(before.map((worker) => [worker.entry.key, worker]));
   roster.workers = [...entriesOf(store, MIRRORS.workers).values()].flatMap((entry): KnownWorker[] => {
-    const announcement = decode(announcementType, entry)?.value;
-    if (announcement === undefined || announcement.session === '' || announcement.slots === 0) return [];
-    // The worker registered before it knew the cluster version, and will publish its labels and task types shortly.
-    if (announcement.offer === undefined && hasReached(store, VERSION_12)) return [];
-    const { offer = {} } = announcement;
-    const types = subscribesTo(offer, DEFAULT_QUEUE) ? offer.types : [];
-    return [
-      { name: lastPartOf(entry.key), entry, announcement, unroutedTypes: types === undefined ? null : new Set(types) },
-    ];
+    const same = known.get(entry.key);
+    const worker = same?.entry.modRevision === entry.modRevision ? same : readWorker(entry);
+    // A worker without an offer registered before it knew the cluster version, and will publish one shortly.
+    return worker === undefined || (worker.announcement.offer === undefined && hasReached(store, VERSION_12))
+      ? []
+      : [worker];
   });
-  const offersOf = (workers: readonly KnownWorker[]) =>
-    workers.map(({ name, announcement }) => [name, announcement.offer ?? null]);
-  if (plainEqual(offersOf(before), offersOf(roster.workers))) return;
+  const newest = new Map<string, KnownWorker>();
+  for (const worker of roster.workers) {
+    const { address } = worker.probed;
+    if (worker.entry.modRevision > (newest.get(address)?.entry.modRevision ?? 0)) newest.set(address, worker);
+  }
+  roster.probed = new Map([...newest].map(([address, { probed }]) => [address, probed]));
+  if (before.length === roster.workers.length && before.every((one, at) => offersSame(one, roster.workers[at]!)))
+    return;
   roster.generation++;
   releaseQueues(queues, [...roster.awaited.keys()]);
   roster.awaited.clear();
+}
+
+function readWorker(entry: KeyValue): KnownWorker | undefined {
+  const announcement = decode(announcementType, entry)?.value;
+  if (announcement === undefined || announcement.session === '' || announcement.slots === 0) return undefined;
+  const { offer = {}, host, session } = announcement;
+  const name = lastPartOf(entry.key);
+  // The tasks of a namespace count as routed.
+  const types = subscribesTo(offer, DEFAULT_QUEUE) && offer.namespace === undefined ? offer.types : [];
+  const probed =
+    host === undefined
+      ? { address: addressOf<RunnerRequest>(name, RUNNER_ACTOR), session }
+      : { address: addressOf<RunnerRequest>(host.node, SESSIONS_ACTOR), session: host.session };
+  return { name, entry, announcement, unroutedTypes: types === undefined ? null : new Set(types), probed };
+}
+
+function offersSame(one: KnownWorker, other: KnownWorker): boolean {
+  return (
+    one === other ||
+    (one.name === other.name && plainEqual(one.announcement.offer ?? null, other.announcement.offer ?? null))
+  );
 }
 
 /** Whether a worker accepts tasks of this type that have no routing rule. */
@@ -109,13 +146,14 @@ export function matchingWorkers({ workers }: Roster, demand: Demand): readonly s
 /**
  * Returns the names of the workers that may run a task. For a sharded task, that is only the shard's owner. If no
  * worker matches, a function task waits for its handler to be registered. Any other unrouted task goes to an arbitrary
- * worker, which fails the attempt with an explanation.
+ * member's worker, which fails the attempt with an explanation.
  */
 export function candidatesFor(roster: Roster, demand: Demand): readonly string[] {
   const fitting = matchingWorkers(roster, demand);
   if (fitting.length === 0 && demand.route === undefined) {
-    const mayTry = ({ announcement: { offer } }: KnownWorker): boolean =>
-      offer === undefined || (demand.executor.kind !== 'function' && subscribesTo(offer, DEFAULT_QUEUE));
+    const mayTry = ({ name, announcement: { offer } }: KnownWorker): boolean =>
+      offer === undefined ||
+      (demand.executor.kind !== 'function' && subscribesTo(offer, DEFAULT_QUEUE) && !isRemoteWorker(name));
     return roster.workers.filter(mayTry).map(({ name }) => name);
   }
   const shard = demand.route?.shard;

@@ -22,14 +22,14 @@ export function findFreeWorkers({ store, leadership }: LeaderState): FreeWorker[
   }
   const ended = countEnded(reservations, store);
   const free: FreeWorker[] = [];
-  for (const { name, entry, announcement, unroutedTypes } of roster.workers) {
+  for (const { name, entry, announcement, unroutedTypes, probed } of roster.workers) {
     const { prefetch = 0 } = announcement;
     const slots = announcement.slots + prefetch;
     // A slot is freed as soon as its attempt ends, before the result is stored. This is capped at `slots` attempts.
     // Otherwise a worker that cannot reach the store would keep getting runs and losing their results.
     const running = (roster.held.get(name) ?? 0) - Math.min(ended.get(name) ?? 0, slots);
     const slotsFree = slots - running - (promised.get(name) ?? 0);
-    if (slotsFree > 0) free.push({ name, entry, announcement, unroutedTypes, slotsFree, prefetch });
+    if (slotsFree > 0) free.push({ name, entry, announcement, unroutedTypes, probed, slotsFree, prefetch });
   }
   return free;
 }

@@ -197,6 +197,11 @@ export const announcementType = t.object({
   offer: t.optional(offerType),
   /** How many attempts the worker accepts beyond its slots. Since cluster version 11. */
   prefetch: t.optional(t.int),
+  /**
+   * For a remote worker: the member that holds its session. The `session` of a member's `sessions` actor changes
+   * whenever that actor restarts. Since cluster version 12.
+   */
+  host: t.optional(t.object({ node: t.string, session: t.string })),
 });
 export type Announcement = Infer<typeof announcementType>;
 

@@ -1,4 +1,5 @@
 import { t, type Infer } from '../../../runtime/schema/schema.js';
+import { isIn } from '../namespaces/names.js';
 import { DEFAULT_QUEUE, type Route } from './route.js';
 import type { Executor } from '../task.js';
 
@@ -10,11 +11,15 @@ export const offerType = t.object({
   queues: t.optional(t.array(t.string)),
   /** The task types that the worker supports, as named by `workTypeOf`. Default: all. */
   types: t.optional(t.array(t.string)),
+  /** A remote worker whose token is limited to a namespace gets only that namespace's runs. Since cluster version 12. */
+  namespace: t.optional(t.string),
 });
 export type Offer = Infer<typeof offerType>;
 
 /** The parts of a task that decide which workers can run it. */
 export interface Demand {
+  /** The task's id, which includes its namespace. */
+  readonly id?: string;
   readonly executor: Executor;
   readonly route?: Route | undefined;
 }
@@ -39,7 +44,12 @@ export function fits(node: string, { offer = {} }: { readonly offer?: Offer }, d
 }
 
 /** Why a worker is not eligible, as a phrase that follows the worker's name. Undefined if it is eligible. */
-export function whyIneligible(node: string, offer: Offer, { executor, route = {} }: Demand): string | undefined {
+export function whyIneligible(
+  node: string,
+  offer: Offer,
+  { id = '', executor, route = {} }: Demand,
+): string | undefined {
+  if (!isIn(offer.namespace, id)) return `runs only tasks of namespace ${offer.namespace}`;
   const { labels = [], queue = DEFAULT_QUEUE } = route;
   if (route.node !== undefined && route.node !== node) return `is not ${route.node}`;
   if (!subscribesTo(offer, queue)) return `does not subscribe to queue ${queue}`;

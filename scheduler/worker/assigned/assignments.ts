@@ -1,3 +1,4 @@
+import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { readStore, type Outcome } from '../../../protocols/recipes/client/client.js';
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { renewed } from '../../../runtime/collections/short-lived-map.js';
@@ -56,6 +57,25 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   const mayBeStale = assignment.revision < (state.rejoinedRevision ?? Infinity);
   if (mayBeStale || mayHaveLeftProgress(execution)) readCheckpoint(context, state, { executionId, token });
   else admit(context, state, attempt);
+}
+
+/** Takes over an attempt that a remote worker started while another member held its session. */
+export function adopt(
+  context: RunnerContext,
+  state: RunnerState,
+  entry: KeyValue,
+  tokens: ReadonlySet<number>,
+): AssignedAttempt | undefined {
+  const assignment = decodePlaced(entry);
+  if (assignment === undefined || !tokens.has(tokenOf(assignment))) return undefined;
+  const { execution } = assignment.value;
+  const attempt: AssignedAttempt = Object.assign(newAttempt(execution, tokenOf(assignment)), {
+    key: entry.key,
+    assignment,
+  });
+  state.attempts.set(execution.executionId, attempt);
+  machine.adopt(context, state, attempt);
+  return attempt;
 }
 
 function readCheckpoint(context: RunnerContext, state: RunnerState, { executionId, token }: AttemptId): void {

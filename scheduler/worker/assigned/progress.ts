@@ -5,7 +5,13 @@ import type { SchedulerObservation } from '../../observations.js';
 import { openKey, progressKey } from '../../store/keys.js';
 import { isUnchanged, put } from '../../store/operations.js';
 import { findAttempt } from '../attempt/state.js';
-import type { AssignedAttempt, ProgressContinuation, RunnerContext, RunnerState } from './state.js';
+import {
+  fenced,
+  type AssignedAttempt,
+  type ProgressContinuation,
+  type RunnerContext,
+  type RunnerState,
+} from './state.js';
 
 const RETRY_MS = 1_000;
 
@@ -21,7 +27,7 @@ export function writeProgress(context: RunnerContext, state: RunnerState, attemp
   const isNotOvertaken: Compare = { key, target: 'mod', operator: '<', operand: progressRevision + 1 };
   const write = { compare: [isStillOurs, isNotOvertaken], then: [put(key, progress)], else: [] };
   const continuation = { kind: 'progress', executionId, attempt: number, token, sequence: progress.sequence } as const;
-  transactTogether(context, state.store, 'progress', write, continuation);
+  transactTogether(context, state.store, 'progress', fenced(state, write), continuation);
 }
 
 export function progressSettled(

@@ -15,6 +15,7 @@ import { AttemptMachine } from '../attempt/machine.js';
 import { setPhase, type AttemptId } from '../attempt/state.js';
 import { withProgressKeyDeleted } from './progress.js';
 import {
+  fenced,
   WORK_MIRROR,
   type AssignedAttempt,
   type ReleaseContinuation,
@@ -38,7 +39,7 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
   sendReport(context, state, attempt, after, continuation) {
     const { compare, then, else: reads } = withProgressKeyDeleted(moveOn(attempt.assignment, after), attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
-    transactTogether(context, state.store, 'reports', { compare, then, else: otherwise }, continuation);
+    transactTogether(context, state.store, 'reports', fenced(state, { compare, then, else: otherwise }), continuation);
   },
   findRun,
 });
@@ -56,7 +57,7 @@ export function reportSettled(context: RunnerContext, state: RunnerState, id: At
 
 /** Deletes a cancelled attempt's placeholder, which frees its slot and limits and lets its workflow continue. */
 export function release(context: RunnerContext, state: RunnerState, hold: StoredHold, isStillRunning: boolean): void {
-  const transaction = releaseHold(hold, isStillRunning);
+  const transaction = fenced(state, releaseHold(hold, isStillRunning));
   transactTogether(context, state.store, 'reports', transaction, { kind: 'release', hold, isStillRunning });
 }
 

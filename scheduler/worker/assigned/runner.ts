@@ -1,10 +1,12 @@
-import { openMirror } from '../../../protocols/recipes/client/mirror.js';
+import { openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../../protocols/recipes/client/routing.js';
-import { actor, type Actor } from '../../../runtime/actor/actor.js';
+import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
+import type { Context } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { askForTime, clusterMs } from '../../clock/cluster-time-user.js';
 import { dispatcherOf, followDispatcher } from '../../dispatcher/reservation/protocol.js';
+import type { AttemptResult } from '../../model/executors/work.js';
 import type { SchedulerOptions } from '../../options.js';
 import { workPrefix } from '../../store/keys.js';
 import { isStorable } from '../../store/progress.js';
@@ -31,6 +33,7 @@ import {
   newRunnerState,
   runnerMessages,
   WORK_MIRROR,
+  type AssignedAttempt,
   type RunnerContext,
   type RunnerContinuation,
   type RunnerMessage,
@@ -39,6 +42,48 @@ import {
 
 const store = storeHandlers<RunnerState, RunnerContext>(onStore, wake);
 const leases = leaseHandlers(onLease, store.failed);
+
+type AttemptMessage = Extract<
+  RunnerMessage,
+  {
+    type:
+      | keyof typeof store
+      | 'end-overdue'
+      | 'prefetched-due'
+      | 'review-depth'
+      | 'tell-ended'
+      | 'progress'
+      | 'write-progress';
+  }
+>;
+
+/** The handlers that a member's own worker shares with the sessions of remote workers. */
+export const attemptHandlers: {
+  readonly [Type in AttemptMessage['type']]: (
+    context: RunnerContext,
+    state: RunnerState,
+    message: Extract<AttemptMessage, { type: Type }>,
+  ) => void;
+} = Object.freeze({
+  ...store,
+  'end-overdue'(context, state) {
+    machine.endOverdue(context, state);
+    startPrefetched(context, state);
+  },
+  'prefetched-due': prefetchedDue,
+  'review-depth': reviewDepth,
+  'tell-ended': sendEnded,
+  progress(context, state, { executionId, token, value, types }) {
+    const attempt = findAttempt(state, { executionId, token }, 'running');
+    if (attempt === undefined || !isStorable(value)) return;
+    recordProgress(context, state, attempt, value, types);
+    writeProgress(context, state, attempt);
+  },
+  'write-progress'(context, state, id) {
+    const attempt = findAttempt(state, id, 'running');
+    if (attempt !== undefined) writeProgress(context, state, attempt);
+  },
+});
 
 /**
  * The worker of a cluster with a dispatcher. It runs the attempts that are assigned to it and reports their outcomes.
@@ -53,29 +98,12 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     followVersion(context, state.store);
   },
   on: {
-    ...store,
+    ...attemptHandlers,
     ...leases,
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
-    'end-overdue'(context, state) {
-      machine.endOverdue(context, state);
-      startPrefetched(context, state);
-    },
     'review-attempts': endExpiredAttempts,
-    'prefetched-due': prefetchedDue,
-    'review-depth': reviewDepth,
-    'tell-ended': sendEnded,
-    progress(context, state, { executionId, token, value, types }) {
-      const attempt = findAttempt(state, { executionId, token }, 'running');
-      if (attempt === undefined || !isStorable(value)) return;
-      recordProgress(context, state, attempt, value, types);
-      writeProgress(context, state, attempt);
-    },
-    'write-progress'(context, state, id) {
-      const attempt = findAttempt(state, id, 'running');
-      if (attempt !== undefined) writeProgress(context, state, attempt);
-    },
     'peers-added'(context, state) {
       stopBeingSole(context, state);
       replyWithStats(context, state);
@@ -112,19 +140,34 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     },
   },
   signals: {
-    askTimedOut(context, state, question) {
-      if (leaseTag.read(question.tag) === undefined) storeTimedOut(context, state, question, onStore);
-    },
+    askTimedOut: requestTimedOut,
     workDone(context, state, { tag }, result) {
       const attempt = attemptOfWork(state, tag);
-      if (attempt === undefined) return;
-      machine.workEnded(context, state, attempt, result);
-      countIfShort(context, state, attempt);
-      startPrefetched(context, state);
+      if (attempt !== undefined) finishAttempt(context, state, attempt, result);
     },
     stopping: leave,
   },
 });
+
+export function requestTimedOut(context: RunnerContext, state: RunnerState, question: Question): void {
+  if (leaseTag.read(question.tag) === undefined) storeTimedOut(context, state, question, onStore);
+}
+
+export function finishAttempt(
+  context: RunnerContext,
+  state: RunnerState,
+  attempt: AssignedAttempt,
+  result: AttemptResult,
+): void {
+  machine.workEnded(context, state, attempt, result);
+  countIfShort(context, state, attempt);
+  startPrefetched(context, state);
+}
+
+/** Call with the changes to the keys under this worker's prefix. */
+export function assignmentsChanged(context: RunnerContext, state: RunnerState, changes: readonly Change[]): void {
+  onStore(context, state, { kind: 'changed', mirror: WORK_MIRROR, changes });
+}
 
 function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent<RunnerContinuation>): void {
   if (event.kind === 'settled') {
@@ -151,7 +194,7 @@ function wake(context: RunnerContext, state: RunnerState): void {
   if (state.isSole && state.leases.size > 0) onLease(context, state);
 }
 
-function replyWithStats(context: RunnerContext, state: RunnerState): void {
+function replyWithStats(context: Context<RunnerMessage>, state: RunnerState): void {
   const { slots, prefetch, ttlMs, delays } = state;
   const confirmedMs = state.leases.get(ttlMs)?.isPinned === true ? context.nowMs() : state.confirmedMs;
   const leaseLeftMs = confirmedMs === 0 ? 0 : Math.max(0, Math.floor(confirmedMs + ttlMs - context.nowMs()));

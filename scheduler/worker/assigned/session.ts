@@ -22,6 +22,7 @@ import {
 
 /** Ensures that the worker is registered in the store, under a lease with the TTL that its tasks require. */
 export function keepSession(context: RunnerContext, state: RunnerState): void {
+  if (state.remote !== undefined) return;
   const lease = leaseFor(context, state, state.ttlMs);
   if (lease === undefined || lease.leaseId === state.announcedUnder) return;
   state.announcedUnder = lease.leaseId;

@@ -1,6 +1,10 @@
-import { coordinatorAnswers } from '../../../protocols/coordinator/index.js';
-import { newStoreClient, storeTimers, type StoreClient } from '../../../protocols/recipes/client/client.js';
-import type { Context } from '../../../runtime/actor/context.js';
+import { coordinatorAnswers, type Compare } from '../../../protocols/coordinator/index.js';
+import {
+  newStoreClient,
+  storeTimers,
+  type StoreClient,
+  type Transaction,
+} from '../../../protocols/recipes/client/client.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
 import { timeUpdates } from '../../clock/cluster-time-user.js';
 import type { Offer } from '../../model/routing/offer.js';
@@ -12,7 +16,13 @@ import type { StoredHold } from '../../store/cancellation-hold.js';
 import type { StoredPlaced } from '../../store/places.js';
 import { leaseTimers } from '../attempt/leases.js';
 import type { ReportContinuation } from '../attempt/machine.js';
-import { newBaseState, type Attempt, type AttemptId, type BaseWorkerState } from '../attempt/state.js';
+import {
+  newBaseState,
+  type Attempt,
+  type AttemptId,
+  type BaseWorkerState,
+  type MachineContext,
+} from '../attempt/state.js';
 
 const runnerTimers = messages('runner', {
   'end-overdue': {},
@@ -26,7 +36,7 @@ const runnerTimers = messages('runner', {
 const messageSets = [runnerRequests, runnerTimers, leaseTimers, timeUpdates, storeTimers, coordinatorAnswers] as const;
 export const runnerMessages = combineMessages('runner', ...messageSets);
 export type RunnerMessage = MessageOf<typeof runnerMessages>;
-export type RunnerContext = Context<RunnerMessage>;
+export type RunnerContext = MachineContext<RunnerMessage>;
 
 export type ReleaseContinuation = {
   readonly kind: 'release';
@@ -76,6 +86,11 @@ interface Prefetch {
 
 export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   readonly store: StoreClient<RunnerContinuation>;
+  /**
+   * Set for a remote worker. Its session keeps the lease and the registration. `guard` fails once the session has ended
+   * or was resumed.
+   */
+  readonly remote?: { readonly name: string; readonly guard: Compare };
   /** How many attempts the worker runs concurrently. */
   slots: number;
   /** Attempts from before the cluster had a dispatcher still occupy this many slots. */
@@ -134,6 +149,11 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     ended: [],
     endedWorkMs: 0,
   };
+}
+
+/** Every write for a remote worker must be fenced, because another member may have taken over its attempts. */
+export function fenced({ remote }: RunnerState, transaction: Transaction): Transaction {
+  return remote === undefined ? transaction : { ...transaction, compare: [...transaction.compare, remote.guard] };
 }
 
 export const WORK_MIRROR = 'work';

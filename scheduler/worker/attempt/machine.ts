@@ -22,7 +22,15 @@ import { lostAttemptOf, observed, type SchedulerObservation } from '../../observ
 import { reportOutcome } from '../../rollouts/choice.js';
 import { isStorable, withProgress } from '../../store/progress.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
-import { findAttempt, setPhase, workTag, type Attempt, type AttemptId, type BaseWorkerState } from './state.js';
+import {
+  findAttempt,
+  setPhase,
+  workTag,
+  type Attempt,
+  type AttemptId,
+  type BaseWorkerState,
+  type MachineContext,
+} from './state.js';
 
 export type ReportContinuation = AttemptId & { readonly kind: 'report' };
 
@@ -31,9 +39,15 @@ export interface AttemptSource<M extends Message, S, A> {
   /** The timer message on which the actor calls `endOverdue`. */
   readonly overdueTimer: M;
   /** Called when the handler has stopped. Returns `released` if the attempt is finished and has no result to store. */
-  workStopped?(context: Context<M>, state: S, attempt: A, result: AttemptResult): 'report' | 'released';
+  workStopped?(context: MachineContext<M>, state: S, attempt: A, result: AttemptResult): 'report' | 'released';
   /** Writes `after` to the store if the attempt still owns the run. The actor passes the result to `reportSettled`. */
-  sendReport(context: Context<M>, state: S, attempt: A, after: Execution, continuation: ReportContinuation): void;
+  sendReport(
+    context: MachineContext<M>,
+    state: S,
+    attempt: A,
+    after: Execution,
+    continuation: ReportContinuation,
+  ): void;
   /**
    * When the store rejects an attempt's result, it also returns the current record. This extracts the run from
    * `results`.
@@ -46,7 +60,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   constructor(private readonly source: AttemptSource<M, S, A>) {}
 
   /** @param execution The run as the executor should see it, for example with the version that a rollout chose. */
-  start(context: Context<M>, state: S, attempt: A, execution = attempt.execution): void {
+  start(context: MachineContext<M>, state: S, attempt: A, execution = attempt.execution): void {
     const { executionId, attempt: number, task, progress } = execution;
     const { token } = attempt;
     setPhase(state, attempt, 'running');
@@ -62,8 +76,15 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     context.observe(observed.attemptStarted(executionId, number, token));
   }
 
+  /** Continues an attempt that is already running. Its executor still enforces the original timeout. */
+  adopt(context: MachineContext<M>, state: S, attempt: A): void {
+    setPhase(state, attempt, 'running');
+    attempt.startedMs = context.nowMs();
+    this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
+  }
+
   /** Signals the handler to stop. The attempt keeps its slot until the handler stops or the grace period expires. */
-  abort(context: Context<M>, state: S, attempt: A): void {
+  abort(context: MachineContext<M>, state: S, attempt: A): void {
     assert(attempt.phase === 'running', 'only running work can be aborted');
     if (attempt.abortedMs !== undefined) return;
     attempt.abortedMs = context.nowMs();
@@ -72,7 +93,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   }
 
   /** Aborts attempts that have timed out, and stops waiting for aborted attempts whose grace period has ended. */
-  endOverdue(context: Context<M>, state: S): void {
+  endOverdue(context: MachineContext<M>, state: S): void {
     const nowMs = context.nowMs();
     const { abortGraceMs } = state.options;
     state.overdueMs = Infinity;
@@ -88,7 +109,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     }
   }
 
-  workEnded(context: Context<M>, state: S, attempt: A, result: AttemptResult): void {
+  workEnded(context: MachineContext<M>, state: S, attempt: A, result: AttemptResult): void {
     assert(attempt.phase === 'running', 'only running work can end');
     if (this.source.workStopped?.(context, state, attempt, result) === 'released') return;
     // An aborted handler may return without an error even though it did not finish.
@@ -102,7 +123,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   }
 
   /** Reports a failed attempt. The retry policy decides whether the run is retried. */
-  fail(context: Context<M>, state: S, attempt: A, failure: AttemptFailure): void {
+  fail(context: MachineContext<M>, state: S, attempt: A, failure: AttemptFailure): void {
     const { outcome = 'failed', error, mayHaveHappened, isStillRunning } = failure;
     const atMs = attemptTimeMs(context, state, attempt);
     const after = attemptFailed(attempt.execution, outcome, atMs, error, context.random('retry-jitter'), failure);
@@ -112,7 +133,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   }
 
   /** Ends the attempt and writes `after` as the run's new record. */
-  finish(context: Context<M>, state: S, attempt: A, after: Execution): void {
+  finish(context: MachineContext<M>, state: S, attempt: A, after: Execution): void {
     assert(after.state !== 'RUNNING', 'a report must end the attempt');
     setPhase(state, attempt, 'reporting');
     if (!isSnoozing(after)) reportOutcome(context, after, context.nowMs() - attempt.startedMs);
@@ -120,7 +141,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     this.report(context, state, attempt);
   }
 
-  report(context: Context<M>, state: S, attempt: A): void {
+  report(context: MachineContext<M>, state: S, attempt: A): void {
     const { after, token } = attempt;
     assert(attempt.phase === 'reporting' && after !== null, 'only an attempt that has ended can be reported');
     this.source.sendReport(context, state, attempt, after, { kind: 'report', executionId: after.executionId, token });
@@ -130,7 +151,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
    * Handles the store's response after a result was written. Returns the attempt, or undefined if the write will be
    * retried.
    */
-  reportSettled(context: Context<M>, state: S, id: AttemptId, outcome: Outcome): A | undefined {
+  reportSettled(context: MachineContext<M>, state: S, id: AttemptId, outcome: Outcome): A | undefined {
     const attempt = findAttempt(state, id, 'reporting');
     if (attempt === undefined) return undefined;
     const { after, execution } = attempt;
@@ -150,7 +171,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   }
 
   /** All attempts share one timer, because nearly all of them end long before it fires. */
-  #scheduleOverdueCheck(context: Context<M>, state: S, attempt: A, nowMs: number): void {
+  #scheduleOverdueCheck(context: MachineContext<M>, state: S, attempt: A, nowMs: number): void {
     const overdueMs = overdueMsOf(state, attempt);
     if (overdueMs >= state.overdueMs) return;
     state.overdueMs = overdueMs;

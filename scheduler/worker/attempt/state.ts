@@ -1,12 +1,33 @@
 import type { StoreClient } from '../../../protocols/recipes/client/client.js';
 import { tagOf } from '../../../protocols/recipes/client/tags.js';
+import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
-import type { Plain } from '../../../runtime/schema/data.js';
+import type { Message, Plain } from '../../../runtime/schema/data.js';
 import type { KnowsTime } from '../../clock/cluster-time-user.js';
 import type { Execution, Progress } from '../../model/execution/records.js';
 import type { Offer } from '../../model/routing/offer.js';
 import type { SchedulerOptions } from '../../options.js';
 import type { HoldsLeases } from './leases.js';
+
+/** The part of the context that a worker uses. A remote worker's session provides its own implementation. */
+export type MachineContext<M extends Message> = Pick<
+  Context<M>,
+  | 'node'
+  | 'answerTag'
+  | 'nowMs'
+  | 'wallMs'
+  | 'random'
+  | 'uniqueId'
+  | 'faultPoint'
+  | 'observe'
+  | 'send'
+  | 'ask'
+  | 'setTimer'
+  | 'cancelTimer'
+  | 'startWork'
+  | 'abortWork'
+  | 'cancelWork'
+>;
 
 /**
  * - `acquiring`: waiting for the store, either to write a claim or to confirm an assignment and read its checkpoint.

@@ -1,13 +1,12 @@
 import { coordinatorAnswers } from '../../../protocols/coordinator/index.js';
 import { newStoreClient, storeTimers, type StoreClient } from '../../../protocols/recipes/client/client.js';
-import type { Context } from '../../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
 import { timeUpdates } from '../../clock/cluster-time-user.js';
 import { offerType } from '../../model/routing/offer.js';
 import type { SchedulerOptions } from '../../options.js';
 import { leaseTimers } from '../attempt/leases.js';
 import type { ReportContinuation } from '../attempt/machine.js';
-import { newBaseState, type Attempt, type BaseWorkerState } from '../attempt/state.js';
+import { newBaseState, type Attempt, type BaseWorkerState, type MachineContext } from '../attempt/state.js';
 import { noCandidates, type Candidates } from './candidates.js';
 
 const ownMessages = messages('worker', {
@@ -23,7 +22,7 @@ const ownMessages = messages('worker', {
 const messageSets = [ownMessages, leaseTimers, timeUpdates, storeTimers, coordinatorAnswers] as const;
 export const workerMessages = combineMessages('worker', ...messageSets);
 export type WorkerMessage = MessageOf<typeof workerMessages>;
-export type WorkerContext = Context<WorkerMessage>;
+export type WorkerContext = MachineContext<WorkerMessage>;
 
 export type WorkerContinuation =
   | ReportContinuation

@@ -81,7 +81,7 @@ export function liveWorkersFor(context: ConductorContext, state: ConductorState,
       // The worker has not published its capabilities yet, after a start or an upgrade. Wait instead of leaving it out.
       if (worker.offer === undefined) return undefined;
       const node = lastPartOf(entry.key);
-      if (demands.every((demand) => fits(node, worker, demand))) nodes.push(node);
+      if (demands.every((demand) => fits(node, worker, { ...demand, id: runId }))) nodes.push(node);
     }
     return nodes.sort();
   };
