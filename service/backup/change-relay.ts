@@ -11,8 +11,8 @@ import {
 export const CHANGE_RELAY_ACTOR = 'change-relay';
 
 const relayMessages = messages('change-relay', {
-  /** Subscribes the sender to all later store changes, which arrive as the coordinator's watch messages. */
-  'follow-changes': {},
+  /** Subscribes the sender to later changes under `prefix`, which arrive as the coordinator's watch messages. */
+  'follow-changes': { prefix: t.optional(t.string) },
   'unfollow-changes': {},
   'watch-started': { watchId: t.string, revision: t.int },
   'watch-events': { watchId: t.string, revision: t.int, events: t.array(watchEventType) },
@@ -30,8 +30,8 @@ export type WatchMessage = Extract<RelayMessage, { type: `watch-${string}` }>;
 const changeRelay: Actor<null, RelayMessage, null> = actor(relayMessages, {
   init: () => null,
   on: {
-    'follow-changes'(context) {
-      const watch: CoordinatorRequest = { type: 'watch', watchId: context.sender, prefix: '', fromRevision: 0 };
+    'follow-changes'(context, _, { prefix = '' }) {
+      const watch: CoordinatorRequest = { type: 'watch', watchId: context.sender, prefix, fromRevision: 0 };
       context.send(addressOf<CoordinatorRequest>(context.node, COORDINATOR_ACTOR), watch);
     },
     'unfollow-changes'(context) {

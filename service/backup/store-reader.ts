@@ -21,10 +21,11 @@ export class StoreReader {
   #hasStarted = false;
   #again: NodeJS.Timeout | undefined;
 
-  /** `changed` receives every change, in order, once `follow` has resolved. */
+  /** `changed` receives every change under `prefix`, in order, once `follow` has resolved. */
   constructor(
     node: Pick<RunningNode, 'connect'>,
     private readonly changed: (events: readonly WatchEvent[]) => void,
+    private readonly prefix = '',
   ) {
     this.#client = node.connect((questionId, message) => {
       const answered = this.#answers.get(questionId);
@@ -37,7 +38,7 @@ export class StoreReader {
   /** Resolves when the watch has started. Later page reads include every write that was acknowledged before then. */
   follow(): Promise<void> {
     const started = this.#until(({ type }) => type === 'watch-started');
-    this.#client.ask(CHANGE_RELAY_ACTOR, { type: 'follow-changes' });
+    this.#requestWatch();
     return started;
   }
 
@@ -80,6 +81,10 @@ export class StoreReader {
     this.#client.close();
   }
 
+  #requestWatch(): void {
+    this.#client.ask(CHANGE_RELAY_ACTOR, { type: 'follow-changes', prefix: this.prefix });
+  }
+
   #until(holds: (event: WatchMessage) => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => end(unanswered()), TIMEOUT_MS);
@@ -96,7 +101,7 @@ export class StoreReader {
   #handleWatchMessage(event: WatchMessage): void {
     if (event.type === 'watch-ended' && event.error === 'unavailable' && !this.#hasStarted) {
       // The cluster is still starting, or is electing a leader.
-      this.#again = setTimeout(() => this.#client.ask(CHANGE_RELAY_ACTOR, { type: 'follow-changes' }), RETRY_MS);
+      this.#again = setTimeout(() => this.#requestWatch(), RETRY_MS);
       return;
     }
     this.#hasStarted = true;

@@ -2,6 +2,8 @@ import { z } from 'zod';
 import { keyFile } from '../parsing/secrets.js';
 import { endpoint } from './endpoint.js';
 
+export const DEFAULT_MAX_SESSIONS = 4_000;
+
 const tlsSchema = z.strictObject({ cert: z.string().min(1), key: keyFile.min(1) });
 
 /** The HTTP server for the dashboard and the API. If no access tokens are configured, only local clients are served. */
@@ -19,6 +21,10 @@ export const httpServerSchema = z.preprocess(
     tls: tlsSchema.optional(),
     /** The rate limit per client. */
     requestsPerSecond: z.int().min(1).max(1_000_000).optional(),
+    /** The most sessions of remote workers that this node holds. */
+    maxSessions: z.int().min(1).max(100_000).optional(),
+    /** The rate limit per token for the messages of remote workers and producers. */
+    messagesPerSecond: z.int().min(1).max(10_000_000).optional(),
     /** Also serves the API over gRPC, on the host in `listen`, with the same tokens and certificate. */
     grpcPort: z.int().min(0).max(65_535).optional(),
   }),

@@ -26,7 +26,8 @@ import {
   type TraceHeaders,
 } from '../../scheduler/model/index.js';
 import { issueMessage } from '../parsing/issue-message.js';
-import type { Role } from './roles.js';
+import { ANY_ROLE, FOLLOWS_RUNS, SUBMITS_RUNS, type NeededRole } from './roles.js';
+import { decodeLine } from './wire.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
@@ -45,6 +46,7 @@ export const MAX_REQUESTS_IN_FLIGHT = 64;
 const shortText = z.string().min(1).max(300);
 const task = checkedBy<TaskDefinition>(taskDefinitionType, 'task');
 const registration = checkedBy<Registration>(registrationType, 'registration');
+const plain = z.custom<Plain>((value) => findNotPlain(value, 'input') === undefined, 'must be plain JSON data');
 const simpleId = z.string().refine(isTaskId, ID_FORM);
 
 export const nodeName = z.string().refine(isNodeId, 'not a valid node name');
@@ -88,6 +90,7 @@ const controlRequest = z.discriminatedUnion('verb', [
       .transform(traceIn)
       .pipe(z.custom<TraceHeaders>(Boolean, 'has no well-formed traceparent or baggage'))
       .optional(),
+    keepsSchedule: z.boolean().optional(),
   }),
   request('cancel', { executionId: shortText }),
   request('show', { executionId: shortText }),
@@ -121,7 +124,7 @@ const controlRequest = z.discriminatedUnion('verb', [
   request('quotas', { namespace: namespaceName.optional(), after: namespaceName.optional() }),
   request('workers', {}),
   request('change-task', { name: taskId, change: z.enum(TASK_CHANGES) }),
-  request('paused-tasks', { namespace: namespaceName.optional(), after: taskId.optional() }),
+  request('paused-tasks', { name: taskId.optional(), namespace: namespaceName.optional(), after: taskId.optional() }),
   request('change-schedule', { taskId, change: z.enum(SCHEDULE_CHANGES) }),
   request('backfill-schedule', { taskId, afterMs: z.int(), endMs: z.int() }),
   request('run-schedule', { taskId, submissionId: shortText }),
@@ -129,7 +132,8 @@ const controlRequest = z.discriminatedUnion('verb', [
     executionId: shortText,
     submissionId: shortText,
     task: task.optional(),
-    input: z.custom<Plain>((value) => findNotPlain(value, 'input') === undefined, 'must be plain JSON data').optional(),
+    input: plain.optional(),
+    inputTypes: plain.optional(),
   }),
   request('status', {}),
   request('diagnose', {}),
@@ -143,37 +147,55 @@ const controlRequest = z.discriminatedUnion('verb', [
 ]);
 export type ControlRequest = z.infer<typeof controlRequest>;
 
+/** The requests of a remote application, which arrive as a stream of lines. */
+const streamRequest = z.discriminatedUnion('verb', [
+  ...controlRequest.options,
+  request('hello', {}),
+  request('result', { executionId: shortText }),
+  request('held-back', { executionId: shortText }),
+]);
+export type StreamRequest = z.infer<typeof streamRequest>;
+export type StreamRequestBody = WithoutId<StreamRequest>;
+
 /** The URL prefix for remote clients. A client appends the command name (`verb`) and posts its request there. */
 export const REMOTE_PATH = '/control/v1/';
 
 /** The minimum role for each command over HTTP. Null means that the command works only on the local socket. */
-export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], Role | null>> = Object.freeze({
+export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], NeededRole | null>> = Object.freeze({
   status: 'monitor',
   diagnose: 'monitor',
-  show: 'reader',
+  show: FOLLOWS_RUNS,
   list: 'reader',
   workers: 'reader',
   quotas: 'reader',
   'paused-tasks': 'reader',
   schedules: 'reader',
   ticks: 'reader',
-  submit: 'operator',
+  submit: SUBMITS_RUNS,
   cancel: 'operator',
   rollouts: 'reader',
   'change-version': 'operator',
-  instances: 'reader',
-  'choose-instance': 'reader',
+  // A worker resolves the services that its HTTP tasks call.
+  instances: ['reader', 'worker'] as const,
+  'choose-instance': ['reader', 'worker'] as const,
   'register-instance': 'operator',
   'deregister-instance': 'operator',
   'change-task': 'operator',
   'change-schedule': 'operator',
   'backfill-schedule': 'operator',
   'run-schedule': 'operator',
-  'retry-run': 'operator',
+  'retry-run': SUBMITS_RUNS,
   'change-members': 'admin',
   'hand-over': 'admin',
   'set-quota': 'admin',
   backup: null,
+});
+
+export const STREAM_ROLES: Readonly<Record<StreamRequest['verb'], NeededRole | null>> = Object.freeze({
+  ...REMOTE_ROLES,
+  hello: ANY_ROLE,
+  result: FOLLOWS_RUNS,
+  'held-back': FOLLOWS_RUNS,
 });
 
 /** A request without its id, which the client assigns. */
@@ -191,16 +213,24 @@ export type ControlResult =
 export type ControlReply = { readonly ok: true; readonly result: ControlResult } | RequestFailure;
 export type ControlResponse = { readonly id: number | string | null } & ControlReply;
 
-export function parseRequest(
-  line: string,
-): ControlRequest | { readonly id: number | string | null; readonly fault: string } {
+type InvalidRequest = { readonly id: number | string | null; readonly fault: string };
+
+export function parseRequest(line: string): ControlRequest | InvalidRequest {
+  return parseLine(controlRequest, line);
+}
+
+export function parseStreamRequest(line: string): StreamRequest | InvalidRequest {
+  return parseLine(streamRequest, line);
+}
+
+function parseLine<Request>(schema: z.ZodType<Request>, line: string): Request | InvalidRequest {
   let value: unknown;
   try {
-    value = JSON.parse(line);
-  } catch {
-    return { id: null, fault: 'not valid JSON; send one JSON document per line' };
+    value = decodeLine(line);
+  } catch (error) {
+    return { id: null, fault: (error as Error).message };
   }
-  const parsed = controlRequest.safeParse(value);
+  const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
   const given = (value as { id?: unknown } | null)?.id;
   const id = typeof given === 'number' || typeof given === 'string' ? given : null;

@@ -36,8 +36,13 @@ export class ControlVerbs {
     this.scheduler.close();
   }
 
-  #submit({ submissionId, task, trace }: Extract<ControlRequestBody, { verb: 'submit' }>): Promise<ControlReply> {
-    const plain = { type: 'submit', submissionId, task } as const;
+  #submit({
+    submissionId,
+    task,
+    trace,
+    keepsSchedule,
+  }: Extract<ControlRequestBody, { verb: 'submit' }>): Promise<ControlReply> {
+    const plain = { type: 'submit', submissionId, task, keepsSchedule: keepsSchedule === true } as const;
     const submission = trace === undefined ? plain : { ...plain, trace };
     const wouldBePruned = task.schedule.kind === 'cron' && isDeclared(submissionId);
     return wouldBePruned ? this.#submitUndeclared(submission) : this.scheduler.ask(submission);

@@ -1,6 +1,7 @@
 import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
 import { isRouted, namespaceOf, releaseVersionOf, VERSION_11, VERSION_12 } from '../../scheduler/model/index.js';
-import type { ControlRequestBody, ControlResult, Result } from './control-protocol.js';
+import type { RequestFailure } from '../client/scheduler-client.js';
+import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
 import { pauseReason, reasonToWait, type ClusterState } from './wait-reasons.js';
 
 /** Sends a request to a local or remote node. Rejects if the node does not respond. */
@@ -30,6 +31,28 @@ export async function readHeldBack(
     if (reason !== undefined) held.set(execution.executionId, reason);
   }
   return held;
+}
+
+/** Explains why one run has not started. `reason` is null if nothing holds it back, and undefined if it is unknown. */
+export async function explainRun(
+  send: (request: ControlRequestBody) => Promise<ControlReply>,
+  executionId: string,
+): Promise<{ readonly ok: true; readonly reason: string | null | undefined } | RequestFailure> {
+  let failure: RequestFailure | undefined;
+  const ask: Ask = async (request) => {
+    const reply = await send(request);
+    if (reply.ok) return reply.result;
+    failure = reply;
+    throw new Error(reply.error);
+  };
+  try {
+    const { execution } = (await ask({ verb: 'show', executionId })) as Result<'shown'>;
+    if (execution === null) return { ok: true, reason: undefined };
+    return { ok: true, reason: (await readHeldBack(ask, [execution], Date.now())).get(executionId) ?? null };
+  } catch (error) {
+    if (failure === undefined) throw error;
+    return { ...failure, mayHaveHappened: false };
+  }
 }
 
 /** False for a workflow, which does not run on a worker itself; only its steps do. */

@@ -15,6 +15,11 @@ export class LineReader {
     private readonly line: (text: string) => void,
   ) {}
 
+  /** The size of the unfinished line. */
+  get partialBytes(): number {
+    return this.#partialBytes;
+  }
+
   /** Returns false if a line exceeds the limit. Nothing more is read after that. */
   push(chunk: Buffer): boolean {
     for (let start = 0; start < chunk.length;) {

@@ -10,6 +10,7 @@ import {
   type ControlReply,
   type ControlResult,
 } from './control-protocol.js';
+import { isForChanges } from './roles.js';
 
 /** A node's HTTP address and credentials. `ca` is a PEM string that replaces the default trusted CAs. */
 export type RemoteNode = { readonly url: URL; readonly token: string | undefined; readonly ca: string | undefined };
@@ -33,9 +34,10 @@ export class RemoteClient {
 
   async ask(query: ControlRequestBody): Promise<ControlResult> {
     const { verb } = query;
-    if (REMOTE_ROLES[verb] === null)
+    const role = REMOTE_ROLES[verb];
+    if (role === null)
       throw new ControlError("this command works only on the node's own machine, with --config", false);
-    const isChange = REMOTE_ROLES[verb] === 'operator' || REMOTE_ROLES[verb] === 'admin';
+    const isChange = isForChanges(role);
     const body = JSON.stringify({ id: 0, ...query });
     requireSendable(body);
     const response = await this.#send({ path: `${REMOTE_PATH}${verb}`, body, timeoutMs: timeoutMsOf(verb), isChange });

@@ -1,6 +1,24 @@
-/** The access roles, from least to most privileged. Each includes the permissions of the roles before it. */
-export const ROLES = ['monitor', 'reader', 'operator', 'admin'] as const;
+export const ROLES = ['monitor', 'reader', 'operator', 'admin', 'producer', 'worker', 'worker+producer'] as const;
 export type Role = (typeof ROLES)[number];
+
+/** The other roles whose permissions each role includes. */
+const INCLUDED: Readonly<Record<Role, readonly Role[]>> = Object.freeze({
+  monitor: [],
+  reader: ['monitor'],
+  operator: ['monitor', 'reader', 'producer', 'worker'],
+  admin: ['monitor', 'reader', 'producer', 'worker', 'operator'],
+  producer: [],
+  worker: [],
+  'worker+producer': ['producer', 'worker'],
+});
+
+/** The role that a request needs, or several roles of which it needs one. */
+export type NeededRole = Role | readonly Role[];
+
+/** Every token has one of these roles, or includes one. */
+export const ANY_ROLE: NeededRole = Object.freeze(['monitor', 'producer', 'worker'] as const);
+export const SUBMITS_RUNS: NeededRole = Object.freeze(['operator', 'producer'] as const);
+export const FOLLOWS_RUNS: NeededRole = Object.freeze(['reader', 'producer'] as const);
 
 /** The sender of a request. `name` is the name of its access token, or a placeholder such as `(this machine)`. */
 export type Caller = {
@@ -10,6 +28,17 @@ export type Caller = {
   readonly namespace?: string;
 };
 
-export function includesRole(held: Role, needed: Role): boolean {
-  return ROLES.indexOf(held) >= ROLES.indexOf(needed);
+export function includesRole(held: Role, needed: NeededRole): boolean {
+  if (typeof needed !== 'string') return needed.some((role) => includesRole(held, role));
+  return held === needed || INCLUDED[held].includes(needed);
+}
+
+/** Whether a request that needs this role can change the cluster. Such requests are written to the audit log. */
+export function isForChanges(needed: NeededRole): boolean {
+  return !includesRole('reader', needed);
+}
+
+/** For example `operator or producer`. */
+export function describeRole(needed: NeededRole): string {
+  return [needed].flat().join(' or ');
 }

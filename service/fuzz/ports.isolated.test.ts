@@ -218,7 +218,8 @@ it('gRPC', async () => {
   const file = join(nodes.folder, 'orrery.proto');
   writeFileSync(file, await page('/api/v1/orrery.proto'));
   const methods = Object.values(loadSync(file)['orrery.v1.Orrery'] as ServiceDefinition);
-  const calls = apiCall(operations).chain(({ operation, values, body }) => {
+  const overGrpc = operations.filter(({ operationId }) => methods.some((one) => one.originalName === operationId));
+  const calls = apiCall(overGrpc).chain(({ operation, values, body }) => {
     const { path, requestSerialize, requestType } = methods.find(
       ({ originalName }) => originalName === operation.operationId,
     )!;

@@ -69,13 +69,14 @@ describe.skipIf(!hasPrograms('the API by gRPC', 'openssl'))('a client generated 
     );
   const stream = (...args: Parameters<typeof argumentsOf>) => client.makeServerStreamRequest(...argumentsOf(...args));
 
-  it('has a method for each OpenAPI operation, and stable field numbers', async () => {
+  it('has a method for each OpenAPI operation except those of remote clients, and stable field numbers', async () => {
+    const remote = ['connectproducer', 'sendrequests', 'sendworkerrequest'];
     const operations = (await download('openapi.json')).toLowerCase().match(/(?<="operationid":")\w+/g);
     expect(
       Object.keys(service)
         .map((name) => name.toLowerCase())
         .sort(),
-    ).toEqual(operations?.sort());
+    ).toEqual(operations?.filter((name) => !remote.includes(name)).sort());
     expect(await download('orrery.proto')).toContain('string execution_id = 9600;');
   });
 

@@ -1,4 +1,5 @@
 import type { DescribedRoute } from '../http/api/described-route.js';
+import { describeRole } from '../control/roles.js';
 import { plainText, roleFor, type Reply, type Route } from '../http/route.js';
 import { requestFields, responseFields, type Field } from './fields.js';
 
@@ -36,7 +37,7 @@ function methodLines(route: DescribedRoute): readonly string[] {
   const method = methodOf(route);
   const stream = isEndless === true || response === 'bytes' ? 'stream ' : '';
   return [
-    `// ${summary}. Needs the role ${roleFor(route)}.`,
+    `// ${summary}. Needs the role ${describeRole(roleFor(route))}.`,
     `rpc ${method}(${method}Request) returns (${stream}${method}Response);`,
   ];
 }

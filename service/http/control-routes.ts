@@ -1,7 +1,9 @@
-import { parseRequest, REMOTE_PATH, REMOTE_ROLES, type ControlRequestBody } from '../control/control-protocol.js';
+import { parseRequest, REMOTE_PATH, REMOTE_ROLES } from '../control/control-protocol.js';
 import type { ControlVerbs } from '../control/control-verbs.js';
 import { jsonReply, plainText, type RouteRequest, type Reply, type Route } from './route.js';
-import { confineControlRequest, confineReply, outsideOf } from './access/namespace-scope.js';
+import { namesIn } from './access/audit.js';
+import { confineReply } from './access/namespace-scope.js';
+import { authorizeRequest } from './access/verb-access.js';
 
 /**
  * Serves the control commands to remote CLIs. Each command has its own path, so the role is checked before the body is
@@ -16,29 +18,14 @@ export function controlRoutes(verbs: () => ControlVerbs): readonly Route[] {
   });
 }
 
-async function respond(
-  verbs: ControlVerbs,
-  verb: string,
-  { body, caller: { namespace } }: RouteRequest,
-): Promise<Reply> {
+async function respond(verbs: ControlVerbs, verb: string, { body, caller }: RouteRequest): Promise<Reply> {
   const request = parseRequest(body);
   if ('fault' in request) return plainText(400, request.fault);
   const { id: _id, ...asked } = request;
-  const query = namespace === undefined ? asked : confineControlRequest(asked, namespace);
-  if (query === undefined) return outsideOf(namespace ?? '');
-  if (query.verb !== verb) return plainText(400, `verb: this path accepts only ${verb}`);
-  const reply = confineReply(await verbs.ask(query), namespace);
+  if (asked.verb !== verb) return plainText(400, `verb: this path accepts only ${verb}`);
+  const query = authorizeRequest(asked, caller);
+  if (typeof query === 'string') return plainText(403, query);
+  const reply = confineReply(await verbs.ask(query), caller.namespace);
   const about = { ...namesIn(query), ...(reply.ok ? { result: reply.result.type } : {}) };
   return { ...jsonReply(reply), status: reply.ok ? 200 : 503, about };
-}
-
-/**
- * The request's fields for the audit log. A task's definition and input may contain secrets, so only the task id is
- * logged.
- */
-function namesIn({ verb: _verb, ...fields }: ControlRequestBody): Readonly<Record<string, string>> {
-  const named = Object.entries(fields)
-    .filter(([name]) => name !== 'input')
-    .map(([name, value]) => [name, name === 'task' ? ((value as { readonly id?: string }).id ?? value) : value]);
-  return Object.fromEntries(named.filter(([, value]) => typeof value === 'string'));
 }

@@ -1,12 +1,17 @@
+import type { EventEmitter } from 'node:events';
+import type { Socket } from 'node:net';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { pipeline, Transform, type Readable } from 'node:stream';
 import type { NodePart } from '../lifecycle/node-part.js';
 import type { Gate } from './access/gate.js';
 import { Listener, peerOf, REQUEST_MS, type Site } from './listener.js';
-import { EVENTS_TYPE, findRoute, plainText, type FoundRoute, type Reply, type Route } from './route.js';
+import { EVENTS_TYPE, findRoute, maxBodyBytesOf, plainText, type FoundRoute, type Reply, type Route } from './route.js';
+import { completeUpgrade, UpgradableRequest } from './upgrade.js';
+import { ANY_ROLE } from '../control/roles.js';
+import { UPGRADE_PROTOCOL } from '../control/wire.js';
 import { isUtf8 } from 'node:buffer';
-import { MAX_BODY_BYTES, readBytes } from '../parsing/read-body.js';
+import { readBytes } from '../parsing/read-body.js';
 import { findEncodingError } from '../parsing/characters.js';
 
 const MAX_HEADER_BYTES = 16 * 1024;
@@ -25,7 +30,8 @@ const HEADERS = Object.freeze({
   'x-content-type-options': 'nosniff',
 });
 
-const TIMES = Object.freeze({
+const OPTIONS = Object.freeze({
+  IncomingMessage: UpgradableRequest,
   maxHeaderSize: MAX_HEADER_BYTES,
   requestTimeout: REQUEST_MS,
   headersTimeout: REQUEST_MS,
@@ -33,26 +39,38 @@ const TIMES = Object.freeze({
   keepAliveTimeout: KEEP_ALIVE_MS,
 });
 
+const NEEDS_UPGRADE: Reply = Object.freeze({
+  ...plainText(
+    426,
+    `this path needs the headers "connection: upgrade" and "upgrade: ${UPGRADE_PROTOCOL}", and no query; a proxy must pass both on`,
+  ),
+  headers: { upgrade: UPGRADE_PROTOCOL },
+});
+
 /** Serves the routes over HTTP. Starting rejects with a NodeSetupError if it cannot listen on the address. */
 export function httpPart(site: Site, routes: readonly Route[]): NodePart {
   const { certificates, gate } = site;
-  const respond = (request: IncomingMessage, response: ServerResponse): void => {
+  const respond = (request: UpgradableRequest, response: ServerResponse): void => {
     // Ignore the idle timeout until the response has started, because a backup or membership change is slow.
     response.on('timeout', () => void (response.headersSent && response.destroy()));
     void replyTo(request, response, routes, gate, listener).then((reply) => send(reply, request, response));
   };
   const server =
     certificates === undefined
-      ? createServer(TIMES, respond)
-      : createSecureServer({ ...TIMES, ...certificates.current, handshakeTimeout: REQUEST_MS }, respond);
+      ? createServer(OPTIONS, respond)
+      : createSecureServer({ ...OPTIONS, ...certificates.current, handshakeTimeout: REQUEST_MS }, respond);
+  server.on('upgrade', (request: UpgradableRequest, socket: Socket, head: Buffer) => {
+    socket.on('error', () => undefined);
+    void replyTo(request, socket, routes, gate, listener).then((reply) => completeUpgrade(reply, socket, head));
+  });
   server.setTimeout(SILENCE_MS);
   const listener = new Listener('http', server, site);
   return listener;
 }
 
 function replyTo(
-  request: IncomingMessage,
-  response: ServerResponse,
+  request: UpgradableRequest,
+  response: EventEmitter,
   routes: readonly Route[],
   gate: Gate,
   listener: Listener,
@@ -62,17 +80,20 @@ function replyTo(
   const found = findRoute(routes, method, path);
   // Authenticate first, so that an unknown caller does not learn which routes exist.
   const { route, named }: FoundRoute =
-    'status' in found ? { route: { path, purpose: 'read', role: 'monitor', respond: () => found }, named: {} } : found;
+    'status' in found ? { route: { path, purpose: 'read', role: ANY_ROLE, respond: () => found }, named: {} } : found;
   const peer = peerOf(socket);
   return gate.serve(route, {
     headers,
     peer,
     async read() {
-      listener.keep(peer, response);
-      const body = route.purpose === 'change' ? await readRequestBody(request) : '';
+      listener.keep(peer, response, route.remote !== undefined);
+      if (route.remote === 'upgrade' && !request.upgrade) return NEEDS_UPGRADE;
+      const body = route.purpose === 'change' ? await readRequestBody(request, maxBodyBytesOf(route)) : '';
       if (typeof body !== 'string') return body;
       const query = readQuery(search.join('?'));
-      return 'status' in query ? query : { named, query, body, type: headers['content-type'] ?? '' };
+      return 'status' in query
+        ? query
+        : { named, query, body, type: headers['content-type'] ?? '', exchange: response };
     },
   });
 }
@@ -111,10 +132,9 @@ function serverSentEvents(): Transform {
 }
 
 /** Resolves with the body of a request, or with an error response. */
-async function readRequestBody(request: IncomingMessage): Promise<string | Reply> {
-  const bytes = await readBytes(request, MAX_BODY_BYTES);
-  if (bytes === 'too-large')
-    return plainText(413, `the request is larger than ${MAX_BODY_BYTES} bytes; send less at a time`);
+async function readRequestBody(request: IncomingMessage, maxBytes: number): Promise<string | Reply> {
+  const bytes = await readBytes(request, maxBytes);
+  if (bytes === 'too-large') return plainText(413, `the request is larger than ${maxBytes} bytes; send less at a time`);
   if (bytes === 'cut-off')
     return plainText(408, 'the connection closed before the request was complete; send it again');
   const error = findEncodingError(bytes);

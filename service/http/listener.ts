@@ -8,7 +8,8 @@ import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import type { Gate } from './access/gate.js';
 
-export const MAX_CONNECTIONS = 100;
+/** Remote producers and workers have a separate limit, which applies once their first request has been authorized. */
+export const MAX_CONNECTIONS = 500;
 /** The timeout for receiving a complete handshake or request. */
 export const REQUEST_MS = 10_000;
 
@@ -20,6 +21,8 @@ export type Site = {
   readonly log: Log;
   readonly certificates?: CertificateFiles | undefined;
 };
+
+type Connection = { readonly socket: Socket; isAdmitted: boolean; requests: number };
 
 /** The remote address and port, which are the same for the TCP socket and the TLS socket on top of it. */
 export function peerOf({ remoteAddress, remotePort }: Socket): string {
@@ -33,7 +36,9 @@ export function peerOf({ remoteAddress, remotePort }: Socket): string {
  */
 export class Listener implements NodePart {
   readonly reloadedFields = ['http.tls.cert', 'http.tls.key'];
-  readonly #connections = new Map<Socket, { readonly peer: string; isAdmitted: boolean; requests: number }>();
+  /** By the client's address and port, oldest first. */
+  readonly #connections = new Map<string, Connection>();
+  readonly #remoteConnections = new Map<string, Connection>();
 
   /** `server` must be a TLS server if `site` has certificates. */
   constructor(
@@ -45,12 +50,15 @@ export class Listener implements NodePart {
   }
 
   /** Marks a client's connection as authorized, and protects it from eviction until the response closes. */
-  keep(peer: string, response: EventEmitter): void {
-    const connection = [...this.#connections.values()].find((one) => one.peer === peer);
+  keep(peer: string, response: EventEmitter, isRemote = false): void {
+    const connection = this.#remoteConnections.get(peer) ?? this.#connections.get(peer);
     if (connection === undefined) return;
     connection.isAdmitted = true;
     connection.requests++;
     response.once('close', () => connection.requests--);
+    if (!isRemote || !this.#connections.delete(peer)) return;
+    this.#remoteConnections.set(peer, connection);
+    if (this.#remoteConnections.size > this.site.gate.maxRemoteRequests) evictOne(this.#remoteConnections, peer);
   }
 
   /** Rejects with a NodeSetupError if it cannot listen on the address. */
@@ -82,17 +90,31 @@ export class Listener implements NodePart {
   async close(): Promise<void> {
     this.site.certificates?.close();
     const closed = new Promise((resolve) => this.server.close(resolve));
-    for (const socket of this.#connections.keys()) socket.destroy();
+    for (const { socket } of [...this.#connections.values(), ...this.#remoteConnections.values()]) socket.destroy();
     await closed;
   }
 
   #accept(socket: Socket): void {
-    this.#connections.set(socket, { peer: peerOf(socket), isAdmitted: false, requests: 0 });
-    socket.once('close', () => this.#connections.delete(socket));
-    if (this.#connections.size <= MAX_CONNECTIONS) return;
-    const idle = [...this.#connections].filter(([other, { requests }]) => other !== socket && requests === 0);
-    const [oldest = socket] = idle.find(([, { isAdmitted }]) => !isAdmitted) ?? idle[0] ?? [];
-    this.#connections.delete(oldest);
-    oldest.destroy();
+    const peer = peerOf(socket);
+    const accepted = { socket, isAdmitted: false, requests: 0 };
+    // An earlier socket with this key is dead: it was reset before it was accepted, or its port has been reused.
+    for (const pool of [this.#connections, this.#remoteConnections]) {
+      pool.get(peer)?.socket.destroy();
+      pool.delete(peer);
+    }
+    this.#connections.set(peer, accepted);
+    socket.once('close', () => {
+      for (const pool of [this.#connections, this.#remoteConnections])
+        if (pool.get(peer) === accepted) pool.delete(peer);
+    });
+    if (this.#connections.size > MAX_CONNECTIONS) evictOne(this.#connections, peer);
   }
+}
+
+/** Closes an idle connection. If there is none, closes the connection that has just been added. */
+function evictOne(pool: Map<string, Connection>, added: string): void {
+  const idle = [...pool].filter(([peer, { requests }]) => peer !== added && requests === 0);
+  const [oldest = added] = idle.find(([, { isAdmitted }]) => !isAdmitted) ?? idle[0] ?? [];
+  pool.get(oldest)?.socket.destroy();
+  pool.delete(oldest);
 }

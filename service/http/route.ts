@@ -1,6 +1,8 @@
+import type { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
-import type { Caller, Role } from '../control/roles.js';
+import type { Caller, NeededRole } from '../control/roles.js';
+import { MAX_BODY_BYTES } from '../parsing/read-body.js';
 import { jsonOf } from '../values/json.js';
 
 export const BYTES_TYPE = 'application/octet-stream';
@@ -11,8 +13,10 @@ export type Reply = {
   readonly type: string;
   readonly body: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Sent instead of the body: objects if the type is `EVENTS_TYPE`, otherwise bytes. */
+  /** Sent instead of the body: objects if the type is `EVENTS_TYPE`, otherwise bytes. A Duplex with status 101. */
   readonly stream?: Readable;
+  /** Ends the stream when its token is no longer valid. Default: the stream is destroyed. */
+  readonly revoke?: () => void;
   /** Details for the audit log. Must not contain secrets. */
   readonly about?: Readonly<Record<string, string>>;
 };
@@ -27,6 +31,10 @@ export type RouteRequest = {
   /** The HTTP headers, or the metadata of a gRPC call. */
   readonly headers: IncomingHttpHeaders;
   readonly caller: Caller;
+  /** The client's address and port. */
+  readonly peer: string;
+  /** Emits `close` when the response has been sent, or the client has disconnected. Absent for gRPC. */
+  readonly exchange?: EventEmitter;
 };
 
 /** A route's access class. `health` routes are public. `read` and `change` routes need authorization; see `access/`. */
@@ -37,16 +45,26 @@ export type Route = {
   readonly path: string;
   readonly purpose: Purpose;
   /** The minimum role. Default: `operator` for a `change` route, and otherwise `reader`. */
-  readonly role?: Role | undefined;
+  readonly role?: NeededRole | undefined;
   /** Whether the response is an event stream that lasts until the client disconnects. */
   readonly isEndless?: boolean | undefined;
+  /**
+   * Set if the route serves remote producers or workers, which have limits of their own. The client sends one JSON
+   * document, a body of JSON lines, or JSON lines over the connection after an HTTP upgrade.
+   */
+  readonly remote?: 'json' | 'lines' | 'upgrade' | undefined;
   /** Whether a request is a long poll. While waiting, a long poll counts against the limit on open streams. */
   readonly awaitsChange?: ((asked: Pick<RouteRequest, 'query' | 'body'>) => boolean) | undefined;
   respond(asked: RouteRequest): Reply | Promise<Reply>;
 };
 
-export function roleFor({ purpose, role }: Pick<Route, 'purpose' | 'role'>): Role {
+export function roleFor({ purpose, role }: Pick<Route, 'purpose' | 'role'>): NeededRole {
   return role ?? (purpose === 'change' ? 'operator' : 'reader');
+}
+
+/** A worker's report holds a batch of results, so it may be larger than other requests. */
+export function maxBodyBytesOf({ remote }: Route): number {
+  return remote === 'json' ? 2 * MAX_BODY_BYTES : MAX_BODY_BYTES;
 }
 
 /** Rejects a request that had no effect, and asks the client to retry. */
@@ -66,11 +84,17 @@ export type FoundRoute = Pick<RouteRequest, 'named'> & { readonly route: Route }
 
 /** Finds the route for a request, or returns a 404 or 405 response. */
 export function findRoute(routes: readonly Route[], method: string, path: string): FoundRoute | Reply {
+  const isChange = method === 'POST';
+  // Remote clients send most of the requests, so their routes are found without matching every pattern.
+  const remote = routes.find(
+    (route) => route.remote !== undefined && route.purpose === 'change' && route.path === path,
+  );
+  if (remote !== undefined && isChange) return { route: remote, named: {} };
+  const parts = path.split('/').map(decoded);
   const found = routes.flatMap((route) => {
-    const named = matchPath(route.path, path);
+    const named = matchPath(route.path, parts);
     return named === undefined ? [] : [{ route, named }];
   });
-  const isChange = method === 'POST';
   const wanted = found.find(({ route }) => (route.purpose === 'change') === isChange);
   if (wanted !== undefined && (isChange || method === 'GET' || method === 'HEAD')) return wanted;
   if (found.length === 0) {
@@ -81,12 +105,15 @@ export function findRoute(routes: readonly Route[], method: string, path: string
   return { ...plainText(405, `${method} is not allowed here; use ${allow}`), headers: { allow } };
 }
 
-function matchPath(pattern: string, path: string): Readonly<Record<string, string>> | undefined {
-  const [expected, given] = [pattern.split('/'), path.split('/')];
+function matchPath(
+  pattern: string,
+  given: readonly (string | undefined)[],
+): Readonly<Record<string, string>> | undefined {
+  const expected = pattern.split('/');
   if (expected.length !== given.length) return undefined;
   const named = new Map<string, string>();
   for (const [n, part] of expected.entries()) {
-    const text = decoded(given[n] ?? '');
+    const text = given[n];
     if (text === undefined) return undefined;
     if (part.startsWith('{')) named.set(part.slice(1, -1), text);
     else if (part !== text) return undefined;

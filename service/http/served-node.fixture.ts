@@ -16,7 +16,7 @@ export function grantRoles(file: string, roles: readonly Role[] = ROLES): void {
   const created = new Date().toISOString();
   writeTokenList(
     file,
-    roles.map((role) => ({ name: role, role, sha256: hashOf(tokenOf(role)), created })),
+    roles.map((role) => ({ name: role.replace('+', '-'), role, sha256: hashOf(tokenOf(role)), created })),
   );
 }
 

@@ -29,6 +29,8 @@ import { healthRoutes } from '../http/health-routes.js';
 import { httpPart } from '../http/http-part.js';
 import type { Site } from '../http/listener.js';
 import { dashboardRoutes } from '../http/dashboard-files.js';
+import { ProducerPart } from '../http/remote/producer-part.js';
+import { WorkerPart } from '../http/remote/worker-part.js';
 import type { Route } from '../http/route.js';
 import { pauseRoutes } from '../http/api/pause-routes.js';
 import { routingRoutes } from '../http/api/routing-routes.js';
@@ -43,7 +45,9 @@ export function apiServerParts(
 ): readonly NodePart[] {
   if (config.http === undefined) return [];
   const { listen, tls, grpcPort } = config.http;
-  const gate = gateOf(config.http, log);
+  const hasTokens = config.http.tokens !== undefined || config.http.tokenFile !== undefined;
+  const tokens = hasTokens ? new Tokens(config.http, log) : undefined;
+  const gate = gateOf(config.http, tokens, log);
   const siteAt = (port: number): Site => {
     return { host: listen.host, port, gate, log, certificates: tls && new CertificateFiles('http.tls', tls, log) };
   };
@@ -52,6 +56,9 @@ export function apiServerParts(
   const metrics = metricsPart(findOutage, inUse);
   const { part, verbs } = verbsPart(status, findOutage);
   const changes = changesPart(verbs);
+  const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
+  const workers = new WorkerPart(tokens, findOutage, log);
+  const remote = [...producers.routes, workers.route];
   const definitions = new DefinitionsReader();
   const api = [...apiRoutes(config, verbs, definitions), changes.route];
   const routes: readonly Route[] = [
@@ -59,14 +66,15 @@ export function apiServerParts(
     ...healthRoutes(findOutage),
     { ...metrics.route, role: 'monitor' },
     ...api,
-    openApiRoute(api),
+    ...remote,
+    openApiRoute([...api, ...remote]),
     protoRoute(api),
     ...controlRoutes(verbs),
   ];
   const grpc = grpcPort === undefined ? [] : [grpcPart(siteAt(grpcPort), api)];
   // The change feed and the parser thread are closed after the servers, so that a late request cannot restart either of
   // them.
-  return [metrics.part, part, httpPart(site, routes), ...grpc, changes.part, definitions];
+  return [metrics.part, part, producers, workers, httpPart(site, routes), ...grpc, changes.part, definitions];
 }
 
 /** These routes are served over HTTP and gRPC, and appear in the OpenAPI document and the proto file. */
@@ -90,11 +98,10 @@ function apiRoutes(
   ];
 }
 
-function gateOf(http: NonNullable<NodeConfig['http']>, log: Log): Gate {
-  const { listen, changes, requestsPerSecond } = http;
-  const hasNamedClients = http.tokens !== undefined;
-  const tokens = hasNamedClients || http.tokenFile !== undefined ? new Tokens(http, log) : undefined;
-  return new Gate({ host: listen.host, changes, tokens, requestsPerSecond, hasNamedClients }, log);
+function gateOf(http: NonNullable<NodeConfig['http']>, tokens: Tokens | undefined, log: Log): Gate {
+  const { listen, changes, requestsPerSecond, messagesPerSecond, maxSessions } = http;
+  const limits = { requestsPerSecond, messagesPerSecond, maxSessions, hasNamedClients: http.tokens !== undefined };
+  return new Gate({ host: listen.host, changes, tokens, ...limits }, log);
 }
 
 function verbsPart(

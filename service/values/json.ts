@@ -4,7 +4,7 @@ export function jsonOf(value: unknown): string {
   return hasBytes(value) ? JSON.stringify(value, asBase64) : JSON.stringify(value);
 }
 
-function hasBytes(value: unknown): boolean {
+export function hasBytes(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   if (value instanceof Uint8Array) return true;
   return (Array.isArray(value) ? value : Object.values(value)).some(hasBytes);

@@ -5,15 +5,21 @@ import type { CreateFlags, TokenFlags } from './run-token.js';
 import { namespaceValue } from '../../client/flags.js';
 
 const EXAMPLES = `
-Roles (each includes the permissions of those above it):
+Roles for people and tools (each includes the permissions of those above it):
   monitor    read metrics and status
   reader     read tasks, schedules and workflows, including their definitions and output
   operator   submit, cancel, pause, run and retry; roll back versions; register services
   admin      manage members, backups and quotas
 
+Roles for applications (operator and admin include them):
+  producer          submit runs and follow them
+  worker            receive its own assignments and report their results
+  worker+producer   both, for handlers that submit runs
+
 Examples:
   orrery token create deploy --role operator > deploy.token
   orrery token create ann --role reader --days 90 --config n1.yaml
+  orrery token create web --role producer --namespace shop
   orrery token list
   orrery token revoke ann
 
@@ -42,7 +48,7 @@ export function registerTokenCommands(program: Command): void {
   verb('list', 'Lists token names and roles.').action(async (flags: TokenFlags) =>
     (await import('./run-token.js')).listTokens(flags),
   );
-  verb('revoke <name>', 'Revokes a token and closes its open streams.').action(
+  verb('revoke <name>', 'Revokes a token and ends its streams and worker sessions.').action(
     async (name: string, flags: TokenFlags) => (await import('./run-token.js')).revokeToken(name, flags),
   );
 }

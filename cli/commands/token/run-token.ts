@@ -32,8 +32,10 @@ const DAY_MS = 86_400_000;
 export function createToken(name: string, flags: CreateFlags): void {
   if (!isTaskId(name)) throw new UsageError(`a token name must have ${ID_FORM}`);
   const { role, days, namespace } = flags;
-  if (namespace !== undefined && role !== 'reader' && role !== 'operator')
-    throw new UsageError(`the role ${role} applies to the whole cluster. With --namespace, use reader or operator.`);
+  if (namespace !== undefined && (role === 'monitor' || role === 'admin'))
+    throw new UsageError(
+      `the role ${role} applies to the whole cluster. With --namespace, use reader, operator, producer or worker.`,
+    );
   const file = fileOf(flags);
   const token = generateToken();
   const expiry = days === undefined ? {} : { expires: new Date(Date.now() + days * DAY_MS).toISOString() };

@@ -1,6 +1,5 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { ROLES } from '../../../service/control/roles.js';
 import { grantRoles, ServedNode, tokenOf } from '../../../service/http/served-node.fixture.js';
 import { runHere } from '../../command-line.fixture.js';
 
@@ -48,6 +47,8 @@ it('a token expires', async () => {
   expect(await status(made, 'members')).toBe(401);
 });
 
+const LADDER = ['monitor', 'reader', 'operator', 'admin'] as const;
+
 it.each([
   ['/metrics', undefined, 'monitor'],
   ['status', undefined, 'monitor'],
@@ -60,8 +61,8 @@ it.each([
   ['backup', '', 'admin'],
 ] as const)('%s requires its minimum role', async (path, body, least) => {
   const admitted: string[] = [];
-  for (const role of ROLES) if ((await status(tokenOf(role), path, body)) !== 403) admitted.push(role);
-  expect(admitted).toEqual(ROLES.slice(ROLES.indexOf(least)));
+  for (const role of LADDER) if ((await status(tokenOf(role), path, body)) !== 403) admitted.push(role);
+  expect(admitted).toEqual(LADDER.slice(LADDER.indexOf(least)));
   expect(await status('unknown', path, body)).toBe(401);
 });
 

@@ -1,7 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { findInsecurity } from '../../../runtime/node/index.js';
 import { plainText, roleFor, type Reply, type Route } from '../route.js';
-import { includesRole, type Caller } from '../../control/roles.js';
+import { describeRole, includesRole, type Caller } from '../../control/roles.js';
+import { LINES_TYPE } from '../../control/wire.js';
 import type { Tokens } from './tokens.js';
 
 export type AccessRules = {
@@ -16,7 +17,7 @@ const NO_TOKEN = 'a token is needed; send "authorization: Bearer TOKEN", or use 
 const WRONG_TOKEN = 'this token is unknown or has expired; run "orrery token list" on the node to see its tokens';
 
 /** The media types allowed for requests that make changes. An HTML form cannot send them, which prevents CSRF. */
-const CHANGING_TYPES: ReadonlySet<string> = new Set(['application/json', 'application/yaml']);
+const CHANGING_TYPES: ReadonlySet<string> = new Set(['application/json', 'application/yaml', LINES_TYPE]);
 
 /** Authenticates a request. Returns the caller, or a 401 or 403 response. */
 export function identify(
@@ -46,15 +47,16 @@ export function identify(
 /** Returns an error response if the caller may not use the route, and otherwise undefined. */
 export function refusalOf(
   { tokens }: AccessRules,
-  route: Pick<Route, 'purpose' | 'role'>,
+  route: Pick<Route, 'purpose' | 'role' | 'remote'>,
   { name, role }: Caller,
   headers: IncomingHttpHeaders,
 ): Reply | undefined {
   const needed = roleFor(route);
-  if (includesRole(role, needed)) return route.purpose === 'change' ? checkCsrf(headers) : undefined;
+  const canChange = route.purpose === 'change' || route.remote !== undefined;
+  if (includesRole(role, needed)) return canChange ? checkCsrf(headers) : undefined;
   const held =
     tokens === undefined ? 'a token that has it; configure "http.tokens"' : `the token ${name} has the role ${role}`;
-  return plainText(403, `this needs the role ${needed}, and ${held}`);
+  return plainText(403, `this needs the role ${describeRole(needed)}, and ${held}`);
 }
 
 /** CSRF protection: rejects requests that another website makes through the user's browser. */

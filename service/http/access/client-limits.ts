@@ -8,23 +8,31 @@ const BURST_SECONDS = 2;
 export class RateLimit {
   readonly #buckets = new Map<string, { readonly left: number; readonly atMs: number }>();
 
-  constructor(private readonly perSecond: number) {}
+  constructor(
+    private readonly perSecond: number,
+    private readonly noun: 'requests' | 'messages' = 'requests',
+  ) {}
 
   /** Counts a request, or returns a 429 response. */
   take(client: string, nowMs = performance.now()): Reply | undefined {
+    const delayMs = this.takeOrDelayMs(client, nowMs);
+    if (delayMs === 0) return undefined;
+    const text = `${client} is limited to ${this.perSecond} ${this.noun} per second ("http.${this.noun}PerSecond")`;
+    return retryLater(429, text, Math.ceil(delayMs / 1000));
+  }
+
+  /** Counts a request and returns 0, or returns the time until the client may send one. */
+  takeOrDelayMs(client: string, nowMs = performance.now()): number {
     const full = this.perSecond * BURST_SECONDS;
     const before = this.#buckets.get(client) ?? { left: full, atMs: nowMs };
     const left = Math.min(full, before.left + ((nowMs - before.atMs) * this.perSecond) / 1000);
-    if (left < 1) {
-      const text = `${client} is limited to ${this.perSecond} requests per second ("http.requestsPerSecond")`;
-      return retryLater(429, text, Math.ceil((1 - left) / this.perSecond));
-    }
+    if (left < 1) return ((1 - left) * 1000) / this.perSecond;
     this.#buckets.set(client, { left: left - 1, atMs: nowMs });
-    return undefined;
+    return 0;
   }
 }
 
-/** Limits the number of requests or streams in flight, in total and per client. */
+/** Limits the number of requests, streams or bytes in flight, in total and per client. */
 export class ConcurrencyLimit {
   readonly #byClient = new Map<string, number>();
   #total = 0;
@@ -36,11 +44,11 @@ export class ConcurrencyLimit {
   ) {}
 
   /** Counts a request as in flight until `release` is called, or returns a 429 or 503 response. */
-  take(client: string): Reply | undefined {
+  take(client: string, amount = 1): Reply | undefined {
     const held = this.#byClient.get(client) ?? 0;
     if (this.#total >= this.maxTotal) return retryLater(503, `${this.#total} ${this.noun} are in flight`);
     if (held >= this.maxByClient) return retryLater(429, `${client} has ${held} ${this.noun} in flight`);
-    this.#count(client, 1);
+    this.#count(client, amount);
     return undefined;
   }
 
@@ -49,8 +57,8 @@ export class ConcurrencyLimit {
     this.#count(client, 1);
   }
 
-  release(client: string): void {
-    this.#count(client, -1);
+  release(client: string, amount = 1): void {
+    this.#count(client, -amount);
   }
 
   #count(client: string, change: number): void {

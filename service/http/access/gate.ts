@@ -1,23 +1,30 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Readable } from 'node:stream';
-import { clearInterval, setInterval } from '../../../runtime/node/real-time.js';
+import { performance } from '../../../runtime/node/real-time.js';
+import { DEFAULT_MAX_SESSIONS } from '../../config/http-config.js';
 import type { Log } from '../../log/log.js';
-import { plainText, roleFor, type RouteRequest, type Reply, type Route } from '../route.js';
+import { maxBodyBytesOf, plainText, roleFor, type RouteRequest, type Reply, type Route } from '../route.js';
 import { identify, refusalOf, type AccessRules } from './authorization.js';
 import { ConcurrencyLimit, RateLimit } from './client-limits.js';
-import { includesRole, type Caller } from '../../control/roles.js';
+import { isForChanges, type Caller } from '../../control/roles.js';
+import { audit } from './audit.js';
 import { confineRequest } from './namespace-scope.js';
+import { RECHECK_MS, Revocations } from './revocations.js';
 
 const DEFAULT_REQUESTS_PER_SECOND = 1_000;
 const MAX_REQUESTS = 64;
 const MAX_STREAMS = 32;
-/** How often to check whether the access token of an open stream has been revoked. */
-const RECHECK_MS = 1_000;
-const LOGGED_LENGTH = 300;
+const DEFAULT_MESSAGES_PER_SECOND = 200_000;
+/** A worker has a poll, a heartbeat and a report in flight, and a stream of requests if it also submits runs. */
+const REQUESTS_PER_SESSION = 4;
+/** The limit on the bodies of all the remote clients' requests in flight. */
+const MAX_REMOTE_BYTES = 256 * 1024 * 1024;
 
 export type GateRules = AccessRules & {
   /** The rate limit per client. */
   readonly requestsPerSecond?: number | undefined;
+  /** The rate limit per client for the messages of remote producers and workers. */
+  readonly messagesPerSecond?: number | undefined;
+  readonly maxSessions?: number | undefined;
   /**
    * Whether access tokens identify the clients. If so, each client gets a default rate limit and at most half of the
    * concurrency limit.
@@ -25,7 +32,7 @@ export type GateRules = AccessRules & {
   readonly hasNamedClients?: boolean;
 };
 
-export type Content = Omit<RouteRequest, 'caller' | 'headers'>;
+export type Content = Omit<RouteRequest, 'caller' | 'headers' | 'peer'>;
 
 export type Arrival = {
   readonly headers: IncomingHttpHeaders;
@@ -39,9 +46,16 @@ const ANYBODY: Caller = Object.freeze({ name: '(anybody)', role: 'monitor' });
 
 /** Authenticates, authorizes and rate-limits every HTTP and gRPC request, and writes the audit log. */
 export class Gate {
+  /** Also applies to each line of a stream of requests. */
+  readonly messageRate: RateLimit;
+  /** The most requests and streams that remote producers and workers may have in flight. */
+  readonly maxRemoteRequests: number;
   readonly #rate: RateLimit | undefined;
   readonly #requests: ConcurrencyLimit;
   readonly #streams: ConcurrencyLimit;
+  readonly #remoteRequests: ConcurrencyLimit;
+  readonly #remoteBytes: ConcurrencyLimit;
+  readonly #revocations = new Revocations((headers) => identify(this.rules, headers));
 
   constructor(
     private readonly rules: GateRules,
@@ -53,6 +67,10 @@ export class Gate {
     this.#rate = perSecond === undefined ? undefined : new RateLimit(perSecond);
     this.#requests = new ConcurrencyLimit('requests', MAX_REQUESTS, MAX_REQUESTS * share);
     this.#streams = new ConcurrencyLimit('streams', MAX_STREAMS, MAX_STREAMS * share);
+    this.messageRate = new RateLimit(rules.messagesPerSecond ?? DEFAULT_MESSAGES_PER_SECOND, 'messages');
+    const most = (this.maxRemoteRequests = REQUESTS_PER_SESSION * (rules.maxSessions ?? DEFAULT_MAX_SESSIONS));
+    this.#remoteRequests = new ConcurrencyLimit('requests of producers and workers', most, most * share);
+    this.#remoteBytes = new ConcurrencyLimit('bytes', MAX_REMOTE_BYTES, MAX_REMOTE_BYTES * share);
   }
 
   /** Serves a request and never rejects. The caller must consume or destroy the response's stream, if any. */
@@ -60,29 +78,59 @@ export class Gate {
     const { headers, peer } = arrival;
     // Health probes bypass the limits. Otherwise a busy node would fail its probe and be killed.
     if (route.purpose === 'health') {
-      return route.respond({ named: {}, query: new URLSearchParams(), body: '', type: '', headers, caller: ANYBODY });
+      const content = { named: {}, query: new URLSearchParams(), body: '', type: '' };
+      return route.respond({ ...content, headers, peer, caller: ANYBODY });
     }
     const caller = identify(this.rules, headers);
     if ('status' in caller) return caller;
+    if (route.remote !== undefined) return this.#serveRemote(route, arrival, caller);
     const limit = route.isEndless === true ? this.#streams : this.#requests;
     const excess = this.#rate?.take(caller.name) ?? limit.take(caller.name);
     if (excess !== undefined) return excess;
     const reply = refusalOf(this.rules, route, caller, headers) ?? (await this.#respond(route, arrival, caller));
-    if (includesRole(roleFor(route), 'operator')) {
-      const about = Object.entries(reply.about ?? {}).map(([name, text]) => [name, text.slice(0, LOGGED_LENGTH)]);
-      const fields = { by: caller.name, from: peer, path: route.path, status: reply.status };
-      this.log('info', 'audit', { ...fields, about: Object.fromEntries(about) });
-    }
-    if (reply.stream === undefined) limit.release(caller.name);
-    else this.#oversee(reply.stream, route, headers).once('close', () => limit.release(caller.name));
+    const { status, stream, about = {} } = reply;
+    if (isForChanges(roleFor(route))) audit(this.log, caller, { from: peer, path: route.path, status }, about);
+    if (stream === undefined) limit.release(caller.name);
+    else stream.once('close', () => limit.release(caller.name));
+    if (stream !== undefined) this.#revocations.watch(stream, headers, caller);
     return reply;
   }
 
-  async #respond(route: Route, { read, headers }: Arrival, caller: Caller): Promise<Reply> {
+  /** Serves a remote producer or worker. These routes write the audit log themselves, because they are so busy. */
+  async #serveRemote(route: Route, arrival: Arrival, caller: Caller): Promise<Reply> {
+    const { headers } = arrival;
+    const { name } = caller;
+    const isChunked = headers['transfer-encoding'] !== undefined;
+    const bytes = Math.min(maxBodyBytesOf(route), isChunked ? Infinity : Number(headers['content-length'] ?? 0));
+    const refusal =
+      this.messageRate.take(name) ?? refusalOf(this.rules, route, caller, headers) ?? this.#remoteRequests.take(name);
+    if (refusal !== undefined) return refusal;
+    const excess = this.#remoteBytes.take(name, bytes);
+    if (excess !== undefined) {
+      this.#remoteRequests.release(name);
+      return excess;
+    }
+    const release = (): void => {
+      this.#remoteRequests.release(name);
+      this.#remoteBytes.release(name, bytes);
+    };
+    const startedMs = performance.now();
+    const reply = await this.#respond(route, arrival, caller);
+    if (reply.stream !== undefined) {
+      this.#revocations.watch(reply.stream.once('close', release), headers, caller, reply.revoke);
+      return reply;
+    }
+    release();
+    // A long poll must not deliver an assignment to a token that was revoked while it waited.
+    const current = performance.now() - startedMs < RECHECK_MS ? caller : identify(this.rules, headers);
+    return 'status' in current ? current : reply;
+  }
+
+  async #respond(route: Route, { read, headers, peer }: Arrival, caller: Caller): Promise<Reply> {
     try {
       const content = await read();
       if ('status' in content) return content;
-      const asked = confineRequest(route, { ...content, headers, caller });
+      const asked = confineRequest(route, { ...content, headers, peer, caller });
       const reply = 'status' in asked ? asked : await this.#ask(route, asked);
       return { ...reply, about: { ...content.named, ...reply.about } };
     } catch (error) {
@@ -104,13 +152,5 @@ export class Gate {
       this.#streams.release(name);
       this.#requests.retake(name);
     }
-  }
-
-  #oversee(stream: Readable, route: Route, headers: IncomingHttpHeaders): Readable {
-    const checks = setInterval(() => {
-      const caller = identify(this.rules, headers);
-      if ('status' in caller || !includesRole(caller.role, roleFor(route))) stream.destroy();
-    }, RECHECK_MS).unref();
-    return stream.once('close', () => clearInterval(checks));
   }
 }

@@ -1,5 +1,5 @@
 import { inNamespace, namespaceOf } from '../../../scheduler/model/index.js';
-import { REMOTE_PATH, type ControlRequestBody, type ControlReply } from '../../control/control-protocol.js';
+import { REMOTE_PATH, type StreamRequestBody, type ControlReply } from '../../control/control-protocol.js';
 import { plainText, type RouteRequest, type Reply, type Route } from '../route.js';
 
 /* The allow list for a token that is confined to a namespace. Routes that are not listed here are denied. */
@@ -11,41 +11,42 @@ const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\}|(rollo
 /** The routes that describe the API (OpenAPI and proto). Their responses are the same for every caller. */
 const DESCRIPTIONS = /^\/api\/v1\/(openapi\.json|orrery\.proto)$/;
 
-export function outsideOf(namespace: string): Reply {
-  return plainText(
-    403,
-    `this token is confined to the tasks and schedules of the namespace ${namespace}, whose ids start with "${namespace}:"`,
-  );
+export function outsideOf(namespace: string): string {
+  return `this token is confined to the tasks and schedules of the namespace ${namespace}, whose ids start with "${namespace}:"`;
 }
 
 /** Restricts a request to the caller's namespace, or returns a 403 response. */
-export function confineRequest({ path }: Route, asked: RouteRequest): RouteRequest | Reply {
+export function confineRequest({ path, remote }: Route, asked: RouteRequest): RouteRequest | Reply {
   const { namespace } = asked.caller;
-  // Control requests name their target in the body, so `confineControlRequest` checks them.
-  if (namespace === undefined || path.startsWith(REMOTE_PATH)) return asked;
+  // Control requests name their target in the body, so `confineControlRequest` checks them. A worker's session
+  // carries the namespace with it.
+  if (namespace === undefined || remote !== undefined || path.startsWith(REMOTE_PATH)) return asked;
   if (DESCRIPTIONS.test(path)) return asked;
   const areOwn = (ids: readonly string[]): boolean =>
     ids.length > 0 && ids.every((id) => namespaceOf(id) === namespace);
   if (ITEMS.test(path) && areOwn(Object.values(asked.named))) return asked;
   if (path === '/api/v1/rollouts' && areOwn(asked.query.getAll('name'))) return asked;
   const isOwn = asked.query.getAll('namespace').every((named) => named === namespace);
-  if (!COLLECTIONS.test(path) || !isOwn) return outsideOf(namespace);
+  if (!COLLECTIONS.test(path) || !isOwn) return plainText(403, outsideOf(namespace));
   const query = new URLSearchParams(asked.query);
   query.set('namespace', namespace);
   return { ...asked, query };
 }
 
 /** Restricts a control request to a namespace. Undefined if the request targets anything outside that namespace. */
-export function confineControlRequest(request: ControlRequestBody, namespace: string): ControlRequestBody | undefined {
-  if (isOneOf(request, 'status', 'diagnose', 'workers')) return request;
+export function confineControlRequest(request: StreamRequestBody, namespace: string): StreamRequestBody | undefined {
+  if (isOneOf(request, 'hello', 'status', 'diagnose', 'workers')) return request;
   if (isOneOf(request, 'submit')) {
     const isOwn = ['', namespace].includes(namespaceOf(request.task.id));
     return isOwn ? { ...request, task: inNamespace(request.task, namespace) } : undefined;
   }
+  if (isOneOf(request, 'paused-tasks') && request.name !== undefined) {
+    return namespaceOf(request.name) === namespace ? request : undefined;
+  }
   if (isOneOf(request, 'list', 'schedules', 'quotas', 'paused-tasks')) {
     return (request.namespace ?? namespace) === namespace ? { ...request, namespace } : undefined;
   }
-  if (isOneOf(request, 'show', 'cancel', 'retry-run')) {
+  if (isOneOf(request, 'show', 'result', 'held-back', 'cancel', 'retry-run')) {
     return namespaceOf(request.executionId) === namespace ? request : undefined;
   }
   if (isOneOf(request, 'rollouts', 'change-version', 'change-task')) {
@@ -55,10 +56,10 @@ export function confineControlRequest(request: ControlRequestBody, namespace: st
   return isOfSchedule && namespaceOf(request.taskId) === namespace ? request : undefined;
 }
 
-function isOneOf<Verb extends ControlRequestBody['verb']>(
-  request: ControlRequestBody,
+function isOneOf<Verb extends StreamRequestBody['verb']>(
+  request: StreamRequestBody,
   ...verbs: readonly Verb[]
-): request is Extract<ControlRequestBody, { verb: Verb }> {
+): request is Extract<StreamRequestBody, { verb: Verb }> {
   return verbs.includes(request.verb as Verb);
 }
 

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { Log } from '../../log/log.js';
-import type { Caller } from '../../control/roles.js';
+import { includesRole, type Caller, type Role } from '../../control/roles.js';
 import { hashOf, readTokenList } from './token-list.js';
 
 type Grant = { readonly caller: Caller; readonly expiresMs: number };
@@ -25,6 +25,13 @@ export class Tokens {
     const hash = hashOf(token);
     const grants = this.#files.map((file) => file.current().get(hash));
     return grants.find((grant) => grant !== undefined && Date.now() < grant.expiresMs)?.caller;
+  }
+
+  /** The names of the valid tokens that include this role. */
+  namesWith(role: Role): readonly string[] {
+    const grants = this.#files.flatMap((file) => [...file.current().values()]);
+    const valid = grants.filter(({ caller, expiresMs }) => Date.now() < expiresMs && includesRole(caller.role, role));
+    return valid.map(({ caller }) => caller.name);
   }
 }
 

@@ -5,7 +5,7 @@ import { plainText, type RouteRequest, type Reply, type Purpose, type Route } fr
 /** Describes an API route. Request validation, the OpenAPI document and the gRPC service are derived from it. */
 export type Description<Query extends z.ZodObject = z.ZodObject> = Pick<
   Route,
-  'role' | 'isEndless' | 'awaitsChange'
+  'role' | 'isEndless' | 'awaitsChange' | 'remote'
 > & {
   /** The method name in generated clients, such as `listTasks`. */
   readonly name: string;
@@ -14,7 +14,7 @@ export type Description<Query extends z.ZodObject = z.ZodObject> = Pick<
   readonly query?: Query;
   /** Set if the body is a definitions file. */
   readonly definitions?: 'needed' | 'optional';
-  /** The success response. For an event stream, the schema of each event. */
+  /** The success response. For a stream, the schema of each event or line. */
   readonly response: z.ZodType | 'bytes';
 };
 
@@ -52,6 +52,7 @@ function describedRoute<Query extends z.ZodObject>(
     role: description.role,
     isEndless: description.isEndless,
     awaitsChange: description.awaitsChange,
+    remote: description.remote,
     async respond(asked) {
       const given = Object.fromEntries(asked.query);
       const read = schema.safeParse(given);
@@ -73,12 +74,12 @@ export function namesInPath(path: string): readonly string[] {
 
 /** Rejects likely mistakes: a body that would be ignored, an empty number that would become 0, or an overlong id. */
 function findLikelyMistake(
-  { definitions }: Pick<Description, 'definitions'>,
+  { definitions, remote }: Pick<Description, 'definitions' | 'remote'>,
   { named, body }: RouteRequest,
   given: Readonly<Record<string, string>>,
   read: Readonly<Record<string, unknown>>,
 ): string | undefined {
-  if (definitions === undefined && !/^\s*(\{\s*\}\s*)?$/.test(body)) {
+  if (definitions === undefined && remote === undefined && !/^\s*(\{\s*\}\s*)?$/.test(body)) {
     return 'this path takes no body; put the fields in the query, as in ?name=value';
   }
   const blank = Object.keys(given).find((name) => typeof read[name] === 'number' && given[name]?.trim() === '');

@@ -1,7 +1,6 @@
-import { ControlError } from '../../control/control-client.js';
-import type { Result } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
-import { readHeldBack, type Ask } from '../../control/held-back.js';
+import { explainRun } from '../../control/held-back.js';
+import { FOLLOWS_RUNS } from '../../control/roles.js';
 import { jsonReply, plainText, type Reply } from '../route.js';
 import { failureReply } from './responses.js';
 import { heldBackResponse } from './response-schemas.js';
@@ -14,6 +13,7 @@ export function heldBackRoute(verbs: () => ControlVerbs): DescribedRoute {
     getRoute('tasks/{id}/held-back', {
       name: 'showHeldBack',
       summary: 'Explain why a due run has not started',
+      role: FOLLOWS_RUNS,
       response: heldBackResponse,
       handle: ({ named: { id = '' } }) => heldBackReply(verbs(), id),
     }),
@@ -21,17 +21,8 @@ export function heldBackRoute(verbs: () => ControlVerbs): DescribedRoute {
 }
 
 async function heldBackReply(verbs: ControlVerbs, executionId: string): Promise<Reply> {
-  const ask: Ask = async (request) => {
-    const reply = await verbs.ask(request);
-    if (!reply.ok) throw new ControlError(reply.error, false);
-    return reply.result;
-  };
-  try {
-    const { execution } = (await ask({ verb: 'show', executionId })) as Result<'shown'>;
-    if (execution === null) return plainText(404, `there is no run ${executionId}`);
-    return jsonReply({ reason: (await readHeldBack(ask, [execution], Date.now())).get(executionId) ?? null });
-  } catch (error) {
-    if (!(error instanceof ControlError)) throw error;
-    return failureReply({ error: error.message, mayHaveHappened: false });
-  }
+  const reply = await explainRun((request) => verbs.ask(request), executionId);
+  if (!reply.ok) return failureReply(reply);
+  const { reason } = reply;
+  return reason === undefined ? plainText(404, `there is no run ${executionId}`) : jsonReply({ reason });
 }

@@ -1,8 +1,16 @@
 import { z } from 'zod';
+import { describeRole } from '../../control/roles.js';
+import { LINES_TYPE, UPGRADE_PROTOCOL } from '../../control/wire.js';
 import { BYTES_TYPE, EVENTS_TYPE, jsonReply, roleFor, type Reply, type Route } from '../route.js';
 import { namesInPath, type DescribedRoute, type Description } from './described-route.js';
 
 type Plain = Readonly<Record<string, unknown>>;
+
+/** Client generators do not support JSON lines, so the document lists the nearest types that they do support. */
+const REMOTE_BODIES = Object.freeze({
+  json: remoteBody('type', 'One request of the worker protocol.'),
+  lines: remoteBody('verb', `One request on one line. Send several lines as ${LINES_TYPE}.`),
+});
 
 /** Serves the OpenAPI document, which is generated from the routes. */
 export function openApiRoute(routes: readonly DescribedRoute[]): Route {
@@ -37,18 +45,19 @@ function openApiDocument(routes: readonly DescribedRoute[]): Plain & { readonly 
 
 function operationOf(route: DescribedRoute): Plain {
   const { path, description } = route;
-  const { summary, definitions } = description;
+  const { summary, definitions, remote } = description;
   const inPath = namesInPath(path).map((name) => {
     return { name, in: 'path', required: true, schema: { type: 'string' } };
   });
   return {
     operationId: description.name,
     summary,
-    description: `Needs the role ${roleFor(route)}.`,
+    description: `Needs the role ${describeRole(roleFor(route))}.`,
     parameters: [...inPath, ...inQuery(description)],
     ...(definitions === undefined ? {} : { requestBody: bodyOf(definitions === 'needed') }),
+    ...(remote !== undefined && remote !== 'upgrade' && { requestBody: REMOTE_BODIES[remote] }),
     responses: {
-      200: { description: 'done', content: contentOf(description) },
+      ...successOf(description),
       default: {
         description: 'An error message that says what is wrong and what to do.',
         content: { 'text/plain': { schema: { type: 'string' } } },
@@ -57,8 +66,16 @@ function operationOf(route: DescribedRoute): Plain {
   };
 }
 
-function contentOf({ response, isEndless }: Description): Plain {
+function successOf(description: Description): Plain {
+  const content = contentOf(description);
+  if (description.remote !== 'upgrade') return { 200: { description: 'done', content } };
+  return { 101: { description: `The request needs the header "upgrade: ${UPGRADE_PROTOCOL}".`, content } };
+}
+
+function contentOf({ response, isEndless, remote }: Description): Plain {
   if (response === 'bytes') return { [BYTES_TYPE]: { schema: { type: 'string', format: 'binary' } } };
+  if (remote === 'lines' || remote === 'upgrade')
+    return { 'text/plain': { schema: { type: 'string' }, 'x-media-type': LINES_TYPE, 'x-line': schemaOf(response) } };
   if (isEndless !== true) return { 'application/json': { schema: schemaOf(response) } };
   // OpenAPI 3.1 cannot describe the events of a stream.
   return { [EVENTS_TYPE]: { schema: { type: 'string' }, 'x-event-data': schemaOf(response) } };
@@ -80,6 +97,11 @@ function bodyOf(required: boolean): Plain {
     description: 'A definitions file. application/yaml is also accepted.',
     content: { 'application/json': json },
   };
+}
+
+function remoteBody(discriminator: string, description: string): Plain {
+  const schema = { type: 'object', properties: { [discriminator]: { type: 'string' } }, required: [discriminator] };
+  return { required: true, description, content: { 'application/json': { schema } } };
 }
 
 function schemaOf(type: z.ZodType): Plain {

@@ -1,7 +1,7 @@
 import type { Execution } from '../../../scheduler/index.js';
 import { stepsOf } from '../../client/workflow-steps.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
-import { includesRole } from '../../control/roles.js';
+import { FOLLOWS_RUNS, includesRole } from '../../control/roles.js';
 import { jsonReply, plainText, type Reply } from '../route.js';
 import { schedulerReply, failureReply } from './responses.js';
 import {
@@ -40,6 +40,7 @@ export function readRoutes(
     getRoute('tasks/{id}', {
       name: 'showTask',
       summary: 'Show a run with all its attempts',
+      role: FOLLOWS_RUNS,
       response: executionResponse,
       handle: ({ named: { id = '' } }) => shownExecution(client(), id, () => true),
     }),
@@ -54,6 +55,7 @@ export function readRoutes(
     getRoute('workflows/{id}', {
       name: 'showWorkflow',
       summary: 'Show a workflow run with its steps',
+      role: FOLLOWS_RUNS,
       response: runResponse,
       handle: ({ named: { id = '' } }) => shownExecution(client(), id, ({ task }) => task.executor.kind === 'workflow'),
     }),

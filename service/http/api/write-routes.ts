@@ -32,6 +32,8 @@ import {
 } from './response-schemas.js';
 import { postRoute, queryCount, type DescribedRoute, type Description } from './described-route.js';
 import { namespaceName } from '../../control/control-protocol.js';
+import { SUBMITS_RUNS } from '../../control/roles.js';
+import { findForbiddenSchedule, submitOptionsOf } from '../access/verb-access.js';
 
 const onceQuery = z.strictObject({
   submission: z
@@ -52,6 +54,7 @@ export function writeRoutes(client: () => SchedulerClient, definitions: Definiti
     postRoute('tasks', {
       name: 'submitTasks',
       summary: 'Submit task definitions',
+      role: SUBMITS_RUNS,
       query: submitQuery,
       definitions: 'needed',
       response: submittedResponse,
@@ -71,6 +74,7 @@ export function writeRoutes(client: () => SchedulerClient, definitions: Definiti
     postRoute('workflows/{id}/retry', {
       name: 'retryWorkflow',
       summary: 'Continue a failed workflow run as a new run, optionally with a corrected definition in the body',
+      role: SUBMITS_RUNS,
       query: onceQuery,
       definitions: 'optional',
       response: acceptedResponse,
@@ -79,6 +83,7 @@ export function writeRoutes(client: () => SchedulerClient, definitions: Definiti
     postRoute('tasks/{id}/retry', {
       name: 'retryTask',
       summary: 'Retry a finished run as a new run, optionally with a corrected definition in the body',
+      role: SUBMITS_RUNS,
       query: onceQuery,
       definitions: 'optional',
       response: acceptedResponse,
@@ -164,11 +169,13 @@ async function submit(
   if ('status' in read) return read;
   const conflict = validateTaskNamespaces(read, namespace);
   if (conflict !== undefined) return plainText(400, conflict);
+  const forbidden = findForbiddenSchedule(read, asked.caller);
+  if (forbidden !== undefined) return plainText(403, forbidden);
   const tasks = read.map((task) => inNamespace(task, namespace));
   const trace = traceIn(asked.headers);
-  const traced = trace === undefined ? {} : { trace };
+  const options = { ...(trace && { trace }), ...submitOptionsOf(asked.caller) };
   const replies = await mapInBatches(tasks, (task) =>
-    client.ask({ type: 'submit', submissionId: commandIdOf(submissionId, task), task, ...traced }),
+    client.ask({ type: 'submit', submissionId: commandIdOf(submissionId, task), task, ...options }),
   );
   return {
     ...submittedReply(tasks, replies, submissionId),

@@ -1,0 +1,189 @@
+import { Duplex } from 'node:stream';
+import { clearTimeout, nextTick, setImmediate, setTimeout } from '../../../runtime/node/real-time.js';
+import { MAX_LINE_BYTES } from '../../control/control-protocol.js';
+import { LineReader } from '../../control/lines.js';
+import type { Caller } from '../../control/roles.js';
+import { encodeLine, KEEP_ALIVE_MS, type FailureLine, type Refusal } from '../../control/wire.js';
+import { SWEEP_MS, type Connection, type ConnectionPool } from './connection-pool.js';
+
+/** A connection stops reading while its unanswered requests weigh this much. An ordinary request weighs 1. */
+const MAX_WEIGHT = 1_024;
+/** Other connections get a turn after this many lines. */
+const LINES_PER_TURN = 512;
+/** Output is written in pieces of about this size, so that backpressure takes effect between them. */
+const WRITE_LENGTH = 64 * 1024;
+/** A connection is closed if none of its lines, not even a blank one, could be processed for this long. */
+const SILENCE_MS = 70_000;
+/** How long a client has to read the reason why its connection is being closed. */
+const CLOSE_GRACE_MS = 1_000;
+
+/**
+ * The member's end of a stream of JSON lines. It stops reading while the client does not read, has too much in flight
+ * or exceeds its rate. TCP then slows the client down, so the memory of a connection is bounded.
+ */
+export abstract class LineConnection extends Duplex implements Connection {
+  readonly #reader = new LineReader(MAX_LINE_BYTES, (line) => void this.#lines.push(line));
+  #lines: string[] = [];
+  #linesRead = 0;
+  /** Requests the next chunk of input. It is called once all the lines of the current chunk have been processed. */
+  #readMore: (() => void) | undefined;
+  #chunkBytes = 0;
+  #weight = 0;
+  #output = '';
+  /** Messages that are not built until the client can take them. */
+  readonly #deferred: (() => object)[] = [];
+  #isBackedUp = false;
+  #isWaiting = false;
+  #hasInputEnded = false;
+  #isClosing = false;
+  #silentMs = 0;
+  #quietMs = 0;
+
+  constructor(
+    protected readonly pool: ConnectionPool,
+    protected readonly caller: Caller,
+  ) {
+    super();
+    pool.add(this);
+  }
+
+  /** Handles a line that is not blank. */
+  protected abstract receive(line: string): void;
+
+  /** Whether any response is still to be sent. A connection whose input has ended stays open until there is none. */
+  protected abstract get owesResponses(): boolean;
+
+  get bufferedBytes(): number {
+    return this.#reader.partialBytes + this.#chunkBytes + this.#output.length + this.readableLength;
+  }
+
+  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+    if (this.#isClosing) return done();
+    this.#readMore = done;
+    this.#chunkBytes = chunk.length;
+    if (this.#reader.push(chunk)) this.proceed();
+    else this.hangUp(`a message is longer than ${MAX_LINE_BYTES} bytes; send less at a time`, 'invalid');
+  }
+
+  override _final(done: () => void): void {
+    this.#hasInputEnded = true;
+    this.#flush();
+    done();
+  }
+
+  override _read(): void {
+    if (!this.#isBackedUp) return;
+    this.#isBackedUp = false;
+    nextTick(() => {
+      while (!this.#isBackedUp && this.#deferred.length > 0) this.send(this.#deferred.pop()!());
+      this.#flush();
+      this.proceed();
+    });
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#isClosing = true;
+    this.pool.delete(this);
+    done(error);
+  }
+
+  /** Processes the waiting lines, as far as the limits allow. */
+  proceed(): void {
+    for (let count = 0; this.#linesRead < this.#lines.length; count++) {
+      if (this.#isClosing || this.#isWaiting || this.#isBackedUp || this.#weight >= MAX_WEIGHT) return;
+      if (count === LINES_PER_TURN) return this.#wait(setImmediate);
+      if (!this.pool.hasRoomFor(this)) return;
+      const delayMs = this.pool.countMessage(this.caller);
+      if (delayMs > 0) return this.#wait((resume) => setTimeout(resume, delayMs).unref());
+      this.#silentMs = 0;
+      const line = this.#lines[this.#linesRead++]!;
+      if (line !== '' && line !== '\r') this.receive(line);
+    }
+    this.#discardLines();
+  }
+
+  sweep(): void {
+    const isSilent = !this.#hasInputEnded && (this.#silentMs += SWEEP_MS) >= SILENCE_MS;
+    if (isSilent)
+      this.hangUp(`no message for ${SILENCE_MS / 1000} s; read all responses, and send blank lines if idle`);
+    else if ((this.#quietMs += SWEEP_MS) >= KEEP_ALIVE_MS && !this.#isBackedUp) this.#append('');
+  }
+
+  /** Sends the reason, and closes the connection. */
+  hangUp(error: string, refusal?: Refusal): void {
+    if (this.#isClosing) return;
+    const line: FailureLine = { id: null, ok: false, error, mayHaveHappened: true, ...(refusal && { refusal }) };
+    this.send(line);
+    this.#flush();
+    this.#endOutput();
+    this.#discardLines();
+    const grace = setTimeout(() => this.destroy(), CLOSE_GRACE_MS).unref();
+    this.once('close', () => clearTimeout(grace));
+  }
+
+  /** Called when the connection's token is no longer valid. */
+  revoke(): void {
+    this.hangUp(`the token ${this.caller.name} has been revoked or changed, or has expired`, 'unauthorized');
+  }
+
+  protected send(message: object): void {
+    if (!this.#isClosing) this.#append(encodeLine(message));
+  }
+
+  /** Like `send`, for a message that no limit on requests accounts for. Such messages may be reordered. */
+  protected sendWhenReadable(message: () => object): void {
+    if (this.#isBackedUp) this.#deferred.push(message);
+    else this.send(message());
+  }
+
+  /** Counts work against the limits of this connection and of the node, until `release` is called. */
+  protected occupy(weight: number): void {
+    this.#weight += weight;
+    this.pool.occupy(weight);
+  }
+
+  protected release(weight: number): void {
+    this.#weight -= weight;
+    this.pool.release(weight);
+    if (this.#linesRead < this.#lines.length) this.#wait(nextTick);
+  }
+
+  #wait(schedule: (resume: () => void) => unknown): void {
+    if (this.#isWaiting) return;
+    this.#isWaiting = true;
+    schedule(() => {
+      this.#isWaiting = false;
+      this.proceed();
+    });
+  }
+
+  #discardLines(): void {
+    const readMore = this.#readMore;
+    [this.#lines, this.#linesRead, this.#chunkBytes, this.#readMore] = [[], 0, 0, undefined];
+    readMore?.();
+  }
+
+  #append(line: string): void {
+    if (this.#output === '') nextTick(() => this.#flush());
+    this.#output += `${line}\n`;
+    if (this.#output.length >= WRITE_LENGTH) this.#write();
+  }
+
+  #write(): void {
+    const output = this.#output;
+    this.#output = '';
+    if (output === '' || this.#isClosing) return;
+    this.#quietMs = 0;
+    if (!this.push(output)) this.#isBackedUp = true;
+  }
+
+  #flush(): void {
+    this.#write();
+    if (this.#hasInputEnded && !this.owesResponses && this.#deferred.length === 0) this.#endOutput();
+  }
+
+  #endOutput(): void {
+    if (!this.#isClosing) this.push(null);
+    this.#isClosing = true;
+  }
+}

@@ -1,0 +1,101 @@
+import { z } from 'zod';
+import type { ControlVerbs } from '../../control/control-verbs.js';
+import { ANY_ROLE } from '../../control/roles.js';
+import { RunResults } from '../../control/run-results.js';
+import { LINES_TYPE, MAX_BATCH_LINES, REQUESTS_PATH } from '../../control/wire.js';
+import type { NodePart } from '../../lifecycle/node-part.js';
+import type { Log } from '../../log/log.js';
+import { ConcurrencyLimit, type RateLimit } from '../access/client-limits.js';
+import { getRoute, postRoute, type DescribedRoute } from '../api/described-route.js';
+import { plainText, retryLater, type Reply, type RouteRequest } from '../route.js';
+import type { LineConnection } from './line-connection.js';
+import { ConnectionPool } from './connection-pool.js';
+import { RequestConnection, type RequestServices } from './request-connection.js';
+
+/** The most requests that may wait for a result. One token may have half of them. */
+const MAX_HELD = 200_000;
+const STOPPING = 'this node is stopping; use another member';
+
+const responseLine = z.strictObject({
+  id: z.union([z.int(), z.string(), z.null()]).describe('The id of the request. Null if the stream is being closed.'),
+  ok: z.boolean(),
+  result: z.looseObject({ type: z.string() }).exactOptional(),
+  error: z.string().exactOptional(),
+  mayHaveHappened: z.boolean().exactOptional(),
+  refusal: z.enum(['unauthorized', 'forbidden', 'invalid']).exactOptional(),
+});
+
+/** Serves remote producers. The routes stream JSON lines, so they are not part of the gRPC service. */
+export class ProducerPart implements NodePart, RequestServices {
+  readonly pool: ConnectionPool;
+  readonly held = new ConcurrencyLimit('held requests', MAX_HELD, MAX_HELD / 2);
+  readonly routes: readonly DescribedRoute[] = [
+    postRoute('requests', {
+      name: 'sendRequests',
+      summary: 'Send requests as JSON lines, and stream each response when it is ready',
+      role: ANY_ROLE,
+      remote: 'lines',
+      response: responseLine,
+      handle: (asked) => this.#serveBatch(asked),
+    }),
+    getRoute('requests', {
+      name: 'connectProducer',
+      summary: 'Open a connection that carries requests and responses as JSON lines',
+      role: ANY_ROLE,
+      remote: 'upgrade',
+      response: responseLine,
+      handle: (asked) => this.#refusal() ?? streamReply(101, this.#requestConnection(asked)),
+    }),
+  ];
+  #results: RunResults | undefined;
+  #isStopping = false;
+
+  constructor(
+    readonly verbs: () => ControlVerbs,
+    private readonly findOutage: () => string | undefined,
+    readonly log: Log,
+    rate: RateLimit,
+  ) {
+    this.pool = new ConnectionPool(rate);
+  }
+
+  results(): RunResults {
+    if (this.#results?.hasEnded === false) return this.#results;
+    const { node, scheduler } = this.verbs();
+    return (this.#results = new RunResults(node, scheduler, this.findOutage));
+  }
+
+  lastResults(): RunResults | undefined {
+    return this.#results;
+  }
+
+  /** Sends the clients to other members before this node leaves the cluster. */
+  endWork(): void {
+    this.#isStopping = true;
+    this.#results?.end(STOPPING);
+    this.pool.hangUp(STOPPING);
+  }
+
+  #refusal(): Reply | undefined {
+    const reason = this.#isStopping ? STOPPING : this.findOutage();
+    return reason === undefined ? undefined : retryLater(503, reason);
+  }
+
+  #requestConnection({ caller, peer }: RouteRequest): RequestConnection {
+    return new RequestConnection(this, caller, { from: peer, path: REQUESTS_PATH });
+  }
+
+  #serveBatch(asked: RouteRequest): Reply {
+    const body = asked.body.trimEnd();
+    if (body.split('\n', MAX_BATCH_LINES + 1).length > MAX_BATCH_LINES) {
+      return plainText(413, `the body has more than ${MAX_BATCH_LINES} lines; send fewer requests at a time`);
+    }
+    return this.#refusal() ?? streamReply(200, this.#requestConnection(asked).end(`${body}\n`));
+  }
+}
+
+function streamReply(status: 101 | 200, stream: LineConnection): Reply {
+  // Without this header, nginx buffers the responses.
+  const headers = { 'x-accel-buffering': 'no' };
+  return { status, type: LINES_TYPE, body: '', headers, stream, revoke: () => stream.revoke() };
+}

@@ -1,0 +1,189 @@
+import { submittedExecutionId } from '../../../scheduler/model/index.js';
+import {
+  parseStreamRequest,
+  STREAM_ROLES,
+  type ControlReply,
+  type StreamRequest,
+} from '../../control/control-protocol.js';
+import type { ControlVerbs } from '../../control/control-verbs.js';
+import { explainRun } from '../../control/held-back.js';
+import { isForChanges, type Caller } from '../../control/roles.js';
+import type { ResultListener, RunResults } from '../../control/run-results.js';
+import type { FailureLine, Refusal } from '../../control/wire.js';
+import type { Log } from '../../log/log.js';
+import { audit, namesIn } from '../access/audit.js';
+import type { ConcurrencyLimit } from '../access/client-limits.js';
+import { confineReply } from '../access/namespace-scope.js';
+import { authorizeRequest } from '../access/verb-access.js';
+import { LineConnection } from './line-connection.js';
+import type { ConnectionPool } from './connection-pool.js';
+
+/** What the request connections of a node share. */
+export interface RequestServices {
+  readonly pool: ConnectionPool;
+  readonly log: Log;
+  /** Limits the requests that wait for an event: results, and changes of a service. */
+  readonly held: ConcurrencyLimit;
+  verbs(): ControlVerbs;
+  /** Starts the watch of finished runs, unless it is running. */
+  results(): RunResults;
+  /** The watch of finished runs, if there has been one. */
+  lastResults(): RunResults | undefined;
+}
+
+type RequestOf<Verb> = Extract<StreamRequest, { verb: Verb }>;
+
+/** A response can hold one record of up to 1 MB, or a page of them. Fewer such requests may be in flight. */
+const RECORD_WEIGHT = 16;
+const PAGE_WEIGHT = 256;
+const PAGED: ReadonlySet<StreamRequest['verb']> = new Set(['list', 'schedules', 'held-back']);
+/** A request also weighs 1 for each of these many characters. */
+const LENGTH_PER_WEIGHT = 16 * 1024;
+
+/** Serves control requests that arrive as JSON lines. Each is validated and authorized, and answered when it is done. */
+export class RequestConnection extends LineConnection {
+  /** Each function stops waiting for one result. */
+  readonly #awaited = new Set<() => void>();
+  #unanswered = 0;
+  /** The submissions since the last entry in the audit log, by task. One entry each would slow the node down. */
+  readonly #submissions = new Map<string, number>();
+
+  constructor(
+    private readonly services: RequestServices,
+    caller: Caller,
+    private readonly source: { readonly from: string; readonly path: string },
+  ) {
+    super(services.pool, caller);
+    this.once('close', () => {
+      for (const stop of this.#awaited) stop();
+      this.#auditSubmissions();
+    });
+  }
+
+  protected get owesResponses(): boolean {
+    return this.#unanswered > 0 || this.#awaited.size > 0;
+  }
+
+  override sweep(): void {
+    super.sweep();
+    this.#auditSubmissions();
+  }
+
+  protected receive(line: string): void {
+    const parsed = parseStreamRequest(line);
+    if ('fault' in parsed) return this.#refuseInvalid(parsed.id, parsed.fault);
+    const request = authorizeRequest(parsed, this.caller);
+    if (typeof request === 'string') {
+      this.#audit(parsed, 403);
+      return this.#fail(parsed.id, request, 'forbidden');
+    }
+    if (request.verb === 'result') return this.#awaitResult(request);
+    if (request.verb === 'instances' && request.unlike !== undefined) return this.#awaitInstances(request);
+    const ownWeight = request.verb === 'submit' ? 1 : PAGED.has(request.verb) ? PAGE_WEIGHT : RECORD_WEIGHT;
+    const weight = ownWeight + Math.floor(line.length / LENGTH_PER_WEIGHT);
+    this.occupy(weight);
+    this.#respond(request.id, this.#execute(request), () => this.release(weight));
+  }
+
+  #respond(id: StreamRequest['id'], reply: Promise<object>, done: () => void): void {
+    this.#unanswered++;
+    const respond = (fields: object): void => {
+      this.#unanswered--;
+      this.send({ id, ...fields });
+      done();
+    };
+    reply.then(respond, (error: unknown) => {
+      this.services.log('error', 'page-failed', { path: this.source.path, error: String(error) });
+      respond({ ok: false, error: "internal error; see the node's log for the cause", mayHaveHappened: true });
+    });
+  }
+
+  async #execute(request: Exclude<StreamRequest, { verb: 'result' }>): Promise<object> {
+    const verbs = this.services.verbs();
+    if (request.verb === 'submit') return this.#submit(request);
+    if (request.verb === 'hello') {
+      const { node, coordinator, version = 1 } = verbs.status();
+      const { role, namespace } = this.caller;
+      return { ok: true, result: { type: 'hello', node, coordinator, version, role, namespace } };
+    }
+    if (request.verb === 'held-back') {
+      const reply = await explainRun((query) => verbs.ask(query), request.executionId);
+      return reply.ok ? { ok: true, result: { type: 'held-back', reason: reply.reason ?? null } } : reply;
+    }
+    const reply = await verbs.ask(request);
+    this.#audit(request, reply.ok ? 200 : 503);
+    return confineReply(reply, this.caller.namespace);
+  }
+
+  async #submit(request: RequestOf<'submit'>): Promise<ControlReply> {
+    const { task, submissionId } = request;
+    const isSchedule = task.schedule.kind === 'cron';
+    if (!isSchedule) this.#submissions.set(task.id, (this.#submissions.get(task.id) ?? 0) + 1);
+    const executionId = submittedExecutionId(task.id, submissionId);
+    const run = this.services.lastResults()?.track(executionId);
+    const reply = await this.services.verbs().ask(request);
+    if (isSchedule) this.#audit(request, reply.ok ? 200 : 503);
+    if (run !== undefined && reply.ok && reply.result.type === 'accepted') {
+      run.isCreated = reply.result.executionId === executionId && !reply.result.isDuplicate;
+    }
+    return reply;
+  }
+
+  #awaitResult({ id, executionId }: RequestOf<'result'>): void {
+    if (!this.#hold(id)) return;
+    const results = this.services.results();
+    const stop = (): void => {
+      this.#awaited.delete(stop);
+      this.services.held.release(this.caller.name);
+      results.unlisten(executionId, listener);
+    };
+    const listener: ResultListener = (reply) => {
+      stop();
+      this.sendWhenReadable(() => ({ id, ...reply() }));
+    };
+    this.#awaited.add(stop);
+    const reading = results.listen(executionId, listener);
+    if (reading === undefined) return;
+    this.occupy(RECORD_WEIGHT);
+    void reading.then(() => this.release(RECORD_WEIGHT));
+  }
+
+  #awaitInstances(request: RequestOf<'instances'>): void {
+    if (!this.#hold(request.id)) return;
+    this.#respond(request.id, this.#execute(request), () => this.services.held.release(this.caller.name));
+  }
+
+  #hold(id: StreamRequest['id']): boolean {
+    const excess = this.services.held.take(this.caller.name);
+    if (excess !== undefined) this.#fail(id, String(excess.body).trim());
+    return excess === undefined;
+  }
+
+  #refuseInvalid(id: FailureLine['id'], error: string): void {
+    // A response without an id ends the connection, because the client cannot tell which request it belongs to.
+    if (id === null) return this.hangUp(error, 'invalid');
+    this.#fail(id, error, 'invalid');
+  }
+
+  #fail(id: FailureLine['id'], error: string, refusal?: Refusal): void {
+    const line: FailureLine = { id, ok: false, error, mayHaveHappened: false, ...(refusal && { refusal }) };
+    this.send(line);
+  }
+
+  #audit({ id: _id, ...request }: StreamRequest, status: number): void {
+    if (!isForChanges(STREAM_ROLES[request.verb] ?? 'admin')) return;
+    audit(this.services.log, this.caller, { ...this.source, status }, { verb: request.verb, ...namesIn(request) });
+  }
+
+  #auditSubmissions(): void {
+    for (const [task, count] of this.#submissions) {
+      audit(
+        this.services.log,
+        this.caller,
+        { ...this.source, status: 200 },
+        { verb: 'submit', task, count: `${count}` },
+      );
+    }
+    this.#submissions.clear();
+  }
+}
