@@ -1,7 +1,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Scheduler, type SchedulerSettings } from '../../service/tasks/index.js';
-import { priorityAndLimitOf } from '../queued.js';
+import { priorityAndLimitOf } from './queued.js';
 import type { OrderResult, Order } from './orders.js';
 
 // One member of the backlog benchmark. It executes its parent's commands one at a time, and exits with its parent.

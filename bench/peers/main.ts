@@ -1,131 +1,103 @@
+import { writeFileSync } from 'node:fs';
+import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
-import { processOutput, renderTable } from '../../terminal/output.js';
 import { wholeNumbers } from '../flags.js';
 import { watchStealTime } from '../steal-time.js';
-import { bullMq } from './bullmq.js';
-import { measureAlternately, measurePeer, type Figures, type Plan } from './measure.js';
-import { orrery } from './orrery.js';
-import type { PeerKind } from './peer.js';
+import type { Role } from './libraries.js';
+import { measureRound, measureSustained, type Figures } from './measure.js';
+import { Place } from './place.js';
+import { plotResults } from './plot.js';
+import { formatResults } from './results.js';
+import { SYSTEMS, type System } from './systems.js';
 
-const HELP = `Compares the scheduler with BullMQ end to end. One client submits empty tasks, and each is on disk before it is acknowledged.
+const IDS = SYSTEMS.map(({ id }) => id);
 
-  --rounds N         rounds per peer; the table shows medians (3)
-  --seconds N        measuring time per figure (4)
-  --warm-up N        seconds of full load before measuring, for the JIT (10)
-  --in-flight N,...  tasks between submission and start, per throughput figure; '' for none (50,200)
-  --pending N,N,...  delayed tasks waiting in the background (1000,10000)
-  --queued           give tasks three priorities and concurrency limits
-  --control          with --queued: also measure Orrery without priorities and limits
-  --slots N          concurrent tasks, a multiple of 3 (48)
-  --prefetch N       also measure Orrery with this total prefetch
-  --alternate        measure only latency, switching peers every second so they see the same disk conditions
-  --only TEXT,...    only peers whose name contains one of these strings
-  --json             print one JSON document`;
+const HELP = `Compares Orrery with BullMQ and graphile-worker. bench/peers/README.md describes the method.
+
+  --rounds N     rounds per system; the tables show medians (3)
+  --tasks N      tasks per throughput figure (20000)
+  --sustain N    seconds of sustained load; 0 skips that measurement (120)
+  --only ID,...  some of ${IDS.join(', ')}
+  --json FILE    write the figures of every round
+  --svg FILE     write a plot of the medians`;
 
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '4' },
-    'warm-up': { type: 'string', default: '10' },
-    'in-flight': { type: 'string', default: '50,200' },
-    pending: { type: 'string', default: '1000,10000' },
-    queued: { type: 'boolean', default: false },
-    control: { type: 'boolean', default: false },
-    slots: { type: 'string', default: '48' },
-    prefetch: { type: 'string', default: '0' },
-    alternate: { type: 'boolean', default: false },
-    only: { type: 'string', default: '' },
-    json: { type: 'boolean', default: false },
+    tasks: { type: 'string', default: '20000' },
+    sustain: { type: 'string', default: '120' },
+    only: { type: 'string', default: IDS.join() },
+    json: { type: 'string' },
+    svg: { type: 'string' },
     help: { type: 'boolean', short: 'h', default: false },
   },
 });
 
-const [slots = 48] = wholeNumbers('slots', values.slots, 3, 1023);
-if (slots % 3 !== 0) throw new RangeError('--slots must be a multiple of 3, because three nodes share the slots');
-const [prefetch = 0] = wholeNumbers('prefetch', values.prefetch, 0, 1024);
-const RUNNING = { slots, isQueued: values.queued };
-const PEERS = [...[1, 3].flatMap(variantsOf), bullMq(RUNNING)];
-
-function variantsOf(nodes: number): readonly PeerKind[] {
-  const peer = orrery(nodes, RUNNING);
-  const plain = { ...orrery(nodes, { ...RUNNING, isQueued: false }), name: `${peer.name}, plain` };
-  const prefetching = { ...orrery(nodes, { ...RUNNING, prefetch }), name: `${peer.name}, prefetching` };
-  return [peer, ...(values.queued && values.control ? [plain] : []), ...(prefetch > 0 ? [prefetching] : [])];
+function chosenSystems(): readonly System[] {
+  const ids = values.only.split(',');
+  const unknown = ids.find((id) => !IDS.includes(id));
+  if (unknown !== undefined) throw new RangeError(`--only: "${unknown}" is not a system; use ${IDS.join(', ')}`);
+  return SYSTEMS.filter(({ id }) => ids.includes(id)).filter((system) => {
+    const missing = system.findMissing?.();
+    if (missing !== undefined) console.error(`skipped ${system.title}: ${missing}`);
+    return missing === undefined;
+  });
 }
 
-function median(values: readonly number[]): number {
-  return [...values].sort((left, right) => left - right)[Math.floor(values.length / 2)] ?? NaN;
-}
-
-async function measureRound(
-  peers: readonly PeerKind[],
-  plan: Plan,
-  log: (what: string) => void,
-): Promise<readonly Figures[]> {
-  if (values.alternate) return measureAlternately(peers, plan, log);
-  const figures: Figures[] = [];
-  for (const peer of peers) figures.push(await measurePeer(peer, plan, log));
-  return figures;
-}
-
-async function measureInTurns(peers: readonly PeerKind[], rounds: number, plan: Plan): Promise<Map<string, Figures>> {
-  const measured = new Map<string, Figures[]>(peers.map(({ name }) => [name, []]));
-  for (let round = 0; round < rounds; round++) {
-    const figures = await measureRound(peers, plan, (what) => console.error(`round ${round + 1}: ${what}`));
-    for (const [place, { name }] of peers.entries()) measured.get(name)?.push(figures[place]!);
+/** Measures a fresh instance of the system. A failure sets the exit code, and the other measurements continue. */
+async function measure(
+  system: System,
+  label: string,
+  figuresOf: (place: Place, roles: readonly Role[]) => Promise<Figures>,
+): Promise<Figures> {
+  const place = new Place();
+  const interrupt = (): void => void place.close().finally(() => process.exit(1));
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  try {
+    const figures = await figuresOf(place, await system.start(place));
+    const summary = Object.entries(figures).map(([name, value]) => `${name} ${value.toFixed(1)}`);
+    console.error(`${label}, ${system.title}: ${summary.join(', ')}`);
+    return figures;
+  } catch (error) {
+    console.error(`${label}, ${system.title} failed: ${String(error)}`);
+    process.exitCode = 1;
+    return {};
+  } finally {
+    await place.close();
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   }
-  const medians = (all: readonly Figures[]): Figures =>
-    Object.fromEntries(Object.keys(all[0] ?? {}).map((name) => [name, median(all.map((one) => one[name] ?? NaN))]));
-  return new Map([...measured].map(([name, all]) => [name, medians(all)]));
-}
-
-/** Formats a measured value. A queue that cannot keep up with the fixed rate has no latency value. */
-function written(value = NaN, unit: string): string {
-  return Number.isNaN(value) ? 'behind' : `${value.toFixed(value < 10 ? 2 : 0)}${unit}`;
-}
-
-function print(medians: ReadonlyMap<string, Figures>): void {
-  const columns = [...medians];
-  const [last] = columns.slice(-1);
-  const peer = columns.length > 1 && last?.[0].startsWith('Orrery') === false ? last : undefined;
-  const own = peer === undefined ? [] : columns.slice(0, -1);
-  const rows = Object.keys(columns[0]?.[1] ?? {}).map((figure) => [
-    figure,
-    ...columns.map(([, figures]) => written(figures[figure], '')),
-    ...own.map(([, figures]) => written((figures[figure] ?? NaN) / (peer?.[1][figure] ?? NaN), ' ×')),
-  ]);
-  const heads = ['median', ...columns.map(([name]) => name), ...own.map(([name]) => `${name} / ${peer?.[0]}`)];
-  const output = processOutput();
-  output.print(renderTable(output, heads, rows, heads.map((_, index) => index).slice(1)));
 }
 
 async function main(): Promise<void> {
-  if (values.help) return console.log(HELP);
-  const [rounds = 3] = wholeNumbers('rounds', values.rounds, 1, 99);
-  const [seconds = 4] = wholeNumbers('seconds', values.seconds, 1, 600);
-  const [warmUpSeconds = 10] = wholeNumbers('warm-up', values['warm-up'], 0, 600);
-  const inFlight = values['in-flight'] === '' ? [] : wholeNumbers('in-flight', values['in-flight'], 1, 10_000);
-  const pending = values.pending === '' ? [] : wholeNumbers('pending', values.pending, 1, 1_000_000);
-  const peers = PEERS.filter((peer) => {
-    if (!values.only.split(',').some((text) => peer.name.includes(text))) return false;
-    const missing = peer.findMissing();
-    if (missing !== undefined) console.error(`skipped: ${peer.name}: ${missing}`);
-    return missing === undefined;
-  });
-  const plan = { warmUpSeconds, seconds, inFlight, pending, steadyPerSecond: 300 };
+  const [rounds = 0] = wholeNumbers('rounds', values.rounds, 1, 99);
+  const [tasks = 0] = wholeNumbers('tasks', values.tasks, 1, 100_000);
+  const [sustainSeconds = 0] = wholeNumbers('sustain', values.sustain, 0, 3600);
+  const results = chosenSystems().map((system) => ({ ...system, rounds: [] as Figures[] }));
   const stealSinceStart = watchStealTime();
-  const medians = await measureInTurns(peers, rounds, plan);
-  const stealPercent = stealSinceStart();
-  if (stealPercent !== null) console.error(`steal time: ${stealPercent.toFixed(1)} % of CPU time`);
-  if (values.json)
-    console.log(
-      JSON.stringify(
-        { rounds, ...RUNNING, prefetch, ...plan, stealPercent, medians: Object.fromEntries(medians) },
-        null,
-        2,
-      ),
+  const machine = { processor: cpus()[0]?.model, cores: cpus().length, node: process.version };
+  // Saving after every measurement keeps the results of an interrupted benchmark.
+  const save = (): void => {
+    const document = { ...machine, stealPercent: stealSinceStart(), tasks, sustainSeconds, results };
+    if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(document, null, 2)}\n`);
+    if (values.svg !== undefined) writeFileSync(values.svg, plotResults(results));
+  };
+  save();
+  for (let round = 1; round <= rounds; round++) {
+    for (const result of results) {
+      result.rounds.push(await measure(result, `round ${round}`, (...started) => measureRound(...started, tasks)));
+      save();
+    }
+  }
+  for (const result of results.filter(({ isSustained }) => isSustained && sustainSeconds > 0)) {
+    result.rounds.push(
+      await measure(result, 'sustained', (...started) => measureSustained(...started, tasks, sustainSeconds)),
     );
-  else print(medians);
+    save();
+  }
+  const steal = stealSinceStart()?.toFixed(1) ?? 'unknown';
+  console.log(`${machine.processor}, ${machine.cores} cores, Node ${machine.node}, steal time ${steal} %\n`);
+  console.log(formatResults(results));
 }
 
-await main();
+if (values.help) console.log(HELP);
+else await main();

@@ -1,95 +1,115 @@
-import type { Client } from './client.js';
-import type { PeerKind, Place } from './peer.js';
-import { withPeer } from './with-peer.js';
+import { cpus } from 'node:os';
+import { quantile } from '../papers/statistics.js';
+import { nowMs } from './clock.js';
+import type { Role } from './libraries.js';
+import type { Application, Place } from './place.js';
+import { shareOf } from './systems.js';
 
-export interface Plan {
-  /** How long each queue runs before measuring starts. */
-  readonly warmUpSeconds: number;
-  /** How many seconds each measurement lasts. */
-  readonly seconds: number;
-  readonly inFlight: readonly number[];
-  /** The numbers of delayed tasks waiting in the background, in ascending order. */
-  readonly pending: readonly number[];
-  readonly steadyPerSecond: number;
+export const FIGURES = {
+  single: 'tasks/s, submitted singly',
+  bulk: 'tasks/s, submitted 1,000 per call',
+  singleCpuUs: 'CPU µs per task, submitted singly',
+  medianMs: 'ms from submit to start, median',
+  p99Ms: 'ms from submit to start, p99',
+  sustained: 'tasks/s under sustained load',
+  p99AfterLoadMs: 'ms from submit to start after that load, p99',
+  importMs: 'ms to import the library',
+  firstTaskMs: 'ms from the import to the first task',
+} as const;
+export type Figure = keyof typeof FIGURES;
+export type Figures = Partial<Record<Figure, number>>;
+
+const SINGLY = { perCall: 1, inFlight: 200 };
+const IN_BULK = { perCall: 1000, inFlight: 1 };
+const STEADY_PER_SECOND = 300;
+/** A latency figure takes this share of a throughput figure's tasks. For 20,000 tasks it takes 3.3 s. */
+const STEADY_SHARE = 1 / 20;
+
+/** Measures a system that has just started, with `tasks` tasks for each throughput figure. */
+export async function measureRound(place: Place, roles: readonly Role[], tasks: number): Promise<Figures> {
+  const { driver, startUp } = await Driver.open(place, roles);
+  // Warm up the JIT on both paths.
+  for (const mode of [IN_BULK, SINGLY]) await driver.tasksPerSecond(Math.ceil(tasks / 4), mode);
+  const latenciesMs = await driver.latenciesMs(Math.ceil(tasks * STEADY_SHARE));
+  const busyBeforeMs = busyMs();
+  const single = await driver.tasksPerSecond(tasks, SINGLY);
+  const singleCpuUs = (1000 * (busyMs() - busyBeforeMs)) / tasks;
+  const bulk = await driver.tasksPerSecond(tasks, IN_BULK);
+  const [medianMs, p99Ms] = [quantile(latenciesMs, 0.5), quantile(latenciesMs, 0.99)];
+  return { single, bulk, singleCpuUs, medianMs, p99Ms, ...startUp };
 }
 
-/** Maps each measurement's name to its value, in tasks per second or milliseconds. */
-export type Figures = Readonly<Record<string, number>>;
-
-/** The latency test lasts this many times `Plan.seconds`. The first `Plan.seconds` are discarded as warm-up. */
-const LATENCY_PARTS = 3;
-const WARM_UP_IN_FLIGHT = 50;
-
-/** Takes all measurements of the plan for one task queue, with no other queue running. */
-export function measurePeer(kind: PeerKind, plan: Plan, log: (what: string) => void): Promise<Figures> {
-  return withPeer(kind, log, (client, place) => measureAll(client, place, plan));
+/** Keeps a system under full load for `seconds`, then measures its latency for a twelfth of that time. */
+export async function measureSustained(
+  place: Place,
+  roles: readonly Role[],
+  tasks: number,
+  seconds: number,
+): Promise<Figures> {
+  const { driver } = await Driver.open(place, roles);
+  const fromMs = nowMs();
+  let done = 0;
+  // The load comes in bursts, so that a queue that accepts tasks faster than it runs them builds no large backlog.
+  for (; nowMs() - fromMs < 1000 * seconds; done += tasks) await driver.tasksPerSecond(tasks, SINGLY);
+  const sustained = (1000 * done) / (nowMs() - fromMs);
+  const latenciesMs = await driver.latenciesMs(Math.ceil((STEADY_PER_SECOND * seconds) / 12));
+  return { sustained, p99AfterLoadMs: quantile(latenciesMs, 0.99) };
 }
 
-/**
- * Compares the latency of several task queues. All queues stay up, and they take turns receiving the load for one
- * second each. Measuring them one after another would be unfair. Tail latency comes from slow fsyncs, and disk speed
- * varies widely within a minute.
- */
-export async function measureAlternately(
-  kinds: readonly PeerKind[],
-  plan: Plan,
-  log: (what: string) => void,
-  started: readonly Client[] = [],
-): Promise<readonly Figures[]> {
-  const [kind, ...others] = kinds;
-  if (kind === undefined) return alternate(started, plan);
-  return withPeer(kind, log, (client) => measureAlternately(others, plan, log, [...started, client]));
+/** The CPU time of the whole machine, which includes the processes that a server forks. */
+function busyMs(): number {
+  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 }
 
-async function alternate(clients: readonly Client[], plan: Plan): Promise<readonly Figures[]> {
-  for (const client of clients) await warmUp(client, plan);
-  const latenciesMs = new Map<Client, number[]>(clients.map((client) => [client, []]));
-  for (let second = 0; second < LATENCY_PARTS * plan.seconds; second++) {
-    for (const [client, own] of latenciesMs) own.push(...(await client.latenciesMs(plan.steadyPerSecond, 1)));
+/** Makes a system's application processes submit tasks, and waits for the tasks to start. */
+class Driver {
+  #started = 0;
+
+  private constructor(
+    private readonly place: Place,
+    private readonly producers: readonly Application[],
+    private readonly workers: readonly Application[],
+  ) {}
+
+  /** Starts the applications and runs one task. If no application is only a producer, all of them submit. */
+  static async open(place: Place, roles: readonly Role[]): Promise<{ driver: Driver; startUp: Figures }> {
+    const all = roles.map(() => place.startApplication());
+    const [first] = await Promise.all(all.map((application, n) => application('open', roles[n]!)));
+    const workers = all.filter((_, n) => roles[n]!.slots > 0);
+    const producers = all.filter((application) => !workers.includes(application));
+    const driver = new Driver(place, producers.length > 0 ? producers : all, workers);
+    const startedMs = await driver.#run(1, (producer, count) => producer('submit', { count, ...SINGLY }));
+    // Several processes that start together slow each other down.
+    if (first === undefined || all.length > 1) return { driver, startUp: {} };
+    return { driver, startUp: { importMs: first.importMs, firstTaskMs: startedMs - first.fromMs } };
   }
-  return [...latenciesMs].map(([client, own]) => logged(client, latencyFigures(own, plan)));
-}
 
-async function measureAll(client: Client, place: Place, plan: Plan): Promise<Figures> {
-  await warmUp(client, plan);
-  const latenciesMs = await client.latenciesMs(plan.steadyPerSecond, LATENCY_PARTS * plan.seconds);
-  const figures = { ...logged(client, latencyFigures(latenciesMs, plan)) };
-  const note = (name: string, value: number): void => void Object.assign(figures, logged(client, { [name]: value }));
-  let waiting = 0;
-  for (const pending of [0, ...plan.pending]) {
-    const areThere = await client.submitDelayed(pending - waiting);
-    waiting = pending;
-    for (const inFlight of plan.inFlight) {
-      const load = `${inFlight} in flight${pending === 0 ? '' : `, ${pending} delayed`}`;
-      const before = { tasks: client.submitted, processorMs: place.processorMs };
-      note(`tasks/s, ${load}`, areThere ? await client.tasksPerSecond(inFlight, plan.seconds) : NaN);
-      const processorMs = place.processorMs - before.processorMs;
-      if (processorMs > 0) note(`CPU µs per task, ${load}`, (1000 * processorMs) / (client.submitted - before.tasks));
-    }
+  /** The rate from the first submission until the last task has started. */
+  async tasksPerSecond(tasks: number, { perCall, inFlight }: typeof SINGLY): Promise<number> {
+    const each = Math.ceil(inFlight / this.producers.length);
+    const fromMs = nowMs();
+    const lastMs = await this.#run(tasks, (producer, count) => producer('submit', { count, perCall, inFlight: each }));
+    return (1000 * tasks) / (lastMs - fromMs);
   }
-  return figures;
-}
 
-async function warmUp(client: Client, { warmUpSeconds }: Plan): Promise<void> {
-  if (warmUpSeconds > 0) await client.tasksPerSecond(WARM_UP_IN_FLIGHT, warmUpSeconds);
-}
-
-function latencyFigures(latenciesMs: readonly number[], { steadyPerSecond }: Plan): Figures {
-  const steady = latenciesMs.slice(latenciesMs.length / LATENCY_PARTS);
-  return {
-    [`ms to start, p50, ${steadyPerSecond}/s`]: percentile(steady, 50),
-    [`ms to start, p99, ${steadyPerSecond}/s`]: percentile(steady, 99),
-  };
-}
-
-function logged(client: Client, figures: Figures): Figures {
-  for (const [name, value] of Object.entries(figures)) {
-    client.log(`${name}: ${Number.isNaN(value) ? 'behind' : value.toFixed(1)}`);
+  async latenciesMs(tasks: number): Promise<readonly number[]> {
+    const perSecond = STEADY_PER_SECOND / this.producers.length;
+    await this.#run(tasks, (producer, count) => producer('submitSteadily', { count, perSecond }));
+    return (await Promise.all(this.workers.map((worker) => worker('takeLatenciesMs')))).flat();
   }
-  return figures;
-}
 
-function percentile(values: readonly number[], percent: number): number {
-  const sorted = [...values].sort((left, right) => left - right);
-  return sorted[Math.min(sorted.length - 1, Math.floor((sorted.length * percent) / 100))] ?? NaN;
+  /** Shares `tasks` among the producers. Resolves to the time at which the last task started. */
+  async #run(tasks: number, submit: (producer: Application, count: number) => Promise<void>): Promise<number> {
+    const { producers, workers } = this;
+    const expected = this.#started + tasks;
+    await Promise.all(producers.map((producer, n) => submit(producer, shareOf(tasks, producers.length, n))));
+    let lastMs = 0;
+    await this.place.until(`${tasks} tasks have started`, async () => {
+      const progress = await Promise.all(workers.map((worker) => worker('progress')));
+      this.#started = progress.reduce((sum, { started }) => sum + started, 0);
+      lastMs = Math.max(...progress.map(({ lastStartMs }) => lastStartMs));
+      return this.#started >= expected;
+    });
+    return lastMs;
+  }
 }

@@ -15,7 +15,7 @@ export interface OwnServer {
 const POSTGRESQL = '/usr/lib/postgresql';
 const NOBODY = 65_534;
 
-function findPostgresql(): string | undefined {
+export function findPostgresql(): string | undefined {
   const folders = (existsSync(POSTGRESQL) ? readdirSync(POSTGRESQL) : []).map((version) =>
     join(POSTGRESQL, version, 'bin'),
   );
@@ -29,13 +29,17 @@ export function hasServer(name: 'postgresql' | 'redis-server'): boolean {
   return isThere;
 }
 
+/** The options for running PostgreSQL's programs in `folder`. They refuse to run as root. */
+export function postgresqlOptions(folder: string): SpawnOptions & { readonly cwd: string } {
+  const isRoot = process.getuid?.() === 0;
+  if (isRoot) chownSync(folder, NOBODY, NOBODY);
+  return { cwd: folder, env: { LC_ALL: 'C' }, ...(isRoot ? { uid: NOBODY, gid: NOBODY } : {}) };
+}
+
 export function startPostgresql(): Promise<OwnServer> {
   const program = (name: string): string => join(findPostgresql()!, name);
   const folder = mkdtempSync(join(tmpdir(), 'orrery-sql-'));
-  // PostgreSQL refuses to run as root.
-  const isRoot = process.getuid?.() === 0;
-  if (isRoot) chownSync(folder, NOBODY, NOBODY);
-  const options = { cwd: folder, env: { LC_ALL: 'C' }, ...(isRoot ? { uid: NOBODY, gid: NOBODY } : {}) };
+  const options = postgresqlOptions(folder);
   execFileSync(program('initdb'), ['--no-sync', '--auth=trust', '--username=postgres', 'data'], options);
   const isReady = (): boolean => spawnSync(program('pg_isready'), ['-h', folder], options).status === 0;
   return start(program('postgres'), ['-D', 'data', '-F', '-h', '', '-k', folder], options, isReady);

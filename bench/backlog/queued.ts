@@ -1,4 +1,4 @@
-import type { TaskDefinition } from '../scheduler/index.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
 
 const LIMIT_KEYS = 10;
 
@@ -10,9 +10,5 @@ export function priorityAndLimitOf(
   number: number,
   atOnce: number,
 ): Required<Pick<TaskDefinition, 'priority' | 'limit'>> {
-  return { priority: priorityOf(number), limit: { key: `customer-${number % LIMIT_KEYS}`, atOnce } };
-}
-
-export function priorityOf(number: number): number {
-  return 4 + (number % 3);
+  return { priority: 4 + (number % 3), limit: { key: `customer-${number % LIMIT_KEYS}`, atOnce } };
 }

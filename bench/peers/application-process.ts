@@ -1,0 +1,74 @@
+/*
+ * An application that uses one of the compared queues as a producer, a worker or both. It executes the commands of its
+ * parent process. It counts tasks itself, so that measuring adds no message per task.
+ */
+import { setTimeout as wait } from 'node:timers/promises';
+import { nowMs } from './clock.js';
+import { importLibrary, type Input, type Queue, type Role } from './libraries.js';
+
+const UNTIMED: Input = { submittedMs: 0 };
+
+let queue: Queue;
+let started = 0;
+let lastStartMs = 0;
+const latenciesMs: number[] = [];
+
+function handle({ submittedMs }: Input): void {
+  started++;
+  lastStartMs = nowMs();
+  if (submittedMs > 0) latenciesMs.push(lastStartMs - submittedMs);
+}
+
+const commands = {
+  async open(role: Role): Promise<{ readonly fromMs: number; readonly importMs: number }> {
+    const fromMs = nowMs();
+    const open = await importLibrary(role);
+    const importMs = nowMs() - fromMs;
+    queue = await open(handle);
+    return { fromMs, importMs };
+  },
+
+  /** Submits `count` tasks, `perCall` in each call, with `inFlight` concurrent calls. */
+  async submit({ count, perCall, inFlight }: Load): Promise<void> {
+    let left = count;
+    const submitWhileAnyLeft = async (): Promise<void> => {
+      while (left > 0) {
+        const size = Math.min(left, perCall);
+        left -= size;
+        await (perCall === 1 ? queue.submit(UNTIMED) : queue.submitMany(Array<Input>(size).fill(UNTIMED)));
+      }
+    };
+    await Promise.all(Array.from({ length: inFlight }, submitWhileAnyLeft));
+  },
+
+  /** Submits on a fixed timetable, whether or not the queue keeps up. */
+  async submitSteadily({ count, perSecond }: { readonly count: number; readonly perSecond: number }): Promise<void> {
+    const fromMs = nowMs();
+    const submissions: Promise<unknown>[] = [];
+    while (submissions.length < count) {
+      const earlyMs = fromMs + (1000 * submissions.length) / perSecond - nowMs();
+      if (earlyMs > 0) await wait(earlyMs);
+      submissions.push(queue.submit({ submittedMs: nowMs() }));
+    }
+    await Promise.all(submissions);
+  },
+
+  progress: (): { readonly started: number; readonly lastStartMs: number } => ({ started, lastStartMs }),
+  takeLatenciesMs: (): readonly number[] => latenciesMs.splice(0),
+};
+
+export interface Load {
+  readonly count: number;
+  readonly perCall: number;
+  readonly inFlight: number;
+}
+
+export type Commands = typeof commands;
+
+// A failed command is an unhandled rejection. The process then exits, and the parent reports its output.
+process.on('message', ([name, argument]: [keyof Commands, never]) => {
+  void Promise.resolve(commands[name](argument)).then((result) => process.send?.([result]));
+});
+// Exit through `process.exit`, so that `--cpu-prof` writes its profile.
+process.on('SIGINT', () => process.exit());
+process.on('disconnect', () => process.exit());

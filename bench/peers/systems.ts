@@ -1,0 +1,78 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { findPostgresql } from '../../service/guards/servers.fixture.js';
+import { requirePeer, type Role } from './libraries.js';
+import type { Place } from './place.js';
+import { startPostgresql, startRedis, writeCluster } from './servers.js';
+
+/** A task queue in one topology. */
+export interface System {
+  /** The name for `--only`. */
+  readonly id: string;
+  readonly title: string;
+  /** The ids of the systems that this one is compared with. Empty for those systems themselves. */
+  readonly peers: readonly string[];
+  /** Whether the latency after sustained load is measured too. */
+  readonly isSustained?: true;
+  /** Names a missing prerequisite and how to install it. */
+  findMissing?(): string | undefined;
+  /** Starts the servers, and returns a role for each application process. */
+  start(place: Place): Promise<readonly Role[]>;
+}
+
+const SLOTS = 100;
+
+/** Systems that are compared are neighbours, so that they run under similar conditions. */
+export const SYSTEMS: readonly System[] = [
+  {
+    id: 'graphile',
+    title: 'graphile-worker',
+    peers: [],
+    findMissing: () =>
+      findPostgresql() === undefined ? 'install the package postgresql' : findMissingLibrary('graphile-worker'),
+    start: async (place) => [{ library: 'graphile-worker', port: await startPostgresql(place), slots: SLOTS }],
+  },
+  {
+    id: 'orrery',
+    title: 'Orrery, one node',
+    peers: ['bullmq', 'graphile'],
+    isSustained: true,
+    start: async ({ folder }) => [{ library: 'orrery', settings: { folder: join(folder, 'data') }, slots: SLOTS }],
+  },
+  {
+    id: 'bullmq',
+    title: 'BullMQ',
+    peers: [],
+    isSustained: true,
+    findMissing: findMissingForBullMq,
+    start: async (place) => [{ library: 'bullmq', port: await startRedis(place), slots: SLOTS }],
+  },
+  {
+    id: 'orrery-3',
+    title: 'Orrery, three nodes',
+    peers: ['bullmq'],
+    async start(place) {
+      const configs = await writeCluster(place, 3);
+      return configs.map((config, n) => ({ library: 'orrery', settings: { config }, slots: shareOf(SLOTS, 3, n) }));
+    },
+  },
+];
+
+/** Splits `total` into `parts` whole numbers, and returns the one at `index`. */
+export function shareOf(total: number, parts: number, index: number): number {
+  return Math.floor((total + index) / parts);
+}
+
+function findMissingForBullMq(): string | undefined {
+  const hasRedis = spawnSync('redis-server', ['--version']).status === 0;
+  return hasRedis ? findMissingLibrary('bullmq') : 'install the package redis-server';
+}
+
+function findMissingLibrary(name: string): string | undefined {
+  try {
+    requirePeer.resolve(name);
+    return undefined;
+  } catch {
+    return 'run npm ci --prefix bench/peers';
+  }
+}
