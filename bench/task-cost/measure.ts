@@ -1,0 +1,82 @@
+// Measures one build under one load, in a process of its own. Arguments: DIST NODES LOAD TASKS.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { freePort } from '../../examples/cluster/free-port.js';
+import type * as Turns from '../../runtime/actor/turn.js';
+import type * as Library from '../../service/tasks/index.js';
+import { startCounting, usage, type Totals } from './counters.js';
+
+const SLOTS = 100;
+const IN_FLIGHT = 200;
+const PER_CALL = 1_000;
+/** A new cluster has raised its version after this long. */
+const SETTLE_MS = 2_500;
+
+type Task = Library.Task<number, unknown>;
+
+const [, , dist = '', nodes, load = '', tasks] = process.argv;
+const importFromBuild = (path: string): Promise<unknown> => import(pathToFileURL(join(dist, path)).href);
+const { Scheduler } = (await importFromBuild('service/tasks/index.js')) as typeof Library;
+const { Turn } = (await importFromBuild('runtime/actor/turn.js')) as typeof Turns;
+
+async function concurrently(callers: number, count: number, call: (number: number) => Promise<unknown>): Promise<void> {
+  let next = 0;
+  const caller = async (): Promise<void> => {
+    while (next < count) await call(next++);
+  };
+  await Promise.all(Array.from({ length: callers }, caller));
+}
+
+const LOADS: Readonly<Record<string, (task: Task, count: number) => Promise<void>>> = {
+  lone: (task, count) => concurrently(1, count, async (number) => (await task.submit(number)).result()),
+  single: (task, count) => concurrently(IN_FLIGHT, count, (number) => task.submit(number)),
+  results: (task, count) => concurrently(IN_FLIGHT, count, async (number) => (await task.submit(number)).result()),
+  bulk: (task, count) =>
+    concurrently(1, Math.ceil(count / PER_CALL), (call) =>
+      task.submitMany(Array.from({ length: Math.min(PER_CALL, count - call * PER_CALL) }, (_, number) => number)),
+    ),
+};
+
+async function settingsOf(folder: string, count: number): Promise<readonly Library.SchedulerSettings[]> {
+  if (count === 1) return [{ folder, slots: SLOTS }];
+  const addresses = new Map<string, string>();
+  for (let n = 1; n <= count; n++) addresses.set(`n${n}`, `127.0.0.1:${await freePort()}`);
+  return [...addresses].map(([node, listen]) => {
+    const config = join(folder, `${node}.json`);
+    const peers = Object.fromEntries([...addresses].filter(([id]) => id !== node));
+    const dataDirectory = join(folder, node);
+    writeFileSync(config, JSON.stringify({ node, cluster: 'bench', listen, peers, dataDirectory, coordinator: 'raft' }));
+    return { config, slots: Math.ceil(SLOTS / count) };
+  });
+}
+
+const folder = mkdtempSync(join(tmpdir(), 'orrery-task-cost-'));
+const schedulers = (await settingsOf(folder, Number(nodes))).map((settings) => new Scheduler(settings));
+let started = 0;
+const [task] = schedulers.map((scheduler) => scheduler.handle('noop', (_number: number) => void started++));
+
+/** Runs `count` tasks, and returns how much each of the totals grew per task. */
+async function perTask(count: number, totals: () => Totals): Promise<Totals> {
+  const before = { ...totals() };
+  started = 0;
+  await LOADS[load]!(task!, count);
+  while (started < count) await wait(5);
+  return Object.fromEntries(Object.entries(totals()).map(([name, total]) => [name, (total - before[name]!) / count]));
+}
+
+try {
+  await Promise.all(schedulers.map((scheduler) => scheduler.start()));
+  await (await task!.submit(0)).result();
+  await wait(SETTLE_MS);
+  const count = Number(tasks);
+  await perTask(count / 2, usage);
+  const used = await perTask(count, usage);
+  const counters = startCounting(Turn.prototype);
+  process.stdout.write(JSON.stringify({ ...used, ...(await perTask(count / 4, () => counters)) }));
+} finally {
+  await Promise.all(schedulers.map((scheduler) => scheduler.close()));
+  rmSync(folder, { recursive: true });
+}
