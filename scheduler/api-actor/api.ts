@@ -1,6 +1,7 @@
 import { actor, type Actor } from '../../runtime/actor/actor.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { newStoreClient, type Completed, type Settled } from '../../protocols/recipes/client/client.js';
+import { flushLane } from '../../protocols/recipes/client/lanes.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import { askForTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
@@ -71,7 +72,10 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     workers: listWorkers,
     'ask-for-slots': askForSlots,
     'read-back': readBack,
-    'slots-reserved': (context, state, answer) => slotsAnswered(context, state, answer, runCreator(context, state)),
+    'slots-reserved'(context, state, answer) {
+      slotsAnswered(context, state, answer, runCreator(context, state));
+      flushLane(context, state.store, 'submissions');
+    },
     cancel: unlessIdIsOverlong(onceTimeIsKnown(cancel), ({ executionId }) => ({
       type: 'not-cancelled',
       executionId,

@@ -1,7 +1,6 @@
 import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { cancelInPlace } from '../store/cancellation-hold.js';
-import { usesHolds } from '../upgrade/cluster-version.js';
+import { cancelPlaced } from '../upgrade/cluster-version.js';
 import { cancelled } from '../model/execution/execution.js';
 import { findExecution, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-execution.js';
 import { cancelExecution, foundIn } from '../store/operations.js';
@@ -73,7 +72,7 @@ export function cancellation(context: ApiContext, state: ApiState, found: Found)
     cancelled(before, clusterMs(context, state), `cancelled through ${context.node}`);
   const inPlace = placed === undefined ? undefined : decodePlaced(placed);
   if (inPlace?.value.execution.undo !== undefined) return undefined;
-  if (inPlace !== undefined) return cancelInPlace(inPlace, after(inPlace.value.execution), usesHolds(state));
+  if (inPlace !== undefined) return cancelPlaced(state, inPlace, after(inPlace.value.execution));
   const claimable = executionIn(open);
   return claimable === undefined ? undefined : cancelExecution(claimable, after(claimable.value));
 }

@@ -12,6 +12,7 @@ import { placeClaimable, placeIn } from '../store/places.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import type { LeaderWith } from './base-state.js';
 import type { DispatcherContext, MigrationReadContinuation } from './messages.js';
+import { listingEnd } from '../upgrade/cluster-version.js';
 
 /*
  * The one-time migration to a cluster with a dispatcher. Before the upgrade, open runs are stored under their ids and
@@ -129,7 +130,7 @@ function migrateRun(context: DispatcherContext, state: State, entry: KeyValue): 
   const isWaiting = value.state === 'PENDING';
   const after = isWaiting ? value : workerLost(value, clusterMs(context, state), context.random('retry-jitter'));
   const compare = isWaiting ? [guard] : [guard, isAbsent(claimKey(value.executionId))];
-  const transaction = placeClaimable(before, entry.version, after, compare);
+  const transaction = listingEnd(state.store, after, placeClaimable(before, entry.version, after, compare));
   const lost = isWaiting ? {} : { lost: lostAttemptOf(after) };
   transactTogether(context, state.store, 'place', transaction, { kind: 'migrate-run', ...lost });
   return isWaiting;

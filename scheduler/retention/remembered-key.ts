@@ -1,6 +1,6 @@
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
-import { dedupedExecutionId, submittedExecutionId } from '../model/execution/ids.js';
+import { dedupedExecutionId, runIdOf, submittedExecutionId, taskIdOf } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
 
 /**
@@ -15,10 +15,12 @@ const OLD_BUILDS_KEEP_MS = 86_400_000;
 const DEFINITION = 'definition-';
 
 /**
- * True if the same submission can arrive again after the run's history is deleted. The ids of ticks and one-off
- * requests never repeat.
+ * True if the same submission can arrive again after the run's history is deleted. The ids of ticks, steps and
+ * one-off requests never repeat.
  */
-export function isToBeRemembered({ executionId, task: { id } }: Execution): boolean {
+export function isToBeRemembered(executionId: string): boolean {
+  if (runIdOf(executionId) !== executionId) return false;
+  const id = taskIdOf(executionId);
   return (
     executionId.startsWith(dedupedExecutionId(id, '')) || executionId.startsWith(submittedExecutionId(id, DEFINITION))
   );

@@ -17,22 +17,26 @@ import {
   type Settled,
   type StoreClient,
 } from '../../protocols/recipes/client/client.js';
-import { plainSizeBytes } from '../../protocols/store/index.js';
+import { plainEqual, plainSizeBytes } from '../../protocols/store/index.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
 import { expiringKeyIn } from '../store/expiring-key.js';
-import { KEYS, lastPartOf, openKey } from '../store/keys.js';
+import { finishedMsOf, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged, put } from '../store/operations.js';
 import { packExecution } from '../store/packed-execution.js';
-import { startScan, nextPage, consumePage, withoutPages, type Reading } from '../store/pages.js';
+import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.js';
 import { decode, decodeCursor, tickType, type Execution } from '../model/execution/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { executionIn } from '../store/stored-execution.js';
-import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin, type AgeSample } from './age-sample.js';
+import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } from './age-sample.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 import { assert } from '../../runtime/assert.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
 import { newReminder, remindPlanner, scanFinished, startReminder, storeChanged, type Reminder } from './reminder.js';
+import { endedRunsIn } from '../store/ended-runs.js';
+import { ENTRIES_PER_BATCH, removalOfListed } from './listed-runs.js';
+import { longestPage, pauseAfterMs } from './pace.js';
+import { noteExpiry, RECORDS, type Records, type Round } from './round.js';
 
 /** The path of the actor that deletes old records. It works only while the planner on its node is the leader. */
 export const RETENTION_ACTOR = 'retention';
@@ -47,21 +51,14 @@ export const retentionRequests = messages('retention-request', {
     nowMs: t.int,
     /** Set from cluster version 12 on, because older nodes cannot read a rollout record that is marked as idle. */
     includesRollouts: t.optional(t.bool),
+    /** Set from cluster version 12 on, when finished runs are listed in an index. See `store/ended-runs.ts`. */
+    readsIndex: t.optional(t.bool),
     /** Set by a planner that sleeps until it is reminded. See `reminder.ts`. */
     remindsPlanner: t.optional(t.bool),
   },
 });
 
-/**
- * The key prefixes to scan, in two groups. One group holds finished runs. The other holds the records of schedules,
- * dedupe keys and rollouts. That group can have millions of records, so each group has its own scan.
- */
-const PREFIXES = Object.freeze({
-  executions: Object.freeze([KEYS.doneExecutions]),
-  others: Object.freeze([KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts]),
-});
-type Records = keyof typeof PREFIXES;
-const RECORDS = Object.freeze(['executions', 'others'] as const);
+const OTHER_PREFIXES = Object.freeze([KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts]);
 
 const retentionMessages = combineMessages(
   'retention',
@@ -73,36 +70,6 @@ const retentionMessages = combineMessages(
 type RetentionMessage = MessageOf<typeof retentionMessages>;
 type RetentionContext = Context<RetentionMessage>;
 
-/** Cutoff times for deletion. `executionsMs` applies to finished runs, and `keysMs` applies to dedupe markers. */
-type Bounds = { readonly executionsMs: number; readonly keysMs: number };
-
-/** One scan through a group of records. */
-type Round = {
-  readonly of: Records;
-  guard: Compare;
-  readonly nowMs: number;
-  /** The monotonic time that corresponds to `nowMs`. */
-  readonly startedMs: number;
-  /** When the first of the records that were kept expires (cluster time). */
-  expiryMs: number;
-  readonly includesRollouts: boolean;
-  /** The rollouts that a schedule refers to. All schedules are read before the first rollout. */
-  readonly scheduledRollouts: Set<string>;
-  readonly from: Bounds;
-  /** The scan position, or undefined when everything has been read. */
-  reading: Reading | undefined;
-  /** The scan pauses until this monotonic time. */
-  pauseEndMs: number;
-  /** When the scan last started waiting for a timer or the store. The delay since then shows how busy the node is. */
-  waitsSinceMs: number;
-  /** The writes that have not been sent yet. */
-  changes: Operation[];
-  transactionsInFlight: number;
-  /** True if the planner lost its leadership or the store failed. The next request starts a new scan. */
-  hasFailed: boolean;
-  readonly kept: { readonly [K in keyof Bounds]: AgeSample };
-};
-
 type RetentionContinuation = { readonly kind: 'page' | 'change' | 'removal'; readonly of: Records };
 
 interface RetentionState {
@@ -111,6 +78,8 @@ interface RetentionState {
   readonly rounds: Map<Records, Round>;
   /** The cutoff from the last scan: runs that ended before this time exceed `retentionCount` or `retentionBytes`. */
   roomFromMs: number;
+  /** The last complete scan of the finished runs themselves: its planner, its time, and when the next one is due. */
+  lastScan: { readonly guard: Compare; readonly atMs: number; readonly dueMs: number } | null;
   readonly reminder: Reminder;
 }
 
@@ -122,6 +91,11 @@ const BATCH_SIZE = 100;
 const IN_FLIGHT_MAX = 10;
 /** Under heavy load, retention tolerates this fraction of excess finished runs before it starts an extra scan. */
 const SURPLUS_UNDER_LOAD = 1 / 4;
+/**
+ * The finished runs themselves are read at least this often. A node that had not yet seen cluster version 12 may have
+ * ended a run without listing it in the index.
+ */
+const SCAN_EVERY_MS = 3_600_000;
 
 /**
  * Keeps the history of runs and ticks within the retention limits. It works in the background, one page at a time,
@@ -133,16 +107,18 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     store: newStoreClient(options.store),
     rounds: new Map(),
     roomFromMs: 0,
+    lastScan: null,
     reminder: newReminder(),
   }),
   on: {
     ...storeHandlers<RetentionState, RetentionContext>(onStore),
-    'remove-old'(context, state, { guard, nowMs, includesRollouts = false, remindsPlanner }) {
+    'remove-old'(context, state, { guard, nowMs, includesRollouts = false, readsIndex = false, remindsPlanner }) {
       if (remindsPlanner === true) startReminder(context, state, state.rounds.size === 0 ? RECORDS.length : 0);
       const startedMs = context.nowMs();
       for (const of of RECORDS) {
         const round = state.rounds.get(of);
-        if (round === undefined) startRound(context, state, { of, guard, nowMs, startedMs, includesRollouts }, 0);
+        const start = { of, guard, nowMs, startedMs, includesRollouts, readsIndex: readsIndex && of === 'executions' };
+        if (round === undefined) startRound(context, state, { ...start, listedFromRevision: Infinity }, 0);
         else round.guard = guard;
       }
     },
@@ -157,19 +133,20 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
   signals: { askTimedOut: (context, state, question) => storeTimedOut(context, state, question, onStore) },
 });
 
-function startRound(
-  context: RetentionContext,
-  state: RetentionState,
-  {
-    of,
-    guard,
-    nowMs,
-    startedMs,
-    includesRollouts,
-  }: Pick<Round, 'of' | 'guard' | 'nowMs' | 'startedMs' | 'includesRollouts'>,
-  keysMs: number,
-): void {
-  const reading = startScan(PREFIXES[of].filter((prefix) => includesRollouts || prefix !== KEYS.rollouts));
+type RoundStart = Pick<
+  Round,
+  'of' | 'guard' | 'nowMs' | 'startedMs' | 'includesRollouts' | 'readsIndex' | 'listedFromRevision'
+>;
+
+function startRound(context: RetentionContext, state: RetentionState, start: RoundStart, keysMs: number): void {
+  const { of, guard, nowMs, startedMs, includesRollouts, readsIndex } = start;
+  const others = OTHER_PREFIXES.filter((prefix) => includesRollouts || prefix !== KEYS.rollouts);
+  const reading = startScan(of === 'others' ? others : [readsIndex ? KEYS.ended : KEYS.doneExecutions]);
+  const index = {
+    readsIndex,
+    listedFromRevision: readsIndex ? Infinity : start.listedFromRevision,
+    scanDueMs: Infinity,
+  };
   const rollouts = { includesRollouts, scheduledRollouts: new Set<string>() };
   const { retentionMs, retentionLeastMs } = state.options;
   const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
@@ -185,6 +162,7 @@ function startRound(
     expiryMs: Infinity,
     from,
     reading,
+    ...index,
     ...rollouts,
     ...pace,
     ...changing,
@@ -197,11 +175,15 @@ function startRound(
 /** Sends the pending writes if they fill a batch or the scan is finished. Otherwise reads the next page. */
 function proceed(context: RetentionContext, state: RetentionState, round: Round): void {
   const { changes, reading } = round;
-  if (reading !== undefined && changes.length < BATCH_SIZE) return readAfterPause(context, state, round);
+  if (reading !== undefined && changes.length < batchSizeOf(round)) return readAfterPause(context, state, round);
   if (changes.length === 0) return endRound(context, state, round);
   round.waitsSinceMs = context.nowMs();
   do changeBatch(context, state, round);
-  while (changes.length >= BATCH_SIZE && round.transactionsInFlight < IN_FLIGHT_MAX);
+  while (changes.length >= batchSizeOf(round) && round.transactionsInFlight < IN_FLIGHT_MAX);
+}
+
+function batchSizeOf({ readsIndex }: Round): number {
+  return readsIndex ? ENTRIES_PER_BATCH : BATCH_SIZE;
 }
 
 function changeBatch(context: RetentionContext, state: RetentionState, round: Round): void {
@@ -209,7 +191,7 @@ function changeBatch(context: RetentionContext, state: RetentionState, round: Ro
   round.transactionsInFlight++;
   // The gossip coordinator does not support nested transactions.
   const flatUpTo = state.options.assigns ? -1 : changes.findIndex(({ kind }) => kind === 'txn');
-  const then = changes.splice(0, flatUpTo < 0 ? BATCH_SIZE : Math.min(Math.max(flatUpTo, 1), BATCH_SIZE));
+  const then = changes.splice(0, flatUpTo < 0 ? batchSizeOf(round) : Math.min(Math.max(flatUpTo, 1), BATCH_SIZE));
   const [inner] = then;
   if (flatUpTo === 0 && inner?.kind === 'txn') {
     const removal = { compare: [guard, ...inner.compare], then: inner.then, else: [] };
@@ -251,9 +233,18 @@ function endRound(context: RetentionContext, state: RetentionState, round: Round
   const oldFromMs = nowMs - retentionLeastMs;
   const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
   const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
-  if (isTooMuch || shareBefore(keys, keysFromMs) > 0) startRound(context, state, round, keysFromMs);
+  if (isTooMuch || shareBefore(keys, keysFromMs) > 0) return startRound(context, state, round, keysFromMs);
+  if (!round.readsIndex) state.lastScan = { guard: round.guard, atMs: nowMs, dueMs: round.scanDueMs };
+  else if (isScanDue(state, round)) return startRound(context, state, { ...round, readsIndex: false }, 0);
   // Runs beyond the count or size limit are deleted as soon as they are old enough.
-  else finish(shareBefore(executions, state.roomFromMs) > 0 ? nowMs : round.expiryMs);
+  if (shareBefore(executions, state.roomFromMs) > 0) return finish(nowMs);
+  finish(round.readsIndex ? Math.min(round.expiryMs, state.lastScan!.dueMs) : round.expiryMs);
+}
+
+/** Whether the runs themselves must be read. Another planner may have left records that the index no longer lists. */
+function isScanDue({ lastScan, options }: RetentionState, { guard, nowMs }: Round): boolean {
+  if (lastScan === null || !plainEqual(lastScan.guard, guard)) return true;
+  return nowMs >= lastScan.dueMs || Math.abs(nowMs - lastScan.atMs) >= Math.min(SCAN_EVERY_MS, options.retentionMs);
 }
 
 function onStore(context: RetentionContext, state: RetentionState, event: StoreEvent<RetentionContinuation>): void {
@@ -278,7 +269,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   }
   const { entries, rest } = consumePage(reading, settled.results);
   round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
-  const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
+  const changeOf = round.readsIndex ? changeOfListed : of === 'executions' ? changeOfExecution : removalOfOther;
   round.changes = round.changes.concat(entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
   round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);
   proceed(context, state, round);
@@ -303,6 +294,20 @@ function removalOfOther({ options }: RetentionState, round: Round, entry: KeyVal
   return isOld ? { kind: 'delete', key } : undefined;
 }
 
+/** Returns an operation that deletes an entry of the index and the runs that it lists, if they have expired. */
+function changeOfListed(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+  const finishedMs = finishedMsOf(entry.key);
+  if (finishedMs >= round.from.executionsMs) {
+    for (const { bytes } of endedRunsIn(entry)) addToSample(round.kept.executionsMs, finishedMs, bytes);
+    noteExpiry(round, finishedMs + state.options.retentionMs);
+    round.listedFromRevision = Math.min(round.listedFromRevision, entry.modRevision);
+    return undefined;
+  }
+  const { removal, leavesRuns } = removalOfListed(entry);
+  if (leavesRuns) state.lastScan = null;
+  return removal;
+}
+
 /**
  * Returns an operation that deletes or shrinks a finished run's record, if it has expired. Unreadable records are kept.
  */
@@ -315,14 +320,11 @@ function changeOfExecution({ options }: RetentionState, round: Round, entry: Key
   else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, plainSizeBytes(left));
   if (left !== undefined)
     noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
+  if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
+  else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
   if (left === execution) return undefined;
   if (left === undefined) return { kind: 'delete', key };
   return put(key, typeof entry.value === 'string' ? (packExecution(left) ?? left) : left);
-}
-
-/** A record that has already expired is ignored, because this scan deletes it. */
-function noteExpiry(round: Round, expiryMs: number): void {
-  if (expiryMs >= round.nowMs) round.expiryMs = Math.min(round.expiryMs, expiryMs);
 }
 
 function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
@@ -351,31 +353,7 @@ function removalIfUnchanged({ key, modRevision }: KeyValue, conditions: readonly
 function leftOf(options: SchedulerOptions, { nowMs, from }: Round, execution: Execution): Execution | undefined {
   const isKey = isRememberedKey(execution);
   if (!isKey && execution.finishedMs >= from.executionsMs) return execution;
-  if (!isKey && !isToBeRemembered(execution)) return undefined;
+  if (!isKey && !isToBeRemembered(execution.executionId)) return undefined;
   const key = isKey ? execution : rememberedKey(execution, options.dedupeKeyMs);
   return forgottenMs(key) >= nowMs && key.finishedMs >= from.keysMs ? key : undefined;
-}
-
-/*
- * Processing a page blocks the event loop for about 7 µs per record, so pages are small while the node and its store
- * are idle. On a busy node pages are large, because small pages could not keep up with the rate at which runs finish.
- */
-
-const PAUSE_MS_MIN = 5;
-/** Maximum scan rate, in records per millisecond. */
-const READ_PER_MS = 32;
-/**
- * The page size grows with the wait for the previous page. Each millisecond of waiting allows this many records (about
- * 0.5 ms of work).
- */
-const READ_PER_LATE_MS = 64;
-
-/** Returns the pause after a page, which limits the CPU time that the scan takes from tasks. */
-function pauseAfterMs(records: number): number {
-  return Math.max(PAUSE_MS_MIN, records / READ_PER_MS);
-}
-
-/** Returns the maximum size of the next page. `lateMs`, the wait for the last page, indicates how busy the node is. */
-function longestPage(lateMs: number): number {
-  return Math.max(PAUSE_MS_MIN * READ_PER_MS, Math.floor(lateMs * READ_PER_LATE_MS));
 }

@@ -6,12 +6,17 @@ import { REMOTE_PREFIX } from '../model/worker-messages.js';
  * layout.
  */
 export const KEYS = Object.freeze({
-  /** Covers all of the scheduler's keys, so a watch on it sees each transaction in full. */
+  /** Covers all of the scheduler's records, so a watch on it sees each transaction in full. */
   all: 'scheduler/',
   schedules: 'scheduler/schedules/',
   ticks: 'scheduler/ticks/',
   openExecutions: 'scheduler/executions/open/',
   doneExecutions: 'scheduler/executions/done/',
+  /**
+   * The index of finished runs, ordered by end time. It is outside `all`, because watchers of that prefix see the runs
+   * themselves.
+   */
+  ended: 'scheduler-ended/',
   claims: 'scheduler/claims/',
   /** Waiting runs, ordered by due time. */
   due: 'scheduler/due/',
@@ -130,6 +135,15 @@ export function idKeys(executionId: string): IdKeys {
 
 export function dueKey(notBeforeMs: number, executionId: string): string {
   return `${KEYS.due}${inKey(notBeforeMs)}/${executionId}`;
+}
+
+export function endedKey(finishedMs: number, executionId: string): string {
+  return `${KEYS.ended}${inKey(finishedMs)}/${executionId}`;
+}
+
+/** The end time in a key built by `endedKey`. */
+export function finishedMsOf(key: string): number {
+  return Number(key.slice(KEYS.ended.length, KEYS.ended.length + TIME_DIGITS));
 }
 
 /** The queue prefix for a limit, a priority and a set of eligible workers. The limit key `-` means no limit. */

@@ -1,9 +1,12 @@
 import { clusterVersionOf, type Compare } from '../../protocols/coordinator/index.js';
-import type { StoreClient, StoreContext } from '../../protocols/recipes/client/client.js';
+import type { StoreClient, StoreContext, Transaction } from '../../protocols/recipes/client/client.js';
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
+import type { Execution } from '../model/execution/records.js';
+import { cancelInPlace } from '../store/cancellation-hold.js';
+import { withEndListed } from '../store/ended-runs.js';
 import { KEYS } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
-import type { RecordForm } from '../store/places.js';
+import type { RecordForm, StoredPlaced } from '../store/places.js';
 import { releaseVersionOf, VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
 
@@ -50,7 +53,17 @@ export function isVersionUnchanged(store: StoreClient): Compare {
   return isUnchanged(KEYS.clusterVersion, entry?.modRevision ?? 0);
 }
 
-/** Whether a cancelled attempt keeps its worker slot until it has stopped. See `store/cancellation-hold.ts`. */
-export function usesHolds({ store, options }: { store: StoreClient; options: SchedulerOptions }): boolean {
-  return options.abortGraceMs !== undefined && hasReached(store, VERSION_12);
+/** Completes a transaction that stores `after`. From version 12, a run that has ended is listed in an index. */
+export function listingEnd(store: StoreClient, after: Execution, transaction: Transaction): Transaction {
+  return hasReached(store, VERSION_12) ? withEndListed(transaction, after) : transaction;
+}
+
+/** Cancels a run. From version 12, a running attempt keeps its slot until it has stopped (`cancellation-hold.ts`). */
+export function cancelPlaced(
+  { store, options }: { readonly store: StoreClient; readonly options: SchedulerOptions },
+  before: StoredPlaced,
+  after: Execution,
+): Transaction {
+  const mayHold = options.abortGraceMs !== undefined && hasReached(store, VERSION_12);
+  return listingEnd(store, after, cancelInPlace(before, after, mayHold));
 }

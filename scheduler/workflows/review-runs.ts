@@ -1,4 +1,4 @@
-import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
 import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import { TRANSACTIONS_MAX } from '../../protocols/recipes/client/lanes.js';
@@ -26,6 +26,7 @@ import {
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { isTerminal } from '../model/execution/execution.js';
+import { listingEnd } from '../upgrade/cluster-version.js';
 
 /**
  * After a rejected transaction, wait this long before checking the workflow run again. The caches can then catch up.
@@ -88,7 +89,7 @@ function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: numb
     // A run that this build cannot decode is left for another conductor.
     if (before === undefined || isMoving(context, state, lastPartOf(entry.key))) continue;
     const progress = startWorkflowRun(before.value.execution, nowMs, context.random('retry-jitter'));
-    sendMove(context, state, progress.run.executionId, moveTransaction(before, progress, state.leadership.guard, []));
+    sendMove(context, state, progress.run.executionId, moveTransaction(state, before, progress, []));
   }
   return Infinity;
 }
@@ -111,7 +112,7 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
     setDue(state.deadlines, runId, Math.min(timeouts.nextEndMs, Math.max(nextDeadlineMsOf(run), nowMs + RETRY_MS)));
   }
   if (progress === undefined) return;
-  sendMove(context, state, run.executionId, moveTransaction(before, progress, state.leadership.guard, events));
+  sendMove(context, state, run.executionId, moveTransaction(state, before, progress, events));
 }
 
 function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
@@ -128,9 +129,9 @@ function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
  * events. It commits only if the conductor is still the leader and the workflow run is unchanged.
  */
 function moveTransaction(
+  { store, leadership: { guard } }: LeaderState,
   before: StoredPlaced,
   { run, started }: Progress,
-  guard: Compare,
   events: readonly KeyValue[],
 ): Transaction {
   assert(run.executionId === before.value.execution.executionId, 'an update must not change the id of its run');
@@ -138,7 +139,7 @@ function moveTransaction(
   return {
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
-      ...moveOn(before, run).then,
+      ...listingEnd(store, run, moveOn(before, run)).then,
       ...started.flatMap((execution) => putInPlace(execution, 1, 0, before.form)),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],

@@ -100,19 +100,35 @@ type Origin<C> = { readonly continuation: C } | Batch<C>;
 /** Transactions from one queue (lane) that are sent in a single request. */
 export interface Batch<C> {
   readonly lane: string;
-  readonly parts: readonly Part<C>[];
+  /** One element for each transaction of the request. Each has the parts that were merged into that transaction. */
+  readonly groups: readonly (readonly Part<C>[])[];
 }
+
+/**
+ * Lets a lane merge a transaction with its neighbours that have the same `Merging` object (see `merge.ts`). Use it for
+ * transactions that rarely fail, because a failure costs the neighbours a round trip. A merged transaction that
+ * succeeds has no results.
+ */
+export interface Merging {
+  /** The puts under this prefix must have string values. They become one put of the joined strings, at the last key. */
+  readonly joinedPrefix?: string;
+}
+
+export const MERGE: Merging = Object.freeze({});
 
 /** One transaction in a batching queue, with the continuation (the caller's data) that is returned with its result. */
 export interface Part<C = object> {
   readonly transaction: Transaction;
   readonly continuation: C;
+  readonly merging?: Merging | undefined;
 }
 
 /** A queue of transactions that are sent in batches. See `transactTogether`. */
 export interface Lane<C> {
   readonly waiting: Part<C>[];
   batchesInFlight: number;
+  /** True while a zero-delay timer is about to send the waiting transactions. */
+  isTimerSet: boolean;
 }
 
 /**
@@ -328,8 +344,12 @@ export function sendToCoordinator(context: Pick<StoreContext, 'node' | 'send'>, 
 }
 
 /** Sends a batch as one transaction with nested transactions. A batch of one is sent unwrapped. */
-export function transactBatch<C extends object>(context: StoreContext, client: StoreClient<C>, batch: Batch<C>): void {
-  const [first, ...others] = batch.parts.map(({ transaction }) => transaction);
+export function transactBatch<C extends object>(
+  context: StoreContext,
+  client: StoreClient<C>,
+  batch: Batch<C>,
+  [first, ...others]: readonly Transaction[],
+): void {
   if (first === undefined) return;
   const then = [first, ...others].map(nested);
   const transaction = others.length === 0 ? first : { compare: [], then, else: [] };

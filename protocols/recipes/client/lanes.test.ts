@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CoordinatorRequest, Operation } from '../../coordinator/index.js';
 import { applyCommand, emptyStore, packTransaction, type Store } from '../../store/index.js';
-import { newStoreClient, type Settled, type StoreContext, type Transaction } from './client.js';
+import { MERGE, newStoreClient, type Merging, type Settled, type StoreContext, type Transaction } from './client.js';
 import { transactTogether } from './lanes.js';
 import { storeHandlers, type StoreEvent } from './routing.js';
 
@@ -44,6 +44,10 @@ class Owner {
     const then: readonly Operation[] = [{ kind: 'put', key, value, leaseId: '' }];
     const transaction: Transaction = { compare: [absent], then, else: [{ kind: 'get', key }] };
     transactTogether(this.context, this.state.store, 'lane', transaction, { continuation });
+  }
+
+  merge(transaction: Transaction, continuation: number, merging: Merging = MERGE): void {
+    transactTogether(this.context, this.state.store, 'lane', transaction, { continuation }, merging);
   }
 
   endMoment(): void {
@@ -151,4 +155,58 @@ test('keeps batches of large transactions under 128 KiB, and sends full ones con
   expect(owner.asked).toHaveLength(3);
   owner.answerAll();
   expect(owner.settled.map(({ kind }) => kind)).toEqual(Array(50).fill('done'));
+});
+
+const isAbsent = (key: string) => ({ key, target: 'create', operator: '=', operand: 0 }) as const;
+const put = (key: string, value = '') => ({ kind: 'put', key, value, leaseId: '' }) as const;
+
+test('merging changes neither the results nor the store', () => {
+  const guard = fc.record({ key: fc.constantFrom('taken', 'free'), operator: fc.constantFrom('=', '>') });
+  const rarely = fc.oneof({ arbitrary: fc.constant([]), weight: 12 }, fc.array(guard, { maxLength: 2 }));
+  fc.assert(
+    fc.property(fc.array(rarely, { maxLength: 150, size: 'max' }), (guards) => {
+      const [merged, separate] = [MERGE, undefined].map((merging) => {
+        const owner = new Owner(emptyStore());
+        owner.transact('taken', -1);
+        owner.answerAll();
+        guards.forEach((drawn, n) => {
+          const own = drawn.map((one) => ({ ...isAbsent(''), ...one }));
+          const compare = [isAbsent('free'), isAbsent(`k${n}`), ...own];
+          const transaction = { compare, then: [put(`k${n}`), put(`l${n}`)], else: [{ kind: 'get', key: 'taken' }] };
+          transactTogether(owner.context, owner.state.store, 'lane', transaction as Transaction, { n }, merging);
+        });
+        owner.answerAll();
+        const ends = owner.settled.map((end) =>
+          JSON.stringify([end.continuation, end.kind, end.kind === 'lost' && end.results]),
+        );
+        return { ends: ends.sort(), keys: [...owner.store.entries.keys()].sort() };
+      });
+      expect(merged).toEqual(separate);
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test('a merged transaction has each guard once, no reads, and one joined put', () => {
+  const owner = new Owner(emptyStore());
+  const merging = { joinedPrefix: 'list/' };
+  for (const name of ['a', 'c', 'b']) {
+    const then = [put(name), put(`list/${name}`, name)];
+    owner.merge({ compare: [isAbsent('guard'), isAbsent(name)], then, else: [{ kind: 'get', key: name }] }, 0, merging);
+  }
+  owner.endMoment();
+  expect(owner.asked.map(({ question }) => question)).toMatchObject([
+    {
+      compare: ['guard', 'a', 'c', 'b'].map(isAbsent),
+      then: [put('a'), put('c'), put('b'), put('list/c', 'acb')],
+      else: [],
+    },
+  ]);
+});
+
+test('transactions that arrive together are sent together, even if they fill more than one batch', () => {
+  const owner = new Owner(emptyStore());
+  for (let index = 0; index < 100; index++) owner.transact(`k${index}`, index);
+  owner.endMoment();
+  expect(owner.asked.map(({ question }) => question.then.length)).toEqual([64, 36]);
 });

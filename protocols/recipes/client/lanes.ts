@@ -1,9 +1,10 @@
-import type { Operation } from '../../coordinator/index.js';
+import type { Operation, OperationResult } from '../../coordinator/index.js';
 import { plainSizeBytes } from '../../store/index.js';
 import {
   transactBatch,
   type Batch,
   type Lane,
+  type Merging,
   type Outcome,
   type Part,
   type Settled,
@@ -11,6 +12,7 @@ import {
   type StoreContext,
   type Transaction,
 } from './client.js';
+import { alone, groupsOf, type Group } from './merge.js';
 import { assert } from '../../../runtime/assert.js';
 
 /**
@@ -44,10 +46,17 @@ export function transactTogether<C extends object>(
   name: string,
   transaction: Transaction,
   continuation: NoInfer<C>,
+  merging?: Merging,
 ): void {
-  if (isLaneFree(client, name)) context.setTimer(`lane/${name}`, 0, { type: 'send-lane', lane: name });
-  const { waiting } = laneOf(client, name);
-  const count = waiting.push({ transaction, continuation });
+  const lane = laneOf(client, name);
+  const { waiting } = lane;
+  if (waiting.length === 0 && lane.batchesInFlight === 0) {
+    lane.isTimerSet = true;
+    context.setTimer(`lane/${name}`, 0, { type: 'send-lane', lane: name });
+  }
+  const count = waiting.push(
+    merging === undefined ? { transaction, continuation } : { transaction, continuation, merging },
+  );
   const isHeavy = sizeOf(transaction.then) > BATCH_BYTES / TRANSACTIONS_MAX;
   if (count >= TRANSACTIONS_MAX || (isHeavy && fillsBatch(waiting))) sendWaiting(context, client, name);
 }
@@ -64,9 +73,18 @@ export function transactAll<C extends object>(
   sendWaiting(context, client, name);
 }
 
+/** Does the work of a lane's zero-delay timer now. Call it when no further transaction is about to follow. */
+export function flushLane(context: StoreContext, client: StoreClient, name: string): void {
+  const lane = client.lanes.get(name);
+  if (lane?.isTimerSet !== true) return;
+  lane.isTimerSet = false;
+  context.cancelTimer(`lane/${name}`);
+  sendWaiting(context, client, name, true);
+}
+
 function laneOf<C extends object>({ lanes }: StoreClient<C>, name: string): Lane<C> {
-  const lane = lanes.get(name) ?? { waiting: [], batchesInFlight: 0 };
-  lanes.set(name, lane);
+  let lane = lanes.get(name);
+  if (lane === undefined) lanes.set(name, (lane = { waiting: [], batchesInFlight: 0, isTimerSet: false }));
   return lane;
 }
 
@@ -89,27 +107,42 @@ export function endBatch<C extends object>(
   const lane = client.lanes.get(batch.lane);
   assert(lane !== undefined && lane.batchesInFlight > 0, 'a lane counts every batch that is in flight');
   lane.batchesInFlight--;
-  const ends = outcome.kind === 'failed' ? failedParts(context, client, batch, outcome) : partsOf(batch, outcome);
+  const ends =
+    outcome.kind === 'failed' ? failedParts(context, client, batch, outcome) : partsOf(context, client, batch, outcome);
   sendWaiting(context, client, batch.lane);
   return ends;
 }
 
+type NestedResult = Extract<OperationResult, { kind: 'txn' }>;
+
+/** Returns the results of a batch that the store has executed. The parts of a failed merge are sent again instead. */
 function partsOf<C extends object>(
-  { parts }: Batch<C>,
+  context: StoreContext,
+  client: StoreClient<C>,
+  { lane, groups }: Batch<C>,
   outcome: Exclude<Outcome, { kind: 'failed' }>,
 ): readonly Settled<C>[] {
-  const { revision, results } = outcome;
-  if (parts.length === 1) return parts.map(({ continuation }) => ({ ...outcome, continuation, left: 0 }));
-  const ends: Settled<C>[] = [];
-  parts.forEach(({ continuation }, position) => {
-    const result = results[position];
+  const { revision } = outcome;
+  const whole: OperationResult = { kind: 'txn', succeeded: outcome.kind === 'done', results: outcome.results };
+  const ended: { readonly part: Part<C>; readonly result: NestedResult }[] = [];
+  const again: Part<C>[] = [];
+  groups.forEach((parts, index) => {
+    const result = groups.length === 1 ? whole : outcome.results[index];
     if (result?.kind !== 'txn') return;
-    const left = parts.length - position - 1;
-    if (result.succeeded) ends.push({ kind: 'done', continuation, revision, results: result.results, position, left });
-    else ends.push({ kind: 'lost', continuation, revision, results: result.results, left });
+    if (parts.length === 1) ended.push({ part: parts[0]!, result });
+    else if (result.succeeded) for (const part of parts) ended.push({ part, result: MERGED });
+    else again.push(...parts);
   });
-  return ends;
+  if (again.length > 0) start(context, client, lane, again.map(alone));
+  return ended.map(({ part: { continuation }, result: { succeeded, results } }, position) => {
+    const left = ended.length - position - 1;
+    return succeeded
+      ? { kind: 'done', continuation, revision, results, position, left }
+      : { kind: 'lost', continuation, revision, results, left };
+  });
 }
+
+const MERGED: NestedResult = Object.freeze({ kind: 'txn', succeeded: true, results: [] });
 
 /**
  * Handles a failed batch. A batch that the store refused had no effect, so its transactions are resent one by one and
@@ -118,28 +151,31 @@ function partsOf<C extends object>(
 function failedParts<C extends object>(
   context: StoreContext,
   client: StoreClient<C>,
-  { lane, parts }: Batch<C>,
+  { lane, groups }: Batch<C>,
   outcome: Extract<Outcome, { kind: 'failed' }>,
 ): readonly Settled<C>[] {
+  const parts = groups.flat();
   const isRefused = outcome.error !== 'unavailable' && outcome.error !== 'unknown';
   if (!isRefused || parts.length === 1) {
     return parts.map(({ continuation }, position) => ({ ...outcome, continuation, left: parts.length - position - 1 }));
   }
-  for (const part of parts) start(context, client, lane, [part]);
+  for (const part of parts) start(context, client, lane, [alone(part)]);
   return [];
 }
 
-/** Sends the transactions that are waiting in a batching queue, up to the limit on batches in flight. */
-export function sendWaiting(context: StoreContext, client: StoreClient, name: string): void {
+/**
+ * Sends the full batches of a lane, up to the limit on batches in flight. With `isDue`, or if no batch is in flight, it
+ * sends the rest too, so that transactions that arrived together share a disk write.
+ */
+function sendWaiting(context: StoreContext, client: StoreClient, name: string, isDue = false): void {
   const lane = laneOf(client, name);
-  while (isToBeSent(lane)) {
-    start(context, client, name, takeBatch(lane.waiting));
+  const { waiting } = lane;
+  isDue ||= lane.batchesInFlight === 0;
+  while (waiting.length > 0 && lane.batchesInFlight < IN_FLIGHT_MAX && (isDue || fillsBatch(waiting))) {
+    const parts = takeBatch(waiting);
+    isDue &&= parts.length === TRANSACTIONS_MAX;
+    start(context, client, name, groupsOf(parts));
   }
-}
-
-function isToBeSent({ waiting, batchesInFlight }: Lane<object>): boolean {
-  if (batchesInFlight === 0) return waiting.length > 0;
-  return batchesInFlight < IN_FLIGHT_MAX && fillsBatch(waiting);
 }
 
 function fillsBatch(waiting: readonly Part[]): boolean {
@@ -151,11 +187,17 @@ function start<C extends object>(
   context: StoreContext,
   client: StoreClient<C>,
   name: string,
-  parts: readonly Part<C>[],
+  groups: readonly Group<C>[],
 ): void {
   const lane = client.lanes.get(name);
   if (lane !== undefined) lane.batchesInFlight++;
-  transactBatch(context, client, { lane: name, parts });
+  const batch = { lane: name, groups: groups.map(({ parts }) => parts) };
+  transactBatch(
+    context,
+    client,
+    batch,
+    groups.map(({ transaction }) => transaction),
+  );
 }
 
 /** Removes the next batch from the front of the queue. The batch has at least one transaction. */

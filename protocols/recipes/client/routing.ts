@@ -14,7 +14,7 @@ import {
   type StoreTimer,
 } from './client.js';
 import { isRunningLow } from './first-keys.js';
-import { endBatch, sendWaiting } from './lanes.js';
+import { endBatch, flushLane } from './lanes.js';
 import {
   mirrorEvents,
   mirrorRead,
@@ -163,7 +163,7 @@ function takeMessage<C extends object>(
     case 'fail-request':
       return ended(context, client, failRequest(context, client, message.requestId, message.mayHaveHappened));
     case 'send-lane':
-      sendWaiting(context, client, message.lane);
+      flushLane(context, client, message.lane);
       return [];
     case 'resync-mirror': {
       const mirror = client.mirrors.get(message.mirror);

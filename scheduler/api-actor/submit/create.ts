@@ -1,5 +1,5 @@
-import type { KeyValue, Operation } from '../../../protocols/coordinator/index.js';
-import { transact, type Transaction } from '../../../protocols/recipes/client/client.js';
+import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
+import { MERGE, transact, type Merging, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { idKeys, scheduleKey, type IdKeys } from '../../store/keys.js';
@@ -56,23 +56,41 @@ function createAssigned(context: ApiContext, state: ApiState, submission: Create
   const { execution } = submission;
   const keys = idKeys(execution.executionId);
   const { compare, then } = claimSlot(context, state, execution, slot, keys);
-  const transaction = { compare, then, else: keyOnlyReads(keys, scheduleKey(execution.task.id)) };
+  const transaction = {
+    compare: [...compare, ...scheduleGuards(submission)],
+    then,
+    else: keyOnlyReads(keys, scheduleKey(execution.task.id)),
+  };
   const slotFrom = { node: slot.node, token: slot.slots.token };
-  transactTogether(context, state.store, 'submissions', transaction, { ...submission, slotFrom });
+  transactTogether(
+    context,
+    state.store,
+    'submissions',
+    transaction,
+    { ...submission, slotFrom },
+    mergingOf(submission),
+  );
+}
+
+/** A submission with a dedupe key is often a duplicate, which would fail the runs that it is merged with. */
+function mergingOf({ execution }: CreateContinuation): Merging | undefined {
+  return execution.task.dedupeKey === '' ? MERGE : undefined;
+}
+
+/** The task must have no schedule, unless the submission leaves the schedule alone. */
+function scheduleGuards({ execution, keepsSchedule }: CreateContinuation): readonly Compare[] {
+  return keepsSchedule === true ? [] : [isAbsent(scheduleKey(execution.task.id))];
 }
 
 /**
  * Creates a pending run, which waits in the store for a worker. `schedule` adds conditions and operations on the task's
- * schedule to the transaction. By default, the task must have no schedule.
+ * schedule to the transaction. The default is `scheduleGuards`.
  */
 export function createQueued(
   context: ApiContext,
   state: ApiState,
   submission: CreateContinuation,
-  schedule: Pick<Transaction, 'compare' | 'then'> = {
-    compare: [isAbsent(scheduleKey(submission.execution.task.id))],
-    then: [],
-  },
+  schedule: Pick<Transaction, 'compare' | 'then'> = { compare: scheduleGuards(submission), then: [] },
 ): void {
   const { options, store } = state;
   const continuation = withStopped(submission, schedule.then);
@@ -86,7 +104,7 @@ export function createQueued(
     else: conflictReads(execution, isPlaced),
   };
   if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, { transaction, continuation });
-  else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation);
+  else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation, mergingOf(submission));
   else if (!options.assigns || !joinWriteInFlight(state, continuation))
     transact(context, store, transaction, continuation);
 }

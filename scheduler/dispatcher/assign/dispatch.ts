@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
-import type { Part, Settled } from '../../../protocols/recipes/client/client.js';
+import { MERGE, type Part, type Settled } from '../../../protocols/recipes/client/client.js';
 import { isLaneFree, transactAll, TRANSACTIONS_MAX } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { claimed } from '../../model/execution/execution.js';
@@ -155,6 +155,8 @@ function assignmentPart(
       withRateRecords(state, task, timeMs, moveOn(before, after, state.position, guards)),
     ),
     continuation,
+    // A failed merge delays its runs, which would let later runs of the same limit overtake them.
+    merging: task.limit === undefined ? MERGE : undefined,
   };
   const isPaced = countStart(state, execution, name, part, context.nowMs());
   if (isPaced) context.observe(observed.pacedStartSent(executionId, execution.attempt + 1, context.nowMs()));

@@ -13,7 +13,7 @@ import { holdIn, releaseHold } from '../../store/cancellation-hold.js';
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf, type StoredPlaced } from '../../store/places.js';
-import { hasReached } from '../../upgrade/cluster-version.js';
+import { hasReached, listingEnd } from '../../upgrade/cluster-version.js';
 import { MIRRORS, type LeaderWith } from '../base-state.js';
 import type { DispatcherContext, ReclaimContinuation } from '../messages.js';
 
@@ -76,7 +76,7 @@ function reclaim(context: DispatcherContext, state: State, before: StoredPlaced,
   const { execution } = before.value;
   const after = workerLost(execution, clusterMs(context, state), context.random('retry-jitter'));
   const isStillGone = isUnchanged(workerKey(execution.claim?.worker ?? ''), workerRevision);
-  const transaction = moveOn(before, after, 0, [state.leadership.guard, isStillGone]);
+  const transaction = listingEnd(state.store, after, moveOn(before, after, 0, [state.leadership.guard, isStillGone]));
   send(context, state, transaction, { kind: 'reclaim', key: placeOf(execution), lost: lostAttemptOf(after) });
 }
 

@@ -12,8 +12,7 @@ import { isRouted } from '../../model/routing/route-class.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { observed } from '../../observations.js';
 import type { SchedulerOptions } from '../../options.js';
-import { scheduleKey, type IdKeys } from '../../store/keys.js';
-import { isAbsent } from '../../store/operations.js';
+import { type IdKeys } from '../../store/keys.js';
 import { isNotPaused } from '../../store/paused-tasks.js';
 import { claimOf, placeClaimed, POSITIONS } from '../../store/places.js';
 import { isAssigning } from '../../upgrade/cluster-version.js';
@@ -212,8 +211,8 @@ export function claimSlot(
   { slots, limitGuard }: Slot,
   keys: IdKeys,
 ): Pick<Transaction, 'compare' | 'then'> {
-  const { id, limit } = execution.task;
-  const guards = [...slots.guards, isAbsent(scheduleKey(id)), ...isNotPaused(execution.task)];
+  const { limit } = execution.task;
+  const guards = [...slots.guards, ...isNotPaused(execution.task)];
   if (limit !== undefined) {
     assert(limitGuard !== undefined, 'a slot reserved under a limit must have a limit guard');
     guards.push(limitGuard);

@@ -183,7 +183,7 @@ export function pruneOld(context: PlannerContext, state: PlannerState): void {
   if (state.store.maySleep === true && isReady(state)) return requestRemoval(context, state, { remindsPlanner: true });
   pruneLater(context, state);
   if (!isReady(state)) return;
-  const prefixes = [KEYS.doneExecutions, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts];
+  const prefixes = [KEYS.doneExecutions, KEYS.ended, KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts];
   const operations = prefixes.map((prefix): Operation => ({ kind: 'range', prefix, limit: 1 }));
   readStore(context, state.store, operations, { kind: 'prune-read' });
 }
@@ -203,6 +203,7 @@ function requestRemoval(context: PlannerContext, state: LeaderState, extra: { re
     guard: state.leadership.guard,
     nowMs: clusterMs(context, state),
     includesRollouts: hasReached(state.store, VERSION_12),
+    readsIndex: hasReached(state.store, VERSION_12),
     ...extra,
   });
 }

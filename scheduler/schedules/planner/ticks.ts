@@ -32,7 +32,7 @@ import {
   replacing,
   withoutEarly,
 } from './transaction.js';
-import { isAssigning, isVersionUnchanged, recordFormOf, usesHolds } from '../../upgrade/cluster-version.js';
+import { isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
 import { readStore, transact, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../../store/keys.js';
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
@@ -209,7 +209,7 @@ function planOne(
   };
   const layout = { isAssigning: isPlaced, form: recordFormOf(state.store) };
   const planned = planTransaction(cursor, plan, guards, isLastOpen, layout);
-  const transaction = withoutLast(planned, plan, cursor.value, last, planning, usesHolds(state));
+  const transaction = withoutLast(planned, plan, cursor.value, last, planning, state);
   // A plan with many ticks fills a transaction on its own, so only single ticks are batched.
   if (isPlaced && plan.ticks.length === 1) transactTogether(context, state.store, LANE, transaction, continuation);
   else transact(context, state.store, transaction, continuation);
@@ -227,14 +227,14 @@ function withoutLast(
   before: Cursor,
   last: KeyValue | undefined,
   planning: Planning,
-  mayHold: boolean,
+  state: PlannerState,
 ): Transaction {
   const early = earlyOf(planning, before);
-  if (early !== undefined) return withoutEarly(transaction, lastInPlace(early), plan.cursor);
+  if (early !== undefined) return withoutEarly(transaction, lastInPlace(state, early), plan.cursor);
   if (plan.cursor.generation > before.generation) return withoutEarly(transaction, lastUnderId(last), plan.cursor);
   if (plan.replacesLast !== true) return transaction;
   const nowMs = plan.ticks.at(-1)!.recordedMs;
-  const replaced = planning.toReplace === undefined ? lastUnderId(last) : lastInPlace(planning.toReplace, mayHold);
+  const replaced = planning.toReplace === undefined ? lastUnderId(last) : lastInPlace(state, planning.toReplace);
   return replaced === undefined ? transaction : replacing(transaction, replaced, nowMs);
 }
 

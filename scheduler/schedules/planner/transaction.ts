@@ -1,7 +1,7 @@
 import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
 import type { Transaction } from '../../../protocols/recipes/client/client.js';
 import { doneKey, openKey, scheduleKey, tickKey } from '../../store/keys.js';
-import { cancelInPlace } from '../../store/cancellation-hold.js';
+import { cancelPlaced } from '../../upgrade/cluster-version.js';
 import { cancelled } from '../../model/execution/execution.js';
 import { cancelExecution, isAbsent, isPresent, isUnchanged, put, readExecution } from '../../store/operations.js';
 import { putInPlace, type RecordForm, type StoredPlaced } from '../../store/places.js';
@@ -67,8 +67,8 @@ export interface LastExecution {
 }
 
 /** Builds a `LastExecution` for clusters with a dispatcher. */
-export function lastInPlace(last: StoredPlaced, mayHold = false): LastExecution {
-  return { execution: last.value.execution, moveOn: (after) => cancelInPlace(last, after, mayHold) };
+export function lastInPlace(state: Parameters<typeof cancelPlaced>[0], last: StoredPlaced): LastExecution {
+  return { execution: last.value.execution, moveOn: (after) => cancelPlaced(state, last, after) };
 }
 
 /** Builds a `LastExecution` for clusters in which workers claim runs. */

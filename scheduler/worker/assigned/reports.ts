@@ -23,6 +23,8 @@ import {
   type RunnerMessage,
   type RunnerState,
 } from './state.js';
+import { listingEnd } from '../../upgrade/cluster-version.js';
+import { MERGE_ENDS } from '../../store/ended-runs.js';
 
 /** The state machine for assigned attempts. The store accepts a result unless the run was reclaimed or cancelled. */
 export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAttempt>({
@@ -37,9 +39,11 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     return 'released';
   },
   sendReport(context, state, attempt, after, continuation) {
-    const { compare, then, else: reads } = withProgressKeyDeleted(moveOn(attempt.assignment, after), attempt);
+    const move = listingEnd(state.store, after, moveOn(attempt.assignment, after));
+    const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
-    transactTogether(context, state.store, 'reports', fenced(state, { compare, then, else: otherwise }), continuation);
+    const report = fenced(state, { compare, then, else: otherwise });
+    transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
   },
   findRun,
 });

@@ -1,0 +1,108 @@
+import { expect, it } from 'vitest';
+import type { Operation } from '../../protocols/coordinator/index.js';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { Message } from '../../runtime/schema/data.js';
+import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
+import { execution, SingleNode, withCoordinatorHandlers } from '../single-node.fixture.js';
+import { withEndListed } from '../store/ended-runs.js';
+import { doneKey, KEYS, lastPartOf } from '../store/keys.js';
+import { isAbsent, put } from '../store/operations.js';
+import { executionIn } from '../store/stored-execution.js';
+import { isRememberedKey } from './remembered-key.js';
+import { RETENTION_ACTOR, retention } from './retention.js';
+
+const NOW_MS = 100_000_000;
+const MINUTE_MS = 60_000;
+
+class History extends SingleNode {
+  readonly #reads: { scans: number };
+
+  constructor(options: Partial<SchedulerOptions>) {
+    const reads = { scans: 0 };
+    const counting = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
+      const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
+      if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) reads.scans++;
+      handle(context);
+    });
+    super(counting, {
+      name: RETENTION_ACTOR,
+      definition: retention,
+      params: { ...DEFAULT_SCHEDULER_OPTIONS, ...options },
+    });
+    this.#reads = reads;
+    // A new leader reads the runs once.
+    this.prune();
+  }
+  end(id: string, minutesAgo: number, isListed = true): void {
+    const run = execution(id, 'SUCCEEDED', 1, NOW_MS - minutesAgo * MINUTE_MS);
+    const ending = { compare: [], then: [put(doneKey(id), run)], else: [] };
+    this.write((isListed ? withEndListed(ending, run) : ending).then);
+  }
+  /** Runs retention, and returns whether it read the runs themselves. */
+  prune(minutesLater = 0, leader = 'first'): boolean {
+    this.#reads.scans = 0;
+    const request = { guard: isAbsent(leader), nowMs: NOW_MS + minutesLater * MINUTE_MS, readsIndex: true };
+    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', ...request } as Message);
+    this.passMs(200, 5);
+    return this.#reads.scans > 0;
+  }
+  ids(prefix: string = KEYS.doneExecutions): readonly string[] {
+    return this.read(prefix).map(({ key }) => lastPartOf(key));
+  }
+}
+
+it.each([{ retentionMs: 35 * MINUTE_MS }, { retentionCount: 2 }, { retentionBytes: 2_500 }])(
+  'with %o, the oldest runs and their index entries are deleted without reading a run',
+  (options) => {
+    const history = new History(options);
+    for (const ago of [50, 40, 30, 20]) history.end(`a=${ago}`, ago);
+    expect(history.prune()).toBe(false);
+    expect(history.ids()).toEqual(['a=20', 'a=30']);
+    expect(history.ids(KEYS.ended)).toEqual(['a=30', 'a=20']);
+  },
+);
+
+it('a listed run with a dedupe key leaves a marker', () => {
+  const history = new History({ retentionCount: 1 });
+  history.end('a~key', 20);
+  history.end('a=1', 10);
+  history.prune();
+  const left = history
+    .read(KEYS.doneExecutions)
+    .map((entry) => [lastPartOf(entry.key), isRememberedKey(executionIn(entry)!.value)]);
+  expect(left).toEqual([
+    ['a=1', false],
+    ['a~key', true],
+  ]);
+  expect(history.prune(1)).toBe(false);
+});
+
+it('an old index entry does not delete a newer run with the same id', () => {
+  const history = new History({ retentionMs: 30 * MINUTE_MS });
+  history.end('a=1', 40);
+  history.write([{ kind: 'delete', key: doneKey('a=1') }]);
+  history.end('a=1', 0);
+  history.prune();
+  expect(history.ids()).toEqual(['a=1']);
+  expect(history.ids(KEYS.ended)).toEqual(['a=1']);
+});
+
+it('runs from before the index are read on every pass until they are gone', () => {
+  const history = new History({ retentionMs: 30 * MINUTE_MS });
+  history.end('a=old', 28, false);
+  history.end('a=new', 0);
+  expect([history.prune(0, 'second'), history.prune(1, 'second'), history.prune(3, 'second')]).toEqual([
+    true,
+    true,
+    true,
+  ]);
+  expect(history.ids()).toEqual(['a=new']);
+  expect(history.prune(4, 'second')).toBe(false);
+});
+
+it('a run that a lagging node did not list is found within an hour', () => {
+  const history = new History({ retentionMs: 120 * MINUTE_MS });
+  history.end('a=unlisted', 100, false);
+  history.prune(60);
+  expect(history.ids()).toEqual([]);
+});

@@ -1,0 +1,29 @@
+import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import { endedRunsIn } from '../store/ended-runs.js';
+import { doneKey } from '../store/keys.js';
+import { isToBeRemembered } from './remembered-key.js';
+
+/**
+ * The maximum number of index entries that one transaction removes. An entry lists up to 20 runs, and deleting them
+ * blocks the event loop of every member.
+ */
+export const ENTRIES_PER_BATCH = 25;
+
+/**
+ * Builds the operation that deletes an entry of the index of finished runs, and the runs that it lists. `leavesRuns` is
+ * true if some of them need a dedupe marker. Those runs stay for the scan of `done/`, which writes the markers.
+ */
+export function removalOfListed(entry: KeyValue): { readonly removal: Operation; readonly leavesRuns: boolean } {
+  const listed = endedRunsIn(entry);
+  const keys = listed.flatMap(({ executionId }) => (isToBeRemembered(executionId) ? [] : doneKey(executionId)));
+  // The scan may have deleted a listed run already, and a newer run may have taken its id.
+  const compare = keys.map((key): Compare => ({
+    key,
+    target: 'create',
+    operator: '<',
+    operand: entry.modRevision + 1,
+  }));
+  const unlist: Operation = { kind: 'delete', key: entry.key };
+  const then = [unlist, ...keys.map((key): Operation => ({ kind: 'delete', key }))];
+  return { removal: { kind: 'txn', compare, then, else: [unlist] }, leavesRuns: keys.length < listed.length };
+}

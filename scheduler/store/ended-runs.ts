@@ -1,0 +1,39 @@
+import type { KeyValue } from '../../protocols/coordinator/index.js';
+import type { Merging, Transaction } from '../../protocols/recipes/client/client.js';
+import { plainSizeBytes } from '../../protocols/store/index.js';
+import { isTerminal } from '../model/execution/execution.js';
+import type { Execution } from '../model/execution/records.js';
+import { endedKey, KEYS } from './keys.js';
+import { put } from './operations.js';
+
+/*
+ * From cluster version 12, the transaction that ends a run also lists it in an index that is ordered by end time. Runs
+ * that are reported together share one entry, whose key has the latest of their end times. An entry has one line for
+ * each run: its size in bytes, a space, and its id.
+ *
+ * Retention reads this index instead of the runs. A reader that must see every finished run should use the entries'
+ * revisions as its cursor, because a late report adds an entry below the last key.
+ */
+
+/** A finished run as the index lists it. `bytes` is its size as `retentionBytes` counts it. */
+export interface EndedRun {
+  readonly executionId: string;
+  readonly bytes: number;
+}
+
+/** How a lane merges the transactions that end runs. */
+export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended });
+
+/** Extends the transaction that stores `after`, so that it lists the run in the index if the run has ended. */
+export function withEndListed(transaction: Transaction, after: Execution): Transaction {
+  if (!isTerminal(after.state)) return transaction;
+  const { executionId, finishedMs } = after;
+  const entry = put(endedKey(finishedMs, executionId), `${plainSizeBytes(after)} ${executionId}\n`);
+  return { compare: transaction.compare, then: [...transaction.then, entry], else: transaction.else };
+}
+
+/** The runs that an index entry lists. Damaged lines are skipped. */
+export function endedRunsIn({ value }: KeyValue): readonly EndedRun[] {
+  if (typeof value !== 'string') return [];
+  return [...value.matchAll(/^(\d+) (.+)$/gm)].map(([, bytes, id]) => ({ executionId: id!, bytes: Number(bytes) }));
+}
