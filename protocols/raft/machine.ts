@@ -17,8 +17,15 @@ export interface StateMachine<State> {
   init(): State;
   /**
    * Applies the command at log `index`, and may mutate `state`. Report an invalid command in the result; do not throw.
+   * @param original The command before `pack`, if this member packed it. It saves unpacking. The effect and the result
+   * must be the same without it.
    */
-  apply(state: State, command: Plain, index: number): Applied;
+  apply(state: State, command: Plain, index: number, original?: Plain): Applied;
+  /**
+   * Returns a compact form of a proposed command, which the log then stores and replicates instead. Returns undefined
+   * to leave the command as it is. Must not change the state.
+   */
+  pack?(state: State, command: Plain): Plain | undefined;
   /**
    * Converts the state to plain data for a snapshot; `ofImage` converts it back. The default handles plain data, Map,
    * Set and typed arrays.

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { StateMachine } from './machine.js';
 import { MemberUnderTest } from './member.fixture.js';
 import type { RaftMessageOf } from './messages.js';
 import type { RaftParameters } from './parameters.js';
@@ -125,5 +126,37 @@ describe('request limits', () => {
     expect(member.answerTo(3)).toMatchObject({ type: 'propose-failed', reason: 'over-quota' });
     member.ask(4, propose('d', 'x'.repeat(100)));
     expect(forwarded(member)).toHaveLength(3);
+  });
+});
+
+describe('a packed command', () => {
+  /** A leader whose state machine packs each number as a string, and records the arguments of `apply`. */
+  function packingLeader() {
+    const applied: unknown[] = [];
+    const machine: StateMachine<null> = {
+      init: () => null,
+      pack: (_, command) => (typeof command === 'number' ? `packed ${command}` : undefined),
+      apply: (_, command, _index, original) => ({ result: applied.push([command, original]) }),
+      query: () => null,
+    };
+    const leader = new MemberUnderTest(undefined, undefined, {}, false, machine).lead();
+    leader.ask(1, propose('a', 7));
+    return { leader, applied };
+  }
+
+  it('is logged in packed form, and applied with the original of the first proposal', () => {
+    const { leader, applied } = packingLeader();
+    leader.ask(2, propose('a', 8));
+    leader.sync();
+    leader.accept('n2', 2);
+    expect(leader.state.log.entries.at(-1)?.command).toBe('packed 7');
+    expect(applied).toEqual([['packed 7', 7]]);
+    expect(leader.state.originals.size).toBe(0);
+  });
+
+  it('does not pass its original to the entry that replaces it', () => {
+    const { leader, applied } = packingLeader();
+    leader.append('n2', 2, [1, 1], [2], 2);
+    expect(applied).toEqual([[0, undefined]]);
   });
 });

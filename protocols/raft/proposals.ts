@@ -30,16 +30,20 @@ const CALLERS_MAX = 16;
  * Handles a proposal. The leader appends and replicates the proposal immediately (§5.3); any other member forwards it
  * to the leader. The proposer gets a reply when the entry is applied or the leader steps down.
  */
-export function onPropose(turn: RaftTurn, message: RaftMessageOf<'propose'>): void {
+export function onPropose(turn: RaftTurn, proposed: RaftMessageOf<'propose'>): void {
+  const { state, machine } = turn;
+  const packed = machine.pack?.(state.replica.machine, proposed.command);
+  const message = packed === undefined ? proposed : { ...proposed, command: packed };
   const { requestId, command, session } = message;
   const bytes = sizeOf(requestId, command);
-  const { maxCommandBytes } = turn.state.parameters;
+  const { maxCommandBytes } = state.parameters;
   const problem =
     bytes > maxCommandBytes
       ? `command has about ${bytes} bytes; the limit is ${maxCommandBytes}`
       : (findNotPlain(command, 'command') ?? validateSession(message));
   const inSession = session === undefined ? {} : { session: { kind: 'propose', ...session } as const };
-  request(turn, message, bytes, problem, { term: turn.state.term, requestId, command, ...inSession });
+  const isAppended = request(turn, message, bytes, problem, { term: state.term, requestId, command, ...inSession });
+  if (isAppended && packed !== undefined) state.originals.set(lastIndex(state.log), proposed.command);
 }
 
 /** Opens a client session (thesis, §6.3). It is deduplicated like any request, so a retry returns the same session. */
@@ -58,18 +62,25 @@ export function onRegisterSession(turn: RaftTurn, message: RaftMessageOf<'regist
 
 /**
  * Handles a client request in one of three ways: replies immediately, forwards the request to the leader, or appends
- * its log entry.
+ * its log entry. Returns true if it appended the entry.
  */
-function request(turn: RaftTurn, message: Request, bytes: number, problem: string | undefined, entry: LogEntry): void {
+function request(
+  turn: RaftTurn,
+  message: Request,
+  bytes: number,
+  problem: string | undefined,
+  entry: LogEntry,
+): boolean {
   const { context, state } = turn;
   const { requestId } = message;
   const replyTo = context.replyTo();
-  if (problem !== undefined) return failProposal(turn, replyTo, requestId, { error: 'invalid', detail: problem });
-  if (!admitProposal(turn, message, bytes, replyTo)) return;
+  if (problem !== undefined) failProposal(turn, replyTo, requestId, { error: 'invalid', detail: problem });
+  if (problem !== undefined || !admitProposal(turn, message, bytes, replyTo)) return false;
   appendEntries(turn, [entry]);
   if (entry.session?.kind === 'propose') state.sessionEntries.set(entry.session.id, lastIndex(state.log));
   state.proposals.set(requestId, [replyTo]);
   replicateToAll(turn);
+  return true;
 }
 
 /** Estimated bytes of the entry. */

@@ -166,6 +166,8 @@ export interface RaftState {
 
   /** Leader: the callers waiting for each uncommitted request. Cleared on stepping down. */
   readonly proposals: Map<string, ReplyTo[]>;
+  /** Leader: the unapplied commands that this member packed, as they were proposed, by log index. */
+  readonly originals: Map<number, Plain>;
   /** Leader: for each client session with unapplied proposals, the log index of its latest proposal. */
   readonly sessionEntries: Map<number, number>;
   /** Leader: the estimated size of the uncommitted requests. */
@@ -223,6 +225,7 @@ export function initialState(parameters: RaftParameters, machine: AnyStateMachin
     durableIndex: 0,
     pendingWrites: [],
     proposals: new Map(),
+    originals: new Map(),
     sessionEntries: new Map(),
     uncommittedBytes: 0,
     forwardedCount: 0,

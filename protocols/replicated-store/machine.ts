@@ -13,6 +13,7 @@ import {
   mayPack,
   packEntry,
   packOutcome,
+  packTransaction,
   readFrozen,
   readFrozenPage,
   readStore,
@@ -29,6 +30,7 @@ import {
   type StoreEntry,
   type StoreImage,
   type StoreLimits,
+  type Transaction,
 } from '../store/index.js';
 
 /** A linearizable query to a replica. Its operations must be read-only and already validated. */
@@ -70,6 +72,11 @@ export interface ReplicatedStoreOptions {
   readonly reportsPrevious?: boolean;
   /** The key prefixes whose entries are sent to the subscriber after a snapshot is restored. Default: none. */
   readonly summarized?: readonly string[];
+  /**
+   * Whether to pack transactions for the log, once the cluster version allows it. The proposer then gets a packed
+   * outcome. Default false.
+   */
+  readonly packs?: boolean;
 }
 
 /**
@@ -86,8 +93,12 @@ export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMach
     ofImage: (image: Plain) => storeOfImage(image as StoreImage),
     inParts: storeInParts,
     summary: (store: Store) => summaryOf(store, options),
-    apply: (store: Store, command: Plain, index: number) =>
-      applyEntry(store, command as StoreEntry | PackedTransaction, index, options),
+    apply: (store: Store, command: Plain, index: number, original?: Plain) =>
+      applyEntry(store, command as StoreEntry | PackedTransaction, original as Transaction | undefined, index, options),
+    pack(store: Store, command: Plain) {
+      const entry = command as StoreEntry | PackedTransaction;
+      return options.packs === true && entry.kind === 'txn' && mayPack(store) ? packTransaction(entry) : undefined;
+    },
     query: (store: Store, query: Plain) => answerQuery(store, query as StoreQuery),
   });
 }
@@ -112,6 +123,7 @@ const storeInParts: ImageInParts<Store> = Object.freeze({
 function applyEntry(
   store: Store,
   entry: StoreEntry | PackedTransaction,
+  original: Transaction | undefined,
   index: number,
   options: ReplicatedStoreOptions,
 ): { result: Plain; notice: Plain } {
@@ -120,7 +132,7 @@ function applyEntry(
     const noted: StoreNotice = { kind: 'noted', index, checkpoint: entry };
     return { result: null, notice: noted };
   }
-  const command = entry.kind === 'packed-txn' ? unpackTransaction(entry) : entry;
+  const command = entry.kind === 'packed-txn' ? (original ?? unpackTransaction(entry)) : entry;
   const applied = applyCommand(store, command.kind === 'lease-expire' ? command : { ...command, requestId: '' });
   const events = eventsForNotice(store, applied.events, options);
   const summary: Applied = { ...applied, outcome: withoutResults(applied), events };

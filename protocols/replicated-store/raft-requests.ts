@@ -1,6 +1,6 @@
 import { addressOf, type Address, type NodeId } from '../../runtime/actor/address.js';
 import { RAFT_ACTOR, type RaftMessage } from '../raft/index.js';
-import type { PackedTransaction, StoreEntry } from '../store/index.js';
+import type { StoreEntry } from '../store/index.js';
 import type { Lessor, LessorContext } from './lessor.js';
 import type { StoreQuery } from './machine.js';
 
@@ -17,7 +17,7 @@ export function propose(
   context: LessorContext,
   { options }: Lessor,
   requestId: string,
-  entry: StoreEntry | PackedTransaction,
+  entry: StoreEntry,
   continuation: object,
   { direct }: { readonly direct: boolean },
 ): void {

@@ -5,6 +5,7 @@ import {
   operationResultType,
   operationType,
   type CoordinatorError,
+  type OperationResult,
 } from '../coordinator/index.js';
 
 /**
@@ -48,3 +49,7 @@ export type Outcome = Infer<typeof outcomeType>;
 export function failed(error: CoordinatorError, detail: string): Extract<Outcome, { kind: 'failed' }> {
   return { kind: 'failed', error, detail };
 }
+
+/** The usual results of writes. They are shared, because a transaction can have hundreds of them. */
+export const PUT_RESULT: OperationResult = Object.freeze({ kind: 'put' });
+export const DELETED_ONE: OperationResult = Object.freeze({ kind: 'delete', deleted: 1 });

@@ -1,5 +1,5 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
-import { CLUSTER_VERSION_KEY, clusterVersionOf, PACKING_VERSION, type KeyValue } from '../../coordinator/index.js';
+import { CLUSTER_VERSION_KEY, clusterVersionOf, type KeyValue } from '../../coordinator/index.js';
 import {
   applyNotice,
   applySummary,
@@ -18,11 +18,9 @@ import {
 import {
   defaultStoreLimits,
   findOperationsFault,
-  packTransaction,
   unpackOutcome,
   type Outcome,
   type PackedOutcome,
-  type PackedTransaction,
   type StoreCommand,
 } from '../../store/index.js';
 import { answerClient, answerOf, failClient, continuationOfResponse } from './replies.js';
@@ -115,17 +113,11 @@ export const raftCoordinatorActor: Actor<CoordinatorState, CoordinatorMessage, C
 function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn'>): void {
   const { requestId, compare, then, else: otherwise } = message;
   const continuation = { for: 'txn', replyTo: turn.context.replyTo(), requestId } as const;
-  const packed = turn.state.mayPack ? packTransaction(message) : undefined;
-  change(turn, requestId, packed ?? { kind: 'txn', requestId: '', compare, then, else: otherwise }, continuation);
+  change(turn, requestId, { kind: 'txn', requestId: '', compare, then, else: otherwise }, continuation);
 }
 
 /** Proposes a write. Raft deduplicates by `requestId`, so the command itself has none. */
-function change(
-  turn: CoordinatorTurn,
-  requestId: string,
-  command: StoreCommand | PackedTransaction,
-  continuation: Continuation,
-): void {
+function change(turn: CoordinatorTurn, requestId: string, command: StoreCommand, continuation: Continuation): void {
   countRequest(turn);
   propose(turn.context, turn.state, requestId, command, continuation, { direct: false });
 }
@@ -172,10 +164,11 @@ function onRaftApplied(turn: CoordinatorTurn, event: CoordinatorMessageOf<'raft-
     applyNotice(context, state, notice);
     if (notice.kind !== 'applied') continue;
     const { events } = notice.applied;
-    learnVersion(
-      state,
-      events.map(({ entry }) => entry),
-    );
+    if (!state.mayNote)
+      learnVersion(
+        state,
+        events.map(({ entry }) => entry),
+      );
     serveChange(turn, events);
     applyElectionEvents(turn, events);
   }
@@ -197,7 +190,6 @@ function onRaftRestored(turn: CoordinatorTurn, message: CoordinatorMessageOf<'ra
 function learnVersion(state: CoordinatorState, entries: readonly KeyValue[]): void {
   const version = clusterVersionOf(entries.find(({ key }) => key === CLUSTER_VERSION_KEY)?.value ?? null);
   if (version >= CHECKPOINTS_SINCE_VERSION) state.mayNote = true;
-  if (version >= PACKING_VERSION) state.mayPack = true;
 }
 
 function onProposed(turn: CoordinatorTurn, message: CoordinatorMessageOf<'proposed'>): void {

@@ -60,8 +60,6 @@ export interface CoordinatorState extends Lessor {
   readonly memberViewers: Set<Client>;
   /** Whether the replicated state has reached `maxStateBytes`. */
   isFull: boolean;
-  /** Whether all members understand the compact (packed) encoding of transactions. */
-  mayPack: boolean;
   /** Whether Raft runs with `sleepsWhenIdle` and leads a group without other members. */
   isSole: boolean;
   /** Whether the clients may stop polling. See `sleep.ts`. */
@@ -88,7 +86,6 @@ export function initialCoordinator(parameters: CoordinatorParameters): Coordinat
     viewTerm: 0,
     memberViewers: new Set(),
     isFull: false,
-    mayPack: false,
     isSole: false,
     maySleep: false,
     requestsSinceWake: 0,

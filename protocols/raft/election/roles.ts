@@ -62,6 +62,8 @@ function endLeadership(turn: RaftTurn): void {
       context.answer(replyTo, { type: 'propose-failed', requestId, error: 'unknown', detail });
   }
   state.proposals.clear();
+  // Another leader may replace the entries at these indexes.
+  state.originals.clear();
   state.sessionEntries.clear();
   failReads(turn, `${state.self} lost its leadership before the read was confirmed`);
   postponeElection(turn);

@@ -76,6 +76,7 @@ function applyCommitted(turn: RaftTurn): void {
     const entry = entryAt(state.log, index);
     const outcome = applyEntry(turn, entry, index, notices);
     state.applied = index;
+    state.originals.delete(index);
     state.appliedBytes += requestBytesAt(state.log, index);
     if (state.role === 'leader') state.uncommittedBytes -= requestBytesAt(state.log, index);
     const { requestId } = entry;
@@ -168,7 +169,7 @@ function effectOf({ state, machine }: RaftTurn, entry: LogEntry, index: number, 
     registerSession(replica.sessions, index, entry.session.idleEntries);
     return index;
   }
-  const { result, notice } = machine.apply(replica.machine, entry.command, index);
+  const { result, notice } = machine.apply(replica.machine, entry.command, index, state.originals.get(index));
   if (notice !== undefined) notices.push(notice);
   return result;
 }

@@ -1,6 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import type { KeyValue, NestedTransaction, Operation, OperationResult, WatchEvent } from '../../coordinator/index.js';
-import { failed, type Outcome, type Transaction } from '../command.js';
+import { DELETED_ONE, failed, PUT_RESULT, type Outcome, type Transaction } from '../command.js';
 import { compareHolds } from './compare.js';
 import { entriesWithin, entryOf } from '../data/entries.js';
 import { saveBeforeChange } from '../snapshots/frozen-entries.js';
@@ -127,12 +127,14 @@ function putKey(store: Store, put: Put, revision: number, events: WatchEvent[]):
   };
   store.entries.set(key, entry);
   events.push({ kind: 'put', entry });
-  return put.previous === true ? { kind: 'put', previous: before ?? null } : { kind: 'put' };
+  return put.previous === true ? { kind: 'put', previous: before ?? null } : PUT_RESULT;
 }
 
 function deleteKeys(store: Store, operation: Delete, revision: number, events: WatchEvent[]): OperationResult {
   if (operation.kind === 'delete' && operation.previous !== true) {
-    return { kind: 'delete', deleted: deleteKey(store, operation.key, revision, events) === undefined ? 0 : 1 };
+    return deleteKey(store, operation.key, revision, events) === undefined
+      ? { kind: 'delete', deleted: 0 }
+      : DELETED_ONE;
   }
   const named = operation.kind === 'delete' ? [operation] : entriesWithin(store, spanOf(operation));
   const previous: KeyValue[] = [];

@@ -1,5 +1,5 @@
 import type { OperationResult } from '../../coordinator/index.js';
-import type { Outcome } from '../command.js';
+import { DELETED_ONE, PUT_RESULT, type Outcome } from '../command.js';
 import { packedText } from './packed-text.js';
 
 /**
@@ -54,8 +54,8 @@ function addResult(items: Item[], result: OperationResult): void {
 function takeResult(left: Item[]): OperationResult {
   const item = left.pop()!;
   if (typeof item !== 'number') return item;
-  if (item >= 0) return { kind: 'delete', deleted: item };
-  if (item === PUT) return { kind: 'put' };
+  if (item >= 0) return item === 1 ? DELETED_ONE : { kind: 'delete', deleted: item };
+  if (item === PUT) return PUT_RESULT;
   const results = new Array<OperationResult>(left.pop() as number);
   for (let at = 0; at < results.length; at++) results[at] = takeResult(left);
   return { kind: 'txn', succeeded: item === SUCCEEDED, results };
