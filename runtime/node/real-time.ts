@@ -59,6 +59,10 @@ export const REAL_TIMERS = {
   clearImmediate: original(nodeTimers, 'clearImmediate'),
 } as Timers;
 
+const realHrtime = original(process, 'hrtime');
+const realNextTick = original(process, 'nextTick');
+const realQueueMicrotask = original(globalThis, 'queueMicrotask');
+
 let ignoresFakes = false;
 
 /** From now on, every node in this process runs in real time, whatever fake timers are installed. */
@@ -103,17 +107,17 @@ export const performance = {
 };
 
 export function nextTick(...args: Parameters<typeof process.nextTick>): void {
-  (ignoresFakes ? original(process, 'nextTick') : process.nextTick)(...args);
+  (ignoresFakes ? realNextTick : process.nextTick)(...args);
 }
 
 export function queueMicrotask(callback: () => void): void {
-  (ignoresFakes ? original(globalThis, 'queueMicrotask') : globalThis.queueMicrotask)(callback);
+  (ignoresFakes ? realQueueMicrotask : globalThis.queueMicrotask)(callback);
 }
 
 export function hrtime(): [seconds: number, nanoseconds: number] {
   const virtualMs = virtualTime()?.monotonicMs();
   if (virtualMs !== undefined) return [Math.floor(virtualMs / 1000), (virtualMs % 1000) * 1_000_000];
-  return (ignoresFakes ? original(process, 'hrtime') : process.hrtime)();
+  return (ignoresFakes ? realHrtime : process.hrtime)();
 }
 
 /** `Date.now()`. */

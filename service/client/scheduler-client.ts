@@ -8,7 +8,7 @@ import {
   type SchedulerAnswer,
   type SchedulerRequest,
 } from '../../scheduler/requests/index.js';
-import { inCleanContextOn } from '../process/async-context.js';
+import { inNodeContext } from '../process/async-context.js';
 import { startSpan, isTracing } from '../tracing/spans.js';
 
 /** The timeout of a request. The scheduler times out sooner, so callers get its more specific error. */
@@ -98,7 +98,7 @@ export class SchedulerClient {
   #replyTo(request: SchedulerRequest): Promise<SchedulerReply> {
     // The node handles many callers' requests in one batch, so it must not inherit any caller's async context.
     return new Promise((reply) =>
-      inCleanContextOn(this.#time, () => this.#ask({ request, sinceMs: performance.now(), pause: undefined, reply })),
+      inNodeContext(this.#time, () => this.#ask({ request, sinceMs: performance.now(), pause: undefined, reply })),
     );
   }
 
@@ -139,7 +139,7 @@ export class SchedulerClient {
   }
 
   #answered(questionId: number, message: Message): void {
-    if (message.type !== 'dead-letter' && schedulerAnswers.check(message) !== undefined) return;
+    if (message.type !== 'dead-letter' && !schedulerAnswers.types.has(message.type)) return;
     const waiting = this.#take(questionId);
     if (waiting === undefined) return;
     if (message.type === 'dead-letter') {
@@ -179,7 +179,7 @@ export class SchedulerClient {
   #take(questionId: number): Waiting | undefined {
     const waiting = this.#waiting.get(questionId);
     this.#waiting.delete(questionId);
-    clearTimeout(waiting?.pause);
+    if (waiting?.pause !== undefined) clearTimeout(waiting.pause);
     if (this.#waiting.size === 0) {
       clearTimeout(this.#checkTimer);
       this.#checkTimer = undefined;

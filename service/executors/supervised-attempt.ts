@@ -90,7 +90,7 @@ export class SupervisedAttempt {
     this.#timeout.cancel();
     this.#heartbeatTimeout?.cancel();
     this.#grace?.cancel();
-    clearTimeout(this.#throttle);
+    if (this.#throttle !== undefined) clearTimeout(this.#throttle);
     return this.#work;
   }
 
@@ -119,7 +119,7 @@ export class SupervisedAttempt {
   #end(result: AttemptResult): void {
     if (this.#phase === 'over') return;
     this.release();
-    const stalledMs = Math.floor(this.timing.stalledMs() - this.#stalledAtStartMs);
+    const stalledMs = result.ok ? 0 : Math.floor(this.timing.stalledMs() - this.#stalledAtStartMs);
     if (stalledMs > 0 && !result.ok) result = { ...result, stalledMs };
     const progress = this.#progress;
     if (progress === undefined || !this.cluster.isUpgraded()) return this.done(result);

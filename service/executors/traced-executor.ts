@@ -25,7 +25,8 @@ export function traced(executor: Executor, node: string): Executor {
         work[how]();
       };
       return {
-        ...work,
+        stopped: async () => work.stopped?.(),
+        settled: async () => (work.settled ?? work.stopped)?.call(work),
         cancel: ending('cancel', 'the attempt was aborted'),
         kill: ending('kill', 'the node stopped'),
         expire(reason) {

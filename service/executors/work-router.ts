@@ -1,9 +1,9 @@
 import type { WorkPort, WorkResult } from '../../runtime/ports.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { setImmediate } from '../../runtime/node/real-time.js';
+import { setImmediate, virtualTime } from '../../runtime/node/real-time.js';
 import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import { workInputType, type AttemptResult, type WorkInput } from '../../scheduler/model/index.js';
-import { inCleanContext } from '../process/async-context.js';
+import { inCleanContext, inNodeContext } from '../process/async-context.js';
 import { thrownText } from '../process/user-code.js';
 import type { Executor, RunningWork } from './executor.js';
 import { handedOver, SupervisedAttempt, type AttemptTiming, type ClusterLink } from './supervised-attempt.js';
@@ -112,6 +112,6 @@ export class WorkRouter implements WorkPort {
   #end(workId: number, work: WorkInput, result: AttemptResult): void {
     if (!result.ok && result.snoozeMs === undefined && !this.#isLeaving) this.failed(work, result.error);
     // Otherwise the node's timers would inherit the handler's async context.
-    inCleanContext(() => this.done(workId, result));
+    inNodeContext(virtualTime(), () => this.done(workId, result));
   }
 }

@@ -11,6 +11,8 @@ export interface NodePart {
   /** Creates the executor that runs work for the actors. Only one component of a node may define this. */
   readonly work?: (host: WorkHost) => WorkPort;
   observed?(record: ObservedRecord): void;
+  /** The only observation types that `observed` needs. Default: all, which includes several for every run. */
+  readonly observedTypes?: readonly string[];
   noticed?(event: NodeEvent): void;
   /** Called when the wall clock has been set, or the machine has woken from sleep. */
   readonly clockJumped?: (() => void) | undefined;
@@ -36,4 +38,18 @@ export interface NodePart {
   close?(): Promise<void>;
   /** The last hook to be called. The node has stopped, and its actors' final messages have been sent. */
   stopped?(): Promise<void>;
+}
+
+/** Returns a function that passes each observation to the components that need it, in their order. */
+export function observerOf(parts: readonly NodePart[]): (record: ObservedRecord) => void {
+  const observers = parts.filter((part) => part.observed !== undefined);
+  const ofAnyType = observers.filter(({ observedTypes }) => observedTypes === undefined);
+  const byType = new Map(
+    observers
+      .flatMap(({ observedTypes = [] }) => observedTypes)
+      .map((type) => [type, observers.filter(({ observedTypes }) => observedTypes?.includes(type) ?? true)]),
+  );
+  return (record) => {
+    for (const part of byType.get(record.observation.type) ?? ofAnyType) part.observed?.(record);
+  };
 }

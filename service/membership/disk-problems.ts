@@ -37,6 +37,8 @@ export class DiskProblems implements NodePart {
     this.#node = node;
   }
 
+  readonly observedTypes = ['raft-disk-disowned'];
+
   observed({ observation }: ObservedRecord): void {
     if (observation.type !== 'raft-disk-disowned') return;
     // `knownDisk` is the disk id that a peer remembers for this node. If it is set, this node has lost that disk. If it

@@ -59,6 +59,8 @@ export class Membership implements NodePart {
     throw new NodeSetupError(`peers: ${member} is still a member; run "orrery member remove ${member}" first`);
   }
 
+  readonly observedTypes = ['raft-configured'];
+
   observed({ observation }: ObservedRecord): void {
     if (observation.type === 'raft-configured') this.#configured(observation as unknown as Configured);
   }

@@ -36,6 +36,7 @@ export function upgradePart(config: NodeConfig, log: Log, membership?: Membershi
   };
   return {
     actors: [{ name: UPGRADER_ACTOR, definition, params }],
+    observedTypes: ['raft-configured', 'version-waits', 'version-reached'],
     observed(record) {
       // `Membership` receives each event before this component does, so its member list is already up to date.
       if (record.observation.type === 'raft-configured') notifyUpgrader();
@@ -71,6 +72,7 @@ export function soleNodeUpgradePart(
   const isUpgraded = (node: RunningNode): boolean =>
     reached >= newest && !actors.some(({ name }) => node.stateOf(name, (state: object) => lagsBehind(state, newest)));
   return {
+    observedTypes: ['version-waits', 'version-reached'],
     observed(record) {
       const event = schedulerObservation(record, 'version-waits', 'version-reached');
       // Stop waiting if the upgrade needs other nodes. The stored member list may name some, even if `peers` is empty.

@@ -16,7 +16,7 @@ import { logEvent } from './log-event.js';
 import type { Log } from '../log/log.js';
 import { Membership } from '../membership/membership.js';
 import { StatusPart } from '../status/node-status.js';
-import type { NodePart } from '../lifecycle/node-part.js';
+import { observerOf, type NodePart } from '../lifecycle/node-part.js';
 import { quorumPart } from '../status/quorum-part.js';
 import { recordedCoordinatorPart } from '../membership/recorded-coordinator.js';
 import { peersPart, Reloader, type ConfigChanges } from '../lifecycle/reload.js';
@@ -141,14 +141,14 @@ async function startAssembled(
   const { log, halted } = options;
   const work = parts.find((part) => part.work !== undefined)?.work;
   const clockJumped = parts.find((part) => part.clockJumped !== undefined)?.clockJumped;
-  const observers = parts.filter((part) => part.observed !== undefined);
+  const notifyParts = observerOf(parts);
   const node = await runtime({
     ...runtimeOptionsOf(config),
     actors: parts.flatMap(({ actors = [] }) => actors),
     ...(work === undefined ? {} : { work }),
     ...(clockJumped === undefined ? {} : { clockJumped }),
     observed(record) {
-      for (const part of observers) part.observed?.(record);
+      notifyParts(record);
       options.observed?.(record);
     },
     event(event) {

@@ -3,7 +3,6 @@ import type { Coordinator } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { changeRelayActor } from '../backup/change-relay.js';
 import { etcdPrefixOf, membersOf, type NodeConfig } from '../config/config.js';
 import type { Log } from '../log/log.js';
@@ -17,26 +16,27 @@ export async function loadCoordinator(config: NodeConfig): Promise<Coordinator> 
 }
 
 export function storePart({ storeActors, farewell }: Coordinator, config: NodeConfig, log: Log): NodePart {
-  return { actors: storeActors(...coordinationOf(config)), farewell: farewell.store, observed: warnOfSize(log) };
+  return { actors: storeActors(...coordinationOf(config)), farewell: farewell.store, ...warnOfSize(log) };
 }
 
 /** The coordinator's actors on a member node. Throws NodeSetupError if `coordinatorOptions` is invalid. */
 export function memberPart({ memberActors, farewell }: Coordinator, config: NodeConfig, log: Log): NodePart {
   try {
     const actors = [...memberActors(...coordinationOf(config)), changeRelayActor];
-    return { actors, farewell: farewell.member, ...(config.coordinator === 'raft' && { observed: warnOfSize(log) }) };
+    return { actors, farewell: farewell.member, ...(config.coordinator === 'raft' && warnOfSize(log)) };
   } catch (error) {
     throw new NodeSetupError(`coordinatorOptions: ${error instanceof Error ? error.message : String(error)}`);
   }
 }
 
 /** Logs a warning before the replicated state grows so large that the cluster rejects new work. */
-function warnOfSize(log: Log): (record: ObservedRecord) => void {
-  return ({ observation }) => {
-    if (observation.type !== 'raft-state-large' && observation.type !== 'store-state-large') return;
-    const { size, maxStateBytes } = observation;
-    const remedy = 'keep less history, cancel runs that are not needed, or raise maxStateBytes in coordinatorOptions';
-    log('warn', 'state-large', { bytes: size, newWorkRefusedFromBytes: maxStateBytes, remedy });
+function warnOfSize(log: Log): NodePart {
+  return {
+    observedTypes: ['raft-state-large', 'store-state-large'],
+    observed({ observation: { size, maxStateBytes } }) {
+      const remedy = 'keep less history, cancel runs that are not needed, or raise maxStateBytes in coordinatorOptions';
+      log('warn', 'state-large', { bytes: size, newWorkRefusedFromBytes: maxStateBytes, remedy });
+    },
   };
 }
 

@@ -33,6 +33,7 @@ export function refusedWritesPart(log: Log): NodePart {
     log('error', 'more-writes-refused', { actor, count }),
   );
   return {
+    observedTypes: ['write-refused'],
     observed({ actor, observation }) {
       if (observation.type !== 'write-refused') return;
       const { key, detail } = observation as WriteRefused;

@@ -32,3 +32,11 @@ export function inCleanContext<T>(code: () => T): T {
 export function inCleanContextOn<T>(time: VirtualTime | undefined, code: () => T): T {
   return empty.runInAsyncScope(() => new AsyncResource('orrery')).runInAsyncScope(inVirtualTime<T>, null, time, code);
 }
+
+/**
+ * A cheaper `inCleanContextOn` for calls into a node. All such calls share one async resource. That is safe because a
+ * node calls the application's code only through `inCleanContext`.
+ */
+export function inNodeContext<T>(time: VirtualTime | undefined, code: () => T): T {
+  return empty.runInAsyncScope(inVirtualTime<T>, null, time, code);
+}

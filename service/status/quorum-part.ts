@@ -62,6 +62,7 @@ export function quorumPart(
       running = node;
       startChecks();
     },
+    observedTypes: ['raft-configured'],
     observed({ observation }) {
       if (observation.type === 'raft-configured') startChecks();
     },

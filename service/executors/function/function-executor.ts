@@ -85,14 +85,7 @@ export class FunctionExecutor implements Executor {
     }
     const attempt = new FunctionAttempt(name, input, (result) => done(this.#storable(input, result)));
     attempt.call(() => found(given, withSignal(this.#contextOf(input, beat), attempt)));
-    const cancel = (): void => attempt.cancel();
-    return {
-      cancel,
-      kill: cancel,
-      expire: (reason) => attempt.expire(reason),
-      stopped: () => attempt.stopped(),
-      settled: () => attempt.settled(),
-    };
+    return attempt;
   }
 
   #storable(input: WorkInput, given: AttemptResult): AttemptResult {
@@ -131,7 +124,8 @@ export class FunctionExecutor implements Executor {
   }
 }
 
-function decodedSteps({ stepsBefore = {} }: WorkInput): FunctionContext['steps'] {
+function decodedSteps({ stepsBefore }: WorkInput): FunctionContext['steps'] {
+  if (stepsBefore === undefined) return {};
   return Object.fromEntries(
     Object.entries(stepsBefore).map(([id, { resultTypes, ...end }]) => [
       id,
@@ -141,36 +135,43 @@ function decodedSteps({ stepsBefore = {} }: WorkInput): FunctionContext['steps']
 }
 
 /** One call of a function. The call ends when the function returns, throws, or causes an uncaught error. */
-class FunctionAttempt implements CodeOwner {
-  readonly name: string;
-  /** The abort controller is created lazily, because most functions never read their signal. */
-  #abort: AbortController | undefined;
+class FunctionAttempt implements CodeOwner, RunningWork {
+  /**
+   * Created lazily, because most functions never read their signal. Abort listeners run in `context`, the async context
+   * in which the function first read it.
+   */
+  #abort: { readonly controller: AbortController; readonly context: AsyncResource } | undefined;
   #returned: Promise<void> | undefined;
   #isOver = false;
   #abortReason: string | undefined;
-  /** The async context of the function call. Abort listeners run in the same context. */
-  readonly #context = new AsyncResource('orrery');
 
   constructor(
-    functionName: string,
-    { taskId, executionId, attempt }: WorkInput,
+    private readonly functionName: string,
+    private readonly input: WorkInput,
     private readonly done: (result: AttemptResult) => void,
-  ) {
-    this.name = `function ${functionName}, task ${taskId}, execution ${executionId}, attempt ${attempt}`;
+  ) {}
+
+  get name(): string {
+    const { taskId, executionId, attempt } = this.input;
+    return `function ${this.functionName}, task ${taskId}, execution ${executionId}, attempt ${attempt}`;
   }
 
   get signal(): AbortSignal {
-    if (this.#abort !== undefined) return this.#abort.signal;
-    this.#abort = new AbortController();
-    if (this.#abortReason !== undefined) this.#abort.abort(new Error(this.#abortReason));
-    return this.#abort.signal;
+    if (this.#abort !== undefined) return this.#abort.controller.signal;
+    const controller = new AbortController();
+    this.#abort = { controller, context: new AsyncResource('orrery') };
+    if (this.#abortReason !== undefined) controller.abort(new Error(this.#abortReason));
+    return controller.signal;
   }
 
   call(task: () => unknown): void {
-    this.#returned = new Promise((resolve) => resolve(runUserCode(this, task))).then(
-      (returned) => this.#end(resultOfReturnValue(returned)),
-      (error: unknown) => this.#end(resultOfError(error)),
-    );
+    const failed = (error: unknown): void => this.#end(resultOfError(error));
+    try {
+      const returned = Promise.resolve(runUserCode(this, task));
+      this.#returned = returned.then((value) => this.#end(resultOfReturnValue(value)), failed);
+    } catch (error) {
+      this.#returned = Promise.reject(error).catch(failed);
+    }
   }
 
   async settled(): Promise<void> {
@@ -200,12 +201,15 @@ class FunctionAttempt implements CodeOwner {
     this.#abortSignal('the attempt was aborted');
   }
 
+  kill(): void {
+    this.cancel();
+  }
+
   /** Aborts the signal. Its listeners run as user code, so their errors are attributed to this attempt. */
   #abortSignal(reason: string): void {
     this.#abortReason = reason;
     const abort = this.#abort;
-    if (abort !== undefined)
-      this.#context.runInAsyncScope(() => runUserCode(this, () => abort.abort(new Error(reason))));
+    abort?.context.runInAsyncScope(() => runUserCode(this, () => abort.controller.abort(new Error(reason))));
   }
 
   #end(result: AttemptResult): void {
