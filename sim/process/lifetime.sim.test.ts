@@ -1,10 +1,8 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { scenario } from '../define-scenario.js';
 import type { WorkItem } from '../setup.js';
 import { nodeProcess } from './node-process.js';
-import { simulate, simulateProgram, writeProject } from './simulate.fixture.js';
+import { areCollected, simulate, simulateProgram, writeProject } from './simulate.fixture.js';
 
 function serverAndClient(server: string, client: string, workload: WorkItem[] = []) {
   const folder = writeProject({ 'server.mjs': server, 'client.mjs': client });
@@ -58,7 +56,7 @@ test('a process can redefine and delete simulated globals without changing those
   expect(describeHost()).toEqual(before);
 });
 
-test('the heaps of a finished run can be collected, even while its result is kept', async () => {
+test('the heaps of a run are released after the next run, even while its result is kept', async () => {
   const heaps: WeakRef<object>[] = [];
   // Processes share `Math` with the test, but have their own `WeakRef`.
   const [Ref, key] = [WeakRef, Symbol.for('lifetime.remember')];
@@ -75,11 +73,7 @@ test('the heaps of a finished run can be collected, even while its result is kep
      globalThis.kept = response; ${remember}(response); await response.text();`,
   );
   const { result } = await simulate(busy);
-  // V8's caches may refer to the latest process that used a piece of code.
   await simulate(busy, { seed: 2 }).finally(() => Reflect.deleteProperty(Math, key));
-  await new Promise(setImmediate);
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc')();
-  expect(heaps.slice(0, 2).map((heap) => heap.deref() === undefined)).toEqual([true, true]);
+  await expect.poll(() => areCollected(heaps)).toEqual([true, true, false, false]);
   expect(result.violations.map(({ property }) => property)).toEqual(['clientsFinish']);
 });

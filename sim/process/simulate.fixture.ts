@@ -3,6 +3,8 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { Observation } from '../../runtime/actor/observation.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { RunResult } from '../run.js';
@@ -92,4 +94,11 @@ export function simulateProgram(
 ): Promise<Simulated> {
   const files = typeof program === 'string' ? { 'main.mjs': program } : program;
   return simulate(processScenario(writeProject(files), { n1: [Object.keys(files)[0]!, options] }), spec);
+}
+
+/** Runs a full garbage collection. Poll this, because V8 holds on to a function while it optimises it in the background. */
+export function areCollected(references: readonly WeakRef<object>[]): boolean[] {
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  return references.map((reference) => reference.deref() === undefined);
 }

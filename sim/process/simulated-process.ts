@@ -14,6 +14,7 @@ import { drainMicrotasks, requireWorkingDrain } from './microtasks.js';
 import { ModuleLoader } from './modules/loader.js';
 import { packageFolderOf } from './modules/resolve.js';
 import { mapStack, userPlaceIn } from './modules/source-places.js';
+import { keepWarm } from './modules/warm-code.js';
 import type { OperatingSystem, Process } from './process.js';
 import { isRealResource, ResourceWatch } from './resource-watch.js';
 import { CallbackTracer } from './tracer.js';
@@ -80,6 +81,7 @@ export class SimulatedProcess implements Process {
     globals.object[Symbol.for('orrery.observe')] = (observation: Observation) => this.observe(observation);
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
+    keepWarm(this);
     trackProcess(this, { place: () => this.tracer.lastPlace(), abandon: () => this.abandon() });
   }
 

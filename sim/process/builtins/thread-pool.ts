@@ -93,14 +93,27 @@ interface WebAssemblyApi {
 
 const hostWebAssembly = Reflect.get(globalThis, 'WebAssembly') as WebAssemblyApi;
 
+const WASM_MODULES_MAX = 8;
+/** A compiled module has no state, so processes share it. Each process that calls `fetch` compiles an HTTP parser. */
+const wasmModules: { readonly bytes: Buffer; readonly module: object }[] = [];
+
+function compileOnce(source: unknown): object {
+  if (!(source instanceof Uint8Array)) return new hostWebAssembly.Module(source);
+  const known = wasmModules.find(({ bytes }) => bytes.equals(source));
+  if (known !== undefined) return known.module;
+  const module = new hostWebAssembly.Module(source);
+  if (wasmModules.push({ bytes: Buffer.from(source), module }) > WASM_MODULES_MAX) wasmModules.shift();
+  return module;
+}
+
 export function simulatedWebAssembly(process: Process): object {
   const { Module, Instance } = hostWebAssembly;
   const compile = (bytes: unknown): Promise<object> =>
-    poolPromise(process, 'WebAssembly.compile', () => new Module(bytes));
+    poolPromise(process, 'WebAssembly.compile', () => compileOnce(bytes));
   const instantiate = (source: object, imports: unknown): Promise<object> =>
     poolPromise(process, 'WebAssembly.instantiate', () => {
       if (source instanceof Module) return new Instance(source, imports);
-      const module = new Module(source);
+      const module = compileOnce(source);
       return { module, instance: new Instance(module, imports) };
     });
   const bytesOf = async (response: Promise<Response>): Promise<ArrayBuffer> => (await response).arrayBuffer();

@@ -1,8 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
 import { runRepeatably, withFault } from '../packages/repeat.fixture.js';
-import { processScenario, simulate, writeProject } from '../simulate.fixture.js';
+import { areCollected, processScenario, simulate, writeProject } from '../simulate.fixture.js';
 
 const PRELUDE = `
   import http from 'node:http';
@@ -106,10 +104,8 @@ describe('isolation', () => {
       const server = http.createServer((request, response) => response.write('part')).listen(80);
       http.get('http://localhost', () => fetch('http://localhost').then(() => Math[Symbol.for('http.test.remember')](server)));`);
     await simulate(scenario, withFault('crash', 'n1', 1000, 1000)).finally(() => Reflect.deleteProperty(Math, key));
-    // The engine's caches may refer to the latest process that used a piece of code.
+    // A thread keeps the processes of its latest run.
     await simulate(scenarioOf('await fetch("data:,")'));
-    setFlagsFromString('--expose-gc');
-    runInNewContext('gc')();
-    expect(heaps.map((heap) => heap.deref() === undefined)).toEqual([true, true]);
+    await expect.poll(() => areCollected(heaps)).toEqual([true, true]);
   });
 });

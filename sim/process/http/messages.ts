@@ -18,7 +18,7 @@ const STORED_HEADERS = Object.getOwnPropertySymbols(new http.OutgoingMessage()).
 
 /** The message classes of one process. They run Node's own code, except for the `Date` header. */
 export class Messages {
-  readonly IncomingMessage = defineClass('IncomingMessage', real.IncomingMessage, real.IncomingMessage);
+  readonly IncomingMessage = defineClass('IncomingMessage', real.IncomingMessage, asDictionary(real.IncomingMessage));
   readonly OutgoingMessage: Class;
   readonly ServerResponse: Class;
 
@@ -33,8 +33,26 @@ export class Messages {
       },
     });
     const { ServerResponse } = real;
-    this.ServerResponse = defineClass('ServerResponse', this.OutgoingMessage, ServerResponse, ServerResponse.prototype);
+    const initialize = asDictionary(ServerResponse);
+    this.ServerResponse = defineClass('ServerResponse', this.OutgoingMessage, initialize, ServerResponse.prototype);
   }
+}
+
+const [FIRST, SECOND] = [Symbol('first'), Symbol('second')];
+
+/**
+ * Wraps a constructor, so that V8 stores the instance's properties in a hash table. Frameworks change the prototype of
+ * each request and response. In V8's default layout, every property that is added after that creates a hidden class
+ * which no other object shares, so every access misses the inline caches.
+ */
+function asDictionary(initialize: Class): (this: Record<symbol, unknown>, ...args: unknown[]) => void {
+  return function (...args) {
+    // Deleting any property but the last one changes the layout.
+    this[FIRST] = this[SECOND] = undefined;
+    delete this[FIRST];
+    delete this[SECOND];
+    initialize.apply(this, args);
+  };
 }
 
 /** Lists headers as `[name, value]`. Returns undefined for a malformed list, which Node then rejects. */
