@@ -1,4 +1,5 @@
 import { getBuiltinModule } from 'node:process';
+import { inspect } from 'node:util';
 import { onHost } from '../globals.js';
 import type { Process } from '../process.js';
 
@@ -40,6 +41,14 @@ export function refusedModule(process: Process, name: string, remedy: string, re
 export function invalidType(name: string, expected: string, value: unknown): TypeError {
   const message = `The "${name}" argument must be of type ${expected}. Received ${value === null ? 'null' : typeof value}`;
   return Object.assign(new TypeError(message), { code: 'ERR_INVALID_ARG_TYPE' });
+}
+
+/** The error that Node throws for a number that is out of range. */
+export function outOfRange(name: string, range: string, value: unknown): RangeError {
+  const error = new RangeError(
+    `The value of "${name}" is out of range. It must be ${range}. Received ${inspect(value)}`,
+  );
+  return Object.assign(error, { code: 'ERR_OUT_OF_RANGE' });
 }
 
 export function requireFunction(name: string, value: unknown): void {

@@ -5,6 +5,7 @@ import { isBuiltin } from 'node:module';
 import hostProcess from 'node:process';
 import { Readable } from 'node:stream';
 import { parseEnv } from 'node:util';
+import { toMode } from '../fs/arguments.js';
 import { changeDirectory } from '../fs/fs-module.js';
 import type { Process } from '../process.js';
 import { outputStream } from './console.js';
@@ -88,9 +89,9 @@ function describe(process: Process): object {
       const { env } = process.builtin<NodeJS.Process>('process');
       for (const [name, value] of Object.entries(parseEnv(text))) env[name] ??= value;
     },
-    umask(next?: number): number {
+    umask(next?: number | string): number {
       const previous = mask;
-      mask = next ?? mask;
+      mask = toMode(next ?? mask);
       return previous;
     },
     ...Object.fromEntries(['getuid', 'geteuid', 'getgid', 'getegid'].map((name) => [name, () => USER_ID])),

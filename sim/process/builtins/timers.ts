@@ -1,7 +1,7 @@
 import { promisify } from 'node:util';
 import { Callback, type EventLoop } from '../event-loop.js';
 import type { Process } from '../process.js';
-import { abortError, requireFunction } from './host-modules.js';
+import { abortError, outOfRange, requireFunction } from './host-modules.js';
 
 type Handler = (...args: unknown[]) => void;
 interface WaitOptions {
@@ -10,7 +10,7 @@ interface WaitOptions {
 }
 
 /** Node treats a longer delay as 1 ms. */
-const DELAY_MAX_MS = 2_147_483_647;
+export const DELAY_MAX_MS = 2_147_483_647;
 
 /** The methods that `Timeout` and `Immediate` share. */
 class Scheduled {
@@ -141,10 +141,7 @@ export class Timers {
 
   /** `AbortSignal.timeout`. */
   readonly timeoutSignal = (delayMs: number): AbortSignal => {
-    if (!Number.isInteger(delayMs) || delayMs < 0) {
-      const message = `The value of "delay" is out of range. It must be a non-negative integer. Received ${delayMs}`;
-      throw Object.assign(new RangeError(message), { code: 'ERR_OUT_OF_RANGE' });
-    }
+    if (!Number.isInteger(delayMs) || delayMs < 0) throw outOfRange('delay', 'a non-negative integer', delayMs);
     const controller = new AbortController();
     const abort = (): void =>
       controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));

@@ -34,10 +34,3 @@ export function invalidValue(name: string, value: unknown, reason = 'is invalid'
   const error = new TypeError(`The argument '${name}' ${reason}. Received ${inspect(value)}`);
   return Object.assign(error, { code: 'ERR_INVALID_ARG_VALUE' });
 }
-
-export function outOfRange(name: string, range: string, value: unknown): RangeError {
-  const error = new RangeError(
-    `The value of "${name}" is out of range. It must be ${range}. Received ${inspect(value)}`,
-  );
-  return Object.assign(error, { code: 'ERR_OUT_OF_RANGE' });
-}

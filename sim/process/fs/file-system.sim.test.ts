@@ -219,3 +219,26 @@ describe('the real project', () => {
     );
   });
 });
+
+test('arguments that would silently do the wrong thing are rejected or converted as in Node', async () => {
+  const { lines } = await simulateProgram(`
+    import fs from 'node:fs';
+    const codeOf = (call) => { try { call(); } catch (error) { return error.code; } };
+    process.umask('077');
+    fs.writeFileSync('a', '');
+    console.log((fs.statSync('a').mode & 0o777).toString(8));
+    console.log(codeOf(() => fs.watchFile('a', { interval: NaN }, () => {})));
+    console.log(codeOf(() => fs.cpSync('a', 'b', { filter: async () => false })), fs.existsSync('b'));`);
+  expect(lines).toEqual(['600', 'ERR_OUT_OF_RANGE', 'ERR_INVALID_RETURN_VALUE false']);
+});
+
+test('cp does not copy a directory into itself through a symbolic link', async () => {
+  const { lines } = await simulateProgram(`
+    import fs from 'node:fs';
+    fs.mkdirSync('a/b', { recursive: true });
+    fs.symlinkSync('a/b', 'link');
+    let count = 0;
+    const filter = () => count++ < 20;
+    await fs.promises.cp('a', 'link/copy', { recursive: true, filter }).catch(({ code }) => console.log(code));`);
+  expect(lines).toEqual(['ERR_FS_CP_EINVAL']);
+});

@@ -112,8 +112,11 @@ export class FileTree {
     return directory;
   }
 
+  /** Returns true the first time that it is called with a key. */
   private isNew(key: string): boolean {
-    return !this.provided.has(key) && this.provided.add(key).has(key);
+    if (this.provided.has(key)) return false;
+    this.provided.add(key);
+    return true;
   }
 }
 

@@ -16,8 +16,8 @@ const contents = new Map<string, Buffer>();
 let cachedBytes = 0;
 
 /** Returns undefined if the file is missing or unreadable. */
-function remembered<T>(question: string, path: string, read: () => T): T | undefined {
-  const key = `${question} ${path}`;
+function cachedRead<T>(operation: string, path: string, read: () => T): T | undefined {
+  const key = `${operation} ${path}`;
   if (!results.has(key)) results.set(key, unlessUnreadable(read));
   return results.get(key) as T | undefined;
 }
@@ -37,12 +37,12 @@ export function realEntries(folder: string): readonly (readonly [name: string, k
     readdirSync(folder, { withFileTypes: true })
       .filter((each) => !NEVER_VISIBLE.has(each.name) && (each.isFile() || each.isDirectory() || each.isSymbolicLink()))
       .map((each) => [each.name, each.isFile() ? 'file' : each.isDirectory() ? 'directory' : 'symlink']);
-  return remembered('entries', folder, list) ?? [];
+  return cachedRead('entries', folder, list) ?? [];
 }
 
 /** Follows symbolic links. */
 export function realFile(path: string): { readonly path: string; readonly kind: RealKind; size: number } | undefined {
-  return remembered('file', path, () => {
+  return cachedRead('file', path, () => {
     const stats = statSync(path);
     if (!stats.isFile() && !stats.isDirectory()) return undefined;
     return { path: realpathSync(path), kind: stats.isFile() ? 'file' : 'directory', size: stats.size };
@@ -50,7 +50,7 @@ export function realFile(path: string): { readonly path: string; readonly kind: 
 }
 
 export function realLinkTarget(path: string): string {
-  return remembered('target', path, () => readlinkSync(path)) ?? '';
+  return cachedRead('target', path, () => readlinkSync(path)) ?? '';
 }
 
 /** The result must not be modified. */

@@ -62,11 +62,21 @@ export function runSync<T>(process: Process, steps: Steps<T>): T {
     files.faultDelayUs += delayUs;
     if (delayUs > 0) files.block(delayUs);
     const outcome = attempt(step);
+    if ('value' in outcome && types.isPromise(outcome.value)) {
+      next = steps.throw(promiseInSyncCall());
+      continue;
+    }
     if (step.kind === 'sync' && 'value' in outcome)
       files.block(latencyUs(process, step), (outcome.value as Sync).finish);
     next = resume(steps, outcome);
   }
   return next.value;
+}
+
+/** Only the `filter` of `cpSync` can return a promise. It would count as true, so every file would be copied. */
+function promiseInSyncCall(): Error {
+  const error = new TypeError('Expected a boolean from the "filter" function, but got a promise');
+  return Object.assign(error, { code: 'ERR_INVALID_RETURN_VALUE' });
 }
 
 /** Throws if the arguments are invalid. `cause` names the function in explanations. */

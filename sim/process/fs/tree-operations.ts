@@ -4,7 +4,18 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { toOptions, toPath, type Options } from './arguments.js';
 import { codeOf, treeError } from './errors.js';
 import { copyFile } from './file-operations.js';
-import { chmod, exists, mkdir, readdir, readlink, stat, symlink, unlink, utimes } from './path-operations.js';
+import {
+  chmod,
+  exists,
+  findIfPresent,
+  mkdir,
+  readdir,
+  readlink,
+  stat,
+  symlink,
+  unlink,
+  utimes,
+} from './path-operations.js';
 import type { Stats } from './stats.js';
 import { call, waitFor, type Steps } from './steps.js';
 import type { SystemCalls } from './system-calls.js';
@@ -56,6 +67,8 @@ function* copy(calls: SystemCalls, from: string, to: string, options: Options): 
   validateCopy(resolve(calls.process.cwd, from), resolve(calls.process.cwd, to), original, existing, options);
   if (!(yield* exists(calls, dirname(to)))) yield* mkdir(calls, dirname(to), { recursive: true });
   if (original.isDirectory()) {
+    // The paths alone do not show that a symbolic link leads back into the source.
+    if (findIfPresent(calls, dirname(to))?.isInside(findIfPresent(calls, from)!) === true) throw intoItself(to);
     if (existing === undefined) yield* mkdir(calls, to);
     for (const name of (yield* readdir(calls, from)) as string[])
       yield* copy(calls, join(from, name), join(to, name), options);
@@ -74,6 +87,10 @@ function* copy(calls: SystemCalls, from: string, to: string, options: Options): 
     throw treeError('ERR_FS_CP_EEXIST', 'EEXIST', 'cp', to, 'Target already exists');
 }
 
+function intoItself(to: string): Error {
+  return treeError('ERR_FS_CP_EINVAL', 'EINVAL', 'cp', to, 'Cannot copy a directory into itself');
+}
+
 function validateCopy(from: string, to: string, original: Stats, existing: Stats | undefined, options: Options): void {
   if (existing?.ino === original.ino)
     throw treeError('ERR_FS_CP_EINVAL', 'EINVAL', 'cp', to, 'Cannot copy a file to itself');
@@ -83,8 +100,7 @@ function validateCopy(from: string, to: string, original: Stats, existing: Stats
   }
   if (existing?.isDirectory() === false)
     throw treeError('ERR_FS_CP_DIR_TO_NON_DIR', 'EISDIR', 'cp', to, 'Cannot replace a file with a directory');
-  if (to.startsWith(join(from, '/')))
-    throw treeError('ERR_FS_CP_EINVAL', 'EINVAL', 'cp', to, 'Cannot copy a directory into itself');
+  if (to.startsWith(join(from, '/'))) throw intoItself(to);
   if (options['recursive'] !== true)
     throw treeError('ERR_FS_EISDIR', 'EISDIR', 'cp', from, 'Copying a directory needs the recursive option');
 }

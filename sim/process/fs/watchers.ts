@@ -3,7 +3,7 @@ import { relative, resolve } from 'node:path';
 import { requireFunction } from '../builtins/host-modules.js';
 import type { Callback, Handle } from '../event-loop.js';
 import type { Process } from '../process.js';
-import { encodeName, toOptions, toPath, type Options } from './arguments.js';
+import { encodeName, toInteger, toOptions, toPath, type Options } from './arguments.js';
 import type { ChangeListener } from './file-system.js';
 import { findIfPresent } from './path-operations.js';
 import { statsOf, type Stats } from './stats.js';
@@ -109,7 +109,7 @@ export class FilePollers {
   private start(path: string, options: Options): void {
     const { loop } = this.process;
     const calls = this.process.local(SystemCalls);
-    const intervalUs = Math.max(1, Number(options['interval'] ?? DEFAULT_INTERVAL_MS)) * 1000;
+    const intervalUs = Math.max(1, toInteger('interval', options['interval'] ?? DEFAULT_INTERVAL_MS)) * 1000;
     const read = (): Stats => statsOf(calls.files.tree, findIfPresent(calls, path), options['bigint']);
     let last = read();
     // Node reports a missing file once, immediately.

@@ -100,7 +100,7 @@ export class Connection {
     this.hasEnded = true;
   }
 
-  /** Gives up the socket. Written bytes are still delivered. If the peer's bytes go unread, a reset follows them. */
+  /** Closes the socket. Written bytes are still delivered. If the peer's bytes go unread, a reset follows them. */
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -108,7 +108,7 @@ export class Connection {
     if (!this.mustReset) this.end();
   }
 
-  /** Gives up the socket, drops the bytes that have not been sent, and resets the connection. */
+  /** Closes the socket, drops the bytes that have not been sent, and resets the connection. */
   abort(): void {
     this.hasEnded = this.sent > this.written;
     this.written = Math.min(this.written, this.sent);
@@ -116,7 +116,7 @@ export class Connection {
     this.close();
   }
 
-  /** Closes the socket, and returns everything that the peer should hear. Nothing is retransmitted after this. */
+  /** Closes the socket, and returns all segments that the peer should receive. Nothing is retransmitted after this. */
   closeForGood(nowUs: number): TcpSegment[] {
     if (!this.isEstablished) return [];
     this.close();
@@ -156,7 +156,7 @@ export class Connection {
     if (!this.isEstablished) return this.pollHandshake(nowUs);
     const segments = this.takeSendable();
     if (segments.length === 0) {
-      // A retry has nothing to send if the peer's buffer is full. The news that it has room again may have been lost.
+      // A retry has nothing to send if the peer's buffer is full. Its window update may have been lost.
       if (isRetry || isProbe) segments.push({ type: 'tcp-probe', ...this.acknowledge() });
       else if (this.isAckDue(nowUs)) segments.push({ type: 'tcp-ack', ...this.acknowledge() });
     }

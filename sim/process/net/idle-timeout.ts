@@ -1,7 +1,8 @@
 // `socket.setTimeout()`. Node's own version uses an internal timer, which runs in real time.
 import type { Socket } from 'node:net';
 import type { Callback, EventLoop } from '../event-loop.js';
-import { invalidType, requireFunction } from '../builtins/host-modules.js';
+import { invalidType, outOfRange, requireFunction } from '../builtins/host-modules.js';
+import { DELAY_MAX_MS } from '../builtins/timers.js';
 import { currentProcess } from '../globals.js';
 
 interface IdleTimer {
@@ -10,17 +11,12 @@ interface IdleTimer {
   readonly delayUs: number;
 }
 
-const DELAY_MAX_MS = 2_147_483_647;
-
 const timers = new WeakMap<Socket, IdleTimer>();
 
 export function setIdleTimeout(this: Socket, delayMs: number, listener?: () => void): Socket {
   if (this.destroyed) return this;
   if (typeof delayMs !== 'number') throw invalidType('msecs', 'number', delayMs);
-  if (delayMs < 0 || !Number.isFinite(delayMs)) {
-    const message = `The value of "msecs" is out of range. It must be a non-negative finite number. Received ${delayMs}`;
-    throw Object.assign(new RangeError(message), { code: 'ERR_OUT_OF_RANGE' });
-  }
+  if (delayMs < 0 || !Number.isFinite(delayMs)) throw outOfRange('msecs', 'a non-negative finite number', delayMs);
   if (listener !== undefined) {
     requireFunction('callback', listener);
     if (delayMs === 0) this.removeListener('timeout', listener);

@@ -10,7 +10,7 @@ import { ClientHandle } from './client-handle.js';
 import { ANY_V6 } from './hosts.js';
 import { refreshIdleTimeout, setIdleTimeout } from './idle-timeout.js';
 import { Network } from './network.js';
-import { internalSymbol, type NodeSocket, type WriteCallback } from './node-internals.js';
+import { internalSymbol, nativeHandlePrototypes, type NodeSocket, type WriteCallback } from './node-internals.js';
 import { ServerHandle, TcpServerHandle } from './server-handle.js';
 import { SocketHandle } from './socket-handle.js';
 
@@ -41,7 +41,13 @@ export function netReplacements(): readonly Replacement[] {
     [socketMethods, 'setTimeout', setIdleTimeout],
     [socketMethods, '_unrefTimer', refreshTimeout],
     [serverMethods, '_listen2', listen],
+    ...nativeHandlePrototypes.map((prototype): Replacement => [prototype, 'open', refuseDescriptor]),
   ];
+}
+
+/** `new net.Socket({ fd })` would read, write and close the real descriptor with that number. */
+function refuseDescriptor(): never {
+  return currentProcess().refuse('a socket on a file descriptor', 'connect to a port or a path instead');
 }
 
 export function netModule(process: Process): Exports {

@@ -6,6 +6,7 @@ import { PROCESS_ACTOR } from '../messages.js';
 import type { Device, OperatingSystem } from '../process.js';
 import { Connection, type Syn } from './connection.js';
 import { ANY_V4, ANY_V6, isV6 } from './hosts.js';
+import { systemError } from './node-internals.js';
 
 /** The operating system's side of a socket. It outlives its process until the written bytes have been delivered. */
 export interface Endpoint {
@@ -50,12 +51,14 @@ export class Network implements Device {
 
   constructor(private readonly system: OperatingSystem) {}
 
-  /** Returns an ephemeral port on which nothing listens. */
+  /** Returns an ephemeral port on which nothing listens. Throws `EADDRINUSE` if there is none. */
   freePort(): number {
-    for (;;) {
+    const used = new Set([...this.listeners].map(({ port }) => port));
+    for (let tries = 0; tries < EPHEMERAL_PORTS.count; tries++) {
       const port = EPHEMERAL_PORTS.first + (this.portsTaken++ % EPHEMERAL_PORTS.count);
-      if (![...this.listeners].some((listener) => listener.port === port)) return port;
+      if (!used.has(port)) return port;
     }
+    throw systemError('EADDRINUSE', 'bind');
   }
 
   /** Returns false if the address is in use. */

@@ -1,5 +1,6 @@
 // The parts of Node's `net` module that libuv normally talks to. The conformance tests check them on each Node version.
 import type { Socket } from 'node:net';
+import hostProcess from 'node:process';
 import { getSystemErrorMap } from 'node:util';
 
 export type WriteCallback = (error?: Error) => void;
@@ -11,6 +12,12 @@ export type NodeSocket = Socket & {
   connecting: boolean;
   resetAndClosing: boolean;
 };
+
+/** The prototypes of libuv's TCP and pipe handles. `node --permission` hides them. */
+export const nativeHandlePrototypes: readonly object[] = ['TCP', 'Pipe'].flatMap((name) => {
+  const { binding } = hostProcess as unknown as { binding(this: void, name: string): Record<string, () => void> };
+  return hostProcess.permission === undefined ? [binding(`${name.toLowerCase()}_wrap`)[name]!.prototype as object] : [];
+});
 
 const symbols = new Map<string, symbol>();
 
