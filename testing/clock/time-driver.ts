@@ -26,7 +26,7 @@ export class TimeDriver {
     );
   }
 
-  /** Moves the clock until `promise` settles. Resolves with false if a limit is reached first. */
+  /** Moves the clock until `promise` settles. Resolves with false if a limit is reached first, or no timer is left. */
   advanceUntil(promise: Promise<unknown>, maxMs: number, maxSteps = Infinity): Promise<boolean> {
     return new Promise((resolve) => {
       const goal = { untilMs: this.scope.clock.monotonicMs() + maxMs, stepsLeft: maxSteps, end: () => resolve(false) };
@@ -74,7 +74,7 @@ export class TimeDriver {
       goal.stepsLeft--;
       limitMs = Math.min(limitMs, goal.untilMs);
     }
-    this.scope.clock.moveToNextTimer(limitMs);
-    this.scope.clock.fireDueTimer();
+    if (this.scope.clock.moveToNextTimer(limitMs)) this.scope.clock.fireDueTimer();
+    else for (const goal of this.#goals) goal.stepsLeft = 0;
   }
 }

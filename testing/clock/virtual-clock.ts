@@ -62,9 +62,12 @@ export class VirtualClock implements VirtualTime {
     }
   }
 
-  /** Moves the clock to the next timer, but not beyond the monotonic time `limitMs`. */
-  moveToNextTimer(limitMs: number): void {
-    this.#monotonicMs = Math.min(limitMs, nextDue(this.#due) ?? limitMs);
+  /** Moves the clock to the next timer, but not beyond the monotonic time `limitMs`. Returns false if there is neither. */
+  moveToNextTimer(limitMs: number): boolean {
+    const nextMs = Math.min(limitMs, nextDue(this.#due) ?? Infinity);
+    if (nextMs === Infinity) return false;
+    this.#monotonicMs = nextMs;
+    return true;
   }
 
   /** Fires the first timer that is due. Returns false if none is due. */
