@@ -80,8 +80,9 @@ function failureOf(check: () => unknown): string | undefined {
   try {
     const verdict = check();
     if (verdict === false) return 'the check returned false';
-    if (!(verdict instanceof Promise)) return undefined;
-    verdict.catch(() => undefined);
+    // `instanceof` would miss a promise from another realm, as under jest, and the check would always pass.
+    if (typeof (verdict as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return undefined;
+    Promise.resolve(verdict).catch(() => undefined);
     return 'the check must be synchronous; remove "async"';
   } catch (error) {
     const message = (isError(error) ? error.message : String(error)).replace(/\s+/g, ' ').trim();

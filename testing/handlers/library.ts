@@ -7,6 +7,7 @@ import * as tasks from '../../service/tasks/index.js';
 import { requireSettings } from '../../service/tasks/settings.js';
 import { decodeValue } from '../../service/values/decode.js';
 import type { Process } from '../../sim/process/process.js';
+import { refuseConfiguredTasks } from './config-tasks.js';
 import { SUBMITTER, type SubmissionReply, type SubmitRun } from './messages.js';
 import type { SimulatedHost } from './simulated-host.js';
 
@@ -28,7 +29,7 @@ export class SimulatedLibrary {
     private readonly process: Process,
     private readonly host: SimulatedHost,
   ) {
-    this.exports = { ...tasks, Scheduler: schedulerClass(host, this.#defined), inThread: inThreadOf(process) };
+    this.exports = { ...tasks, Scheduler: schedulerClass(process, host, this.#defined), inThread: inThreadOf(process) };
   }
 
   /** Submits a run through the application's own task, which has the options and the schema. */
@@ -54,12 +55,17 @@ export class SimulatedLibrary {
   }
 }
 
-function schedulerClass(host: SimulatedHost, defined: Map<string, Submittable>): typeof tasks.Scheduler {
+function schedulerClass(
+  process: Process,
+  host: SimulatedHost,
+  defined: Map<string, Submittable>,
+): typeof tasks.Scheduler {
   class Scheduler extends tasks.Scheduler {
     constructor(settings: tasks.SchedulerSettings) {
       requireSettings(settings);
-      // The simulation provides the cluster and the disk, so neither the folder nor the file is opened.
-      const { config: _config, ...rest } = settings as typeof settings & { readonly config?: string };
+      // The simulation provides the cluster and the disk, so it uses neither the folder nor the file's settings.
+      const { config, ...rest } = settings as typeof settings & { readonly config?: string };
+      if (config !== undefined) refuseConfiguredTasks(process, config);
       super(withHost({ ...rest, folder: '.' }, host));
     }
 

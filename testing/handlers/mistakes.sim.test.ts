@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { handlerScenario } from './handler-scenario.js';
 import type { HandlerSimulation } from './options.js';
@@ -62,6 +63,22 @@ test.each<[string, Parameters<typeof scenarioOf>[0], HandlerSimulation, RegExp]>
     application(WORK, `await new orrery.Scheduler({ folder: 'other' }).start();`),
     {},
     /^process-unsupported: .*a second Scheduler/,
+  ],
+  [
+    'the config file has a shell task',
+    {
+      'app.mjs': application(WORK, '', "{ config: 'etc/n1.yaml' }"),
+      'etc/n1.yaml': 'tasks: { file: tasks.yaml }',
+      'etc/tasks.yaml': 'tasks: [{ id: backup, run: { shell: ./backup.sh } }]',
+    },
+    { submit },
+    /^process-unsupported: .*etc\/n1\.yaml loads from tasks\.yaml \("backup"\) cannot be simulated \(.*app\.mjs:4\)/,
+  ],
+  [
+    'the check returns a promise from another realm',
+    application(WORK),
+    { submit, check: () => runInNewContext('Promise.resolve(false)') },
+    /must be synchronous/,
   ],
   ['a worker exits', application(WORK, 'process.exit(0);'), {}, /exited while its scheduler was running/],
   ['the check is async', application(WORK), { submit, check: () => Promise.resolve() }, /must be synchronous/],

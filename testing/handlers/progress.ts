@@ -71,7 +71,8 @@ export class Progress {
     const open = [...this.#open].slice(0, SHOWN_MAX);
     if (this.#unstarted.size > 0)
       return `no scheduler was started on ${[...this.#unstarted].join(', ')}; the application must import "orrery/tasks" without bundling it, and call start()`;
-    if (this.#submissionsLeft > 0) return `${this.#submissionsLeft} submissions were never accepted`;
+    if (this.#submissionsLeft > 0)
+      return `no worker accepted ${this.#submissionsLeft} of ${this.setup.workload.length} submissions; raise healMs`;
     if (open.length > 0)
       return `unfinished runs: ${open.join(', ')}; check that a worker has their handlers, and raise healMs if they need more time`;
     if (this.#clients.size === 0) return undefined;
