@@ -31,7 +31,7 @@ function withPackage(source: string): string {
   });
 }
 
-test('replay prints console output as text, and notices a change to a file that a process imports', () => {
+test('replay prints console output as text, notices a change to an imported file, and says why it has no state', () => {
   const folder = writeProject({ ...BANK, 'client.mjs': `import './util.mjs';${BANK['client.mjs']}`, 'util.mjs': '' });
   expect(orrery(folder, ...HUNT)).toMatchObject({ code: 1, text: expect.stringContaining('client.mjs:9') });
   appendFileSync(join(folder, 'util.mjs'), '// changed');
@@ -47,6 +47,10 @@ test('replay prints console output as text, and notices a change to a file that 
   expect(orrery(folder, 'replay', ARTIFACT, '--console').text).toMatch(
     /\tn1:\d+\tstdout\t\\u001b\[31m<b>balance 110\n/,
   );
+  expect(orrery(folder, 'replay', ARTIFACT, '--state', 'n1/process')).toMatchObject({
+    code: 2,
+    text: expect.stringContaining('a process keeps its state in its own variables'),
+  });
 });
 
 test('a hunt reports the step at which a process exhausts the heap', () => {

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { changesBetween, stateAtStep, type ActorStateAtStep } from '../../../sim/explanation/index.js';
 import type { PlacedRun } from '../../../sim/placement/placed-run.js';
+import { PROCESS_ACTOR } from '../../../sim/process/messages.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { RunSpec } from '../../../sim/scenario.js';
 import { formatMs } from '../../../sim/trace/trace-lines.js';
@@ -37,6 +38,11 @@ export function reportState(
         ? 'No other actor on that node had one either.'
         : `Actors on that node: ${snapshot.join(', ')}`;
     throw new UsageError(`--state ${actor}: no such actor had a turn up to ${at}. ${others}`);
+  }
+  if (actor.endsWith(`/${PROCESS_ACTOR}`) && snapshot.after === null) {
+    throw new UsageError(
+      `--state ${actor}: a process keeps its state in its own variables, which are not recorded; use "orrery explain" to see the values that its lines assigned, or --break to pause in it`,
+    );
   }
   const { step, atUs, handled, before, after, isLost } = snapshot;
   output.print(output.colours.bold(`${actor} after step ${step}, ${formatMs(atUs)} ms: ${handled}`));
