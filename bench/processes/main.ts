@@ -1,20 +1,13 @@
 // `npm run bench:processes` measures how fast the simulator runs Express servers, and whether its memory grows.
 import { parseArgs } from 'node:util';
-import { fromEventLoop, type Scenario } from '../../sim/user-index.js';
+import { BroadcastChannel } from 'node:worker_threads';
+import { hunt } from '../../sim/hunt/index.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
 import { wholeNumbers } from '../flags.js';
-import { runOnce } from '../measure.js';
-import { shopScenario } from './shop.js';
+import { MEMORY_CHANNEL, READINGS, shopModule, type Memory } from './hunted.js';
 
-/** These seeds compile the modules and warm up the JIT. That cost is negligible in a long hunt. */
-const WARM_UP_SEEDS = 5;
 const MEMORY_SAMPLES = 5;
-
-interface Memory {
-  readonly afterSeeds: number;
-  readonly heapMb: number;
-  readonly rssMb: number;
-}
+const RUN_TIMEOUT_MS = 600_000;
 
 interface Figures {
   readonly requests: number;
@@ -29,44 +22,47 @@ interface Figures {
   readonly memory: readonly Memory[];
 }
 
-async function measure(requests: number, seeds: number, hasBackups: boolean): Promise<Figures> {
-  const scenario = shopScenario(requests, hasBackups);
-  for (let seed = 1; seed <= WARM_UP_SEEDS; seed++) await timeSeed(scenario, seeds + seed);
-  const total = { steps: 0, simulatedMs: 0, wallMs: 0, cpuMs: 0 };
+/** Runs the same hunt as `orrery hunt --workers 1 --no-verify`. The times include starting its thread and compiling. */
+async function measure(requests: number, wantedSeeds: number, hasBackups: boolean): Promise<Figures> {
+  const sampleSeeds = Math.max(READINGS, Math.ceil(wantedSeeds / MEMORY_SAMPLES));
+  // The heap is measured at the start of a seed, so the last sample needs extra seeds.
+  const seeds = sampleSeeds * MEMORY_SAMPLES + READINGS;
+  const reference = { module: shopModule({ requests, hasBackups, sampleSeeds }), export: 'default', params: {} };
   const memory: Memory[] = [];
-  for (let seed = 1; seed <= seeds; seed++) {
-    const run = await timeSeed(scenario, seed);
-    for (const key of ['steps', 'simulatedMs', 'wallMs', 'cpuMs'] as const) total[key] += run[key];
-    if (seed * MEMORY_SAMPLES >= (memory.length + 1) * seeds) memory.push(sampleMemory(seed));
-  }
+  const channel = new BroadcastChannel(MEMORY_CHANNEL);
+  channel.onmessage = (event) => memory.push((event as { data: Memory }).data);
+  const total = { steps: 0, simulatedMs: 0 };
+  const [startedMs, startedCpu] = [performance.now(), process.cpuUsage()];
+  const [report] = await hunt({
+    scenarios: [{ name: 'shop', reference }],
+    seeds: { first: 1, last: seeds },
+    workers: 1,
+    placement: { kind: 'inline' },
+    isGuarded: true,
+    verify: 'none',
+    failuresWanted: 1,
+    limits: { timeoutMs: RUN_TIMEOUT_MS },
+    onOutcome(_scenario, { run }) {
+      total.steps += run.steps;
+      total.simulatedMs += run.simulatedMs;
+    },
+  }).finally(() => channel.close());
+  const wallMs = performance.now() - startedMs;
+  const { user, system } = process.cpuUsage(startedCpu);
+  const cpuMs = (user + system) / 1000;
+  const [failure] = report!.groups;
+  if (failure !== undefined) throw new Error(`a seed failed, so the timing means nothing: ${JSON.stringify(failure)}`);
   return {
     requests,
     seeds,
     stepsPerSeed: total.steps / seeds,
     simulatedSecondsPerSeed: total.simulatedMs / seeds / 1000,
-    seedsPerMinute: (seeds * 60_000) / total.wallMs,
-    timesRealTime: total.simulatedMs / total.wallMs,
-    seedsPerCpuMinute: (seeds * 60_000) / total.cpuMs,
-    timesCpuTime: total.simulatedMs / total.cpuMs,
+    seedsPerMinute: (seeds * 60_000) / wallMs,
+    timesRealTime: total.simulatedMs / wallMs,
+    seedsPerCpuMinute: (seeds * 60_000) / cpuMs,
+    timesCpuTime: total.simulatedMs / cpuMs,
     memory,
   };
-}
-
-async function timeSeed(
-  scenario: Scenario,
-  seed: number,
-): Promise<Record<'steps' | 'simulatedMs' | 'wallMs' | 'cpuMs', number>> {
-  const [startedMs, startedCpu] = [performance.now(), process.cpuUsage()];
-  const { steps, simulatedMs } = await fromEventLoop(() => runOnce(scenario, seed));
-  const { user, system } = process.cpuUsage(startedCpu);
-  return { steps, simulatedMs, wallMs: performance.now() - startedMs, cpuMs: (user + system) / 1000 };
-}
-
-function sampleMemory(afterSeeds: number): Memory {
-  if (globalThis.gc === undefined) throw new Error('the benchmark needs node --expose-gc; use npm run bench:processes');
-  globalThis.gc();
-  const { heapUsed, rss } = process.memoryUsage();
-  return { afterSeeds, heapMb: heapUsed / 1e6, rssMb: rss / 1e6 };
 }
 
 function printTable(columns: readonly Figures[]): void {
@@ -97,6 +93,7 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
   },
 });
+if (globalThis.gc === undefined) throw new Error('the benchmark needs node --expose-gc; use npm run bench:processes');
 const sizes = wholeNumbers('requests', values.requests, 10, 100_000);
 const seeds = wholeNumbers('seeds', values.seeds, 1, 1_000_000)[0]!;
 const columns: Figures[] = [];
