@@ -21,9 +21,11 @@ const DISK_PAUSE_MS = 20;
 
 /**
  * The time budget of one background snapshot step. The budget is short because requests wait while a step runs. If a
- * step starts late because the member is busy, the budget grows to half of that delay.
+ * step starts late because the member is busy, the budget grows to `STEP_PER_DELAY` of that delay, so that the snapshot
+ * still finishes.
  */
 const STEP_MS = 1;
+const STEP_PER_DELAY = 1 / 6;
 
 /**
  * Each encoding step produces one piece of output. Later steps copy the pieces into the final snapshot buffer, at most
@@ -69,7 +71,7 @@ export function onSnapshotDue(turn: RaftTurn): void {
   const sinceMs = context.nowMs();
   const { writing, joining } = taking;
   if (joining === undefined) {
-    const untilMs = sinceMs + Math.max(STEP_MS, (sinceMs - taking.dueMs) / PAUSE_PER_STEP);
+    const untilMs = sinceMs + Math.max(STEP_MS, (sinceMs - taking.dueMs) * STEP_PER_DELAY);
     const isTimeOver = (): boolean => context.nowMs() >= untilMs;
     if (continueImage(writing, machine, state.replica.machine, state.parameters.snapshotStepBytes, isTimeOver)) {
       machine.inParts?.end(state.replica.machine);
