@@ -2,12 +2,10 @@
 
 import { hasBytes } from '../values/json.js';
 
-/** Carries requests and their responses as JSON lines, in one POST or over an upgraded connection. */
+/** Carries requests and their responses as JSON lines. */
 export const REQUESTS_PATH = '/api/v1/requests';
 /** Takes one request of a worker's session per POST. */
 export const WORKER_PATH = '/api/v1/worker';
-/** The value of the `upgrade` header. */
-export const UPGRADE_PROTOCOL = 'orrery';
 export const LINES_TYPE = 'application/x-ndjson';
 
 /** The most requests in one POST. */

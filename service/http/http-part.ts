@@ -1,5 +1,3 @@
-import type { EventEmitter } from 'node:events';
-import type { Socket } from 'node:net';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { pipeline, Transform, type Readable } from 'node:stream';
@@ -7,9 +5,8 @@ import type { NodePart } from '../lifecycle/node-part.js';
 import type { Gate } from './access/gate.js';
 import { Listener, peerOf, REQUEST_MS, type Site } from './listener.js';
 import { EVENTS_TYPE, findRoute, maxBodyBytesOf, plainText, type FoundRoute, type Reply, type Route } from './route.js';
-import { completeUpgrade, UpgradableRequest } from './upgrade.js';
 import { ANY_ROLE } from '../control/roles.js';
-import { UPGRADE_PROTOCOL } from '../control/wire.js';
+import { LINES_TYPE } from '../control/wire.js';
 import { isUtf8 } from 'node:buffer';
 import { readBytes } from '../parsing/read-body.js';
 import { findEncodingError } from '../parsing/characters.js';
@@ -30,8 +27,7 @@ const HEADERS = Object.freeze({
   'x-content-type-options': 'nosniff',
 });
 
-const OPTIONS = Object.freeze({
-  IncomingMessage: UpgradableRequest,
+const TIMES = Object.freeze({
   maxHeaderSize: MAX_HEADER_BYTES,
   requestTimeout: REQUEST_MS,
   headersTimeout: REQUEST_MS,
@@ -39,38 +35,26 @@ const OPTIONS = Object.freeze({
   keepAliveTimeout: KEEP_ALIVE_MS,
 });
 
-const NEEDS_UPGRADE: Reply = Object.freeze({
-  ...plainText(
-    426,
-    `this path needs the headers "connection: upgrade" and "upgrade: ${UPGRADE_PROTOCOL}", and no query; a proxy must pass both on`,
-  ),
-  headers: { upgrade: UPGRADE_PROTOCOL },
-});
-
 /** Serves the routes over HTTP. Starting rejects with a NodeSetupError if it cannot listen on the address. */
 export function httpPart(site: Site, routes: readonly Route[]): NodePart {
   const { certificates, gate } = site;
-  const respond = (request: UpgradableRequest, response: ServerResponse): void => {
+  const respond = (request: IncomingMessage, response: ServerResponse): void => {
     // Ignore the idle timeout until the response has started, because a backup or membership change is slow.
     response.on('timeout', () => void (response.headersSent && response.destroy()));
     void replyTo(request, response, routes, gate, listener).then((reply) => send(reply, request, response));
   };
   const server =
     certificates === undefined
-      ? createServer(OPTIONS, respond)
-      : createSecureServer({ ...OPTIONS, ...certificates.current, handshakeTimeout: REQUEST_MS }, respond);
-  server.on('upgrade', (request: UpgradableRequest, socket: Socket, head: Buffer) => {
-    socket.on('error', () => undefined);
-    void replyTo(request, socket, routes, gate, listener).then((reply) => completeUpgrade(reply, socket, head));
-  });
+      ? createServer(TIMES, respond)
+      : createSecureServer({ ...TIMES, ...certificates.current, handshakeTimeout: REQUEST_MS }, respond);
   server.setTimeout(SILENCE_MS);
   const listener = new Listener('http', server, site);
   return listener;
 }
 
 function replyTo(
-  request: UpgradableRequest,
-  response: EventEmitter,
+  request: IncomingMessage,
+  response: ServerResponse,
   routes: readonly Route[],
   gate: Gate,
   listener: Listener,
@@ -87,7 +71,6 @@ function replyTo(
     peer,
     async read() {
       listener.keep(peer, response, route.remote !== undefined);
-      if (route.remote === 'upgrade' && !request.upgrade) return NEEDS_UPGRADE;
       const body = route.purpose === 'change' ? await readRequestBody(request, maxBodyBytesOf(route)) : '';
       if (typeof body !== 'string') return body;
       const query = readQuery(search.join('?'));
@@ -119,6 +102,8 @@ function sendStream(stream: Readable, type: string, { socket }: IncomingMessage,
   const abandon = (): void => void stream.destroy();
   socket.setMaxListeners(0).once('close', abandon);
   stream.once('close', () => socket.off('close', abandon));
+  // The first line may be a result that takes hours. Until the headers arrive, a client cannot tell that from an outage.
+  if (type === LINES_TYPE) response.flushHeaders();
   // If the stream fails, the connection is closed. The headers have been sent, so there is no other way to signal the
   // error.
   pipeline([stream, ...(type === EVENTS_TYPE ? [serverSentEvents()] : []), response], () => undefined);

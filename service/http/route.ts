@@ -13,7 +13,7 @@ export type Reply = {
   readonly type: string;
   readonly body: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Sent instead of the body: objects if the type is `EVENTS_TYPE`, otherwise bytes. A Duplex with status 101. */
+  /** Sent instead of the body: objects if the type is `EVENTS_TYPE`, otherwise bytes. */
   readonly stream?: Readable;
   /** Ends the stream when its token is no longer valid. Default: the stream is destroyed. */
   readonly revoke?: () => void;
@@ -50,9 +50,9 @@ export type Route = {
   readonly isEndless?: boolean | undefined;
   /**
    * Set if the route serves remote producers or workers, which have limits of their own. The client sends one JSON
-   * document, a body of JSON lines, or JSON lines over the connection after an HTTP upgrade.
+   * document, or JSON lines.
    */
-  readonly remote?: 'json' | 'lines' | 'upgrade' | undefined;
+  readonly remote?: 'json' | 'lines' | undefined;
   /** Whether a request is a long poll. While waiting, a long poll counts against the limit on open streams. */
   readonly awaitsChange?: ((asked: Pick<RouteRequest, 'query' | 'body'>) => boolean) | undefined;
   respond(asked: RouteRequest): Reply | Promise<Reply>;
@@ -86,9 +86,7 @@ export type FoundRoute = Pick<RouteRequest, 'named'> & { readonly route: Route }
 export function findRoute(routes: readonly Route[], method: string, path: string): FoundRoute | Reply {
   const isChange = method === 'POST';
   // Remote clients send most of the requests, so their routes are found without matching every pattern.
-  const remote = routes.find(
-    (route) => route.remote !== undefined && route.purpose === 'change' && route.path === path,
-  );
+  const remote = routes.find((route) => route.remote !== undefined && route.path === path);
   if (remote !== undefined && isChange) return { route: remote, named: {} };
   const parts = path.split('/').map(decoded);
   const found = routes.flatMap((route) => {

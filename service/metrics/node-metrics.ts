@@ -1,6 +1,7 @@
 import type { RunningNode } from '../../runtime/node/index.js';
 import { askActor, readOpenBreakers } from '../client/node-queries.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
+import { readRemoteWorkers, slotsOf, type RemoteWorker } from '../status/remote-workers.js';
 import { readQueueLengths } from './queue-lengths.js';
 import type { CertificateFiles } from '../certificates/certificate-files.js';
 import { RUNNER_ACTOR, type RunnerAnswer } from '../../scheduler/model/index.js';
@@ -31,8 +32,29 @@ export function nodeMetrics(metrics: ScrapedMetrics, node: RunningNode, findOuta
   const openBreakers = async () => (await readOpenBreakers(node))?.length;
   metrics.gauge('orrery_breakers_open', 'Open circuit breakers in the whole cluster.', openBreakers);
   runnerMetrics(metrics, node);
+  remoteWorkerMetrics(metrics, node);
   const openHelp = 'Unfinished runs in the whole cluster, by state: waiting, or given to a worker.';
   metrics.gauge('orrery_executions_open', openHelp, () => readQueueLengths(node), 'state');
+}
+
+/** Each member reports the sessions that it holds, so the metrics can be summed. Names would be unbounded labels. */
+function remoteWorkerMetrics(metrics: ScrapedMetrics, node: RunningNode): void {
+  let reading: ReturnType<typeof readRemoteWorkers> | undefined;
+  const figure = (pick: (held: readonly RemoteWorker[]) => number) => async (): Promise<number | undefined> => {
+    const all = await (reading ??= readRemoteWorkers(node));
+    reading = undefined;
+    return all && pick(all.filter(({ member }) => member === node.node));
+  };
+  metrics.gauge(
+    'orrery_remote_workers',
+    'Sessions of remote workers that this node holds.',
+    figure(({ length }) => length),
+  );
+  metrics.gauge(
+    'orrery_remote_worker_slots',
+    'Slots of the remote workers whose sessions this node holds.',
+    figure(slotsOf),
+  );
 }
 
 export type CertificateInUse = Pick<CertificateFiles, 'field' | 'endsMs'>;

@@ -58,7 +58,7 @@ export function apiServerParts(
   const changes = changesPart(verbs);
   const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
   const workers = new WorkerPart(tokens, findOutage, log);
-  const remote = [...producers.routes, workers.route];
+  const remote = [producers.route, workers.route];
   const definitions = new DefinitionsReader();
   const api = [...apiRoutes(config, verbs, definitions), changes.route];
   const routes: readonly Route[] = [

@@ -3,6 +3,7 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { RUNNER_ACTOR } from '../../scheduler/model/index.js';
 import type { RunnerState } from '../../scheduler/worker/index.js';
 import { readOpenBreakers } from '../client/node-queries.js';
+import { summariseRemoteWorkers, type RemoteWorkers } from './remote-workers.js';
 
 /** A node's view of its cluster, in addition to its own status. */
 export type Diagnosis = {
@@ -14,13 +15,18 @@ export type Diagnosis = {
   readonly loweredSlots: number | null;
   /** The `limit` keys that have an open circuit breaker. Empty if the cluster does not respond. */
   readonly openBreakers: readonly string[];
+  /** Absent if there is no remote worker, or the cluster does not respond. */
+  readonly remoteWorkers?: RemoteWorkers;
 };
 
 export async function diagnose(node: RunningNode, serves: boolean): Promise<Diagnosis> {
   const group = node.stateOf(RAFT_ACTOR, groupOf) ?? { leader: null, behind: [] };
   const loweredSlots =
     node.stateOf(RUNNER_ACTOR, ({ slots, options }: RunnerState) => (slots < options.slots ? slots : null)) ?? null;
-  return { ...group, loweredSlots, openBreakers: (serves ? await readOpenBreakers(node) : undefined) ?? [] };
+  const [openBreakers = [], remoteWorkers] = serves
+    ? await Promise.all([readOpenBreakers(node), summariseRemoteWorkers(node)])
+    : [];
+  return { ...group, loweredSlots, openBreakers, ...(remoteWorkers && { remoteWorkers }) };
 }
 
 function groupOf({ self, role, leader, commit, progress }: RaftState): Pick<Diagnosis, 'leader' | 'behind'> {

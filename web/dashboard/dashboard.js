@@ -2,7 +2,7 @@ import { followChanges } from './changes.js';
 import { byId, say, showRows } from './elements.js';
 import { executionRow } from './execution-row.js';
 import { read } from './node-api.js';
-import { describeMembers, describeNode, nodeRow, nodesOf } from './node-row.js';
+import { describeMembers, describeNode, describeRemoteWorkers, nodeRow, nodesOf, remoteWorkerRow } from './node-row.js';
 import { scheduleRow } from './schedule-row.js';
 import { fromNow } from './times.js';
 
@@ -61,6 +61,10 @@ async function showStatus() {
   say(byId('node'), describeNode(overview));
   say(byId('members'), describeMembers(overview));
   showRows(byId('nodes'), nodesOf(overview), ({ node }) => node, nodeRow);
+  const { remoteWorkers = { count: 0, slots: 0, listed: [] } } = overview;
+  byId('remote-workers-section').hidden = remoteWorkers.count === 0;
+  say(byId('remote-workers-total'), describeRemoteWorkers(remoteWorkers));
+  showRows(byId('remote-workers'), remoteWorkers.listed, ({ worker }) => worker, remoteWorkerRow);
 }
 
 /** @param {string | null} text what is wrong, and what to do */

@@ -3,7 +3,9 @@ import { element, say } from './elements.js';
 /**
  * @typedef {{ node: string, address: string, state: string }} ClusterNode
  * @typedef {{ worker: string, slots: number, given: number | null }} Worker
- * @typedef {{ node: string, cluster: string, coordinator: string, role: string, version?: number, incarnation: number, plannerToken: number | null,
+ * @typedef {Worker & { member: string }} RemoteWorker
+ * @typedef {{ count: number, slots: number, listed: readonly RemoteWorker[] }} RemoteWorkers
+ * @typedef {{ remoteWorkers?: RemoteWorkers, node: string, cluster: string, coordinator: string, role: string, version?: number, incarnation: number, plannerToken: number | null,
  *   members?: readonly string[], learners?: readonly string[], diskProblems?: readonly { node: string, problem: string }[],
  *   serves: boolean, advice: string | null, mayChange: boolean, nodes: readonly ClusterNode[], workers: readonly Worker[], waiting: number | null }} Overview
  *   the API's status response
@@ -62,6 +64,26 @@ export function nodeRow({ node }) {
   return { row, update };
 }
 
+/** @param {RemoteWorkers} remoteWorkers */
+export function describeRemoteWorkers({ count, slots, listed }) {
+  return `Workers: ${count} · Slots: ${slots}${count > listed.length ? ` · The first ${listed.length} are shown` : ''}`;
+}
+
+/** @param {RemoteWorker} remoteWorker */
+export function remoteWorkerRow({ worker }) {
+  const row = element('li', 'row');
+  const state = element('span', 'state answers');
+  const member = element('span', 'said');
+  const work = element('span', 'numbers');
+  row.append(state, element('span', 'name', worker), member, work);
+  const update = (/** @type {RemoteWorker} */ item) => {
+    say(state, item.slots === 0 ? 'draining' : 'active');
+    say(member, `through ${item.member}`);
+    say(work, workOf(item));
+  };
+  return { row, update };
+}
+
 /** @param {Worker | undefined} work */
 function workOf(work) {
   if (work === undefined) return 'not a worker';
@@ -69,8 +91,8 @@ function workOf(work) {
 }
 
 /** @param {Overview} overview */
-export function describeNode({ node, coordinator, role, plannerToken, waiting, workers }) {
-  const running = workers.reduce((sum, { given }) => sum + (given ?? 0), 0);
+export function describeNode({ node, coordinator, role, plannerToken, waiting, workers, remoteWorkers }) {
+  const running = [...workers, ...(remoteWorkers?.listed ?? [])].reduce((sum, { given }) => sum + (given ?? 0), 0);
   const counts = waiting === null ? [] : [`${running} in flight`, `${waiting} waiting`];
   const plans = plannerToken === null ? [] : ['plans'];
   return [...counts, `seen by ${node}`, coordinator, ...(role === '' ? [] : [role]), ...plans].join(' · ');

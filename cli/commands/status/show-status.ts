@@ -7,6 +7,8 @@ import { RemoteClient } from '../../../service/control/remote-client.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
+import { stripControls } from '../../client/format.js';
+import type { RemoteWorkers } from '../../../service/status/remote-workers.js';
 import { REFUSED, statusOf, withNode, type NodeClient } from '../../client/with-node.js';
 import { readDiagnosis } from './read-diagnosis.js';
 
@@ -17,6 +19,7 @@ const NODE_STATES = {
   'does not answer': 'unreachable',
   'no member': 'not a member',
 } as const;
+const REMOTE_WORKERS_SHOWN = 20;
 const CAUSES: Readonly<Record<string, string>> = { 'a worker was lost at work': 'a worker was lost during a run' };
 
 /** Returns the exit code. */
@@ -37,6 +40,7 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
     ]);
     if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
+    if (diagnosis.remoteWorkers !== undefined) printRemoteWorkers(output, diagnosis.remoteWorkers);
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
     if (diagnosis.openBreakers.length > 0)
       output.note(`tasks are blocked by open circuit breakers: ${diagnosis.openBreakers.join(', ')}`);
@@ -66,6 +70,15 @@ function statusSuffixOf(node: string, { diskProblems }: NodeStatus, { leader, be
   const entries = behind.find((member) => member.node === node)?.entries;
   if (entries !== undefined) return `, ${entries} ${entries === 1 ? 'entry' : 'entries'} behind`;
   return node === leader ? ', leader' : '';
+}
+
+function printRemoteWorkers(output: Output, { count, slots, listed }: RemoteWorkers): void {
+  const rows = listed
+    .slice(0, REMOTE_WORKERS_SHOWN)
+    .map((one) => [stripControls(one.worker), stripControls(one.member), String(one.slots), String(one.given ?? '')]);
+  output.print(renderTable(output, ['REMOTE WORKER', 'MEMBER', 'SLOTS', 'IN FLIGHT'], rows, [2, 3]));
+  if (count > rows.length)
+    output.note(`${count} remote workers have ${slots} slots; "orrery task workers" lists them all`);
 }
 
 function recoveryTable(output: Output, recoveries: readonly Recovery[]): string {

@@ -47,13 +47,12 @@ export function identify(
 /** Returns an error response if the caller may not use the route, and otherwise undefined. */
 export function refusalOf(
   { tokens }: AccessRules,
-  route: Pick<Route, 'purpose' | 'role' | 'remote'>,
+  route: Pick<Route, 'purpose' | 'role'>,
   { name, role }: Caller,
   headers: IncomingHttpHeaders,
 ): Reply | undefined {
   const needed = roleFor(route);
-  const canChange = route.purpose === 'change' || route.remote !== undefined;
-  if (includesRole(role, needed)) return canChange ? checkCsrf(headers) : undefined;
+  if (includesRole(role, needed)) return route.purpose === 'change' ? checkCsrf(headers) : undefined;
   const held =
     tokens === undefined ? 'a token that has it; configure "http.tokens"' : `the token ${name} has the role ${role}`;
   return plainText(403, `this needs the role ${describeRole(needed)}, and ${held}`);

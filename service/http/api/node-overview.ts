@@ -49,12 +49,16 @@ export async function nodeOverview(config: NodeConfig, node: RunningNode, status
 }
 
 async function readWork(node: RunningNode): Promise<Pick<NodeOverview, 'workers' | 'waiting'>> {
-  const [announced] = await readCoordinator(node, [{ kind: 'range', prefix: KEYS.workers, limit: MAX_WORKERS }]);
+  const [announced] = await readCoordinator(node, [{ kind: 'range', prefix: KEYS.workers, limit: 0 }]);
   const entries = announced?.kind === 'range' ? announced.found : [];
-  const workers = entries.flatMap((entry) => {
-    const found = decode(announcementType, entry)?.value;
-    return found === undefined || found.session === '' ? [] : [{ worker: lastPartOf(entry.key), slots: found.slots }];
-  });
+  const workers = entries
+    .flatMap((entry) => {
+      const found = decode(announcementType, entry)?.value;
+      return found === undefined || found.session === '' || found.host !== undefined
+        ? []
+        : [{ worker: lastPartOf(entry.key), slots: found.slots }];
+    })
+    .slice(0, MAX_WORKERS);
   const counts = workers.map(({ worker }) => countKeys(workPrefix(worker)));
   const given = (await readCoordinator(node, counts)).map(countIn);
   const waiting = (await readQueueLengths(node))?.waiting ?? null;

@@ -90,7 +90,6 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
 /** Operations that have their own tests, because they do not return JSON, or need several nodes or the admin role. */
 const TRIED_ELSEWHERE = [
   'get /api/v1/changes',
-  'get /api/v1/requests',
   'post /api/v1/requests',
   'post /api/v1/worker',
   'post /api/v1/backup',

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { describeRole } from '../../control/roles.js';
-import { LINES_TYPE, UPGRADE_PROTOCOL } from '../../control/wire.js';
+import { LINES_TYPE } from '../../control/wire.js';
 import { BYTES_TYPE, EVENTS_TYPE, jsonReply, roleFor, type Reply, type Route } from '../route.js';
 import { namesInPath, type DescribedRoute, type Description } from './described-route.js';
 
@@ -55,9 +55,9 @@ function operationOf(route: DescribedRoute): Plain {
     description: `Needs the role ${describeRole(roleFor(route))}.`,
     parameters: [...inPath, ...inQuery(description)],
     ...(definitions === undefined ? {} : { requestBody: bodyOf(definitions === 'needed') }),
-    ...(remote !== undefined && remote !== 'upgrade' && { requestBody: REMOTE_BODIES[remote] }),
+    ...(remote !== undefined && { requestBody: REMOTE_BODIES[remote] }),
     responses: {
-      ...successOf(description),
+      200: { description: 'done', content: contentOf(description) },
       default: {
         description: 'An error message that says what is wrong and what to do.',
         content: { 'text/plain': { schema: { type: 'string' } } },
@@ -66,15 +66,9 @@ function operationOf(route: DescribedRoute): Plain {
   };
 }
 
-function successOf(description: Description): Plain {
-  const content = contentOf(description);
-  if (description.remote !== 'upgrade') return { 200: { description: 'done', content } };
-  return { 101: { description: `The request needs the header "upgrade: ${UPGRADE_PROTOCOL}".`, content } };
-}
-
 function contentOf({ response, isEndless, remote }: Description): Plain {
   if (response === 'bytes') return { [BYTES_TYPE]: { schema: { type: 'string', format: 'binary' } } };
-  if (remote === 'lines' || remote === 'upgrade')
+  if (remote === 'lines')
     return { 'text/plain': { schema: { type: 'string' }, 'x-media-type': LINES_TYPE, 'x-line': schemaOf(response) } };
   if (isEndless !== true) return { 'application/json': { schema: schemaOf(response) } };
   // OpenAPI 3.1 cannot describe the events of a stream.

@@ -109,6 +109,15 @@ export const overviewResponse = z.strictObject({
     .describe('Members that lag behind the log. Only the leader reports this.'),
   loweredSlots: count.nullable(),
   openBreakers: z.array(z.string()),
+  remoteWorkers: z
+    .strictObject({
+      count,
+      slots: count,
+      listed: z.array(
+        z.strictObject({ worker: z.string(), member: z.string(), slots: count, given: count.nullable() }),
+      ),
+    })
+    .exactOptional(),
   recoveries: z.array(z.strictObject({ cause: z.string(), action: z.string(), count, lastMs: ms })).exactOptional(),
   cluster: z.string(),
   serves: z.boolean(),

@@ -22,10 +22,10 @@ const quotasResponse = z.strictObject({
 const quotaSetResponse = z.strictObject({ type: z.literal('quota-set'), namespace: z.string(), quota });
 
 const texts = z.array(z.string()).optional();
-const offer = z.strictObject({ labels: texts, queues: texts, types: texts });
+const offer = z.strictObject({ labels: texts, queues: texts, types: texts, namespace: z.string().optional() });
 const workersResponse = z.strictObject({
   type: z.literal('workers'),
-  workers: z.array(z.strictObject({ node: z.string(), slots: z.int(), offer })),
+  workers: z.array(z.strictObject({ node: z.string(), slots: z.int(), offer, member: z.string().optional() })),
 });
 
 export function routingRoutes(client: () => SchedulerClient): readonly DescribedRoute[] {

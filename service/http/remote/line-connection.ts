@@ -12,14 +12,12 @@ const MAX_WEIGHT = 1_024;
 const LINES_PER_TURN = 512;
 /** Output is written in pieces of about this size, so that backpressure takes effect between them. */
 const WRITE_LENGTH = 64 * 1024;
-/** A connection is closed if none of its lines, not even a blank one, could be processed for this long. */
-const SILENCE_MS = 70_000;
 /** How long a client has to read the reason why its connection is being closed. */
 const CLOSE_GRACE_MS = 1_000;
 
 /**
- * The member's end of a stream of JSON lines. It stops reading while the client does not read, has too much in flight
- * or exceeds its rate. TCP then slows the client down, so the memory of a connection is bounded.
+ * The member's end of a stream of JSON lines. It starts no request while the client does not read, has too much in flight
+ * or exceeds its rate, so the memory of a connection is bounded.
  */
 export abstract class LineConnection extends Duplex implements Connection {
   readonly #reader = new LineReader(MAX_LINE_BYTES, (line) => void this.#lines.push(line));
@@ -36,7 +34,6 @@ export abstract class LineConnection extends Duplex implements Connection {
   #isWaiting = false;
   #hasInputEnded = false;
   #isClosing = false;
-  #silentMs = 0;
   #quietMs = 0;
 
   constructor(
@@ -95,7 +92,6 @@ export abstract class LineConnection extends Duplex implements Connection {
       if (!this.pool.hasRoomFor(this)) return;
       const delayMs = this.pool.countMessage(this.caller);
       if (delayMs > 0) return this.#wait((resume) => setTimeout(resume, delayMs).unref());
-      this.#silentMs = 0;
       const line = this.#lines[this.#linesRead++]!;
       if (line !== '' && line !== '\r') this.receive(line);
     }
@@ -103,10 +99,7 @@ export abstract class LineConnection extends Duplex implements Connection {
   }
 
   sweep(): void {
-    const isSilent = !this.#hasInputEnded && (this.#silentMs += SWEEP_MS) >= SILENCE_MS;
-    if (isSilent)
-      this.hangUp(`no message for ${SILENCE_MS / 1000} s; read all responses, and send blank lines if idle`);
-    else if ((this.#quietMs += SWEEP_MS) >= KEEP_ALIVE_MS && !this.#isBackedUp) this.#append('');
+    if ((this.#quietMs += SWEEP_MS) >= KEEP_ALIVE_MS && !this.#isBackedUp) this.#append('');
   }
 
   /** Sends the reason, and closes the connection. */

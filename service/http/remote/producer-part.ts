@@ -6,7 +6,7 @@ import { LINES_TYPE, MAX_BATCH_LINES, REQUESTS_PATH } from '../../control/wire.j
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
 import { ConcurrencyLimit, type RateLimit } from '../access/client-limits.js';
-import { getRoute, postRoute, type DescribedRoute } from '../api/described-route.js';
+import { postRoute, type DescribedRoute } from '../api/described-route.js';
 import { plainText, retryLater, type Reply, type RouteRequest } from '../route.js';
 import type { LineConnection } from './line-connection.js';
 import { ConnectionPool } from './connection-pool.js';
@@ -25,28 +25,18 @@ const responseLine = z.strictObject({
   refusal: z.enum(['unauthorized', 'forbidden', 'invalid']).exactOptional(),
 });
 
-/** Serves remote producers. The routes stream JSON lines, so they are not part of the gRPC service. */
+/** Serves remote producers. The route streams JSON lines, so it is not part of the gRPC service. */
 export class ProducerPart implements NodePart, RequestServices {
   readonly pool: ConnectionPool;
   readonly held = new ConcurrencyLimit('held requests', MAX_HELD, MAX_HELD / 2);
-  readonly routes: readonly DescribedRoute[] = [
-    postRoute('requests', {
-      name: 'sendRequests',
-      summary: 'Send requests as JSON lines, and stream each response when it is ready',
-      role: ANY_ROLE,
-      remote: 'lines',
-      response: responseLine,
-      handle: (asked) => this.#serveBatch(asked),
-    }),
-    getRoute('requests', {
-      name: 'connectProducer',
-      summary: 'Open a connection that carries requests and responses as JSON lines',
-      role: ANY_ROLE,
-      remote: 'upgrade',
-      response: responseLine,
-      handle: (asked) => this.#refusal() ?? streamReply(101, this.#requestConnection(asked)),
-    }),
-  ];
+  readonly route: DescribedRoute = postRoute('requests', {
+    name: 'sendRequests',
+    summary: 'Send requests as JSON lines, and stream each response when it is ready',
+    role: ANY_ROLE,
+    remote: 'lines',
+    response: responseLine,
+    handle: (asked) => this.#serveBatch(asked),
+  });
   #results: RunResults | undefined;
   #isStopping = false;
 
@@ -90,12 +80,12 @@ export class ProducerPart implements NodePart, RequestServices {
     if (body.split('\n', MAX_BATCH_LINES + 1).length > MAX_BATCH_LINES) {
       return plainText(413, `the body has more than ${MAX_BATCH_LINES} lines; send fewer requests at a time`);
     }
-    return this.#refusal() ?? streamReply(200, this.#requestConnection(asked).end(`${body}\n`));
+    return this.#refusal() ?? streamReply(this.#requestConnection(asked).end(`${body}\n`));
   }
 }
 
-function streamReply(status: 101 | 200, stream: LineConnection): Reply {
+function streamReply(stream: LineConnection): Reply {
   // Without this header, nginx buffers the responses.
   const headers = { 'x-accel-buffering': 'no' };
-  return { status, type: LINES_TYPE, body: '', headers, stream, revoke: () => stream.revoke() };
+  return { status: 200, type: LINES_TYPE, body: '', headers, stream, revoke: () => stream.revoke() };
 }
