@@ -11,6 +11,8 @@ export class AssertionFailure extends Error {
 /**
  * Throws `AssertionFailure` unless `condition` is true. Assertions also run in production. An actor whose assertion
  * fails is not restarted: it is stopped, or the failure escalates.
+ *
+ * `message` is built even if the condition holds. On a hot path, throw `AssertionFailure` from an `if` instead.
  */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionFailure(message);

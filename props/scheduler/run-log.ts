@@ -85,7 +85,7 @@ export class RunLog implements Observer {
       this.clockOffsetMs.max = Math.max(this.clockOffsetMs.max, fact.clusterMs - atMs);
     } else if (fact?.type === 'version-reached') {
       if (fact.version === NEWEST_VERSION) this.#upgradedMs.set(node, atMs);
-    } else if (fact?.type === 'execution-changed') this.#addState({ ...fact, seenMs: atMs });
+    } else if (fact?.type === 'execution-changed') this.#addState({ seenMs: atMs, ...fact });
     else if (fact?.type === 'attempt-reported') {
       const { works } = this.#runOf(fact.executionId);
       const work = works.find((one) => one.node === node && one.input.fencingToken === fact.token);

@@ -205,7 +205,8 @@ function forward(turn: RaftTurn, message: Request, bytes: number, replyTo: Reply
   state.forwardedBytes += bytes;
   context.ask(
     memberAddress(state, state.leader),
-    { ...message, direct: true },
+    // On Node 20, a spread followed by a new field creates a new hidden class on every call.
+    Object.assign({}, message, { direct: true }),
     {
       timeoutMs: state.parameters.forwardTimeoutMs,
       tag: { kind: 'propose', replyTo, requestId, bytes },

@@ -429,14 +429,13 @@ function isCount(value: number): boolean {
 }
 
 function assertAddress(to: AnyAddress): void {
-  assert(typeof to === 'string', `an address must be a string such as "n1/counter", got ${String(to)}`);
+  if (typeof to !== 'string')
+    throw new AssertionFailure(`an address must be a string such as "n1/counter", got ${String(to)}`);
 }
 
 function assertDelay(what: string, delayMs: number): void {
-  assert(
-    delayMs >= 0 && Number.isFinite(delayMs),
-    `${what} must be a finite, non-negative number of milliseconds, got ${delayMs}`,
-  );
+  if (delayMs < 0 || !Number.isFinite(delayMs))
+    throw new AssertionFailure(`${what} must be a finite, non-negative number of milliseconds, got ${delayMs}`);
 }
 
 /** `context.save` stores the actor's state under this name. */

@@ -89,9 +89,9 @@ export class DurableImage {
 
   /** The shortest list of writes that rebuilds the current state. Later changes to the state do not affect the list. */
   writes(): Iterable<LogWrite> {
-    const actors = [...this.actors].map(([actor, { cells, entries, ...rest }]): [string, ActorImage] => [
+    const actors = [...this.actors].map(([actor, { cells, firstIndex, entries, snapshot }]): [string, ActorImage] => [
       actor,
-      { ...rest, cells: new Map(cells), entries: entries.slice() },
+      { cells: new Map(cells), firstIndex, entries: entries.slice(), snapshot },
     ]);
     return writesOf(this.incarnation, actors);
   }

@@ -17,7 +17,7 @@ interface WrittenRecord {
   /** The step in which the node wrote this record. */
   readonly step: number;
   readonly writes: readonly StorageWrite[];
-  readonly incarnation?: number;
+  readonly incarnation: number | undefined;
 }
 
 export interface StorageCheckerHost {
@@ -56,7 +56,9 @@ export class StorageChecker {
     const generation = ++this.generation;
     return (events) => {
       const storage = factory(this.watchedEvents(events, () => generation === this.generation));
-      return new WatchedStorage(storage, (record) => this.pending.push({ ...record, step: this.host.step() }));
+      return new WatchedStorage(storage, (lsn, writes, incarnation) =>
+        this.pending.push({ lsn, step: this.host.step(), writes, incarnation }),
+      );
     };
   }
 
@@ -139,7 +141,7 @@ export class StorageChecker {
 class WatchedStorage implements NodeStorage {
   constructor(
     private readonly storage: NodeStorage,
-    private readonly wrote: (record: Omit<WrittenRecord, 'step'>) => void,
+    private readonly wrote: (lsn: Lsn, writes: readonly StorageWrite[], incarnation?: number) => void,
   ) {}
 
   get durableLsn(): Lsn {
@@ -155,13 +157,13 @@ class WatchedStorage implements NodeStorage {
 
   append(writes: readonly StorageWrite[]): Lsn {
     const lsn = this.storage.append(writes);
-    this.wrote({ lsn, writes });
+    this.wrote(lsn, writes);
     return lsn;
   }
 
   appendIncarnation(incarnation: number): Lsn {
     const lsn = this.storage.appendIncarnation(incarnation);
-    this.wrote({ lsn, writes: [], incarnation });
+    this.wrote(lsn, [], incarnation);
     return lsn;
   }
 

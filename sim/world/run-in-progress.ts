@@ -82,7 +82,7 @@ export class RunInProgress {
       // a step, to one slice per call.
       const limitWindow = step === undefined ? pauseWindow : 0;
       if (plan === undefined) this.isOver = true;
-      else this.runWindow({ ...plan, limitWindow: Math.min(plan.limitWindow, limitWindow) });
+      else this.runWindow(limitWindow < plan.limitWindow ? { ...plan, limitWindow } : plan);
     }
   }
 

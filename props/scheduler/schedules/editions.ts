@@ -129,10 +129,10 @@ class Clocks {
   stamp(tick: TickRecorded, node: string, atUs: number): ObservedTick {
     const observedMs = atUs / 1000;
     return {
-      ...tick,
       observedMs,
       epochMs: this.epochsMs.get(node),
       wasDue: tick.nominalMs <= this.mostMs + observedMs,
+      ...tick,
     };
   }
 }

@@ -12,7 +12,11 @@ export function withContext(spec: ActorSpec, replace: (context: Context) => Part
     (handler: Handler): Handler =>
     (context, ...rest) => {
       const replaced = replace(context);
-      const get = (target: Context, name: keyof Context): unknown => replaced[name] ?? target[name];
+      // Methods are bound to the real context. With the proxy as `this`, each of their field accesses would be trapped.
+      const get = (target: Context, name: keyof Context): unknown => {
+        const value: unknown = replaced[name] ?? target[name];
+        return typeof value === 'function' ? value.bind(target) : value;
+      };
       handler(new Proxy(context, { get }), ...rest);
     };
   const wrapAll = (handlers: object): object =>

@@ -1,4 +1,4 @@
-import { assert } from '../../../runtime/assert.js';
+import { assert, AssertionFailure } from '../../../runtime/assert.js';
 import {
   configurationIndex,
   followConfiguration,
@@ -30,7 +30,7 @@ export function appendEntries(turn: RaftTurn, entries: readonly LogEntry[]): voi
   for (const entry of entries) {
     const index = appendEntry(state.log, entry);
     const stored = context.storage.append({ ...entry });
-    assert(stored === index, `the log on disk is at ${stored}, the one in memory at ${index}`);
+    if (stored !== index) throw new AssertionFailure(`the log on disk is at ${stored}, the one in memory at ${index}`);
     hashes.push(prefixHashAt(state.log, index));
     if (state.role === 'leader') state.uncommittedBytes += requestBytesAt(state.log, index);
   }
@@ -90,6 +90,7 @@ export function advanceDurableIndex({ state }: RaftTurn, lsn: number): boolean {
   }
   if (done > 0) state.pendingWrites.splice(0, done);
   assert(state.durableIndex >= before, 'the durable index must not decrease');
-  assert(state.durableIndex <= lastIndex(state.log), `durable up to ${state.durableIndex}, beyond the end of the log`);
+  if (!(state.durableIndex <= lastIndex(state.log)))
+    throw new AssertionFailure(`durable up to ${state.durableIndex}, beyond the end of the log`);
   return state.durableIndex > before;
 }

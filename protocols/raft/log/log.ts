@@ -1,4 +1,4 @@
-import { assert } from '../../../runtime/assert.js';
+import { assert, AssertionFailure } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { Configuration } from '../configuration/configuration.js';
 import type { SessionOperation } from '../sessions/sessions.js';
@@ -58,14 +58,16 @@ export function termAt(log: RaftLog, index: number): number | undefined {
 
 export function entryAt(log: RaftLog, index: number): LogEntry {
   const entry = log.entries[index - log.firstIndex];
-  assert(entry !== undefined, `log has no entry ${index}: it holds ${log.firstIndex}..${lastIndex(log)}`);
+  if (entry === undefined)
+    throw new AssertionFailure(`log has no entry ${index}: it holds ${log.firstIndex}..${lastIndex(log)}`);
   return entry;
 }
 
 export function prefixHashAt(log: RaftLog, index: number): number {
   if (index === log.firstIndex - 1) return log.baseHash;
   const hash = log.prefixHashes[index - log.firstIndex];
-  assert(hash !== undefined, `log has no entry ${index}: it holds ${log.firstIndex}..${lastIndex(log)}`);
+  if (hash === undefined)
+    throw new AssertionFailure(`log has no entry ${index}: it holds ${log.firstIndex}..${lastIndex(log)}`);
   return hash;
 }
 
@@ -76,7 +78,8 @@ export function requestBytesAt({ firstIndex, entries, sizes }: RaftLog, index: n
 
 /** Appends in memory and returns the index of the entry. */
 export function appendEntry(log: RaftLog, entry: LogEntry): number {
-  assert(entry.term >= lastTerm(log), `terms must not decrease along the log: ${entry.term} after ${lastTerm(log)}`);
+  if (!(entry.term >= lastTerm(log)))
+    throw new AssertionFailure(`terms must not decrease along the log: ${entry.term} after ${lastTerm(log)}`);
   const digest = new Digest(prefixHashAt(log, lastIndex(log)));
   digest.integer(entry.term);
   digest.text(entry.requestId);

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { assert } from '../../../runtime/assert.js';
+import { assert, AssertionFailure } from '../../../runtime/assert.js';
 import type { ReplyTo } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
@@ -61,7 +61,8 @@ export function hasCommittedInTerm(state: RaftState): boolean {
 export function commitUpTo(turn: RaftTurn, index: number): void {
   const { context, state } = turn;
   if (index <= state.commit) return;
-  assert(index <= lastIndex(state.log), `commit ${index} is beyond the end of the log ${lastIndex(state.log)}`);
+  if (!(index <= lastIndex(state.log)))
+    throw new AssertionFailure(`commit ${index} is beyond the end of the log ${lastIndex(state.log)}`);
   state.commit = index;
   observeRaft(context, { type: 'raft-committed', index, term: state.term, hash: prefixHashAt(state.log, index) });
   applyCommitted(turn);

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { assert } from '../../../runtime/assert.js';
+import { AssertionFailure } from '../../../runtime/assert.js';
 import { isQuorum } from '../configuration/configuration.js';
 import { lastIndex, termAt, type LogEntry } from '../log/log.js';
 import { memberAddress, type RaftState, type RaftTurn } from '../state.js';
@@ -8,7 +8,7 @@ import { hasRoom, isAnswerNear, recordSent, type Progress } from './progress.js'
 
 export function progressOf(state: RaftState, peer: NodeId): Progress {
   const progress = state.progress.get(peer);
-  assert(progress !== undefined, `the leader has no progress for ${peer}`);
+  if (progress === undefined) throw new AssertionFailure(`the leader has no progress for ${peer}`);
   return progress;
 }
 
@@ -73,9 +73,10 @@ const IMMEDIATELY = Object.freeze({ beforeDurable: true });
 function sendEntries({ context, state }: RaftTurn, peer: NodeId, progress: Progress, withEntries: boolean): void {
   const { log } = state;
   const prevIndex = progress.next - 1;
-  assert(progress.match <= prevIndex, `${peer}: next ${progress.next} must exceed match ${progress.match}`);
+  if (!(progress.match <= prevIndex))
+    throw new AssertionFailure(`${peer}: next ${progress.next} must exceed match ${progress.match}`);
   const prevTerm = termAt(log, prevIndex);
-  assert(prevTerm !== undefined, `${peer}: the preceding entry ${prevIndex} is not in the log`);
+  if (prevTerm === undefined) throw new AssertionFailure(`${peer}: the preceding entry ${prevIndex} is not in the log`);
   const from = progress.next - log.firstIndex;
   let until = withEntries ? batchEnd(state, from) : from;
   if (until > from + 1 && context.faultPoint('raft.batch-of-one')) until = from + 1;

@@ -17,7 +17,8 @@ export function makeSnapshot(
   const plain = { machine: (machine.toImage ?? stateToPlain)(replica.machine), ...imageWithoutMachine(replica) };
   // Copy the bytes, because the codec returns a view of a larger buffer.
   const image = new RecordCodec().encodePlain(plain).slice();
-  return { head: { ...head, size: image.length, session: sessionOf(head, digestOf(image)) }, image };
+  // On Node 20, a spread followed by new fields creates new hidden classes on every call.
+  return { head: Object.assign({}, head, { size: image.length, session: sessionOf(head, digestOf(image)) }), image };
 }
 
 /** Returns the replicated state other than the state machine. It shares no mutable data with the replica. */

@@ -157,7 +157,7 @@ function failedParts<C extends object>(
   const parts = groups.flat();
   const isRefused = outcome.error !== 'unavailable' && outcome.error !== 'unknown';
   if (!isRefused || parts.length === 1) {
-    return parts.map(({ continuation }, position) => ({ ...outcome, continuation, left: parts.length - position - 1 }));
+    return parts.map(({ continuation }, position) => ({ continuation, left: parts.length - position - 1, ...outcome }));
   }
   for (const part of parts) start(context, client, lane, [alone(part)]);
   return [];

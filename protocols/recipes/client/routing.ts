@@ -244,7 +244,7 @@ function ended<C extends object>(
 ): readonly StoreEvent<C>[] {
   if (end === undefined) return [];
   const { outcome, origin } = end;
-  if ('continuation' in origin) return settledEvent({ ...outcome, continuation: origin.continuation, left: 0 });
+  if ('continuation' in origin) return settledEvent({ continuation: origin.continuation, left: 0, ...outcome });
   return endBatch(context, client, origin, outcome).map((settled) => ({ kind: 'settled', settled }));
 }
 

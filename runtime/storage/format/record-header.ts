@@ -1,4 +1,4 @@
-import { assert } from '../../assert.js';
+import { AssertionFailure } from '../../assert.js';
 import { crc32c } from './crc32c.js';
 
 /**
@@ -50,8 +50,9 @@ function getUint16(bytes: Uint8Array, at: number): number {
 export function putRecordHeader(bytes: Uint8Array, at: number, header: RecordHeader): number {
   const { lsn, durableLsn, zeroSectors, length } = header;
   const distance = lsn - 1 - durableLsn;
-  assert(distance >= 0 && distance < RECORDS_PER_BATCH_MAX, `record ${lsn} is too far from ${durableLsn}`);
-  assert(lsn <= LSN_MAX, `LSN ${lsn} exceeds the maximum that a log can hold`);
+  if (!(distance >= 0 && distance < RECORDS_PER_BATCH_MAX))
+    throw new AssertionFailure(`record ${lsn} is too far from ${durableLsn}`);
+  if (!(lsn <= LSN_MAX)) throw new AssertionFailure(`LSN ${lsn} exceeds the maximum that a log can hold`);
   const stamp = ALWAYS_SET | (zeroSectors << 2) | (distance << 4);
   bytes[at] = stamp;
   bytes[at + 1] = stamp >>> 8;

@@ -25,7 +25,7 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
   const isSame = before !== undefined && isSameEdition(before, after);
   const fromMs = isSame ? before.throughMs : Math.max(after.startMs, oldestMs);
   const ranges: SettledRange[] = [
-    { ...timetableOf(cronOf(after)), generation: after.generation, afterMs: fromMs, throughMs: after.throughMs },
+    { generation: after.generation, afterMs: fromMs, throughMs: after.throughMs, ...timetableOf(cronOf(after)) },
   ];
   if (before === undefined) return nonEmpty(ranges);
   if (isSame && before.replaced !== null) {

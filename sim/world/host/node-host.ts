@@ -440,10 +440,8 @@ export class NodeHost {
   }
 
   private scheduleOwn(delayUs: number, kind: number, generation: number, number: number, payload: unknown): void {
-    assert(
-      Number.isSafeInteger(delayUs) && delayUs >= 0,
-      `${this.id}: the delay must be a non-negative integer, got ${delayUs} us`,
-    );
+    if (!Number.isSafeInteger(delayUs) || delayUs < 0)
+      throw new AssertionFailure(`${this.id}: the delay must be a non-negative integer, got ${delayUs} us`);
     const { nowUs } = this.clock;
     const mayRepeat = kind === event.EVENT_TIMER || kind === event.EVENT_WORK;
     const timeUs = nowUs + (mayRepeat ? this.zeroDelays.adjust(delayUs, nowUs) : delayUs);
