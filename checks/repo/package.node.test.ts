@@ -47,7 +47,9 @@ describe('the package', () => {
     const pages = paths.filter((path) => path.endsWith('.md') && path !== 'CHANGELOG.md');
     expect(pages).toContain('docs/simulation/exploration.md');
     for (const page of pages) {
-      for (const [, link] of readFileSync(join(root, page), 'utf8').matchAll(/\]\((?!https?:|#)([^)#\s]+)/g)) {
+      // Code such as `console[level](message)` looks like a link.
+      const prose = readFileSync(join(root, page), 'utf8').replace(/^```[^]*?^```|`[^`\n]*`/gm, '');
+      for (const [, link] of prose.matchAll(/\]\((?!https?:|#)([^)#\s]+)/g)) {
         const target = normalize(join(dirname(page), String(link)));
         const isFolder = paths.some((path) => path.startsWith(`${target}/`));
         if (!shipped.has(target) && !isFolder) missing.push(`${page}: ${link}`);

@@ -60,10 +60,10 @@ export function isBeaconListening(directory: string, name: string): boolean {
 
 const PROBE = `
 const { workerData: { path, result, LIT, OUT } } = require('node:worker_threads');
-const tell = (what) => { Atomics.store(result, 0, what); Atomics.notify(result, 0); };
+const report = (what) => { Atomics.store(result, 0, what); Atomics.notify(result, 0); };
 require('node:net').connect(path)
-  .on('connect', () => tell(LIT))
-  .on('error', ({ code }) => tell(code === 'ECONNREFUSED' || code === 'ENOENT' ? OUT : LIT));
+  .on('connect', () => report(LIT))
+  .on('error', ({ code }) => report(code === 'ECONNREFUSED' || code === 'ENOENT' ? OUT : LIT));
 `;
 
 /**
