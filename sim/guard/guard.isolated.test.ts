@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import fs, { readFileSync } from 'node:fs';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { threadGuard } from './guard.js';
 
 const guard = threadGuard();
@@ -39,6 +39,13 @@ describe('the guard', () => {
     ['a promise', () => (async () => await null)()],
     ['fetch()', () => fetch('http://127.0.0.1:9/')],
   ];
+
+  it('lets a later test mock Date.now', () => {
+    const spy = vi.spyOn(Date, 'now').mockReturnValue(7);
+    expect(Date.now()).toBe(7);
+    spy.mockRestore();
+    expect(inTurn(() => Date.now())).toContain('Date.now() in actor');
+  });
 
   it.each(escapes)('reports %s inside a turn with actor, step, file and line', (what, body) => {
     const message = inTurn(body);

@@ -51,15 +51,8 @@ function trapDate(trip: Trip): void {
       trip('Date()', CLOCK);
       return Reflect.apply(target, undefined, []);
     },
-    get(target, key) {
-      return key === 'now' ? trappedNow : (Reflect.get(target, key) as unknown);
-    },
   });
-  const now = Date.now.bind(Date);
-  const trappedNow = (): number => {
-    trip('Date.now()', CLOCK);
-    return now();
-  };
+  trapFunction(Date, 'now', 'Date.now()', CLOCK, trip);
   globalThis.Date = guarded;
 }
 
