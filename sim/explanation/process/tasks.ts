@@ -53,9 +53,22 @@ export function findOverlap(tasks: readonly Task[], keys: ReadonlySet<ProcessSte
     for (const [index, a] of sharers.entries())
       for (const b of sharers.slice(index + 1)) credit(a, b, 2 / sharers.length);
   for (const key of tasks.filter(({ steps }) => steps.some((step) => keys.has(step))))
-    for (const other of tasks) if (other.lines[0]!.line.place === key.lines[0]!.line.place) credit(key, other, 1);
+    for (const other of tasks) if (ranSameCode(key, other)) credit(key, other, 1);
   const startUs = ({ second }: Overlap): number => second.steps[0]!.atUs;
   return [...scores.values()].sort((a, b) => b.score - a.score || startUs(b) - startUs(a))[0];
+}
+
+/**
+ * Whether two tasks start at the same line, and have more than that line in common. The line alone is not enough, because
+ * a one-line callback has the same place as the statement that defines it.
+ */
+function ranSameCode(a: Task, b: Task): boolean {
+  const start = a.lines[0]!.line.place;
+  if (b.lines[0]!.line.place !== start) return false;
+  const placesOf = ({ lines }: Task): string[] =>
+    lines.flatMap(({ line }) => (line.waits === true || line.place !== start ? line.place : []));
+  const places = new Set(placesOf(a));
+  return placesOf(b).some((place) => places.has(place));
 }
 
 /** For each rare combination of a line and a value, the tasks that had it. */
