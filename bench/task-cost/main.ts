@@ -37,7 +37,9 @@ const { values } = parseArgs({
 function measure(dist: string, nodes: number, load: string, tasks: number): readonly string[] {
   const count = 4 * Math.ceil((load === 'lone' ? LONE_SHARE * tasks : tasks) / 4);
   const child = [fileURLToPath(new URL('measure.js', import.meta.url)), dist, String(nodes), load, String(count)];
-  const totals = JSON.parse(execFileSync(process.execPath, child, { encoding: 'utf8', timeout: TIME_MAX_MS })) as Totals;
+  const totals = JSON.parse(
+    execFileSync(process.execPath, child, { encoding: 'utf8', timeout: TIME_MAX_MS }),
+  ) as Totals;
   return COLUMNS.map((name) => totals[name]!.toFixed(totals[name]! < 100 ? 2 : 0));
 }
 

@@ -48,7 +48,10 @@ async function settingsOf(folder: string, count: number): Promise<readonly Libra
     const config = join(folder, `${node}.json`);
     const peers = Object.fromEntries([...addresses].filter(([id]) => id !== node));
     const dataDirectory = join(folder, node);
-    writeFileSync(config, JSON.stringify({ node, cluster: 'bench', listen, peers, dataDirectory, coordinator: 'raft' }));
+    writeFileSync(
+      config,
+      JSON.stringify({ node, cluster: 'bench', listen, peers, dataDirectory, coordinator: 'raft' }),
+    );
     return { config, slots: Math.ceil(SLOTS / count) };
   });
 }

@@ -2,8 +2,8 @@ import { createCalendar } from '../../runtime/node/index.js';
 import { findDefinitionFault } from '../../scheduler/definitions/index.js';
 import { submittedExecutionId, type SchedulerRequest, type TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerReply } from '../client/scheduler-client.js';
-import type { Backend } from './backend.js';
-import { withBackend } from './choose-backend.js';
+import type { Backend } from './backend/backend.js';
+import { withBackend } from './backend/choose-backend.js';
 import { randomSubmissionIds } from './requests.js';
 import { Scheduler } from './scheduler.js';
 

@@ -1,11 +1,13 @@
 /**
- * An embedded scheduler for durable tasks, schedules and workflows, whose handlers are functions of your application.
- * It keeps its data in a local folder, or joins a cluster. Start with {@link Scheduler}.
+ * A scheduler for durable tasks, schedules and workflows, whose handlers are functions of your application. It keeps
+ * its data in a local folder, joins a cluster, or connects to one by URL. Start with {@link Scheduler}.
  *
  * @module orrery/tasks
  */
 export { Scheduler, type QuotaStanding } from './scheduler.js';
-export type { HistorySettings, SchedulerSettings } from './settings.js';
+export type { HistorySettings, RemoteSettings, SchedulerSettings } from './settings.js';
+export type { ConnectionSettings } from './remote/settings.js';
+export { defineTask, type TaskSpec } from './task-spec.js';
 export type { AttemptEnd, AttemptEvent, SchedulerEvents } from './events.js';
 export { Task } from './task.js';
 export { Workflow } from './workflows/workflow.js';

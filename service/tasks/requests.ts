@@ -71,7 +71,10 @@ async function sendSubmission(
       if (answer.type === 'accepted') return answer;
       throw new TaskRejected(`${name}: ${rejectionReason(answer)}`);
     } catch (error) {
-      if (!(error instanceof SchedulerUnavailable) || !error.mayHaveHappened || triesLeft === 1) throw error;
+      if (!(error instanceof SchedulerUnavailable)) throw error;
+      if (error.mayHaveHappened && triesLeft > 1) continue;
+      // Even if this try had no effect, an earlier one may have had.
+      throw triesLeft === TRIES ? error : new SchedulerUnavailable(error.message, true);
     }
   }
 }
@@ -88,10 +91,12 @@ function requireWellFormed(name: string, request: SchedulerRequest): void {
   if (problem !== undefined) throw new TaskRejected(`${name}: ${problem.replace(/^[\w-]+\.submit\.task\./, '')}`);
 }
 
-/** Unwraps a reply. Throws SchedulerUnavailable if it is a failure. */
+/** Unwraps a reply. Throws `TaskRejected` if a member refused the request, and otherwise `SchedulerUnavailable`. */
 export function unwrapReply<Result>(reply: { readonly ok: true; readonly result: Result } | RequestFailure): Result {
-  if (!reply.ok) throw new SchedulerUnavailable(reply.error, reply.mayHaveHappened);
-  return reply.result;
+  if (reply.ok) return reply.result;
+  throw 'refusal' in reply
+    ? new TaskRejected(reply.error)
+    : new SchedulerUnavailable(reply.error, reply.mayHaveHappened);
 }
 
 /** Sends a request and expects a response of this type. Rejects with `TaskRejected` or `SchedulerUnavailable`. */

@@ -71,6 +71,12 @@ export class Runs {
     private readonly created: (runId: string) => void = () => undefined,
   ) {}
 
+  /** Like `of`, for an id from the application. Throws TypeError. */
+  byId<Result>(id: string): Run<Result> {
+    if (typeof id === 'string') return this.of(id);
+    throw new TypeError(`run: ${String(id)} is not a run id; pass the id of a Run, as a string`);
+  }
+
   of<Result>(id: string, isDuplicate = false): Run<Result> {
     return {
       id,
@@ -95,8 +101,8 @@ export class Runs {
   }
 
   async #result(id: string): Promise<unknown> {
-    const execution = await this.client().ended(id);
-    if (execution !== null) return resultOf(execution);
+    const ended = await this.client().ended(id);
+    if (ended !== null) return 'type' in ended ? decodedResult(ended) : resultOf(ended);
     throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
   }
 

@@ -4,21 +4,22 @@ import { inCleanContext, inCleanContextOn } from '../process/async-context.js';
 import { lineLog, type Log } from '../log/log.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { withoutUndefined } from '../client/without-undefined.js';
-import type { Backend } from './backend.js';
-import { backendOf, type BackendFactory } from './choose-backend.js';
+import type { Backend } from './backend/backend.js';
+import { backendOf, type BackendFactory } from './backend/choose-backend.js';
 import { CLOSED } from './connection.js';
 import { sendRequest, pagesOf } from './requests.js';
 import { AttemptEvents, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
-import { nodeClock } from './node-clock.js';
+import { nodeClock } from './backend/node-clock.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
 import { Schedules } from './schedules.js';
 import { Services } from './services.js';
-import { requireSettings, type SchedulerSettings } from './settings.js';
+import { isRemote, requireSettings, type SchedulerSettings } from './settings.js';
 import type { Submitter } from './submittable.js';
 import { checkedOptions, type TaskOptions } from './task-options.js';
+import { readTask, type AnySpec, type TaskSpec } from './task-spec.js';
 import { Task } from './task.js';
 import type { WorkflowOptions } from './workflows/workflow-types.js';
 import { Workflow } from './workflows/workflow.js';
@@ -38,8 +39,9 @@ export interface QuotaStanding {
 const CLOSE_MS = 10_000;
 
 /**
- * An embedded scheduler for durable tasks, schedules and workflows. Register handlers, then call `start`. It emits
- * events for the attempts that this process runs, and for lost attempts that it reclaims.
+ * A scheduler for durable tasks, schedules and workflows. It runs a node in this process, or connects to the cluster at
+ * `url`. Register handlers, then call `start`. It emits events for the attempts that this process runs, and for lost
+ * attempts that its node reclaims.
  *
  * @example
  * ```ts
@@ -81,7 +83,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     this.services = new Services(() => this.#connected(this.#closing !== undefined), time);
     // Reading a definitions file needs the YAML parser, which most applications never load.
     this.schedules = new Schedules(client, this.#runs, async (file) =>
-      (await import('./schedule-diff.js')).diffSchedules(file, client),
+      (await import('./backend/schedule-diff.js')).diffSchedules(file, client),
     );
     this.#submitter = {
       client,
@@ -91,6 +93,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     };
   }
 
+  /** Registers the handler of a task from `defineTask`, which provides the name, the types and the options. */
+  handle<Input, Result, Parsed, Checkpoint = Plain>(
+    spec: TaskSpec<Input, Result, Parsed>,
+    handler: Handler<NoInfer<Parsed>, NoInfer<Result>, Checkpoint>,
+  ): Task<Input, Stored<Result>>;
   /**
    * Registers the handler of a task, and returns the task for submitting and scheduling. It can be called before or
    * after `start`. Runs go to the processes that have the handler, and wait while none does.
@@ -121,14 +128,15 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     handler: Handler<Input, Result, Checkpoint> & SurvivesStorage<Input>,
     options?: TaskOptions,
   ): Task<Input, Stored<Awaited<Result>>>;
-  handle(name: string, handler: Handler<never, unknown, never>, given: TaskOptions = {}): Task<unknown, unknown> {
+  handle(task: string | AnySpec, handler: Handler<never, unknown, never>, given?: TaskOptions): Task<unknown, unknown> {
+    const { name, options, schema } = readTask(task, given);
     requireHandler(name, handler);
-    const [schema, options] = splitSchema(given);
-    const checked = checkedOptions(options);
     this.#register(name, parsingInput(schema, taskFunctionOf(handler)));
-    return new Task(name, checked, this.#submitter, schema);
+    return new Task(name, options, this.#submitter, schema);
   }
 
+  /** Returns a task from `defineTask` whose handler is in another process, for submitting only. */
+  task<Input, Result>(spec: TaskSpec<Input, Result, unknown>): Task<Input, Stored<Result>>;
   /** Returns a task whose handler is in another process, for submitting only. `schema` validates its input. */
   task<Schema extends StandardSchemaV1, Result = unknown>(
     name: string,
@@ -136,11 +144,12 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   ): Task<StandardSchemaV1.InferInput<Schema>, Stored<Result>>;
   /** Returns a task whose handler is in another process. Its runs wait until such a process is available. */
   task<Input = unknown, Result = unknown>(name: string, options?: TaskOptions): Task<Input, Stored<Result>>;
-  task(name: string, given: TaskOptions = {}): Task<unknown, unknown> {
-    const [schema, options] = splitSchema(given);
+  task(task: string | AnySpec, given?: TaskOptions): Task<unknown, unknown> {
+    const { name, options, schema } = readTask(task, given);
+    if (isRemote(this.#settings)) return new Task(name, options, this.#submitter, schema);
     // An old cluster does not check which process has the handler, and might assign the runs here. Such a cluster
     // rejects any `route`, so add an empty one to make the submission fail instead.
-    return new Task(name, { route: {}, ...checkedOptions(options) }, this.#submitter, schema);
+    return new Task(name, { route: {}, ...options }, this.#submitter, schema);
   }
 
   /**
@@ -194,6 +203,9 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * so requests reject with `SchedulerUnavailable` until a majority is up.
    * Rejects if the folder or the configuration is unusable, and can then be called again. After `close`, it rejects
    * with `SchedulerUnavailable`.
+   *
+   * With a `url`, it waits for the cluster. It rejects with `TaskRejected` if the token is refused, and with
+   * `SchedulerUnavailable` if no member responds within `requestTimeoutMs`.
    */
   start(): Promise<void> {
     if (this.#closing !== undefined)
@@ -208,9 +220,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * Returns a handle to the run with this id, which any process may have submitted. Does not check that the run exists.
    */
   run<Result>(id: string): Run<Stored<Result>> {
-    if (typeof id !== 'string')
-      throw new TypeError(`run: ${String(id)} is not a run id; pass the id of a Run, as a string`);
-    return this.#runs.of(id);
+    return this.#runs.byId(id);
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { ScalingSettings } from '../config/scaling-config.js';
 import type { Log } from '../log/log.js';
+import type { ConnectionSettings } from './remote/settings.js';
 
 /** How long finished runs are kept. A run is removed when any limit is exceeded, but is kept for at least a minute. */
 export interface HistorySettings {
@@ -15,9 +16,19 @@ export interface HistorySettings {
   readonly dedupeKeyCount?: number;
 }
 
+/** The settings of a scheduler that connects to a cluster, and holds no data itself. */
+export interface RemoteSettings extends ConnectionSettings {
+  /** The contents of a PEM file with the certificate authorities to trust, instead of the public ones. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** The start of the worker's id: up to 48 letters, digits and `. _ -`. Default: the host name and the process id. */
+  readonly name?: string;
+  /** If the worker sends no heartbeat for this long, its attempts are retried. 1,000 to 300,000 ms. Default 15,000. */
+  readonly leaseMs?: number;
+}
+
 /** The settings of a scheduler. If `config` names a file, omitted settings take their values from that file. */
 export type SchedulerSettings = {
-  /** How many attempts this process runs concurrently, 1 to 1,024. Default 32. */
+  /** How many attempts this process runs concurrently, 1 to 1,024. Default 32. With a `url`, 0 means none. */
   readonly slots?: number;
   /** An alias of `slots`. */
   readonly concurrency?: number;
@@ -50,15 +61,33 @@ export type SchedulerSettings = {
       /** A node configuration file, as for `orrery node`. This process joins the cluster that the file describes. */
       readonly config: string;
     }
+  | RemoteSettings
 );
 
 export const DEFAULT_SLOTS = 32;
+/** The settings that apply both to an embedded node and to a remote worker. */
+export const COMMON_SETTINGS: readonly string[] = ['slots', 'concurrency', 'abortGraceMs', 'labels', 'queues', 'log'];
+export const REMOTE_SETTINGS: readonly string[] = ['url', 'token', 'ca', 'name', 'leaseMs', 'requestTimeoutMs'];
+
+/** Earlier releases ignored a `url`, so a folder or a config takes precedence. */
+export function isRemote(settings: object): settings is RemoteSettings {
+  const { folder, config, url } = settings as Readonly<Record<string, unknown>>;
+  return url !== undefined && folder === undefined && config === undefined;
+}
+
+/** For a test that replaces the cluster, but uses the application's other settings. */
+export function withoutRemoteSettings<Settings extends object>(
+  settings: Settings,
+): Omit<Settings, keyof RemoteSettings> {
+  return Object.fromEntries(Object.entries(settings).filter(([name]) => !REMOTE_SETTINGS.includes(name))) as Settings;
+}
 
 /** Checks at run time what TypeScript checks at compile time, for applications written in JavaScript. */
 export function requireSettings(settings: object): void {
   const { folder, config } = settings as { readonly folder?: unknown; readonly config?: unknown };
-  if ((typeof folder === 'string') !== (typeof config === 'string')) return;
+  if (isRemote(settings) || (typeof folder === 'string') !== (typeof config === 'string')) return;
   throw new TypeError(
-    "Scheduler: pass either a folder, as in { folder: 'data' }, or a config, as in { config: 'n1.yaml' }",
+    "Scheduler: pass either a folder, as in { folder: 'data' }, or a config, as in { config: 'n1.yaml' }, " +
+      "or a cluster's address, as in { url: 'https://orrery.example.org:7200', token }",
   );
 }

@@ -1,13 +1,13 @@
 import { inspect, types } from 'node:util';
 import { DURATION_FORM, parseDurationMs } from '../../runtime/parsing/duration.js';
-import type { SchedulerSettings } from '../../service/tasks/settings.js';
+import { withoutRemoteSettings, type RemoteSettings, type SchedulerSettings } from '../../service/tasks/settings.js';
 import type { WaitLimits } from './running-handlers.js';
 
 /**
- * The settings of a `Scheduler`, without `folder` and `config`, and the settings of the virtual clock. Unless `history`
- * is set, finished runs are kept for a year.
+ * The settings of a `Scheduler`, without `folder` and `config`, and the settings of the virtual clock. A `url` and
+ * its token are ignored. Unless `history` is set, finished runs are kept for a year.
  */
-export interface TestSchedulerSettings extends Omit<SchedulerSettings, 'folder' | 'config'> {
+export interface TestSchedulerSettings extends Omit<SchedulerSettings, 'folder' | 'config'>, Partial<RemoteSettings> {
   /** The time at which the clock starts: a Date, an ISO 8601 string or epoch milliseconds. Default `Date.now()`. */
   readonly now?: Date | string | number;
   /** Decides retry jitter, run ids and the scheduler's other random choices. Default 1. */
@@ -49,7 +49,7 @@ export function splitSettings(settings: TestSchedulerSettings): SplitSettings {
     nowMs: timeMsOf('now', now),
     seed,
     limits: { ioWaitMs, stuckAfterMs },
-    scheduler: { ...scheduler, folder: '.', history: scheduler.history ?? LONGEST_HISTORY },
+    scheduler: { ...withoutRemoteSettings(scheduler), folder: '.', history: scheduler.history ?? LONGEST_HISTORY },
   };
 }
 

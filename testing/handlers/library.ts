@@ -4,7 +4,7 @@ import type { StoredValue } from '../../scheduler/model/index.js';
 import { thrownText } from '../../service/process/user-code.js';
 import { withHost } from '../../service/tasks/embedded/with-host.js';
 import * as tasks from '../../service/tasks/index.js';
-import { requireSettings } from '../../service/tasks/settings.js';
+import { requireSettings, withoutRemoteSettings } from '../../service/tasks/settings.js';
 import { decodeValue } from '../../service/values/decode.js';
 import type { Process } from '../../sim/process/process.js';
 import { refuseConfiguredTasks } from './config-tasks.js';
@@ -12,6 +12,7 @@ import { SUBMITTER, type SubmissionReply, type SubmitRun } from './messages.js';
 import type { SimulatedHost } from './simulated-host.js';
 
 interface Submittable {
+  readonly name: string;
   submit(input: unknown, options: tasks.SubmitOptions): Promise<{ readonly id: string }>;
 }
 
@@ -66,7 +67,7 @@ function schedulerClass(
       // The simulation provides the cluster and the disk, so it uses neither the folder nor the file's settings.
       const { config, ...rest } = settings as typeof settings & { readonly config?: string };
       if (config !== undefined) refuseConfiguredTasks(process, config);
-      super(withHost({ ...rest, folder: '.' }, host));
+      super(withHost({ ...withoutRemoteSettings(rest), folder: '.' }, host));
     }
 
     override reload(): ReturnType<tasks.Scheduler['reload']> {
@@ -75,9 +76,9 @@ function schedulerClass(
   }
   for (const method of ['handle', 'task', 'workflow'] as const) {
     const define = Reflect.get(tasks.Scheduler.prototype, method) as (...args: unknown[]) => Submittable;
-    Reflect.set(Scheduler.prototype, method, function (this: Scheduler, name: string, ...rest: unknown[]) {
-      const task = define.call(this, name, ...rest);
-      if (method !== 'task' || !defined.has(name)) defined.set(name, task);
+    Reflect.set(Scheduler.prototype, method, function (this: Scheduler, ...args: unknown[]) {
+      const task = define.apply(this, args);
+      if (method !== 'task' || !defined.has(task.name)) defined.set(task.name, task);
       return task;
     });
   }

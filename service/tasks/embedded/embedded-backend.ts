@@ -13,7 +13,7 @@ import { attemptEndIn } from '../../log/failure-log.js';
 import type { Log } from '../../log/log.js';
 import type { ConfiguredNode } from '../../node/configured-node.js';
 import { decodedResult, decodeValue } from '../../values/decode.js';
-import type { Backend, BackendOwner } from '../backend.js';
+import type { Backend, BackendOwner } from '../backend/backend.js';
 import type { AttemptDetails, AttemptEnd } from '../events.js';
 import { unwrapReply } from '../requests.js';
 import type { NodeClient, SchedulerHost } from './host.js';

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { configSchema, readConfig, singleNodeConfig, type NodeConfig } from '../../config/config.js';
 import { prefetchOf, routingSchema, validateWorkerConfig } from '../../config/worker-config.js';
 import { scalingOf } from '../../config/scaling-config.js';
-import { DEFAULT_SLOTS, type SchedulerSettings } from '../settings.js';
+import { DEFAULT_SLOTS, REMOTE_SETTINGS, type SchedulerSettings } from '../settings.js';
 
 /** A setting that has no effect, and why. */
 export interface IgnoredSetting {
@@ -22,7 +22,12 @@ const SETTINGS: readonly string[] = [
 export function configOf(settings: SchedulerSettings): { config: NodeConfig; ignored: readonly IgnoredSetting[] } {
   const ignored = Object.keys(settings)
     .filter((setting) => !SETTINGS.includes(setting))
-    .map((setting) => ({ setting, reason: `unknown setting; the settings are ${SETTINGS.join(', ')}` }));
+    .map((setting) => ({
+      setting,
+      reason: REMOTE_SETTINGS.includes(setting)
+        ? 'it applies only to a scheduler with a url, and without a folder or a config'
+        : `unknown setting; the settings are ${SETTINGS.join(', ')}`,
+    }));
   const slots = slotsOf(settings, ignored);
   const base =
     'config' in settings ? readConfig(settings.config) : singleNodeConfig(folderOf(settings), slots ?? DEFAULT_SLOTS);
@@ -83,7 +88,8 @@ function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeCo
   return { labels: [...labels], queues: [...queues] };
 }
 
-function folderOf({ folder }: { readonly folder: string }): string {
+function folderOf(settings: SchedulerSettings): string {
+  const { folder } = settings as { readonly folder: string };
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== false) return folder;
   throw new TypeError(`folder: ${folder} is a file; pass the path of a folder, which is created if it is missing`);
 }

@@ -1,7 +1,7 @@
 import type { RunningNode } from '../../../runtime/node/index.js';
 import { SchedulerClient } from '../../client/scheduler-client.js';
 import { startConfiguredNode } from '../../node/configured-node.js';
-import type { Backend, BackendOwner } from '../backend.js';
+import type { Backend, BackendOwner } from '../backend/backend.js';
 import { randomSubmissionIds } from '../requests.js';
 import { EmbeddedBackend } from './embedded-backend.js';
 import type { SchedulerHost } from './host.js';

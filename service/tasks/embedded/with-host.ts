@@ -1,4 +1,4 @@
-import { withBackend } from '../choose-backend.js';
+import { withBackend } from '../backend/choose-backend.js';
 import { EmbeddedBackend } from './embedded-backend.js';
 import type { SchedulerHost } from './host.js';
 

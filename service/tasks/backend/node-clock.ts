@@ -5,8 +5,8 @@ import {
   performance,
   setTimeout,
   type VirtualTime,
-} from '../../runtime/node/real-time.js';
-import type { Clock } from './clock.js';
+} from '../../../runtime/node/real-time.js';
+import type { Clock } from '../clock.js';
 
 /** The clock of a scheduler: `time`, or else real time. Unlike `WEB_CLOCK`, its timers ignore fake timers. */
 export function nodeClock(time?: VirtualTime): Clock {

@@ -1,6 +1,6 @@
-import type { VirtualTime } from '../../runtime/node/real-time.js';
+import type { VirtualTime } from '../../../runtime/node/real-time.js';
 import type { Backend, BackendOwner } from './backend.js';
-import type { SchedulerSettings } from './settings.js';
+import { isRemote, type SchedulerSettings } from '../settings.js';
 
 export interface BackendFactory {
   /** The clock of the scheduler and its backend. Default: real time. */
@@ -10,7 +10,11 @@ export interface BackendFactory {
 
 /** The node is most of the package, so it is loaded only when a scheduler starts one. */
 const EMBEDDED: BackendFactory = Object.freeze({
-  start: async (owner: BackendOwner) => (await import('./embedded/real-machine.js')).startOnRealMachine(owner),
+  start: async (owner: BackendOwner) => (await import('../embedded/real-machine.js')).startOnRealMachine(owner),
+});
+
+const REMOTE: BackendFactory = Object.freeze({
+  start: async (owner: BackendOwner) => (await import('../remote/remote-backend.js')).RemoteBackend.start(owner),
 });
 
 const factories = new WeakMap<object, BackendFactory>();
@@ -23,5 +27,5 @@ export function withBackend<Settings extends object>(settings: Settings, factory
 }
 
 export function backendOf(settings: SchedulerSettings): BackendFactory {
-  return factories.get(settings) ?? EMBEDDED;
+  return factories.get(settings) ?? (isRemote(settings) ? REMOTE : EMBEDDED);
 }

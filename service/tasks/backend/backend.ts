@@ -1,8 +1,8 @@
-import type { TaskFunction } from '../executors/function/function-executor.js';
-import type { Log } from '../log/log.js';
-import type { Connection } from './connection.js';
-import type { AttemptEvents } from './events.js';
-import type { SchedulerSettings } from './settings.js';
+import type { TaskFunction } from '../../executors/function/function-executor.js';
+import type { Log } from '../../log/log.js';
+import type { Connection } from '../connection.js';
+import type { AttemptEvents } from '../events.js';
+import type { SchedulerSettings } from '../settings.js';
 
 /** A connection that also runs the handlers of a started `Scheduler`. */
 export interface Backend extends Connection {

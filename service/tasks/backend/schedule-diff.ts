@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
-import { createCalendar } from '../../runtime/node/calendar.js';
-import { readChanges, type DeclaredChange } from '../definitions/declared-schedules.js';
-import { readDefinitionsFile } from '../definitions/definitions-file.js';
+import { createCalendar } from '../../../runtime/node/calendar.js';
+import { readChanges, type DeclaredChange } from '../../definitions/declared-schedules.js';
+import { readDefinitionsFile } from '../../definitions/definitions-file.js';
 import type { Backend } from './backend.js';
-import { TaskRejected } from './errors.js';
-import { sendRequest } from './requests.js';
+import { TaskRejected } from '../errors.js';
+import { sendRequest } from '../requests.js';
 
 /** See `Schedules.diff`. */
 export async function diffSchedules(file: string | URL, backend: () => Backend): Promise<readonly DeclaredChange[]> {

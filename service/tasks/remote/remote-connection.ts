@@ -1,0 +1,69 @@
+import type { Execution, TypedResult } from '../../../scheduler/model/index.js';
+import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
+import type { SchedulerReply } from '../../client/scheduler-client.js';
+import { closedBefore, type Connection, type EndedRun } from '../connection.js';
+import { randomSubmissionIds, unwrapReply } from '../requests.js';
+import type { RequestKind, RequestQueue } from './request-queue.js';
+
+/** The type makes every new request choose how it is retried. */
+const KINDS: Readonly<Record<SchedulerRequest['type'], RequestKind>> = Object.freeze({
+  show: 'read',
+  list: 'read',
+  schedules: 'read',
+  ticks: 'read',
+  quotas: 'read',
+  'paused-tasks': 'read',
+  workers: 'read',
+  rollouts: 'read',
+  instances: 'read',
+  'choose-instance': 'read',
+  // These carry a submission id, which the cluster deduplicates.
+  submit: 'idempotent',
+  'retry-run': 'idempotent',
+  'run-schedule': 'idempotent',
+  // These set a value.
+  'set-quota': 'idempotent',
+  'change-task': 'idempotent',
+  'register-instance': 'idempotent',
+  // A repeat of these would get a different response.
+  cancel: 'once',
+  'change-schedule': 'once',
+  'backfill-schedule': 'once',
+  'change-version': 'once',
+  'deregister-instance': 'once',
+});
+
+type ResultResponse =
+  | ({ readonly type: 'succeeded' } & TypedResult)
+  | { readonly type: 'shown'; readonly execution: Execution | null };
+
+/** A connection to a cluster's HTTP API. */
+export class RemoteConnection implements Connection {
+  readonly nextSubmissionId = randomSubmissionIds();
+
+  constructor(protected readonly queue: RequestQueue) {}
+
+  ask({ type: verb, ...fields }: SchedulerRequest): Promise<SchedulerReply> {
+    const kind = verb === 'instances' && 'unlike' in fields ? 'watch' : KINDS[verb];
+    return this.queue.call({ verb, ...fields }, kind) as Promise<SchedulerReply>;
+  }
+
+  async ended(executionId: string): Promise<EndedRun | null> {
+    const outcome = await this.queue.call({ verb: 'result', executionId }, 'watch');
+    // A watch is retried until the cluster refuses it or the connection is closed.
+    if (!outcome.ok && outcome.refusal === undefined) throw closedBefore(executionId);
+    const response = unwrapReply(outcome) as ResultResponse;
+    return response.type === 'shown' ? response.execution : response;
+  }
+
+  async heldBack(executionId: string): Promise<string | undefined> {
+    const response = unwrapReply(await this.queue.call({ verb: 'held-back', executionId }, 'read'));
+    return (response as { readonly reason: string | null }).reason ?? undefined;
+  }
+
+  /** Checks that the cluster responds and accepts the token. Resolves with the name of its coordinator. */
+  async hello(): Promise<string> {
+    const response = unwrapReply(await this.queue.call({ verb: 'hello' }, 'read'));
+    return (response as { readonly coordinator: string }).coordinator;
+  }
+}
