@@ -164,11 +164,7 @@ function onRaftApplied(turn: CoordinatorTurn, event: CoordinatorMessageOf<'raft-
     applyNotice(context, state, notice);
     if (notice.kind !== 'applied') continue;
     const { events } = notice.applied;
-    if (!state.mayNote)
-      learnVersion(
-        state,
-        events.map(({ entry }) => entry),
-      );
+    learnVersion(state, events.find(({ entry }) => entry.key === CLUSTER_VERSION_KEY)?.entry);
     serveChange(turn, events);
     applyElectionEvents(turn, events);
   }
@@ -181,14 +177,17 @@ function onRaftRestored(turn: CoordinatorTurn, message: CoordinatorMessageOf<'ra
   const { state } = turn;
   applySummary(state, summary);
   state.applied = message.index;
-  learnVersion(state, summary.entries);
+  learnVersion(
+    state,
+    summary.entries.find(({ key }) => key === CLUSTER_VERSION_KEY),
+  );
   serveAll(turn);
   restoreElections(turn, summary.entries);
 }
 
 /** Enables the features that the stored cluster version allows. The version never decreases. */
-function learnVersion(state: CoordinatorState, entries: readonly KeyValue[]): void {
-  const version = clusterVersionOf(entries.find(({ key }) => key === CLUSTER_VERSION_KEY)?.value ?? null);
+function learnVersion(state: CoordinatorState, stored: KeyValue | undefined): void {
+  const version = clusterVersionOf(stored?.value ?? null);
   if (version >= CHECKPOINTS_SINCE_VERSION) state.mayNote = true;
 }
 
