@@ -1,7 +1,14 @@
 import { addressOf, localEdgeOf, nodeOf } from '../../runtime/actor/address.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { RecordedIncarnation } from '../../runtime/recording/events.js';
-import { SCHEDULER_ACTOR, schedulerRequests, type SchedulerRequest } from '../../scheduler/requests/index.js';
+import {
+  SCHEDULER_ACTOR,
+  batchRequests,
+  schedulerRequests,
+  submissionsIn,
+  type SubmitMany,
+  type SchedulerRequest,
+} from '../../scheduler/requests/index.js';
 
 /**
  * The data that can be read, without a replay, from the recording of one incarnation (one process lifetime of a node).
@@ -46,12 +53,17 @@ export function historyOf(recording: RecordedIncarnation): IncarnationHistory {
     const { from, to, incarnation, lamport, message } = event.input[1];
     const sender = nodeOf(from);
     if (sender !== localEdgeOf(node)) heard.set(`${sender} ${incarnation}`, { node: sender, incarnation, lamport });
-    else if (to === addressOf(node, SCHEDULER_ACTOR) && schedulerRequests.check(message) === undefined) {
-      requests.push({ atUs: end.endUs, request: message as SchedulerRequest });
+    else if (to === addressOf(node, SCHEDULER_ACTOR)) {
+      for (const request of requestsIn(message)) requests.push({ atUs: end.endUs, request });
     }
   }
   const incarnation = observed[0]?.incarnation ?? 0;
   return { node, incarnation, startUs, ...end, observed, requests, heard: [...heard.values()] };
+}
+
+function requestsIn(message: unknown): readonly SchedulerRequest[] {
+  if (batchRequests.check(message) === undefined) return submissionsIn(message as SubmitMany);
+  return schedulerRequests.check(message) === undefined ? [message as SchedulerRequest] : [];
 }
 
 /**

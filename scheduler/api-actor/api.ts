@@ -28,7 +28,7 @@ import type { ApiContinuation } from './continuations.js';
 import { NO_FINISHED_RUN, retryRun, retrySettled } from './submit/retry-run.js';
 import { changeSchedule, changeSettled, runSchedule, runNowSettled } from './schedules/schedule-changes.js';
 import { registerSettled } from './schedules/register.js';
-import { submissionSettled, submit } from './submit/submissions.js';
+import { submissionSettled, submit, submitMany } from './submit/submissions.js';
 import { sweepSettled } from './schedules/unstarted-runs.js';
 import { askToRetry, callerOf, fail, type Caller } from '../requests/responses.js';
 import { runCreator } from './submit/create.js';
@@ -62,6 +62,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
   on: {
     ...storeHandlers<ApiState, ApiContext>(onStore),
     submit,
+    'submit-many': submitMany,
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },

@@ -8,12 +8,14 @@ import { slotAnswers } from '../dispatcher/reservation/protocol.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerRequests } from '../requests/messages.js';
 import type { CreateContinuation, ApiContinuation } from './continuations.js';
+import { batchRequests } from '../requests/batch.js';
 
 const apiTimers = messages('scheduler', { 'ask-for-slots': {}, 'read-back': { written: t.plain } });
 
 export const apiMessages = combineMessages(
   'scheduler',
   schedulerRequests,
+  batchRequests,
   slotAnswers,
   apiTimers,
   timeUpdates,

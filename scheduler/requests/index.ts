@@ -1,3 +1,16 @@
+export {
+  BATCH_MAX,
+  batchAnswers,
+  batchOf,
+  batchRequests,
+  createdAnswer,
+  isBatchable,
+  isOfSameBatch,
+  submissionsIn,
+  type Submit,
+  type SubmitMany,
+  type SubmittedMany,
+} from './batch.js';
 export { placeInList } from './list-order.js';
 export {
   LAST_TICKS_MAX,

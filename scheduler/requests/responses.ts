@@ -3,10 +3,17 @@ import type { Context, ReplyTo } from '../../runtime/actor/context.js';
 import { t } from '../../runtime/schema/schema.js';
 import { observed } from '../observations.js';
 import type { SchedulerAnswer } from './messages.js';
+import type { SubmittedMany } from './batch.js';
 
 /** Where to send the response. It is passed along with store requests and forwarded requests. */
-export type Caller = { readonly replyTo: ReplyTo };
+export type Caller = { readonly replyTo: ReplyTo; readonly inBatch?: InBatch };
 export type Submitter = Caller & { readonly submissionId: string };
+
+/** A submission's place in a `submit-many` request. All of the request's submissions share one `responses` object. */
+export type InBatch = {
+  readonly index: number;
+  readonly responses: { missing: number; readonly others: SubmittedMany['others'][number][] };
+};
 
 /** The API actor adds this field when it forwards a request to another local actor. */
 export const forwardedFields = { replyTo: t.object({ to: t.string, toIncarnation: t.int, questionId: t.int }) };
@@ -18,7 +25,12 @@ export function callerOf(context: Pick<Context<never>, 'replyTo'>): Caller {
   return { replyTo: context.replyTo() };
 }
 
-export function respond(context: Responder, { replyTo }: Caller, response: SchedulerAnswer): void {
+export function respond(context: Responder, { replyTo, inBatch }: Caller, answer: SchedulerAnswer): void {
+  if (inBatch === undefined) return context.answer(replyTo, answer);
+  const { index, responses } = inBatch;
+  if (answer.type !== 'accepted' || answer.isDuplicate) responses.others.push({ index, answer });
+  if (--responses.missing > 0) return;
+  const response: SubmittedMany = { type: 'submitted-many', others: responses.others };
   context.answer(replyTo, response);
 }
 

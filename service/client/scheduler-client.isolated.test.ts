@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Message } from '../../runtime/schema/data.js';
 import type { ClientMessage } from '../../runtime/node/index.js';
 import { REQUEST_TIMEOUT_MS, SchedulerClient } from './scheduler-client.js';
+import { taskOf } from '../../scheduler/single-node.fixture.js';
 
 let asked: Message[];
 let answer: (questionId: number, message: ClientMessage) => void;
@@ -106,4 +107,36 @@ it.each([REQUEST_TIMEOUT_MS, 3_600_000])('does not time out because the process 
   clock.mockRestore();
   answer(1, cancelled);
   expect(await reply).toEqual({ ok: true, result: cancelled });
+});
+
+const submit = (submissionId: string, name = 'mail') =>
+  client.ask({
+    type: 'submit',
+    submissionId,
+    task: { ...taskOf('mail'), executor: { kind: 'function', name, input: submissionId } },
+  });
+
+it('sends consecutive submissions of one task as one request, and keeps the order of requests', () => {
+  for (const [id, name] of [['1'], ['2'], ['3', 'other']]) void submit(id!, name);
+  void client.ask(CANCEL);
+  expect(asked).toMatchObject([{ runs: [{ input: '1' }, { input: '2' }] }, { runs: [{ input: '3' }] }, CANCEL]);
+});
+
+it('gives each submission of a batch its own response, and retries only the unavailable ones', async () => {
+  const replies = ['1', '2', '3', '4'].map((id) => submit(id));
+  await vi.advanceTimersByTimeAsync(0);
+  const rejected = { type: 'rejected', submissionId: '2', reason: 'too large' };
+  const others = [rejected, unavailable, unavailable].map((one, n) => ({ index: n + 1, answer: one }));
+  answer(1, { type: 'submitted-many', others } as Message);
+  expect(await replies[0]).toMatchObject({ result: { type: 'accepted', executionId: 'mail=1', isDuplicate: false } });
+  expect(await replies[1]).toEqual({ ok: true, result: rejected });
+  vi.advanceTimersByTime(1000);
+  expect(asked.slice(1)).toMatchObject([{ submissionId: '3' }, { submissionId: '4' }]);
+});
+
+it('sends the submissions of a refused batch separately', async () => {
+  for (const id of ['1', '2']) void submit(id);
+  await vi.advanceTimersByTimeAsync(0);
+  answer(1, { type: 'dead-letter', reason: 'invalid-message', detail: '' } as ClientMessage);
+  expect(asked.slice(1)).toMatchObject([{ submissionId: '1' }, { submissionId: '2' }]);
 });

@@ -1,12 +1,20 @@
 import type { Message } from '../../runtime/schema/data.js';
 import type { DeadLetterAnswer, LocalClient, RunningNode } from '../../runtime/node/index.js';
-import { clearTimeout, performance, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
+import { clearTimeout, performance, queueMicrotask, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
 import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import {
+  BATCH_MAX,
+  batchOf,
+  createdAnswer,
+  isBatchable,
+  isOfSameBatch,
   SCHEDULER_ACTOR,
   schedulerAnswers,
   type SchedulerAnswer,
   type SchedulerRequest,
+  type Submit,
+  type SubmitMany,
+  type SubmittedMany,
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
 import { startSpan, isTracing } from '../tracing/spans.js';
@@ -17,7 +25,7 @@ export const REQUEST_TIMEOUT_MS = 20_000;
 const RETRY_MS = 200;
 const OUTAGE_POLL_MS = 500;
 
-const READ_ONLY: ReadonlySet<SchedulerRequest['type']> = new Set([
+const READ_ONLY: ReadonlySet<Waiting['request']['type']> = new Set([
   'show',
   'list',
   'schedules',
@@ -39,8 +47,15 @@ export interface RequestFailure {
 
 export type SchedulerReply = { readonly ok: true; readonly result: SchedulerAnswer } | RequestFailure;
 
+interface Submission {
+  readonly request: Submit;
+  reply(reply: SchedulerReply): void;
+}
+
 interface Waiting {
-  readonly request: SchedulerRequest;
+  readonly request: SchedulerRequest | SubmitMany;
+  /** The submissions that a `submit-many` request stands for. */
+  readonly batch?: readonly Submission[];
   sinceMs: number;
   /** The retry timer, while the request waits to be sent again. */
   pause: NodeJS.Timeout | undefined;
@@ -56,6 +71,9 @@ export class SchedulerClient {
   /** A single timer checks all pending requests for timeouts. */
   #checkTimer: NodeJS.Timeout | undefined;
   #nextCheckMs = 0;
+  #retries = 0;
+  /** Consecutive submissions of one task. They are sent as one request, in a microtask. */
+  #batch: Submission[] = [];
   #isClosed = false;
 
   /** During an outage, `findOutage` returns its reason. Requests then fail with that reason. */
@@ -71,16 +89,19 @@ export class SchedulerClient {
   }
 
   get waitingCount(): number {
-    return this.#waiting.size;
+    return this.#waiting.size + this.#batch.length;
   }
 
   /** Sends a request, and retries while the cluster is unavailable. Always resolves within `REQUEST_TIMEOUT_MS`. */
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
-    return request.type === 'submit' && isTracing() ? this.#submitTraced(request) : this.#replyTo(request);
+    if (request.type === 'submit' && isTracing()) return this.#submitTraced(request);
+    if (isBatchable(request)) return new Promise((reply) => this.#addToBatch({ request, reply }));
+    return this.#replyTo(request);
   }
 
   /** Fails all pending and future requests. */
   close(): void {
+    this.#sendBatch();
     this.#isClosed = true;
     this.#client.close();
     for (const questionId of this.#waiting.keys()) this.#fail(questionId, 'the connection was closed');
@@ -95,7 +116,25 @@ export class SchedulerClient {
     return reply;
   }
 
+  #addToBatch(submission: Submission): void {
+    const first = this.#batch[0];
+    if (first === undefined) queueMicrotask(() => this.#sendBatch());
+    else if (this.#batch.length === BATCH_MAX || !isOfSameBatch(first.request, submission.request)) this.#sendBatch();
+    this.#batch.push(submission);
+  }
+
+  #sendBatch(): void {
+    const batch = this.#batch;
+    if (batch.length === 0) return;
+    this.#batch = [];
+    const request = batchOf(batch.map((one) => one.request));
+    const reply = (shared: SchedulerReply): void => batch.forEach((one) => one.reply(shared));
+    inNodeContext(this.#time, () => this.#ask({ request, batch, sinceMs: performance.now(), pause: undefined, reply }));
+  }
+
   #replyTo(request: SchedulerRequest): Promise<SchedulerReply> {
+    // Requests reach the node in the order of the calls.
+    this.#sendBatch();
     // The node handles many callers' requests in one batch, so it must not inherit any caller's async context.
     return new Promise((reply) =>
       inNodeContext(this.#time, () => this.#ask({ request, sinceMs: performance.now(), pause: undefined, reply })),
@@ -139,9 +178,23 @@ export class SchedulerClient {
   }
 
   #answered(questionId: number, message: Message): void {
-    if (message.type !== 'dead-letter' && !schedulerAnswers.types.has(message.type)) return;
+    const { type } = message;
+    if (type !== 'dead-letter' && type !== 'submitted-many' && !schedulerAnswers.types.has(type)) return;
     const waiting = this.#take(questionId);
     if (waiting === undefined) return;
+    const { batch, sinceMs } = waiting;
+    if (batch === undefined) return this.#settle(waiting, message);
+    // One malformed submission makes the node refuse the whole batch. Sent separately, only that one fails.
+    if (type !== 'submitted-many') return batch.forEach((one) => this.#ask({ ...one, sinceMs, pause: undefined }));
+    const others = new Map((message as SubmittedMany).others.map(({ index, answer }) => [index, answer]));
+    batch.forEach((one, index) => {
+      const answer = others.get(index);
+      if (answer === undefined) one.reply({ ok: true, result: createdAnswer(one.request) });
+      else this.#settle({ ...one, sinceMs, pause: undefined }, answer);
+    });
+  }
+
+  #settle(waiting: Waiting, message: Message): void {
     if (message.type === 'dead-letter') {
       const { reason, detail } = message as DeadLetterAnswer;
       if (reason === 'no-such-actor') return waiting.reply(failure(NO_SCHEDULER, false));
@@ -151,7 +204,7 @@ export class SchedulerClient {
     if (result.type !== 'scheduler-failed') return waiting.reply({ ok: true, result });
     const { error, mayHaveHappened } = result;
     const isOver = leftMsOf(waiting) < 2 * RETRY_MS;
-    if (error === 'unavailable' && !mayHaveHappened && !isOver) return this.#retryLater(questionId, waiting);
+    if (error === 'unavailable' && !mayHaveHappened && !isOver) return this.#retryLater(waiting);
     const isRefused = error === 'invalid' && !mayHaveHappened;
     waiting.reply(
       failure(
@@ -164,7 +217,9 @@ export class SchedulerClient {
   }
 
   /** Retries while the cluster is starting or electing a leader. The request still counts as pending. */
-  #retryLater(questionId: number, waiting: Waiting): void {
+  #retryLater(waiting: Waiting): void {
+    // Negative, so that it differs from the id of every request in flight.
+    const questionId = -++this.#retries;
     this.#keep(questionId, waiting);
     waiting.pause = setTimeout(() => {
       if (this.#take(questionId) !== undefined) this.#ask({ ...waiting, pause: undefined });

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { submitAll } from './submit-all.js';
 
-const INPUTS = Array.from({ length: 600 }, (_, n) => n);
+const INPUTS = Array.from({ length: 2_100 }, (_, n) => n);
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
@@ -24,5 +24,5 @@ test('rejects once and submits no further group if submissions fail', async () =
     throw new Error(`not ${input}`);
   });
   await expect(submitAll(INPUTS, submit)).rejects.toThrow('not 0');
-  expect(submit).toHaveBeenCalledTimes(256);
+  expect(submit).toHaveBeenCalledTimes(1_000);
 });

@@ -4,11 +4,12 @@ import type { Context, ReplyTo } from '../../runtime/actor/context.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 import { SCHEDULER_ACTOR, schedulerAnswers } from '../../scheduler/index.js';
+import { batchAnswers } from '../../scheduler/requests/index.js';
 
 export const RELAY_ACTOR = 'relay';
 
 const Requests = messages('relay', { relay: { request: t.plain } });
-const Messages = combineMessages('relay', Requests, schedulerAnswers);
+const Messages = combineMessages('relay', Requests, schedulerAnswers, batchAnswers);
 type RelayMessage = MessageOf<typeof Messages>;
 type RelayContext = Context<RelayMessage>;
 
@@ -27,7 +28,9 @@ const passOn = (context: RelayContext, _state: State, answer: Message): void => 
 export const relay: Actor<State, RelayMessage, readonly string[]> = actor(Messages, {
   init: (workers: readonly string[]): State => ({ workers, current: 0 }),
   on: {
-    ...(Object.fromEntries([...schedulerAnswers.types].map((type) => [type, passOn])) as Handlers<State, RelayMessage>),
+    ...(Object.fromEntries(
+      [...schedulerAnswers.types, ...batchAnswers.types].map((type) => [type, passOn]),
+    ) as Handlers<State, RelayMessage>),
     relay: (context, state, { request }) =>
       ask(context, state, { request: request as unknown as Message, replyTo: context.replyTo(), tries: 1 }),
   },

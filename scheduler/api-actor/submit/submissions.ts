@@ -14,18 +14,19 @@ import {
   takeDuplicates,
   validateSubmissionId,
 } from './create.js';
-import { countGiven } from '../../dispatcher/reservation/api-side.js';
+import { askForSlotsNow, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { isTaskBlocked, keepsBuffers, versionStatus } from '../version-gate.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation } from '../continuations.js';
 import type { RequestOf } from '../../requests/messages.js';
-import { askToRetry, fail, rejectSubmission, type Submitter } from '../../requests/responses.js';
+import { askToRetry, fail, reject, rejectSubmission, type Submitter } from '../../requests/responses.js';
 import { cancelUnstartedRuns } from '../schedules/unstarted-runs.js';
-import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
+import { findDefinitionFault, validateInput } from '../../definitions/validate/validate-definition.js';
 import { hasInputTypes, withoutBufferTypes } from '../../model/values/input-types.js';
 import { isVersionKnown } from '../../upgrade/cluster-version.js';
 import { register } from '../schedules/register.js';
+import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../requests/batch.js';
 
 /**
  * A new cluster raises its version within this time. Submissions with a trace context wait for the new version, because
@@ -40,8 +41,7 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
   const task = dropsBuffers ? withoutBufferTypes(request.task) : request.task;
   const reason = validateSubmissionId(submissionId) ?? findDefinitionFault(task, context.calendar);
   if (reason !== undefined) return rejectSubmission(context, submitter, reason);
-  const isReady = state.epochMs !== null && (!state.options.assigns || isVersionKnown(state.store));
-  if (!isReady) return askToRetry(context, submitter);
+  if (!isReady(state)) return askToRetry(context, submitter);
   if (isTaskBlocked(context, state, submitter, task)) return;
   if (task.schedule.kind === 'cron') return register(context, state, submissionId, task);
   if (isStoreFull(context, state, submitter)) return;
@@ -50,6 +50,33 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
   if (status === 'awaited') return askToRetry(context, submitter);
   // The trace context is dropped if older nodes in the cluster could not read it.
   submitRun(context, state, submitter, task, status === 'reached' ? trace : undefined);
+}
+
+/** Handles each run like a `submit`, but validates the shared definition once. */
+export function submitMany(context: ApiContext, state: ApiState, request: SubmitMany): void {
+  const { runs, keepsSchedule } = request;
+  const replyTo = context.replyTo();
+  if (runs.length === 0 || runs.length > BATCH_MAX || !isPlainCall(request.task))
+    return reject(context, { replyTo }, `submit-many takes 1 to ${BATCH_MAX} plain function calls; use submit instead`);
+  const definitionError = findDefinitionFault(request.task, context.calendar);
+  const responses = { missing: runs.length, others: [] };
+  let isAllowed = false;
+  submissionsIn(request).forEach(({ submissionId, task }, index) => {
+    const inBatch = { index, responses };
+    const submitter = keepsSchedule
+      ? { submissionId, replyTo, inBatch, keepsSchedule }
+      : { submissionId, replyTo, inBatch };
+    const reason = validateSubmissionId(submissionId) ?? definitionError ?? validateInput(task);
+    if (reason !== undefined) return rejectSubmission(context, submitter, reason);
+    if (!isReady(state)) return askToRetry(context, submitter);
+    isAllowed ||= !isTaskBlocked(context, state, submitter, task) && !isStoreFull(context, state, submitter);
+    if (isAllowed) submitRun(context, state, submitter, task, undefined);
+  });
+  askForSlotsNow(context, state);
+}
+
+function isReady({ epochMs, options, store }: ApiState): boolean {
+  return epochMs !== null && (!options.assigns || isVersionKnown(store));
 }
 
 /**

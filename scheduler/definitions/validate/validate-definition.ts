@@ -43,6 +43,13 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar): s
   );
 }
 
+/** Validates a function's input, for a definition that is known to be valid with another input. */
+export function validateInput({ executor }: TaskDefinition): string | undefined {
+  if (executor.kind !== 'function') return undefined;
+  const notPlain = findNotPlain(executor, 'task.executor', LIMITS.storedDepth - 1);
+  return notPlain === undefined ? validateExecutor(executor) : `${notPlain}; ${DATA_FORM}`;
+}
+
 function validateWork(work: Work): string | undefined {
   return validateExecutor(work.executor) ?? validateBounds(work);
 }

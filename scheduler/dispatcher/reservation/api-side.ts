@@ -68,7 +68,7 @@ export interface SlotLine<S extends Submission = Submission> {
 type Submission = { readonly execution: Execution };
 type ApiContext = Pick<
   Context<{ readonly type: 'ask-for-slots' }>,
-  'node' | 'incarnation' | 'nowMs' | 'wallMs' | 'send' | 'ask' | 'answerTag' | 'setTimer' | 'observe'
+  'node' | 'incarnation' | 'nowMs' | 'wallMs' | 'send' | 'ask' | 'answerTag' | 'setTimer' | 'cancelTimer' | 'observe'
 >;
 
 /** The fields of the API actor's state that this module uses. */
@@ -121,6 +121,12 @@ function lineOf<S extends Submission>({ slotLines }: ApiState<S>, task: TaskDefi
 export function askForSlots(context: ApiContext, state: ApiState): void {
   const lines = [...state.slotLines.values()].sort((left, right) => right.priority - left.priority);
   for (const line of lines) askInLine(context, state, line);
+}
+
+/** Like `askForSlots`, without waiting for the timer that collects single submissions. */
+export function askForSlotsNow(context: ApiContext, state: ApiState): void {
+  context.cancelTimer('slots');
+  askForSlots(context, state);
 }
 
 function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): void {

@@ -1,3 +1,4 @@
+import { flushLane } from '../../../protocols/recipes/client/lanes.js';
 import { openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../../protocols/recipes/client/routing.js';
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
@@ -72,7 +73,10 @@ export const attemptHandlers: {
   },
   'prefetched-due': prefetchedDue,
   'review-depth': reviewDepth,
-  'tell-ended': sendEnded,
+  'tell-ended'(context, state) {
+    sendEnded(context, state);
+    flushLane(context, state.store, 'reports');
+  },
   progress(context, state, { executionId, token, value, types }) {
     const attempt = findAttempt(state, { executionId, token }, 'running');
     if (attempt === undefined || !isStorable(value)) return;

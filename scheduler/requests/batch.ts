@@ -1,0 +1,86 @@
+import { plainEqual } from '../../protocols/store/index.js';
+import type { Plain, PlainObject } from '../../runtime/schema/data.js';
+import { messages, t, type MessageOf } from '../../runtime/schema/schema.js';
+import { submittedExecutionId } from '../model/execution/ids.js';
+import { taskDefinitionType, type TaskDefinition } from '../model/task.js';
+import type { SchedulerAnswer, SchedulerRequest } from './messages.js';
+
+/*
+ * A client on the API actor's node can send submissions that differ only in their input as one request. The definition
+ * is then copied and validated once. Each submission still has its own id and its own response.
+ */
+
+/** The maximum number of submissions in a batch. */
+export const BATCH_MAX = 1_000;
+
+export const batchRequests = messages('batch-request', {
+  /** Stands for one `submit` per run, of `task` with the run's input. Response: `submitted-many`. */
+  'submit-many': {
+    task: taskDefinitionType,
+    keepsSchedule: t.bool,
+    runs: t.array(t.object({ submissionId: t.string, input: t.plain })),
+  },
+});
+export type SubmitMany = MessageOf<typeof batchRequests>;
+
+export const batchAnswers = messages('batch-answer', {
+  'submitted-many': { others: t.array(t.object({ index: t.int, answer: t.plain })) },
+});
+
+/** The responses to a batch. A submission that is not in `others` has created its run. */
+export type SubmittedMany = {
+  readonly type: 'submitted-many';
+  readonly others: readonly { readonly index: number; readonly answer: SchedulerAnswer }[];
+};
+
+export type Submit = Extract<SchedulerRequest, { type: 'submit' }>;
+type FunctionCall = Extract<TaskDefinition['executor'], { kind: 'function' }>;
+
+/** Whether a task calls a function once with plain data, and has neither a dedupe key nor a rollout. */
+export function isPlainCall({ executor, schedule, dedupeKey, rollout }: TaskDefinition): boolean {
+  const isPlain = executor?.kind === 'function' && executor.inputTypes === undefined;
+  return isPlain && schedule?.kind !== 'cron' && dedupeKey === '' && rollout === undefined;
+}
+
+export function isBatchable(request: SchedulerRequest): request is Submit {
+  return request.type === 'submit' && request.trace === undefined && isPlainCall(request.task);
+}
+
+/** Whether two batchable submissions differ only in their id and input. */
+export function isOfSameBatch(left: Submit, right: Submit): boolean {
+  if (left.keepsSchedule !== right.keepsSchedule || callOf(left).name !== callOf(right).name) return false;
+  const [first, second]: readonly PlainObject[] = [left.task, right.task];
+  const names = Object.keys(first!);
+  const isSame = (name: string): boolean => name === 'executor' || plainEqual(first![name]!, second![name]!);
+  return names.length === Object.keys(second!).length && names.every(isSame);
+}
+
+export function batchOf(submissions: readonly Submit[]): SubmitMany {
+  const { task, keepsSchedule = false } = submissions[0]!;
+  const runs = submissions.map((one) => ({ submissionId: one.submissionId, input: callOf(one).input }));
+  return { type: 'submit-many', task: withInput(task, null), keepsSchedule, runs };
+}
+
+/** The submissions that a batch stands for. */
+export function submissionsIn({ task, keepsSchedule, runs }: SubmitMany): readonly Submit[] {
+  return runs.map(({ submissionId, input }) => ({
+    type: 'submit',
+    submissionId,
+    task: withInput(task, input),
+    keepsSchedule,
+  }));
+}
+
+/** The response to a submission that is not in its batch's `others`. */
+export function createdAnswer({ submissionId, task: { id: taskId } }: Submit): SchedulerAnswer {
+  const executionId = submittedExecutionId(taskId, submissionId);
+  return { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate: false };
+}
+
+function withInput(task: TaskDefinition, input: Plain): TaskDefinition {
+  return { ...task, executor: { ...(task.executor as FunctionCall), input } };
+}
+
+function callOf({ task }: Submit): FunctionCall {
+  return task.executor as FunctionCall;
+}
