@@ -40,6 +40,10 @@ export type SchedulerObservation =
   | { readonly type: 'work-offered'; readonly revision: number }
   /** This worker can reach the store but does not respond to the dispatcher's probes. It still gets work. */
   | { readonly type: 'worker-unreachable'; readonly worker: string }
+  /** This member holds a remote worker's session from `revision` on. */
+  | ({ readonly type: 'session-opened' | 'session-resumed'; readonly revision: number } & SessionEpoch)
+  /** This member no longer holds the session at this epoch. It will not report the end of these runs' attempts. */
+  | ({ readonly type: 'session-moved' | 'session-ended'; readonly executionIds: readonly string[] } & SessionEpoch)
   /** Runs have been waiting for a handler function that no worker has registered. */
   | { readonly type: 'handler-missing'; readonly name: string }
   /** A request to this node paused or resumed the task at `revision`. */
@@ -111,6 +115,7 @@ export type SchedulerObservation =
   | { readonly type: 'record-damaged'; readonly key: string };
 
 type AttemptId = { readonly executionId: string; readonly attempt: number };
+type SessionEpoch = { readonly session: string; readonly epoch: number };
 type TickId = { readonly taskId: string; readonly generation: number; readonly nominalMs: number };
 /** A write at `revision` by the leader whose fencing token is `token`. */
 type FencedWrite = { readonly token: number; readonly revision: number };
@@ -130,7 +135,14 @@ export type RolloutObservation =
   | (OfVersion & { readonly type: 'version-resumed' });
 
 /** Identifies an attempt. `token` is its fencing token. */
-export type AttemptFields = { readonly executionId: string; readonly attempt: number; readonly token: number };
+export type AttemptFields = {
+  readonly executionId: string;
+  readonly attempt: number;
+  readonly token: number;
+  /** The session and its epoch, if a member emits the event for a remote worker. */
+  readonly worker?: string;
+  readonly epoch?: number;
+};
 
 /** The task of a lost attempt, and why the attempt was lost. Journals written by released versions have neither. */
 type Loss = { readonly taskId: string; readonly reason: string };

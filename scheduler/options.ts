@@ -18,6 +18,8 @@ export type SchedulerOptions = {
    * limits. The value must be the same on all nodes. By default the scheduler does not wait.
    */
   readonly abortGraceMs?: number;
+  /** The maximum number of remote workers' sessions that this node holds. */
+  readonly sessionsMax: number;
   /** The labels, queues and task types that this node's worker accepts. Default: any task without a routing rule. */
   readonly offer?: Offer;
   /**
@@ -85,6 +87,7 @@ export type SchedulerOptions = {
 export const DEFAULT_SCHEDULER_OPTIONS: SchedulerOptions = Object.freeze({
   store: DEFAULT_STORE_OPTIONS,
   slots: 8,
+  sessionsMax: 10_000,
   assigns: true,
   dueInMemory: 512,
   claimSpreadMs: 40,

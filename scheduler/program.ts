@@ -11,6 +11,8 @@ import { planner } from './schedules/planner/planner.js';
 import { RETENTION_ACTOR, retention } from './retention/retention.js';
 import { rolloutController } from './rollouts/controller.js';
 import { ROLLOUT_CONTROLLER_ACTOR } from './requests/rollouts.js';
+import { SESSIONS_ACTOR } from './model/worker-messages.js';
+import { sessions } from './remote/sessions.js';
 import { runner } from './worker/assigned/runner.js';
 import { REGISTRY_ACTOR } from './requests/services.js';
 import { registry } from './discovery/registry.js';
@@ -45,6 +47,7 @@ export function schedulerActors(
     { name: RETENTION_ACTOR, definition: retention, params, supervision: SUPERVISION },
     { name: 'auditor', definition: auditor, params, supervision: SUPERVISION },
     { name: SCHEDULER_ACTOR, definition: api, params, supervision: SUPERVISION },
+    { name: SESSIONS_ACTOR, definition: sessions, params, supervision: SUPERVISION },
     ...(params.assigns
       ? [
           { name: 'dispatcher', definition: dispatcher, params, supervision: SUPERVISION },

@@ -6,7 +6,13 @@ import { messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 export const CLOCK_ACTOR = 'clock';
 /** Returns the local actors that receive the cluster time. */
 export function clusterTimeUsers(assigns: boolean): readonly string[] {
-  return ['planner', 'worker', 'scheduler', 'auditor', ...(assigns ? ['dispatcher', 'runner', 'conductor'] : [])];
+  return [
+    'planner',
+    'worker',
+    'scheduler',
+    'auditor',
+    ...(assigns ? ['dispatcher', 'runner', 'sessions', 'conductor'] : []),
+  ];
 }
 
 /** The clock actor uses this message to send the cluster time to other local actors. */

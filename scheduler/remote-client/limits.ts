@@ -8,9 +8,13 @@ export const SESSION_LIMITS = Object.freeze({
   waitMs: 30_000,
   slots: 10_000,
   nameLength: 48,
-  /** The number of labels, of queues and of task types. */
-  offerEntries: 1_000,
-  offerEntryLength: 256,
+  /** The total length of a worker's labels, queues and task types. */
+  offerLength: 65_536,
+  /** The JSON length of a result and of a progress value. They match the limits of the executors. */
+  resultLength: 65_536,
+  progressLength: 4_096,
+  /** How many reports of a session may wait for the store, in addition to one per slot. */
+  reportsWaiting: 64,
   /** The results in one report, the progress values in one report, and the commands in one response. */
   batchItems: 1_000,
   /** No more items are added to a batch once its values are this long as JSON. */

@@ -12,7 +12,7 @@ const attemptIdType = t.object(attemptIdFields);
 export type RemoteAttemptId = Infer<typeof attemptIdType>;
 
 const settingsFields = {
-  /** How many attempts the worker runs concurrently. 0 drains the worker. */
+  /** How many attempts the worker runs concurrently. With 0, no further attempt starts. */
   slots: t.int,
   /** The fields of `Offer`. The default for `types` is all task types. */
   offer: t.object({
@@ -40,7 +40,6 @@ const resultType = t.object({
   classes: t.optional(t.array(t.string)),
   retryAfterMs: t.optional(t.number),
   snoozeMs: t.optional(t.number),
-  stalledMs: t.optional(t.number),
   isStillRunning: t.optional(t.bool),
   progress: t.optional(t.plain),
   progressTypes: t.optional(t.plain),
@@ -101,8 +100,7 @@ const refusalCodeType = t.oneOf(
 export type RefusalCode = Infer<typeof refusalCodeType>;
 
 export const workerResponses = messages('worker-response', {
-  /** The commands up to `cursor` are already waiting. With 0 slots, no attempt starts after those. */
-  session: { ...handleFields, leaseMs: t.int, cursor: t.int },
+  session: { ...handleFields, leaseMs: t.int },
   /** `isPolling` is false if the member holds no poll. The worker's poll or its response may then have been lost. */
   renewed: { isPolling: t.bool },
   /** Pass `cursor` to the next poll. */

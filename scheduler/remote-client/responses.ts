@@ -43,13 +43,12 @@ function connected(
   port: RemoteWorkerPort,
   worker: RemoteWorker,
   request: PendingRequest,
-  { session, epoch, member, cursor }: Extract<WorkerResponse, { type: 'session' }>,
+  { session, epoch, member }: Extract<WorkerResponse, { type: 'session' }>,
 ): void {
   worker.handle = { session, epoch, member };
   worker.session = session;
   worker.epoch = epoch;
   worker.cursor = 0;
-  worker.connectedCursor = cursor;
   // Resuming does not renew the lease, so a heartbeat follows immediately.
   if (request.type === 'open') confirm(worker, request);
   else worker.nextMs = -Infinity;
@@ -69,9 +68,16 @@ function confirm(worker: RemoteWorker, { sentMs }: PendingRequest): void {
 
 function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerCommand): void {
   if (command.kind === 'start') {
-    const { executionId, fencingToken } = command.work;
+    const { executionId, fencingToken, timeoutMs } = command.work;
+    const timeoutAtMs = port.nowMs() + timeoutMs;
     const workId = ++worker.lastId;
-    worker.attempts.set(workId, { id: { executionId, fencingToken }, workId, result: null, progress: null });
+    worker.attempts.set(workId, {
+      id: { executionId, fencingToken },
+      workId,
+      timeoutAtMs,
+      result: null,
+      progress: null,
+    });
     return port.startWork(workId, command.work);
   }
   for (const attempt of worker.attempts.values()) {

@@ -57,6 +57,7 @@ export interface RemoteWorkerOptions extends WorkerSettings {
 export interface HeldAttempt {
   readonly id: RemoteAttemptId;
   readonly workId: number;
+  readonly timeoutAtMs: number;
   result: RemoteResult | null;
   progress: RemoteProgress | null;
 }
@@ -90,8 +91,6 @@ export interface RemoteWorker {
   /** When to send the next heartbeat, or to connect. */
   nextMs: number;
   cursor: number;
-  /** The commands up to this cursor were waiting when the worker connected. */
-  connectedCursor: number;
   /** By work id. */
   readonly attempts: Map<number, HeldAttempt>;
   /** The work ids of the attempts whose result or progress has to be sent. */
@@ -121,7 +120,6 @@ export function newRemoteWorker(options: RemoteWorkerOptions, random: number): R
     confirmedMs: -Infinity,
     nextMs: -Infinity,
     cursor: 0,
-    connectedCursor: 0,
     attempts: new Map(),
     unsent: new Set(),
     resultsMax: SESSION_LIMITS.batchItems,

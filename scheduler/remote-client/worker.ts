@@ -45,7 +45,10 @@ export function receiveResponse(
 export function finishWork(port: RemoteWorkerPort, worker: RemoteWorker, workId: number, result: AttemptResult): void {
   const attempt = worker.attempts.get(workId);
   if (attempt === undefined || attempt.result !== null) return;
-  attempt.result = { ...attempt.id, ...result };
+  const { stalledMs = 0, ...fields } = result;
+  // A failure after the timeout counts as a timeout. Only the worker knows how long the attempt ran.
+  const hasTimedOut = !result.ok && result.outcome === undefined && port.nowMs() - stalledMs >= attempt.timeoutAtMs;
+  attempt.result = { ...attempt.id, ...fields, ...(hasTimedOut && { outcome: 'timed-out', mayHaveHappened: true }) };
   worker.unsent.add(workId);
   setTimer(port, worker);
 }
@@ -117,8 +120,8 @@ function proceed(port: RemoteWorkerPort, worker: RemoteWorker): void {
   setTimer(port, worker);
 }
 
-function isDrained({ settings, attempts, session, handle, cursor, connectedCursor }: RemoteWorker): boolean {
-  return settings.slots === 0 && attempts.size === 0 && (handle === null ? session === '' : cursor >= connectedCursor);
+function isDrained({ settings, attempts, session, handle }: RemoteWorker): boolean {
+  return settings.slots === 0 && attempts.size === 0 && (handle !== null || session === '');
 }
 
 /** Results wait for the timer, so that those of one event loop turn share a report. */

@@ -1,10 +1,11 @@
 import { messages, t, type MessageOf, type Type } from '../../runtime/schema/schema.js';
 import { SESSION_LIMITS } from '../remote-client/limits.js';
-import { workerRequests, type WorkerRequest } from '../remote-client/protocol.js';
+import type { WorkerRequest } from '../remote-client/protocol.js';
 
 const workerRequestType: Type<WorkerRequest> = {
   describes: 'a request of a remote worker',
-  check: (value) => workerRequests.check(value),
+  // The actor validates the request itself, so that it can respond with the reason.
+  check: (value, path) => t.plain.check(value, path),
 };
 
 /** The requests that a member's `sessions` actor accepts. */

@@ -200,6 +200,11 @@ export function isQueueOfRetries(queue: string): boolean {
   return queue.includes(RETRIES);
 }
 
+/** The worker in the key of an assigned run. */
+export function workerOfKey(key: string): string {
+  return key.slice(KEYS.work.length, key.lastIndexOf('/'));
+}
+
 /** The run id, task id or node name at the end of a key. */
 export function lastPartOf(key: string): string {
   return key.slice(key.lastIndexOf('/') + 1);

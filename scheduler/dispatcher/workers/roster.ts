@@ -10,7 +10,7 @@ import { ownerOf, ringOf, type Ring } from '../../model/routing/ring.js';
 import { DEFAULT_QUEUE } from '../../model/routing/route.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker, RUNNER_ACTOR, SESSIONS_ACTOR, type RunnerRequest } from '../../model/worker-messages.js';
-import { KEYS, lastPartOf } from '../../store/keys.js';
+import { lastPartOf, workerOfKey } from '../../store/keys.js';
 import { hasReached } from '../../upgrade/cluster-version.js';
 import { addTo, MIRRORS, type LeaderWith } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
@@ -77,7 +77,7 @@ export function newRoster(): Roster {
 export function countHeld({ held }: Roster, changes: readonly Change[]): void {
   for (const { key, before, after } of changes) {
     if ((before === undefined) === (after === undefined)) continue;
-    const count = addTo(held, key.slice(KEYS.work.length, key.lastIndexOf('/')), after === undefined ? -1 : 1);
+    const count = addTo(held, workerOfKey(key), after === undefined ? -1 : 1);
     assert(count >= 0, 'a run leaves a worker only after it was counted there');
   }
 }

@@ -64,7 +64,7 @@ export function adopt(
   context: RunnerContext,
   state: RunnerState,
   entry: KeyValue,
-  tokens: ReadonlySet<number>,
+  tokens: ReadonlyMap<number, unknown>,
 ): AssignedAttempt | undefined {
   const assignment = decodePlaced(entry);
   if (assignment === undefined || !tokens.has(tokenOf(assignment))) return undefined;
@@ -74,7 +74,8 @@ export function adopt(
     assignment,
   });
   state.attempts.set(execution.executionId, attempt);
-  machine.adopt(context, state, attempt);
+  setPhase(state, attempt, 'running');
+  attempt.startedMs = context.nowMs();
   return attempt;
 }
 

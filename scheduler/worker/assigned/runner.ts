@@ -44,7 +44,7 @@ import {
 const store = storeHandlers<RunnerState, RunnerContext>(onStore, wake);
 const leases = leaseHandlers(onLease, store.failed);
 
-type AttemptMessage = Extract<
+export type AttemptMessage = Extract<
   RunnerMessage,
   {
     type:

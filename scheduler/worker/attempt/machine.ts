@@ -76,13 +76,6 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     context.observe(observed.attemptStarted(executionId, number, token));
   }
 
-  /** Continues an attempt that is already running. Its executor still enforces the original timeout. */
-  adopt(context: MachineContext<M>, state: S, attempt: A): void {
-    setPhase(state, attempt, 'running');
-    attempt.startedMs = context.nowMs();
-    this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
-  }
-
   /** Signals the handler to stop. The attempt keeps its slot until the handler stops or the grace period expires. */
   abort(context: MachineContext<M>, state: S, attempt: A): void {
     assert(attempt.phase === 'running', 'only running work can be aborted');
@@ -223,7 +216,7 @@ function overdueMsOf({ isSole, options }: BaseWorkerState, { startedMs, timeoutM
   return endMs + OVERDUE_GRACE_MS;
 }
 
-function timedOut({ timeoutMs }: Attempt): AttemptFailure {
+export function timedOut({ timeoutMs }: Attempt): AttemptFailure {
   return { ok: false, error: `took longer than ${timeoutMs} ms`, mayHaveHappened: true, outcome: 'timed-out' };
 }
 

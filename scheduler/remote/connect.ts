@@ -1,0 +1,170 @@
+import type { Compare, KeyValue } from '../../protocols/coordinator/index.js';
+import { askCoordinator, readStore, transact, type Outcome } from '../../protocols/recipes/client/client.js';
+import { decode } from '../model/execution/records.js';
+import type { Offer } from '../model/routing/offer.js';
+import { REMOTE_PREFIX } from '../model/worker-messages.js';
+import { SESSION_LIMITS } from '../remote-client/limits.js';
+import type { RefusalCode, WorkerRequest } from '../remote-client/protocol.js';
+import { sessionKey } from '../store/keys.js';
+import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
+import { putAnnouncement } from './announcement.js';
+import { addSession } from './lifecycle.js';
+import {
+  askTag,
+  refuse,
+  sessionRecordType,
+  type Connecting,
+  type Requester,
+  type SessionRecord,
+  type SessionsContext,
+  type SessionsContinuation,
+  type SessionsState,
+} from './state.js';
+
+/*
+ * Opening a session grants a lease, and resuming one reads its record. Both then write the record and the worker's
+ * announcement in one transaction. The record's revision fences every later write of this member for the session.
+ */
+
+export function isOwner(
+  { owner, namespace }: SessionRecord,
+  requester: Pick<Requester, 'owner' | 'namespace'>,
+): boolean {
+  return owner === requester.owner && namespace === requester.namespace;
+}
+
+/** Another token gets the same response, so that it cannot find out which sessions exist. */
+export function endedMessage(session: string): string {
+  return `session ${session} has ended; open a new session`;
+}
+
+export function connect(
+  context: SessionsContext,
+  state: SessionsState,
+  requester: Requester,
+  request: Extract<WorkerRequest, { type: 'open' | 'resume' }>,
+): void {
+  const { sessionsMax, store } = state.options;
+  const isHeld = request.type === 'resume' && state.sessions.has(request.session);
+  // A session that this member holds can always be resumed, unless the store has a backlog of such requests.
+  if ((isHeld ? 0 : state.sessions.size) + state.connecting >= sessionsMax) {
+    const message = `${context.node} already holds ${sessionsMax} worker sessions; use fewer workers with more slots, or add members`;
+    return refuse(context, requester.replyTo, 'too-many', message);
+  }
+  state.connecting++;
+  const settings = { slots: request.slots, offer: request.offer };
+  if (request.type === 'resume') {
+    const { session, epoch, attempts } = request;
+    const connecting = { session, epoch, requester, settings, attempts };
+    return readStore(context, state.store, [{ kind: 'get', key: sessionKey(session) }], {
+      kind: 'read-session',
+      connecting,
+    });
+  }
+  // The member chooses the id, so that a delayed duplicate of this request cannot revive a session that has ended.
+  const { name, leaseMs = SESSION_LIMITS.leaseMsDefault } = request;
+  const suffix = [0, 1].map(() => context.random('session').between(0x100_0000, 0x39a_a3ff).toString(36)).join('');
+  const connecting = { session: `${REMOTE_PREFIX}${name}-${suffix}`, epoch: 1, requester, settings, attempts: [] };
+  const grant = { type: 'lease-grant', requestId: `${context.uniqueId()}#1`, ttlMs: leaseMs } as const;
+  askCoordinator(
+    context,
+    grant,
+    Math.max(store.askTimeoutMs, leaseMs / 5),
+    askTag.make({ for: 'grant', connecting, leaseMs }),
+  );
+}
+
+export function leaseGranted(
+  context: SessionsContext,
+  state: SessionsState,
+  connecting: Connecting,
+  lease: { readonly leaseId: string; readonly leaseMs: number },
+): void {
+  writeSession(context, state, connecting, lease, isAbsent(sessionKey(connecting.session)));
+}
+
+export function sessionRead(
+  context: SessionsContext,
+  state: SessionsState,
+  connecting: Connecting,
+  outcome: Outcome,
+): void {
+  if (outcome.kind === 'failed') return storeFailed(context, state, connecting);
+  const { session, epoch, requester } = connecting;
+  const entry = outcome.results.map(foundIn)[0];
+  const record = recordIn(entry);
+  if (entry === undefined || record === undefined || !isOwner(record, requester))
+    return fail(context, state, connecting, 'ended', endedMessage(session));
+  // An equal epoch is refused too. It is a duplicate request, and two members must never hold the same epoch.
+  if (epoch <= record.epoch) {
+    const message = `session ${session} is already at epoch ${record.epoch}; resume it with a higher epoch than ${epoch}`;
+    return fail(context, state, connecting, 'moved', message);
+  }
+  const lease = { leaseId: entry.leaseId, leaseMs: record.leaseMs };
+  writeSession(context, state, connecting, lease, isUnchanged(entry.key, entry.modRevision));
+}
+
+function recordIn(entry: KeyValue | undefined): SessionRecord | undefined {
+  return entry && decode(sessionRecordType, entry)?.value;
+}
+
+function offerOf({ settings, requester: { namespace } }: Connecting): Offer {
+  const { labels, queues, types } = settings.offer;
+  return {
+    ...(labels && { labels }),
+    ...(queues && { queues }),
+    ...(types && { types }),
+    ...(namespace !== undefined && { namespace }),
+  };
+}
+
+function writeSession(
+  context: SessionsContext,
+  state: SessionsState,
+  connecting: Connecting,
+  { leaseId, leaseMs }: { readonly leaseId: string; readonly leaseMs: number },
+  guard: Compare,
+): void {
+  const { session, epoch, settings, requester } = connecting;
+  const { owner, namespace } = requester;
+  const record = { owner, ...(namespace !== undefined && { namespace }), epoch, member: context.node, leaseMs };
+  const capacity = { slots: settings.slots, prefetch: 0 };
+  const then = [
+    { kind: 'put', key: sessionKey(session), value: record, leaseId } as const,
+    putAnnouncement(context, state, { session, leaseId }, offerOf(connecting), capacity),
+  ];
+  transact(
+    context,
+    state.store,
+    { compare: [guard], then, else: [] },
+    { kind: 'write-session', connecting, record, leaseId },
+  );
+}
+
+export function sessionWritten(
+  context: SessionsContext,
+  state: SessionsState,
+  { connecting, record, leaseId }: Extract<SessionsContinuation, { kind: 'write-session' }>,
+  outcome: Outcome,
+): void {
+  if (outcome.kind === 'failed') return storeFailed(context, state, connecting);
+  if (outcome.kind === 'lost' || (state.sessions.get(connecting.session)?.revision ?? 0) > outcome.revision)
+    return fail(context, state, connecting, 'moved', `session ${connecting.session} has changed; resume it again`);
+  state.connecting--;
+  addSession(context, state, connecting, { record, leaseId, revision: outcome.revision, offer: offerOf(connecting) });
+}
+
+export function storeFailed(context: SessionsContext, state: SessionsState, connecting: Connecting): void {
+  fail(context, state, connecting, 'unavailable', `${context.node} cannot reach the cluster's store`);
+}
+
+function fail(
+  context: SessionsContext,
+  state: SessionsState,
+  { requester }: Connecting,
+  code: RefusalCode,
+  message: string,
+): void {
+  state.connecting--;
+  refuse(context, requester.replyTo, code, message);
+}

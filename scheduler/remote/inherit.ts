@@ -1,0 +1,104 @@
+import type { KeyValue } from '../../protocols/coordinator/index.js';
+import { readStore, type Outcome } from '../../protocols/recipes/client/client.js';
+import { readMirror, type Change } from '../../protocols/recipes/client/mirror.js';
+import type { RemoteAttemptId } from '../remote-client/protocol.js';
+import { holdIn } from '../store/cancellation-hold.js';
+import { lastPartOf, workPrefix } from '../store/keys.js';
+import { foundIn } from '../store/operations.js';
+import { progressIn, readProgress } from '../store/progress.js';
+import { adopt } from '../worker/assigned/assignments.js';
+import { assignmentsChanged } from '../worker/assigned/runner.js';
+import { WORK_MIRROR } from '../worker/assigned/state.js';
+import { findAttempt, type AttemptId } from '../worker/attempt/state.js';
+import { sessionContext } from './session-context.js';
+import { refOf, type Session, type SessionsContext, type SessionsState } from './state.js';
+
+/*
+ * A member that gets a session compares the store's assignments with the attempts that the worker holds:
+ *
+ * - An assigned attempt that the worker holds continues.
+ * - An assigned attempt that the worker does not hold has never started, because a worker holds an attempt until its
+ *   result is stored. It starts now.
+ * - An attempt that is no longer assigned is cancelled.
+ */
+
+/** Reads the session's assignments once the watch cache is recent enough. */
+export function inheritAssignments(context: SessionsContext, state: SessionsState, session: Session): void {
+  const work = state.store.mirrors.get(WORK_MIRROR);
+  if (session.inherited === null || work === undefined) return;
+  // An older cache may hold an attempt whose result the previous member has stored. That attempt would start again.
+  if (session.epoch > 1 && work.revision < session.revision) {
+    // A watch is silent when nothing changes, so only a read can advance the cache's revision.
+    if (work.reading === undefined) readMirror(context, state.store, work);
+    return;
+  }
+  const held = new Map(session.inherited.map((id) => [id.fencingToken, id]));
+  session.inherited = null;
+  state.inheriting.delete(session.session);
+  const prefix = workPrefix(session.session);
+  const unstarted: Change[] = [];
+  for (const [key, entry] of work.entries) {
+    if (key.startsWith(prefix) && !inherit(context, state, session, entry, held))
+      unstarted.push({ key, before: undefined, after: entry });
+  }
+  for (const { executionId, fencingToken } of held.values())
+    session.outbox.commands.push({ kind: 'cancel', executionId, fencingToken });
+  assignmentsChanged(sessionContext(context, session), session.runner, unstarted);
+}
+
+/** Returns false if the worker does not hold this entry's attempt. Otherwise removes the attempt from `held`. */
+function inherit(
+  context: SessionsContext,
+  state: SessionsState,
+  session: Session,
+  entry: KeyValue,
+  held: Map<number, RemoteAttemptId>,
+): boolean {
+  const executionId = lastPartOf(entry.key);
+  const hold = holdIn(entry);
+  if (hold !== undefined) {
+    if (!held.delete(hold.heldToken)) return false;
+    session.holds.set(hold.heldToken, hold);
+    session.outbox.commands.push({ kind: 'abort', executionId, fencingToken: hold.heldToken });
+    return true;
+  }
+  const attempt = adopt(sessionContext(context, session), session.runner, entry, held);
+  if (attempt === undefined) return false;
+  const { token } = attempt;
+  held.delete(token);
+  attempt.workId = token;
+  session.progressReads++;
+  readStoredProgress(context, state, session, { executionId, token });
+  return true;
+}
+
+/** The attempt's later progress must continue the stored sequence, and its result must delete the stored progress. */
+function readStoredProgress(
+  context: SessionsContext,
+  state: SessionsState,
+  session: Session,
+  { executionId, token }: AttemptId,
+): void {
+  readStore(context, state.store, [readProgress(executionId)], {
+    kind: 'read-progress',
+    ...refOf(session),
+    executionId,
+    token,
+  });
+}
+
+export function progressRead(
+  context: SessionsContext,
+  state: SessionsState,
+  session: Session,
+  id: AttemptId,
+  outcome: Outcome,
+): void {
+  if (outcome.kind === 'failed') return readStoredProgress(context, state, session, id);
+  session.progressReads--;
+  const attempt = findAttempt(session.runner, id, 'running');
+  if (attempt === undefined) return;
+  attempt.progressRevision = outcome.revision;
+  const progress = progressIn(outcome.results.map(foundIn)[0]);
+  if (progress !== undefined) attempt.progress = progress;
+}

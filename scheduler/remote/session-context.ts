@@ -1,0 +1,50 @@
+import type { Observation } from '../../runtime/actor/observation.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import type { WorkInput } from '../model/executors/work.js';
+import type { SchedulerObservation } from '../observations.js';
+import type { RunnerContext } from '../worker/assigned/state.js';
+import { queueStop } from './commands.js';
+import { askTag, cancelSessionTimer, refOf, setSessionTimer, type Session, type SessionsContext } from './state.js';
+
+/**
+ * Returns the context in which the assigned worker's code runs for one session. Work becomes commands for the remote
+ * worker. Timers and requests are labelled with the session, so that the actor can route them back.
+ */
+export function sessionContext(context: SessionsContext, session: Session, answerTag: Plain = null): RunnerContext {
+  return {
+    node: context.node,
+    answerTag,
+    nowMs: () => context.nowMs(),
+    wallMs: () => context.wallMs(),
+    random: (purpose) => context.random(purpose),
+    uniqueId: () => context.uniqueId(),
+    faultPoint: (name) => context.faultPoint(name),
+    send: context.send.bind(context),
+    ask(to: string, question: { type: string }, { timeoutMs, tag = null }: { timeoutMs: number; tag?: unknown }) {
+      const labelled = askTag.make({ for: 'worker', ...refOf(session), tag: tag as Plain });
+      return context.ask(to, question, { timeoutMs, tag: labelled });
+    },
+    setTimer(name, delayMs, timer) {
+      setSessionTimer(context, session, name, delayMs, { type: 'worker-timer', ...refOf(session), name, timer });
+    },
+    cancelTimer: (name) => cancelSessionTimer(context, session, name),
+    observe(observation) {
+      noteStored(session, observation as SchedulerObservation);
+      context.observe({ ...(observation as Observation), worker: session.session, epoch: session.epoch });
+    },
+    // The fencing token serves as the work id, because an adopted attempt has no other.
+    startWork(_kind, input) {
+      const work = input as WorkInput;
+      session.outbox.commands.push({ kind: 'start', work });
+      return work.fencingToken;
+    },
+    abortWork: (token) => queueStop(session, 'abort', token),
+    cancelWork: (token) => queueStop(session, 'cancel', token),
+  };
+}
+
+function noteStored({ stored }: Session, observation: SchedulerObservation): void {
+  if (observation.type !== 'attempt-reported' || !stored.has(observation.token)) return;
+  const { executionId, attempt, outcome, state } = observation;
+  stored.set(observation.token, { executionId, attempt, outcome, state });
+}
