@@ -8,6 +8,7 @@ import type { OperatorObservation } from './scheduler/workloads/operator.js';
 import type { SubmitterObservation } from './scheduler/workloads/submitter.js';
 import type { ForecastObservation } from './scheduler/workloads/forecaster.js';
 import type { GuardObservation } from './scheduler/workloads/guarded-resource.js';
+import type { SessionDeleted } from './scheduler/remote/session-watcher.js';
 import type { IntruderObservation } from './scheduler/workloads/intruder.js';
 
 /**
@@ -31,6 +32,7 @@ type Watched =
   | ForecastObservation
   | GuardObservation
   | IntruderObservation
+  | SessionDeleted
   | OperatorObservation;
 
 /** Observations that a correct run never emits. */

@@ -99,8 +99,11 @@ export function claimsExclusive(): Monitor {
   const claims = new Map<string, { readonly attempt: number; readonly token: number; readonly node: string }>();
   return watching(['attempt-claimed'], (fact, record) => {
     const { executionId, attempt, token } = countingSnoozes(fact);
-    const claim = { attempt, token, node: record.node };
+    const claim = { attempt, token, node: fact.worker ?? record.node };
     const other = claims.get(executionId);
+    // Several members may try to deliver one assignment to a remote worker. `outcomes-match-work` checks that the worker
+    // starts it only once.
+    if (fact.worker !== undefined && other?.node === fact.worker && other.token === token) return undefined;
     // A claim is observed when the store's response arrives, so claims can be observed out of order.
     if (other === undefined || attempt > other.attempt) claims.set(executionId, claim);
     if (other === undefined || attempt > other.attempt === token > other.token) {

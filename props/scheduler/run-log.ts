@@ -31,6 +31,8 @@ export interface Work {
   result?: AttemptResult;
   /** The worker's report of the result. Present only if the store accepted the report. */
   report?: AttemptReported;
+  /** For a remote worker: a time by which a member had received the result. */
+  receivedMs?: number;
 }
 
 export interface LoggedRun {
@@ -88,8 +90,10 @@ export class RunLog implements Observer {
     } else if (fact?.type === 'execution-changed') this.#addState({ seenMs: atMs, ...fact });
     else if (fact?.type === 'attempt-reported') {
       const { works } = this.#runOf(fact.executionId);
-      const work = works.find((one) => one.node === node && one.input.fencingToken === fact.token);
+      const isRemote = fact.worker !== undefined;
+      const work = works.find((one) => (one.node === node || isRemote) && one.input.fencingToken === fact.token);
       if (work !== undefined) work.report = fact;
+      if (work !== undefined && isRemote) work.receivedMs = atMs;
     } else if (fact?.type === 'work-started') {
       const { input, nodeMs: startedNodeMs } = fact;
       const work: Work = { input, node, incarnation, startedMs: atMs, startedNodeMs, endedMs: Infinity };

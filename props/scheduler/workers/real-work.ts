@@ -111,7 +111,8 @@ const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { 
   // A step also fails when its retry would miss the deadline of its workflow.
   if (stored.state !== 'PENDING')
     return isStep(executionId) ? undefined : 'was not retried although its policy allows it';
-  const lateMs = stored.notBeforeMs - log.clockOffsetMs.max - work.endedMs - delay.max;
+  // For a remote attempt, the backoff starts when a member receives the result.
+  const lateMs = stored.notBeforeMs - log.clockOffsetMs.max - (work.receivedMs ?? work.endedMs) - delay.max;
   if (lateMs > CLOCK_SLACK_MS) return `was retried ${Math.round(lateMs)} ms later than its policy specifies`;
   const nextMs = works.find((next) => next.input.attempt > input.attempt)?.startedMs ?? Infinity;
   const earlyMs = work.startedMs + input.simulate.minDurationMs + delay.min - nextMs;

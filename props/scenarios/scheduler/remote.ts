@@ -1,0 +1,163 @@
+import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
+import type { Random } from '../../../runtime/ports.js';
+import type { PlainObject } from '../../../runtime/schema/data.js';
+import type { Offer } from '../../../scheduler/index.js';
+import { SESSION_LIMITS } from '../../../scheduler/remote-client/index.js';
+import type { NodePlan, PlannedFault, Scenario, Setup, WorkItem } from '../../../sim/index.js';
+import { optionsOf } from '../../scheduler/drawn-options.js';
+import {
+  ALL_OPERATIONS,
+  DEFAULT_TASKS,
+  drawLimits,
+  drawOptions,
+  drawWorkflows,
+  drawWorkload,
+  simulatedProperties,
+} from '../../scheduler/index.js';
+import { survivingCrashes } from '../../scheduler/remote/producer.js';
+import { remoteWorkerActors, type RemoteWorkerParams } from '../../scheduler/remote/remote-worker.js';
+import { SESSION_WATCHER } from '../../scheduler/remote/session-watcher.js';
+import { attemptsSurviveTheirMember, withSessionProperties } from '../../scheduler/remote/sessions.js';
+import { whileHistoryKeeps } from '../../scheduler/retention/recreated-runs.js';
+import { withStoreFailures } from '../../scheduler/store-failures.js';
+import { withLongWorkProperties } from '../../scheduler/workers/long-work.js';
+import { oneIn, pick } from '../../scheduler/workloads/draws.js';
+import { task } from '../../scheduler/workloads/tasks/default-tasks.js';
+import { drawLongTasks, simulateLongWork } from '../../scheduler/workloads/tasks/long-tasks.js';
+import { TENANT } from '../../scheduler/workloads/tasks/routed-tasks.js';
+import { withOptions, withParams } from './any-coordinator.js';
+import { schedulerEtcdScenario, schedulerLeaseScenario, schedulerRaftScenario } from './basic.js';
+
+const FAULT_MS = 15_000;
+const HEAL_MS = 25_000;
+const PRODUCERS = Object.freeze(['c1', 'c2']);
+const WORKERS = Object.freeze(['w1', 'w2', 'w3']);
+const MEMBERS = Object.freeze(['n1', 'n2', 'n3']);
+
+const properties = withSessionProperties(withLongWorkProperties(simulatedProperties(raftCoordinator.guarantees)));
+
+function workerNode(random: Random, setup: Setup, id: string, leaseMs: number, offer: Offer = {}): NodePlan {
+  const { abortGraceMs = 0 } = optionsOf(setup);
+  const worker = {
+    members: MEMBERS,
+    slots: random.between(3, 6),
+    offer,
+    leaseMs,
+    abortGraceMs,
+    isBalanced: oneIn(random, 3),
+  };
+  // The properties read a node's offer from its scheduler options.
+  return { id, program: 'remote-worker', role: 'client', params: { worker, options: { scheduler: { offer } } } };
+}
+
+function drawWork(random: Random): readonly WorkItem[] {
+  const usual = DEFAULT_TASKS.filter(({ id }) => id !== 'every-second' && id !== 'in-berlin');
+  const tasks = [
+    ...(oneIn(random, 3) ? drawLongTasks(random) : usual),
+    task(`${TENANT}:report`, { schedule: { kind: 'now' } }),
+  ];
+  const items = drawWorkload(random, {
+    tasks,
+    operations: ALL_OPERATIONS,
+    clients: PRODUCERS,
+    faultMs: FAULT_MS,
+    copies: 3,
+  });
+  const workflows = oneIn(random, 3) ? drawWorkflows(random, PRODUCERS, FAULT_MS) : [];
+  const redeploy = { atMs: random.between(1_000, FAULT_MS), to: 'w1/worker', message: { type: 'redeploy' } };
+  return [...drawLimits(random, [...items, ...workflows]), redeploy].sort((left, right) => left.atMs - right.atMs);
+}
+
+/** The simulator injects only network faults into clients, so their crashes and pauses are scripted. */
+function drawClientFaults(random: Random): readonly PlannedFault[] {
+  return Array.from({ length: random.between(0, 5) }, (_, n) => ({
+    name: `client-fault-${n}`,
+    fault: pick(random, ['crash', 'pause', 'partition']),
+    at: { ms: random.between(1_000, FAULT_MS - 1) },
+    target: { kind: 'node', node: pick(random, [...WORKERS, 'w1', 'w2', ...PRODUCERS]) },
+    forMs: random.between(100, 6_000),
+    params: {},
+  }));
+}
+
+/** Runs all attempts on remote workers, or in a quarter of the seeds on both them and the members. */
+function remoteOn(world: Scenario, coordinator: 'raft' | 'lease' | 'etcd'): Scenario {
+  const faults = withStoreFailures(world);
+  return Object.freeze<Scenario>({
+    ...world,
+    name: `scheduler-remote-${coordinator}`,
+    programs: {
+      ...world.programs,
+      member: (node, params) => [...world.programs['member']!(node, params), SESSION_WATCHER],
+      client: (node, params) => world.programs['client']!(node, params).map(survivingCrashes),
+      'remote-worker': (_node, params) => remoteWorkerActors((params as PlainObject)['worker'] as RemoteWorkerParams),
+    },
+    setup(random) {
+      const idle = withParams(world.setup(random, { tasks: [] }), { options: drawOptions(random, coordinator) });
+      const cluster = withOptions(idle, oneIn(random, 4) ? {} : { slots: 0 });
+      const leaseMs = pick(random, [2_000, 3_000, 5_000]);
+      const workers = WORKERS.map((id) =>
+        workerNode(random, cluster, id, leaseMs, id === 'w3' ? { namespace: TENANT } : {}),
+      );
+      return { ...cluster, nodes: [...cluster.nodes, ...workers], workload: drawWork(random) };
+    },
+    faultMs: FAULT_MS,
+    healMs: HEAL_MS,
+    faults: {
+      ...faults,
+      maxFaults: 12,
+      reactTo: ['session-resumed', 'attempt-started', 'attempt-reported', 'task-accepted'],
+      scripted: (setup, random) => [...faults.scripted(setup, random), ...drawClientFaults(random)],
+    },
+    simulateWork: simulateLongWork,
+    properties: whileHistoryKeeps(properties),
+  });
+}
+
+export const schedulerRemoteRaftScenario: Scenario = remoteOn(schedulerRaftScenario, 'raft');
+export const schedulerRemoteLeaseScenario: Scenario = remoteOn(schedulerLeaseScenario, 'lease');
+export const schedulerRemoteEtcdScenario: Scenario = remoteOn(schedulerEtcdScenario, 'etcd');
+
+const WORLDS = Object.freeze([schedulerRemoteRaftScenario, schedulerRemoteLeaseScenario, schedulerRemoteEtcdScenario]);
+
+/** Workers with the default lease run long attempts. The only fault is the permanent crash of a member. */
+export const schedulerRemoteFailoverScenario: Scenario = Object.freeze<Scenario>({
+  ...schedulerRemoteRaftScenario,
+  name: 'scheduler-remote-failover',
+  programs: Object.fromEntries(
+    WORLDS.flatMap(({ name, programs }) =>
+      Object.entries(programs).map(([role, program]) => [`${name}-${role}`, program]),
+    ),
+  ),
+  setup(random) {
+    const world = pick(random, WORLDS);
+    const drawn = world.setup(random, null);
+    const members = { ...drawn, nodes: drawn.nodes.filter(({ id }) => !WORKERS.includes(id)) };
+    const cluster = withParams(members, { options: { scheduler: { slots: 0 }, coordinator: null } });
+    const workers = WORKERS.map((id) => workerNode(random, cluster, id, SESSION_LIMITS.leaseMsDefault));
+    const simulate = { minDurationMs: 1_000, maxDurationMs: 14_000 };
+    const tasks = [task('once', { schedule: { kind: 'now' }, maxAttempts: 1, timeoutMs: 60_000, simulate })];
+    const operations = { ...ALL_OPERATIONS, cancels: false };
+    return {
+      nodes: [...cluster.nodes, ...workers].map((node) => ({ ...node, program: `${world.name}-${node.program}` })),
+      workload: drawWorkload(random, { tasks, operations, clients: PRODUCERS, faultMs: FAULT_MS / 2, copies: 8 }),
+    };
+  },
+  faults: {
+    maxFaults: 0,
+    scripted: (_setup, random) => [
+      {
+        name: 'member-dies',
+        fault: 'crash',
+        at: { ms: random.between(4_000, FAULT_MS - 1) },
+        target: { kind: 'node', node: pick(random, MEMBERS) },
+        params: {},
+        outlastsHealing: true,
+      },
+    ],
+  },
+  properties: {
+    ...properties,
+    always: { ...properties.always, 'attempts-survive-their-member': attemptsSurviveTheirMember },
+  },
+});

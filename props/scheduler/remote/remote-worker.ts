@@ -1,0 +1,165 @@
+import { actor, type ActorSpec } from '../../../runtime/actor/actor.js';
+import { addressOf } from '../../../runtime/actor/address.js';
+import type { Context } from '../../../runtime/actor/context.js';
+import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
+import type { Offer, WorkInput } from '../../../scheduler/index.js';
+import type { AttemptResult } from '../../../scheduler/model/index.js';
+import * as client from '../../../scheduler/remote-client/index.js';
+import {
+  responseTimeoutMs,
+  SESSIONS_ACTOR,
+  workerResponses,
+  type SessionRequest,
+} from '../../../scheduler/remote/index.js';
+import { observingWork } from '../workloads/instrumented.js';
+
+export type RemoteWorkerParams = {
+  readonly members: readonly string[];
+  readonly slots: number;
+  readonly offer: Offer;
+  readonly leaseMs: number;
+  readonly abortGraceMs: number;
+  /** If true, each request goes to a random member, as it does behind a load balancer. */
+  readonly isBalanced: boolean;
+};
+
+const ownMessages = messages('remote-worker', {
+  /** Drains the worker, closes its session and then starts again, as a deployment does. */
+  redeploy: {},
+  wake: {},
+  close: {},
+  restart: {},
+  'report-progress': { workId: t.int },
+  'time-out': { workId: t.int },
+  'stop-waiting': { workId: t.int },
+});
+const understood = combineMessages('remote-worker', ownMessages, workerResponses);
+type WorkerContext = Context<MessageOf<typeof understood>>;
+
+interface State {
+  readonly params: RemoteWorkerParams;
+  machine: client.RemoteWorker | null;
+  /** The simulated work of each running attempt, by the state machine's work id. */
+  readonly running: Map<number, { readonly id: number; isAborted: boolean }>;
+}
+
+const PROGRESS_EVERY_MS = 400;
+const TIMED_OUT: AttemptResult = Object.freeze({
+  ok: false,
+  error: 'aborted',
+  mayHaveHappened: true,
+  outcome: 'timed-out',
+});
+
+function portOf(context: WorkerContext, state: State): client.RemoteWorkerPort {
+  const { members, isBalanced, offer } = state.params;
+  return {
+    nowMs: () => context.nowMs(),
+    random: () => context.random('worker').between(0, 999) / 1000,
+    send(requestId, address, request) {
+      const member = members[isBalanced ? context.random('balancer').between(0, members.length - 1) : address]!;
+      const token = { owner: context.node, ...(offer.namespace !== undefined && { namespace: offer.namespace }) };
+      const options = { timeoutMs: responseTimeoutMs(request), tag: requestId };
+      context.ask(
+        addressOf<SessionRequest>(member, SESSIONS_ACTOR),
+        { type: 'worker-request', ...token, request },
+        options,
+      );
+    },
+    abandon: () => undefined,
+    setTimer: (delayMs) => context.setTimer('wake', delayMs, { type: 'wake' }),
+    startWork: (workId, work) => start(context, state, workId, work),
+    abortWork: (workId) => abort(context, state, workId),
+    cancelWork: (workId) => cancel(context, state, workId),
+    emit({ type }) {
+      if (type === 'drained') context.setTimer('close', 0, { type: 'close' });
+      if (type === 'closed') context.setTimer('restart', 200, { type: 'restart' });
+    },
+  };
+}
+
+function start(context: WorkerContext, state: State, workId: number, work: WorkInput): void {
+  state.running.set(workId, { id: context.startWork(work.executor.kind, work, workId), isAborted: false });
+  // With clock drift, a timer can fire a fraction of a millisecond early.
+  context.setTimer(`overdue/${workId}`, work.timeoutMs + 1, { type: 'time-out', workId });
+  if (work.heartbeatMs !== undefined) context.setTimer(`progress/${workId}`, 0, { type: 'report-progress', workId });
+}
+
+function abort(context: WorkerContext, { running, params }: State, workId: number): void {
+  const work = running.get(workId);
+  if (work === undefined || work.isAborted) return;
+  work.isAborted = true;
+  context.abortWork(work.id);
+  context.setTimer(`overdue/${workId}`, params.abortGraceMs, { type: 'stop-waiting', workId });
+}
+
+function cancel(context: WorkerContext, { running }: State, workId: number): void {
+  const work = running.get(workId);
+  if (work !== undefined) context.cancelWork(work.id);
+  running.delete(workId);
+}
+
+function connect(context: WorkerContext, state: State): void {
+  const {
+    members,
+    slots,
+    leaseMs,
+    offer: { namespace: _namespace, ...offer },
+  } = state.params;
+  const port = portOf(context, state);
+  const machine = client.newRemoteWorker(
+    { name: context.node, addresses: members.length, slots, offer, leaseMs },
+    port.random(),
+  );
+  // Responses to the previous machine's requests can still arrive.
+  machine.lastId = state.machine?.lastId ?? 0;
+  state.machine = machine;
+  client.wakeWorker(port, machine);
+}
+
+function receive(context: WorkerContext, state: State, response: client.WorkerResponse): void {
+  client.receiveResponse(portOf(context, state), state.machine!, context.answerTag as number, response);
+}
+
+const remoteWorker = actor(understood, {
+  init: (params: RemoteWorkerParams): State => ({ params, machine: null, running: new Map() }),
+  start: connect,
+  on: {
+    session: receive,
+    renewed: receive,
+    commands: receive,
+    reported: receive,
+    closed: receive,
+    refused: receive,
+    restart: connect,
+    wake: (context, state) => client.wakeWorker(portOf(context, state), state.machine!),
+    redeploy: (context, state) =>
+      client.configureWorker(portOf(context, state), state.machine!, { ...state.machine!.settings, slots: 0 }),
+    close: (context, state) => client.closeWorker(portOf(context, state), state.machine!),
+    'report-progress'(context, state, message) {
+      if (!state.running.has(message.workId)) return;
+      client.reportProgress(portOf(context, state), state.machine!, message.workId, Math.floor(context.nowMs()));
+      context.setTimer(`progress/${message.workId}`, PROGRESS_EVERY_MS, message);
+    },
+    'time-out': (context, state, { workId }) => abort(context, state, workId),
+    'stop-waiting'(context, state, { workId }) {
+      cancel(context, state, workId);
+      client.finishWork(portOf(context, state), state.machine!, workId, TIMED_OUT);
+    },
+  },
+  signals: {
+    askTimedOut: () => undefined,
+    workDone(context, state, { tag }, result) {
+      const workId = tag as number;
+      const isAborted = state.running.get(workId)?.isAborted === true;
+      state.running.delete(workId);
+      context.cancelTimer(`overdue/${workId}`);
+      client.finishWork(portOf(context, state), state.machine!, workId, isAborted ? TIMED_OUT : result);
+    },
+  },
+});
+
+/** A remote worker: the real client's state machine, with a simulated executor that enforces timeouts. */
+export function remoteWorkerActors(params: RemoteWorkerParams): readonly ActorSpec[] {
+  return observingWork([{ name: 'worker', definition: remoteWorker, params }]);
+}

@@ -1,0 +1,78 @@
+import { isIn } from '../../../scheduler/model/index.js';
+import type { Lookout, Monitor, Properties, Setup } from '../../../sim/index.js';
+import { watching } from '../../watching.js';
+import { ofEachWork } from '../workers/real-work.js';
+import { offerOf } from '../workloads/tasks/routed-tasks.js';
+
+/** Each epoch of a session is held once, and a later resume has a higher epoch. */
+function sessionsResumeOnce(): Monitor {
+  const holders: { session: string; epoch: number; revision: number; node: string }[] = [];
+  return watching(['session-opened', 'session-resumed'], ({ session, epoch, revision }, { node }) => {
+    const rival = holders.find(
+      (other) =>
+        other.session === session && (other.epoch === epoch || other.epoch < epoch !== other.revision < revision),
+    );
+    holders.push({ session, epoch, revision, node });
+    return (
+      rival &&
+      `${session} went to ${rival.node} with epoch ${rival.epoch} at revision ${rival.revision}, and to ${node} with epoch ${epoch} at revision ${revision}`
+    );
+  });
+}
+
+/** A member stores no result or progress for a session after the session was resumed, or after its lease ended. */
+function sessionWritesAreFenced(): Monitor {
+  const fences: { session: string; epoch: number; revision: number }[] = [];
+  const writes: { executionId: string; worker?: string; epoch?: number; revision: number }[] = [];
+  return {
+    ...watching(['session-resumed', 'session-deleted', 'attempt-reported', 'progress-stored'], (fact) => {
+      if (fact.type === 'attempt-reported' || fact.type === 'progress-stored') writes.push(fact);
+      else fences.push({ epoch: Infinity, ...fact });
+      return undefined;
+    }),
+    end() {
+      for (const { executionId, worker, epoch = 0, revision } of writes) {
+        const fence = fences.find((one) => one.session === worker && one.epoch > epoch && one.revision < revision);
+        if (fence === undefined) continue;
+        const what = fence.epoch === Infinity ? 'its lease had ended' : `it was resumed with epoch ${fence.epoch}`;
+        return `${worker} wrote to ${executionId} with epoch ${epoch} at revision ${revision}, but ${what} by revision ${fence.revision}`;
+      }
+      return undefined;
+    },
+  };
+}
+
+/** A worker whose token is limited to a namespace runs only that namespace's tasks. */
+function sessionsKeepToTheirNamespace(setup: Setup): Monitor {
+  return watching(['work-started'], ({ input: { executionId } }, { node }) => {
+    const { namespace } = offerOf(setup, node);
+    return isIn(namespace, executionId) ? undefined : `${node} is limited to ${namespace}, but ran ${executionId}`;
+  });
+}
+
+/** If only members crash, every remote attempt runs to its end, and no attempt is lost. */
+export const attemptsSurviveTheirMember = ofEachWork(({ input, result, endedMs }, { states }) => {
+  if (states.some(({ attempt, outcome }) => attempt === input.attempt && outcome === 'lost')) return 'was lost';
+  return result === undefined && endedMs < Infinity ? 'was stopped before it had finished' : undefined;
+});
+
+function attemptOutlivedItsEpoch(): Lookout {
+  const epochs = new Map<number, number | undefined>();
+  return watching(['attempt-started', 'attempt-reported'], ({ type, token, epoch }) => {
+    if (type === 'attempt-started') epochs.set(token, epoch);
+    return epochs.has(token) && epochs.get(token) !== epoch;
+  });
+}
+
+export function withSessionProperties({ always, eventually }: Properties): Properties {
+  return {
+    always: {
+      ...always,
+      'sessions-resume-once': sessionsResumeOnce,
+      'session-writes-are-fenced': sessionWritesAreFenced,
+      'sessions-keep-to-their-namespace': sessionsKeepToTheirNamespace,
+    },
+    eventually,
+    sometimes: { 'attempt-outlived-its-epoch': attemptOutlivedItsEpoch },
+  };
+}
