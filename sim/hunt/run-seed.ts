@@ -4,13 +4,19 @@ import type { RunSpec, ScenarioReference } from '../scenario.js';
 import type { RunPosition } from '../placement/run-position.js';
 import { PlacementFailure } from '../placement/run-in-threads.js';
 import { prepareRun } from '../world/inputs/prepared-run.js';
+import type { ProgramsOf } from '../world/run-hooks.js';
 import { digestOf } from '../trace/run-digest.js';
 import type { Usage } from '../usage/usage.js';
 import { mistakenLetters } from './outcomes/dead-letter-totals.js';
 import { diedOutcome } from './outcomes/died-seed.js';
 import { causeOf } from './outcomes/failure-cause.js';
 import { explainNondeterminism, type Explanation } from '../placement/fresh/explain.js';
-import { FreshRunTimeout, runWithOwnModules, type FreshResult } from '../placement/fresh/fresh-run.js';
+import {
+  FreshRunTimeout,
+  runWithOwnModules,
+  type FreshResult,
+  type Incarnation,
+} from '../placement/fresh/fresh-run.js';
 import type { RunLimits } from './job.js';
 import type { PlacedOptions, PlacedRun } from '../placement/placed-run.js';
 import type { SeedOutcome, Verdict } from './outcomes/seed-outcome.js';
@@ -55,10 +61,15 @@ export async function runSeed(spec: RunSpec, run: SeedRun): Promise<SeedOutcome>
   try {
     const sends: SentMessage[] = [];
     const onSend = run.needsSends ? (sent: SentMessage): void => void sends.push(sent) : undefined;
-    const tracked = { ...options, onSend, countStates: true, trackUsage: true };
+    const starts: Incarnation[] = [];
+    const programsOf: ProgramsOf = (node, incarnation) => {
+      starts.push({ node, incarnation });
+      return placed.scenario.programs;
+    };
+    const tracked = { ...options, onSend, programsOf, countStates: true, trackUsage: true };
     const { result, escapes, firstEscapedCall = '' } = await placed.run(spec, tracked);
     if (escapes[0] !== undefined) return outcomeOf(result, { text: escapes[0], group: firstEscapedCall });
-    const { unrepeatable, notVerified } = await verify(spec, run, options, result);
+    const { unrepeatable, notVerified } = await verify(spec, run, options, result, starts);
     const isByCause = run.isByCause === true && unrepeatable === undefined;
     const grouped = isByCause ? await withCause(result, spec, run, options) : result;
     const outcome = outcomeOf(grouped, unrepeatable, notVerified);
@@ -112,7 +123,13 @@ interface Verified {
   readonly notVerified?: string;
 }
 
-async function verify(spec: RunSpec, run: SeedRun, options: PlacedOptions, result: RunResult): Promise<Verified> {
+async function verify(
+  spec: RunSpec,
+  run: SeedRun,
+  options: PlacedOptions,
+  result: RunResult,
+  starts: readonly Incarnation[],
+): Promise<Verified> {
   if (run.isVerified) {
     const again = await run.placed.run(spec, options);
     if (!isEqual(result, again.result)) {
@@ -121,7 +138,7 @@ async function verify(spec: RunSpec, run: SeedRun, options: PlacedOptions, resul
   }
   if (!run.isAlone) return {};
   try {
-    const alone = await runAlone(spec, run);
+    const alone = await runAlone(spec, run, starts);
     if (isEqual(result, alone)) return {};
     return { unrepeatable: await explain(spec, run, result, alone, 'when run here and in a fresh thread') };
   } catch (error) {
@@ -134,9 +151,15 @@ async function verify(spec: RunSpec, run: SeedRun, options: PlacedOptions, resul
  * Reruns the seed in new threads, to detect state that leaks between runs or nodes. This thread is idle meanwhile, so
  * it calls `startRun` periodically to keep the pool from terminating it as hung. The new threads have timeouts of their
  * own.
+ * @param starts The node starts of the first run. Empty if its nodes ran in other threads.
  */
-async function runAlone(spec: RunSpec, { scenario, isGuarded, limits, position }: SeedRun): Promise<FreshResult> {
-  const request = { scenario, spec, isGuarded, before: [], isRecorded: false };
+async function runAlone(
+  spec: RunSpec,
+  { scenario, isGuarded, limits, position }: SeedRun,
+  starts: readonly Incarnation[],
+): Promise<FreshResult> {
+  const known = starts.length === 0 ? {} : { ownModules: starts };
+  const request = { scenario, spec, isGuarded, before: [], isRecorded: false, ...known };
   position.startRun(spec.seed);
   const waiting = setInterval(() => position.startRun(spec.seed), limits.timeoutMs / HEARTBEATS_PER_TIMEOUT);
   try {

@@ -6,6 +6,10 @@ import { afterAll, describe, expect, it } from 'vitest';
 // Worker threads load the compiled code. `npm test` builds first.
 import { explainNondeterminism } from '../../../dist/sim/placement/fresh/explain.js';
 import { freshRun, runWithOwnModules } from '../../../dist/sim/placement/fresh/fresh-run.js';
+import { runSeed } from '../../../dist/sim/hunt/run-seed.js';
+import { PlacedRun } from '../../../dist/sim/placement/placed-run.js';
+import { RunPosition } from '../../../dist/sim/placement/run-position.js';
+import { Usage } from '../../../dist/sim/usage/usage.js';
 import type { FaultPlan } from '../../faults/plan.js';
 import type { ScenarioReference } from '../../scenario.js';
 
@@ -118,6 +122,27 @@ describe('a run in a fresh thread', () => {
   it('is aborted if it hangs', async () => {
     const scenario = scenarioFile('endless', '', 'for (;;);');
     await expect(freshRun({ ...request, scenario }, 1_500)).rejects.toThrow('did not finish within 1.5 s');
+  });
+
+  it('lets a hunt find module state that nodes share, using the starts of its first run', async () => {
+    const scenario = scenarioFile('sharing', 'let count = 0;', "context.observe({ type: 'counted', count: ++count });");
+    const { run } = await runSeed(
+      { seed: 1 },
+      {
+        placed: await PlacedRun.load(scenario, { kind: 'inline' }, false),
+        scenario,
+        isGuarded: false,
+        isVerified: false,
+        isAlone: true,
+        needsSends: false,
+        before: [],
+        reported: new Usage(),
+        limits: { timeoutMs: 200_000 },
+        position: new RunPosition(),
+      },
+    );
+    expect(run.verdict).toBe('nondeterministic');
+    expect(run.nondeterminism).toContain('when run here and in a fresh thread');
   });
 
   it('resets module state on a crash if each incarnation has its own module', async () => {

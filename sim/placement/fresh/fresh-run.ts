@@ -42,12 +42,12 @@ export interface FreshResult {
 
 /**
  * Runs a seed with a separate copy of the scenario's module for every start of every node, to expose state kept in
- * module-level variables. This takes two runs in new threads, because the first must find out how often each node
- * starts. `timeoutMs` applies to each run. Rejects like `freshRun`.
+ * module-level variables. Unless `request.ownModules` lists the starts, this takes two runs in new threads, because the
+ * first must find out how often each node starts. `timeoutMs` applies to each run. Rejects like `freshRun`.
  */
 export async function runWithOwnModules(request: FreshRequest, timeoutMs: number): Promise<FreshResult> {
-  const { incarnations } = await freshRun({ ...request, isRecorded: false }, timeoutMs);
-  return freshRun({ ...request, ownModules: incarnations }, timeoutMs);
+  const ownModules = request.ownModules ?? (await freshRun({ ...request, isRecorded: false }, timeoutMs)).incarnations;
+  return freshRun({ ...request, ownModules }, timeoutMs);
 }
 
 /** The thread did not respond in time, so the result of its run is unknown. */
