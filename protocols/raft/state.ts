@@ -217,7 +217,7 @@ export function initialState(parameters: RaftParameters, machine: AnyStateMachin
     leaderHeardMs: -Infinity,
     heardRound: -1,
     hasTopPriority: true,
-    nextYieldMs: 0,
+    nextYieldMs: -Infinity,
     transfer: undefined,
     isTransferElection: false,
     votes: new Map(),

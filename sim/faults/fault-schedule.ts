@@ -53,7 +53,7 @@ export class FaultSchedule {
   }
 
   get nextDueUs(): number {
-    return this.due[0]?.dueUs ?? Infinity;
+    return this.due.length === 0 ? Infinity : this.due[0]!.dueUs;
   }
 
   /** Removes and returns the next event due by `nowUs`, if any. */

@@ -10,8 +10,7 @@ export class Agenda {
 
   /** The first window of virtual time in which any node has an event, or Infinity. */
   get nextWindow(): number {
-    const first = this.keys[0];
-    return first === undefined ? Infinity : Math.floor(first / this.nodeCount);
+    return this.keys.length === 0 ? Infinity : Math.floor(this.keys[0]! / this.nodeCount);
   }
 
   add(window: number, node: number): void {

@@ -47,7 +47,7 @@ export class OutsideWork {
   }
 
   get nextTimeUs(): number {
-    return this.items[this.next]?.atUs ?? Infinity;
+    return this.next < this.items.length ? this.items[this.next]!.atUs : Infinity;
   }
 
   injectUntil(endUs: number, deliver: (to: number, atUs: number, order: number, envelope: Envelope) => void): void {

@@ -4,6 +4,7 @@ import { hasLostHeader, hasLostSector, isKnownDurable, zeroSectorsOf } from './l
 import {
   getUint32,
   isRecordHeader,
+  lsnOfWords,
   putRecordHeader,
   putUint32,
   readRecordHeader,
@@ -59,7 +60,7 @@ function putLsn(bytes: Uint8Array, at: number, lsn: number): void {
 }
 
 function getLsn(bytes: Uint8Array, at: number): number {
-  return getUint32(bytes, at) + getUint32(bytes, at + 4) * 0x1_0000_0000;
+  return lsnOfWords(getUint32(bytes, at), getUint32(bytes, at + 4));
 }
 
 /** Writes a file header at `at`; returns where it ends. */

@@ -59,8 +59,8 @@ function fromArray(encoded: unknown): LogWrite | undefined {
 /** Encodes writes as MessagePack without record extensions, so that every record can be read on its own. */
 export class RecordCodec {
   private readonly encoder = new PlainEncoder();
-  // Byte arrays are copied out of the input, so that no value keeps a whole segment in memory.
-  private readonly unpackr = new Unpackr({ useRecords: false, moreTypes: false, copyBuffers: true });
+  /** Created on first use, because most codecs only encode. */
+  private unpackr: Unpackr | undefined;
 
   /** Later calls do not change the returned bytes. */
   encode(writes: readonly LogWrite[]): Uint8Array {
@@ -89,6 +89,8 @@ export class RecordCodec {
     // Pass a plain Uint8Array. Given a Node Buffer, msgpackr would return the byte arrays inside the value as Buffers
     // too.
     const plain = new Uint8Array(payload.buffer, payload.byteOffset, payload.length);
+    // Byte arrays are copied out of the input, so that no value keeps a whole segment in memory.
+    this.unpackr ??= new Unpackr({ useRecords: false, moreTypes: false, copyBuffers: true });
     try {
       return this.unpackr.unpack(plain) as Plain;
     } catch {

@@ -70,8 +70,16 @@ export function isRecordHeader(bytes: Uint8Array, at: number): boolean {
   return (bytes[at]! & ALWAYS_SET) === ALWAYS_SET && getUint32(bytes, at + 12) === crc32c(bytes, at, at + 12);
 }
 
+/**
+ * Combines the two 32-bit words of an LSN. Multiplying a zero high word would give a floating-point result. V8 would
+ * then store every LSN in the node as a boxed number, and recompile all code that uses one.
+ */
+export function lsnOfWords(low: number, high: number): number {
+  return high === 0 ? low : low + high * 0x1_0000_0000;
+}
+
 export function readLsn(bytes: Uint8Array, at: number): number {
-  return getUint32(bytes, at + 6) + getUint16(bytes, at + 10) * 0x1_0000_0000;
+  return lsnOfWords(getUint32(bytes, at + 6), getUint16(bytes, at + 10));
 }
 
 /** The bytes must have passed `isRecordHeader`. */
