@@ -2,14 +2,19 @@ import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
 import { measureCheckers } from './checkers.js';
+import { wholeNumbers } from './flags.js';
 import { comparePlacements, type PlacementFigures } from './placements.js';
+import { compareWithReleases, LAST_RELEASE, type ComparisonOptions } from './release/compare.js';
 import { measureGossip, measureScaling, measureSimulation, type Figure } from './simulation.js';
 import { measureTransactions } from './transactions.js';
 import { measureWorkers } from './workers.js';
 
 type Log = (what: string) => void;
 
-const SECTIONS: Readonly<Record<string, (log: Log) => Promise<readonly Figure[]> | readonly Figure[]>> = {
+type Section = (log: Log, comparison: ComparisonOptions) => Promise<readonly Figure[]> | readonly Figure[];
+
+const SECTIONS: Readonly<Record<string, Section>> = {
+  release: (log, comparison) => compareWithReleases(comparison, log),
   simulation: measureSimulation,
   scaling: measureScaling,
   workers: measureWorkers,
@@ -19,6 +24,7 @@ const SECTIONS: Readonly<Record<string, (log: Log) => Promise<readonly Figure[]>
 };
 
 const TITLES: Readonly<Record<string, string>> = {
+  release: 'compared with other builds, all cores',
   simulation: 'one core, fingerprint on',
   scaling: 'many nodes',
   workers: 'two cores',
@@ -90,10 +96,17 @@ async function main(): Promise<void> {
     return benchConnectivity(process.argv.slice(3));
   }
   const { values, positionals } = parseArgs({
-    options: { json: { type: 'boolean', default: false } },
+    options: {
+      json: { type: 'boolean', default: false },
+      against: { type: 'string', multiple: true, default: [LAST_RELEASE] },
+      rounds: { type: 'string', default: '3' },
+      seeds: { type: 'string', default: '100' },
+    },
     allowPositionals: true,
   });
   const asked = sectionsAsked(positionals);
+  const [rounds = 0] = wholeNumbers('rounds', values.rounds, 1, 99);
+  const [seeds = 0] = wholeNumbers('seeds', values.seeds, 1, 10_000);
   const { isTTY } = process.stderr;
   const log: Log = (what) => void process.stderr.write(isTTY ? `\x1b[2K\rmeasuring: ${what}` : `measuring: ${what}\n`);
   const clear = (): void => void process.stderr.write(isTTY ? '\x1b[2K\r' : '');
@@ -102,7 +115,7 @@ async function main(): Promise<void> {
   const figures: Record<string, readonly Figure[]> = {};
   for (const [name, measure] of Object.entries(SECTIONS)) {
     if (!asked.includes(name)) continue;
-    const measured = await measure(log);
+    const measured = await measure(log, { against: values.against, rounds, seeds });
     figures[name] = measured;
     clear();
     if (!values.json) printFigures(TITLES[name] ?? name, measured);
