@@ -12,7 +12,7 @@ export const FIGURES = {
   medianMs: 'ms from submit to start, median',
   p99Ms: 'ms from submit to start, p99',
   sustained: 'tasks/s under sustained load',
-  p99AfterLoadMs: 'ms from submit to start after that load, p99',
+  p99AfterLoadMs: 'ms from submit to start after full load, p99',
   importMs: 'ms to import the library',
   firstTaskMs: 'ms from the import to the first task',
 } as const;

@@ -2,11 +2,14 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { generateToken, hashOf, writeTokenList } from '../../service/http/access/token-list.js';
 import { findPostgresql, postgresqlOptions } from '../../service/guards/servers.fixture.js';
 import { freePort } from '../../testing/cluster/free-port.js';
 import type { Place } from './place.js';
 
 const HOST = '127.0.0.1';
+const ORRERY = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
 
 /** Starts a Redis server that syncs every write to disk before it responds. Resolves to its port. */
 export async function startRedis(place: Place): Promise<number> {
@@ -27,6 +30,30 @@ export async function startPostgresql(place: Place): Promise<number> {
   place.run(program('postgres'), ['-D', 'data', '-k', '', ...address], options);
   await place.until('PostgreSQL is ready', async () => spawnSync(program('pg_isready'), address).status === 0);
   return port;
+}
+
+/** Starts `orrery node` as a cluster of one, with a token for a producer and a token for a worker. */
+export async function startOrreryServer(
+  place: Place,
+): Promise<{ readonly url: string; readonly tokens: Readonly<Record<'producer' | 'worker', string>> }> {
+  const tokens = { producer: generateToken(), worker: generateToken() };
+  const created = new Date().toISOString();
+  const listed = (['producer', 'worker'] as const).map((role) => ({
+    name: role,
+    role,
+    sha256: hashOf(tokens[role]),
+    created,
+  }));
+  writeTokenList(join(place.folder, 'tokens.json'), listed);
+  const listen = `${HOST}:${await freePort()}`;
+  const [config = ''] = await writeCluster(place, 1, { http: { listen, tokens: 'tokens.json' } });
+  place.run(process.execPath, [...process.execArgv, ORRERY, 'node', '--config', config]);
+  const url = `http://${listen}`;
+  await place.until(
+    'the node is ready',
+    async () => (await fetch(`${url}/health/ready`).catch(() => undefined))?.ok === true,
+  );
+  return { url, tokens };
 }
 
 /** Writes the configuration files of a Raft cluster, with `more` in each, and returns their paths. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { findPostgresql } from '../../service/guards/servers.fixture.js';
 import { requirePeer, type Role } from './libraries.js';
 import type { Place } from './place.js';
-import { startPostgresql, startRedis, writeCluster } from './servers.js';
+import { startOrreryServer, startPostgresql, startRedis, writeCluster } from './servers.js';
 
 /** A task queue in one topology. */
 export interface System {
@@ -54,6 +54,28 @@ export const SYSTEMS: readonly System[] = [
     async start(place) {
       const configs = await writeCluster(place, 3);
       return configs.map((config, n) => ({ library: 'orrery', settings: { config }, slots: shareOf(SLOTS, 3, n) }));
+    },
+  },
+  {
+    id: 'bullmq-remote',
+    title: 'BullMQ, remote worker',
+    peers: [],
+    findMissing: findMissingForBullMq,
+    async start(place) {
+      const port = await startRedis(place);
+      return [0, SLOTS].map((slots) => ({ library: 'bullmq', port, slots }));
+    },
+  },
+  {
+    id: 'orrery-remote',
+    title: 'Orrery, remote worker',
+    peers: ['bullmq-remote'],
+    async start(place) {
+      const { url, tokens } = await startOrreryServer(place);
+      return [
+        { library: 'orrery', settings: { url, token: tokens.producer }, slots: 0 },
+        { library: 'orrery', settings: { url, token: tokens.worker }, slots: SLOTS },
+      ];
     },
   },
 ];
