@@ -62,7 +62,7 @@ export {
   OVERLAP_POLICIES,
   STEP_CONDITIONS,
 } from './fields.js';
-export { ID, ID_FORM, isTaskId, LIMITS, ROLLOUT_LIMITS } from './limits.js';
+export { ID, ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS, ROLLOUT_LIMITS } from './limits.js';
 export {
   FULL_ID_FORM,
   inNamespace,
@@ -95,6 +95,7 @@ export {
   type Executor,
   type Rollout,
   type Step,
+  taskDefinitionType,
   type TaskDefinition,
   type Version,
   type WorkExecutor,

@@ -1,7 +1,8 @@
 import { NodeSetupError, type RunningNode } from '../../runtime/node/index.js';
 import { RUNNER_ACTOR, type RunnerAnswer } from '../../scheduler/model/index.js';
 import type { Signal } from '../config/healing-config.js';
-import { hasRunner, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { hasRunner } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import { askActor, readCoordinator } from '../client/node-queries.js';
 import { Scaler } from './scaler.js';

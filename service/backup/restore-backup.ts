@@ -6,7 +6,8 @@ import { foundingWrites } from '../../protocols/raft/founding.js';
 import { makeDirectory, syncDirectory } from '../../runtime/node/durable-files.js';
 import { NodeSetupError, openDirectoryDisk } from '../../runtime/node/index.js';
 import { writeAheadLog, type NodeStorage, type StorageWrite } from '../../runtime/storage/index.js';
-import { membersOf, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { membersOf } from '../config/topology.js';
 import { recordCoordinator } from '../membership/recorded-coordinator.js';
 import { readBackup } from './backed-up-store.js';
 

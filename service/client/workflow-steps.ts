@@ -1,5 +1,11 @@
-import { mapBranches, notStarted, stepsIn, type StepRun } from '../../scheduler/model/index.js';
-import { isTerminal, type Execution } from '../../scheduler/index.js';
+import {
+  isTerminal,
+  mapBranches,
+  notStarted,
+  stepsIn,
+  type Execution,
+  type StepRun,
+} from '../../scheduler/model/index.js';
 
 /**
  * The steps of a workflow run, for display. In a finished run, `RUNNING` is shown as `CANCELLED`, and `PENDING` as

@@ -3,7 +3,7 @@ import { dirname, isAbsolute, resolve } from 'node:path';
 import { z } from 'zod';
 import { findNotPlain } from '../../runtime/schema/data.js';
 import { isNodeId } from '../../runtime/actor/address.js';
-import { findInsecurity } from '../../runtime/node/index.js';
+import { findInsecurity } from '../../runtime/node/transport/security.js';
 import type { SourceNode } from '../../scheduler/definitions/index.js';
 import { issueMessage, unknownFieldMessage } from '../parsing/issue-message.js';
 import { keyFile, mayHoldSecret, quoted } from '../parsing/secrets.js';
@@ -16,12 +16,11 @@ import { optionalExecutors, withAbsoluteExecutors } from './executors-config.js'
 import { validateCoordinatorOptions, type ConfigError } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint.js';
 import { httpServerSchema } from './http-config.js';
+import { MEMBERS_FILE, membersOf } from './topology.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
 import { DEFAULT_ABORT_GRACE_MS } from './executor-defaults.js';
 
 const MAX_CONFIG_BYTES = 256 * 1024;
-/** The file in a Raft member's data directory that records the founding members and the last known members. */
-export const MEMBERS_FILE = 'members.json';
 
 const nodeId = z.string().refine(isNodeId, {
   error: ({ input }) =>
@@ -338,30 +337,6 @@ function mayFoundersBeGone(config: NodeConfig): boolean {
   const { coordinator, node, dataDirectory } = config;
   const hasRun = statOrNothing(resolve(dataDirectory, MEMBERS_FILE)) !== undefined;
   return coordinator === 'raft' && (hasRun || !membersOf(config).includes(node));
-}
-
-/** The prefix of all the cluster's keys in etcd. */
-export function etcdPrefixOf({ etcd, cluster }: NodeConfig): string {
-  return etcd?.prefix ?? `orrery/${cluster}/`;
-}
-
-/** Whether this node has a worker that receives runs from the scheduler's dispatcher. */
-export function hasRunner(config: NodeConfig): boolean {
-  return isMember(config) && config.coordinator !== 'gossip';
-}
-
-/** Whether the node runs the scheduler. */
-export function isMember(config: NodeConfig): boolean {
-  return config.coordinator === 'raft' || membersOf(config).includes(config.node);
-}
-
-/** The nodes that run the scheduler. For `raft`, the founding members. */
-export function membersOf({ node, peers, members, stores }: NodeConfig): readonly string[] {
-  if (members !== undefined) return members;
-  const all = [...new Set([node, ...Object.keys(peers)])].sort();
-  const noStores = all.filter((id) => !stores.includes(id));
-  // If every node is listed in `stores`, those nodes also run the scheduler.
-  return noStores.length > 0 ? noStores : all;
 }
 
 function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig {

@@ -11,18 +11,21 @@ import {
   type Registration,
   type SchedulerAnswer,
 } from '../../scheduler/requests/index.js';
-import { ID_FORM, isTaskId, taskDefinitionType, type TaskDefinition } from '../../scheduler/index.js';
 import {
   BALANCINGS,
   EXECUTION_STATES,
   FULL_ID_FORM,
   HASH_KEY_LENGTH,
+  ID_FORM,
   isFullTaskId,
   isNamespace,
+  isTaskId,
   NAMESPACE_FORM,
   quotaType,
+  taskDefinitionType,
   traceIn,
   type Quota,
+  type TaskDefinition,
   type TraceHeaders,
 } from '../../scheduler/model/index.js';
 import { issueMessage } from '../parsing/issue-message.js';

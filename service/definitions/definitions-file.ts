@@ -1,5 +1,6 @@
 import type { Calendar } from '../../runtime/ports.js';
-import { LIMITS, readDefinitions, type TaskDefinition } from '../../scheduler/index.js';
+import { LIMITS, type TaskDefinition } from '../../scheduler/model/index.js';
+import { readDefinitions } from '../../scheduler/definitions/index.js';
 import { interpretFile } from '../parsing/source-text.js';
 import { FileFaultsError } from '../parsing/yaml-text.js';
 

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { findInsecurity, type RunningNode } from '../../runtime/node/index.js';
-import { membersOf, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { membersOf } from '../config/topology.js';
 import type { NodePart } from './node-part.js';
 
 /** Changed configuration fields, as paths such as `executors.shell.enabled`. Values are omitted: they may be secret. */

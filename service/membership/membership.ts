@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { replaceFile } from '../../runtime/node/durable-files.js';
 import { NodeSetupError, type RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { MEMBERS_FILE, membersOf, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { MEMBERS_FILE, membersOf } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 

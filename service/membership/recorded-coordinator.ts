@@ -1,16 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
 import { replaceFile } from '../../runtime/node/durable-files.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
-import { etcdPrefixOf, type NodeConfig } from '../config/config.js';
+import { t, type InferFields } from '../../runtime/schema/schema.js';
+import type { NodeConfig } from '../config/config.js';
+import { etcdPrefixOf } from '../config/topology.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 
 const COORDINATOR_FILE = 'coordinator.json';
 
 /** The configuration fields that determine where the cluster's data is stored. */
-const recordSchema = z.object({ coordinator: z.string(), stores: z.array(z.string()), 'etcd.prefix': z.string() });
-type Recorded = z.infer<typeof recordSchema>;
+const FIELDS = { coordinator: t.string, stores: t.array(t.string), 'etcd.prefix': t.string };
+const NAMES = Object.keys(FIELDS) as readonly (keyof Recorded)[];
+type Recorded = InferFields<typeof FIELDS>;
 
 /**
  * Pins a node to the store that it first started with. On another store the node would find no tasks, yet look healthy.
@@ -38,20 +40,21 @@ function recordOf(config: NodeConfig): Recorded {
 
 function readRecord(file: string): Recorded | undefined {
   try {
-    return recordSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+    const record = JSON.parse(readFileSync(file, 'utf8')) as Recorded;
+    if (NAMES.every((name) => FIELDS[name].check(record[name], name) === undefined)) return record;
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
     if (code !== undefined)
       throw new NodeSetupError(`cannot read ${file}: ${message}; give this node's user permission to read it`);
-    throw new NodeSetupError(
-      `${file} is damaged; check that the coordinator is configured as before, and remove the file`,
-    );
   }
+  throw new NodeSetupError(
+    `${file} is damaged; check that the coordinator is configured as before, and remove the file`,
+  );
 }
 
 function checkUnchanged(file: string, recorded: Recorded, configured: Recorded): void {
-  for (const field of recordSchema.keyof().options) {
+  for (const field of NAMES) {
     const [before, now] = [JSON.stringify(recorded[field]), JSON.stringify(configured[field])];
     if (before === now) continue;
     throw new NodeSetupError(

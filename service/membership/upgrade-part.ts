@@ -10,7 +10,8 @@ import {
   type UpgraderParams,
 } from '../../scheduler/upgrade/index.js';
 import { NEWEST_VERSION } from '../../scheduler/model/index.js';
-import { isMember, membersOf, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { isMember, membersOf } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import type { Membership } from './membership.js';
 import type { NodePart } from '../lifecycle/node-part.js';

@@ -7,7 +7,8 @@ import type { ControlRequestBody, ControlReply } from '../control/control-protoc
 import { ControlVerbs } from '../control/control-verbs.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { schedulerPart } from './scheduler-part.js';
-import { isMember, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { isMember } from '../config/topology.js';
 import { loadCoordinator, memberPart, storePart } from './coordination-parts.js';
 import { fakeTimersPart, refusedWritesPart } from './warning-parts.js';
 import { DiskProblems } from '../membership/disk-problems.js';

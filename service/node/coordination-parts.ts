@@ -4,7 +4,8 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
 import { changeRelayActor } from '../backup/change-relay.js';
-import { etcdPrefixOf, membersOf, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { etcdPrefixOf, membersOf } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { sleepsWhenIdle } from './sole-node.js';

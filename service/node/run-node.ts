@@ -1,6 +1,7 @@
 import { setTimeout } from '../../runtime/node/real-time.js';
 import { drainRunner } from '../lifecycle/shutdown.js';
-import { isMember, readConfig, type NodeConfig } from '../config/config.js';
+import { readConfig, type NodeConfig } from '../config/config.js';
+import { isMember } from '../config/topology.js';
 import { holdHangUps } from '../process/sighup.js';
 import { reduceFullCollections } from '../process/heap-growth.js';
 import { lineLog, type Log } from '../log/log.js';

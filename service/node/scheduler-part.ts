@@ -1,5 +1,6 @@
 import { schedulerActors } from '../../scheduler/program.js';
-import { hasRunner, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { hasRunner } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { exportTraces } from '../tracing/exporting.js';

@@ -2,7 +2,8 @@ import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import { setImmediate } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { functionType, RUNNER_ACTOR, scriptType, WORKER_ACTOR, type Offer } from '../../scheduler/model/index.js';
-import { hasRunner, isMember, type NodeConfig } from '../config/config.js';
+import type { NodeConfig } from '../config/config.js';
+import { hasRunner, isMember } from '../config/topology.js';
 
 /** If a worker has more functions than this, it advertises no list. It may then be assigned any task. */
 const FUNCTIONS_MAX = 2_000;

@@ -30,7 +30,7 @@ export function comparisonPage(comparison: Comparison): string {
     section('Summary', summaryTable(figures)),
     section('Recovery times', durations(figures)),
     section('Lost tasks, repeated work and leader overlap', harmPlots(figures)),
-    section('Determinism across threads', placementTable(comparison)),
+    comparison.placements.length > 0 ? section('Determinism across threads', placementTable(comparison)) : '',
     section('The worst seed of each coordinator', legend() + worst.map(worstSeed).join('')),
     `<footer>Node ${escapeText(comparison.nodeVersion)}, zone data ${escapeText(comparison.zoneDataVersion)}.</footer>`,
   ];

@@ -1,6 +1,11 @@
-import { reasonOf as whyEnded } from '../../../scheduler/model/index.js';
+import {
+  isTerminal,
+  reasonOf as whyEnded,
+  type Execution,
+  type TaskDefinition,
+} from '../../../scheduler/model/index.js';
 import { placeInList, type PlaceInList } from '../../../scheduler/requests/index.js';
-import { isTerminal, type Execution, type ExecutionState, type TaskDefinition } from '../../../scheduler/index.js';
+import type { ExecutionState } from '../../../scheduler/index.js';
 import { isPaused } from '../../../scheduler/store/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { calendarTimeMs, durationMs } from '../../../terminal/option-values.js';

@@ -1,13 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { DEFAULT_PRIORITY, isSubmissionKey, KEY_FORM, type TaskDefinition } from '../../../scheduler/index.js';
 import { ControlError } from '../../../service/control/control-client.js';
 import type { ControlResult } from '../../../service/control/control-protocol.js';
 import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
 import { commandIdOf } from '../../../service/definitions/submit-definitions.js';
 import { submissionIdOf } from '../../../service/definitions/declared-schedules.js';
 import { mapInBatches } from '../../../service/client/map-in-batches.js';
-import { VERSION_12, type TraceHeaders } from '../../../scheduler/model/index.js';
+import {
+  DEFAULT_PRIORITY,
+  isSubmissionKey,
+  KEY_FORM,
+  VERSION_12,
+  type TaskDefinition,
+  type TraceHeaders,
+} from '../../../scheduler/model/index.js';
 import { traceOfProcess } from '../../../service/tracing/variables.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';

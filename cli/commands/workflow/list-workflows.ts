@@ -1,5 +1,4 @@
-import { reasonOf } from '../../../scheduler/model/index.js';
-import { isTerminal, type Execution } from '../../../scheduler/index.js';
+import { isTerminal, reasonOf, type Execution } from '../../../scheduler/model/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';

@@ -5,8 +5,8 @@ import {
   type PlaceInList,
   type SchedulerAnswer,
 } from '../../../scheduler/requests/index.js';
-import { isTerminal, type Execution, type ExecutionState } from '../../../scheduler/index.js';
-import { EXECUTION_STATES } from '../../../scheduler/model/index.js';
+import type { ExecutionState } from '../../../scheduler/index.js';
+import { EXECUTION_STATES, isTerminal, type Execution } from '../../../scheduler/model/index.js';
 import type { SchedulerClient, SchedulerReply } from '../../client/scheduler-client.js';
 import type { TaskList } from './response-schemas.js';
 import { namespaceName, taskId } from '../../control/control-protocol.js';

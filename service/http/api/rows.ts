@@ -1,5 +1,4 @@
-import { isTerminal, type Execution } from '../../../scheduler/index.js';
-import { reasonOf, tickMsOf } from '../../../scheduler/model/index.js';
+import { isTerminal, reasonOf, tickMsOf, type Execution } from '../../../scheduler/model/index.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import type { ScheduleRow, TaskRow, WorkflowRow } from './response-schemas.js';
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { createCalendar } from '../../../runtime/node/index.js';
-import { ID_FORM, type SchedulerAnswer } from '../../../scheduler/index.js';
+import { createCalendar } from '../../../runtime/node/calendar.js';
+import type { SchedulerAnswer } from '../../../scheduler/index.js';
 import { LAST_TICKS_MAX } from '../../../scheduler/requests/index.js';
-import { validateTaskNamespaces, inNamespace, isFullTaskId } from '../../../scheduler/model/index.js';
+import { ID_FORM, inNamespace, isFullTaskId, validateTaskNamespaces } from '../../../scheduler/model/index.js';
 import { namespaceName, taskId } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { readChanges, resultOf } from '../../definitions/declared-schedules.js';

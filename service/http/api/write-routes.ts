@@ -1,20 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import type { SchedulerAnswer, SchedulerRequest } from '../../../scheduler/index.js';
 import {
   ID_FORM,
-  isSubmissionKey,
-  KEY_FORM,
-  type SchedulerAnswer,
-  type SchedulerRequest,
-  type TaskDefinition,
-} from '../../../scheduler/index.js';
-import {
   inNamespace,
   isFullTaskId,
+  isSubmissionKey,
+  KEY_FORM,
   namespaceOf,
   taskIdOf,
   traceIn,
   validateTaskNamespaces,
+  type TaskDefinition,
 } from '../../../scheduler/model/index.js';
 import { resultOf } from '../../definitions/declared-schedules.js';
 import type { SchedulerClient, SchedulerReply } from '../../client/scheduler-client.js';

@@ -1,5 +1,6 @@
-import { createCalendar } from '../../../runtime/node/index.js';
-import { readDefinitions, type TaskDefinition } from '../../../scheduler/index.js';
+import { createCalendar } from '../../../runtime/node/calendar.js';
+import { readDefinitions } from '../../../scheduler/definitions/index.js';
+import type { TaskDefinition } from '../../../scheduler/index.js';
 import { interpretText } from '../../parsing/source-text.js';
 import { FileFaultsError } from '../../parsing/yaml-text.js';
 import { plainText, type RouteRequest, type Reply } from '../route.js';

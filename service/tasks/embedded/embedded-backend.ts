@@ -17,7 +17,7 @@ import type { Backend, BackendOwner } from '../backend/backend.js';
 import type { AttemptDetails, AttemptEnd } from '../events.js';
 import { unwrapReply } from '../requests.js';
 import type { NodeClient, SchedulerHost } from './host.js';
-import { configOf } from './node-config.js';
+import type { ReadConfig } from './node-config.js';
 import { RunWatcher } from './run-watcher.js';
 
 /** At shutdown, how long to wait for pending requests, such as `run.result()`, after the last attempt has finished. */
@@ -34,6 +34,7 @@ export class EmbeddedBackend implements Backend {
   private constructor(
     private readonly host: SchedulerHost,
     private readonly owner: BackendOwner,
+    private readonly readConfig: ReadConfig,
     config: NodeConfig,
     readonly log: Log,
   ) {
@@ -42,11 +43,11 @@ export class EmbeddedBackend implements Backend {
     this.#started = this.#start(config);
   }
 
-  static async start(host: SchedulerHost, owner: BackendOwner): Promise<Backend> {
-    const { config, ignored } = configOf(owner.settings);
+  static async start(host: SchedulerHost, owner: BackendOwner, readConfig: ReadConfig): Promise<Backend> {
+    const { config, ignored } = readConfig(owner.settings);
     const log = owner.logAs(host.node ?? config.node);
     for (const setting of ignored) log('warn', 'setting-ignored', { ...setting });
-    const backend = new EmbeddedBackend(host, owner, config, log);
+    const backend = new EmbeddedBackend(host, owner, readConfig, config, log);
     await backend.#started;
     return backend;
   }
@@ -83,7 +84,7 @@ export class EmbeddedBackend implements Backend {
   }
 
   reload(): ConfigChanges {
-    return this.#node.reload(configOf(this.owner.settings).config);
+    return this.#node.reload(this.readConfig(this.owner.settings).config);
   }
 
   async close(graceMs: number): Promise<void> {

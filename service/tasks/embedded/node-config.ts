@@ -10,6 +10,8 @@ export interface IgnoredSetting {
   readonly reason: string;
 }
 
+export type ReadConfig = typeof configOf;
+
 const SETTINGS: readonly string[] = [
   ...['folder', 'config', 'slots', 'concurrency', 'prefetch', 'abortGraceMs'],
   ...['labels', 'queues', 'scaling', 'history', 'log'],

@@ -3,6 +3,7 @@ import { SchedulerClient } from '../../client/scheduler-client.js';
 import { startConfiguredNode } from '../../node/configured-node.js';
 import type { Backend, BackendOwner } from '../backend/backend.js';
 import { randomSubmissionIds } from '../requests.js';
+import { defaultConfigOf } from './default-config.js';
 import { EmbeddedBackend } from './embedded-backend.js';
 import type { SchedulerHost } from './host.js';
 
@@ -12,6 +13,8 @@ const REAL_MACHINE: SchedulerHost = Object.freeze({
 });
 
 /** Starts a node with a real clock, disk and network. */
-export function startOnRealMachine(owner: BackendOwner): Promise<Backend> {
-  return EmbeddedBackend.start(REAL_MACHINE, owner);
+export async function startOnRealMachine(owner: BackendOwner): Promise<Backend> {
+  const config = defaultConfigOf(owner.settings);
+  const readConfig = config ? () => ({ config, ignored: [] }) : (await import('./node-config.js')).configOf;
+  return EmbeddedBackend.start(REAL_MACHINE, owner, readConfig);
 }

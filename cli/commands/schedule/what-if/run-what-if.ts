@@ -1,7 +1,8 @@
 import { createCalendar } from '../../../../runtime/node/index.js';
 import type { Execution, TaskDefinition } from '../../../../scheduler/index.js';
 import { inNamespace } from '../../../../scheduler/model/index.js';
-import { membersOf, readConfig } from '../../../../service/config/config.js';
+import { readConfig } from '../../../../service/config/config.js';
+import { membersOf } from '../../../../service/config/topology.js';
 import { readDefinitionsFile } from '../../../../service/definitions/definitions-file.js';
 import { EXIT } from '../../../../terminal/exit-code.js';
 import { processOutput } from '../../../../terminal/output.js';
