@@ -52,6 +52,11 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly CommandSource[]>> = {
       register: async (program) => (await import('./commands/node/command.js')).registerNodeCommand(program),
     },
     {
+      name: 'worker',
+      summary: 'run shell, script and HTTP tasks for a cluster, without holding its data',
+      register: async (program) => (await import('./commands/worker/command.js')).registerWorkerCommand(program),
+    },
+    {
       name: 'status',
       summary: "show a node's role, its peers and any problems",
       register: async (program) => (await import('./commands/status/command.js')).registerStatusCommand(program),

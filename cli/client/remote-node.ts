@@ -20,7 +20,7 @@ export function remoteNode(address: string, { tokenFile, ca, allowPlaintext }: N
 }
 
 /** There is no option for the token itself, because other users of the machine can read a process's arguments. */
-function tokenFrom(file: string | undefined): string | undefined {
+export function tokenFrom(file: string | undefined): string | undefined {
   const text = file === undefined ? process.env['ORRERY_TOKEN'] : readFlagFile('--token-file', file);
   const token = text?.split('\n', 1)[0]?.trim();
   if (token === undefined || /^[\x21-\x7e]+$/.test(token)) return token;
@@ -30,7 +30,7 @@ function tokenFrom(file: string | undefined): string | undefined {
 }
 
 /** Rejects a file without a certificate. Node treats an empty `ca` as unset and would trust the public CAs instead. */
-function readAuthority(file: string): string {
+export function readAuthority(file: string): string {
   const text = readFlagFile('--ca', file);
   if (text.includes('BEGIN CERTIFICATE')) return text;
   throw new UsageError(

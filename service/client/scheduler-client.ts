@@ -17,7 +17,8 @@ import {
   type SubmittedMany,
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
-import { startSpan, isTracing } from '../tracing/spans.js';
+import { isTracing } from '../tracing/spans.js';
+import { askTraced } from './traced-request.js';
 
 /** The timeout of a request. The scheduler times out sooner, so callers get its more specific error. */
 export const REQUEST_TIMEOUT_MS = 20_000;
@@ -94,7 +95,7 @@ export class SchedulerClient {
 
   /** Sends a request, and retries while the cluster is unavailable. Always resolves within `REQUEST_TIMEOUT_MS`. */
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
-    if (request.type === 'submit' && isTracing()) return this.#submitTraced(request);
+    if (request.type === 'submit' && isTracing()) return askTraced(request, (traced) => this.#replyTo(traced));
     if (isBatchable(request)) return new Promise((reply) => this.#addToBatch({ request, reply }));
     return this.#replyTo(request);
   }
@@ -105,15 +106,6 @@ export class SchedulerClient {
     this.#isClosed = true;
     this.#client.close();
     for (const questionId of this.#waiting.keys()) this.#fail(questionId, 'the connection was closed');
-  }
-
-  async #submitTraced(request: Extract<SchedulerRequest, { type: 'submit' }>): Promise<SchedulerReply> {
-    const span = startSpan('send', request.task.id, request.trace);
-    const reply = await this.#replyTo({ ...request, ...span.headers });
-    if (reply.ok && reply.result.type === 'accepted')
-      span.end(undefined, { 'messaging.message.id': reply.result.executionId });
-    else span.end(reply.ok ? 'the task was rejected' : reply.error);
-    return reply;
   }
 
   #addToBatch(submission: Submission): void {

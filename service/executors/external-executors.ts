@@ -12,8 +12,8 @@ import { ShellExecutor } from './shell/shell-executor.js';
 
 /** Creates the configured executors whose work runs outside this process, by kind. */
 export function externalExecutors(
-  config: NodeConfig,
-  host: WorkHost,
+  config: Pick<NodeConfig, 'executors' | 'dataDirectory' | 'sink'>,
+  host: Pick<WorkHost, 'lamport'>,
   findInstances: InstanceFinder,
 ): ReadonlyMap<string, Executor> {
   const executors = new Map<string, Executor>();

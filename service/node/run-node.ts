@@ -9,6 +9,7 @@ import { OrphanCollector } from '../process/orphans.js';
 import { startConfiguredNode, type ConfiguredNode } from './configured-node.js';
 import { surviveUserErrors } from '../process/stray-errors.js';
 import { findLeaks } from '../../runtime/node/index.js';
+import { endOnSignals } from '../process/stop-signals.js';
 
 /** How long shutdown may take, in addition to draining, before the process exits anyway. */
 const SHUTDOWN_MS = 10_000;
@@ -91,17 +92,6 @@ function reload(running: ConfiguredNode, file: string, log: Log): NodeConfig | u
 /** Only task functions write to stdout, so a closed pipe must not stop the node. */
 function ignoreStdoutErrors(): void {
   process.stdout.removeAllListeners('error').on('error', () => undefined);
-}
-
-/** Installs the shutdown signal handlers. They run before any that the user's module adds for the same signals. */
-function endOnSignals(log: Log, { end, endAtOnce: exitNow }: Readonly<Record<'end' | 'endAtOnce', () => void>>): void {
-  const signals = ['SIGTERM', 'SIGINT'] as const;
-  const stop = (signal: string): void => {
-    log('info', 'stopping', { signal });
-    for (const next of signals) process.prependOnceListener(next, exitNow);
-    end();
-  };
-  for (const signal of signals) process.once(signal, () => stop(signal));
 }
 
 const FRAMES_LOGGED = 3;

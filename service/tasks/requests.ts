@@ -40,7 +40,8 @@ export async function submitTask(client: () => SubmittingClient, task: TaskDefin
   const submissionId = client().nextSubmissionId();
   const answer = await sendSubmission(client, task.id, { type: 'submit', submissionId, task, keepsSchedule: true });
   // A request is resent after a timeout. It may then find the run from its own first try, which is not a duplicate.
-  const isDuplicate = answer.isDuplicate && answer.executionId !== submittedExecutionId(task.id, submissionId);
+  // A member puts the token's namespace in front of the id.
+  const isDuplicate = answer.isDuplicate && !answer.executionId.endsWith(submittedExecutionId(task.id, submissionId));
   return { executionId: answer.executionId, isDuplicate };
 }
 

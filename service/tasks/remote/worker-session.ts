@@ -55,8 +55,6 @@ export interface SessionOptions {
   stored?(result: StoredResult, attempt: RemoteAttempt): void;
 }
 
-/** A new cluster refuses workers until its members have agreed on a version. */
-const UPGRADE_MS = 5_000;
 /** At shutdown, how long to wait until the outcomes of aborted attempts are stored. After that, they count as lost. */
 const REPORT_MS = 2_000;
 /** At shutdown, an idle worker waits this long for the cluster to respond. */
@@ -103,12 +101,9 @@ export class WorkerSession implements RemoteWorkerPort {
   /** Resolves once the session is open. Rejects with `TaskRejected` or `SchedulerUnavailable`. */
   async opened(): Promise<void> {
     const { requestTimeoutMs } = this.options.cluster;
-    const sinceMs = performance.now();
     const isRefused = (): boolean =>
-      this.#isTokenRefused ||
-      this.#problem?.code === 'invalid' ||
-      (this.#problem?.code === 'unsupported' && performance.now() - sinceMs >= Math.min(UPGRADE_MS, requestTimeoutMs));
-    await waitUntil(() => this.#session !== undefined || isRefused(), requestTimeoutMs);
+      this.#isTokenRefused || this.#problem?.code === 'invalid' || this.#problem?.code === 'unsupported';
+    await waitUntil(() => this.#session !== undefined || this.#isStopping || isRefused(), requestTimeoutMs);
     if (this.#session !== undefined) return;
     const message = `cannot start as a worker: ${this.#problem?.message ?? `no response within ${requestTimeoutMs} ms`}`;
     throw isRefused() ? new TaskRejected(message) : new SchedulerUnavailable(message, false);
