@@ -10,7 +10,7 @@ def add(numbers, stop):
 
 
 def wait_for_file(path, stop):
-    """A long task must watch `stop`, which is set when the attempt is cancelled or the lease is lost."""
+    """A long task must watch `stop`, which is set when the attempt times out, is cancelled or loses its lease."""
     while not os.path.exists(path):
         if stop.wait(0.1):
             raise RuntimeError("stopped")
@@ -18,7 +18,7 @@ def wait_for_file(path, stop):
 
 
 HANDLERS = {"add": add, "wait-for-file": wait_for_file}
-SETTINGS = {"slots": 4, "offer": {"types": [f"function:{name}" for name in HANDLERS]}}
+SETTINGS = {"slots": 4, "offer": {"types": [f"function {name}" for name in HANDLERS]}}
 HEADERS = {"content-type": "application/json", "authorization": f"Bearer {os.environ.get('ORRERY_TOKEN', '')}"}
 URLS = itertools.cycle(os.environ["ORRERY_URL"].split(","))
 
@@ -87,15 +87,19 @@ class Session:
                     self.attempts.get(key, threading.Event()).set()
                 elif key not in self.attempts:
                     self.attempts[key] = threading.Event()
-                    threading.Thread(target=self.attempt, args=(key, work["executor"]), daemon=True).start()
+                    threading.Thread(target=self.attempt, args=(key, work), daemon=True).start()
 
-    def attempt(self, key, executor):
-        result = {"executionId": key[0], "fencingToken": key[1]}
+    def attempt(self, key, work):
+        result, executor = {"executionId": key[0], "fencingToken": key[1]}, work["executor"]
+        deadline = time.monotonic() + work["timeoutMs"] / 1000
+        (timer := threading.Timer(work["timeoutMs"] / 1000, self.attempts[key].set)).start()
         try:
             value = HANDLERS[executor["name"]](executor["input"], self.attempts[key])
             result.update(ok=True, value=json.loads(json.dumps(value, allow_nan=False)))
         except Exception as error:
-            result.update(ok=False, error=repr(error), mayHaveHappened=False)
+            result.update(ok=False, error=repr(error), mayHaveHappened=self.attempts[key].is_set())
+            result.update({"outcome": "timed-out"} if time.monotonic() >= deadline else {})
+        timer.cancel()
         while not ((connection := self.connection) and self.send(connection, {"type": "report", "results": [result]})):
             if self.ended.wait(0.1):
                 break

@@ -44,6 +44,8 @@ export interface RequestFailure {
   readonly error: string;
   /** True if the request may have taken effect despite the failure. */
   readonly mayHaveHappened: boolean;
+  /** Set if sending the request again, or to another member, would not help. */
+  readonly refusal?: 'unauthorized' | 'forbidden' | 'invalid' | undefined;
 }
 
 export type SchedulerReply = { readonly ok: true; readonly result: SchedulerAnswer } | RequestFailure;
@@ -197,12 +199,11 @@ export class SchedulerClient {
     const { error, mayHaveHappened } = result;
     const isOver = leftMsOf(waiting) < 2 * RETRY_MS;
     if (error === 'unavailable' && !mayHaveHappened && !isOver) return this.#retryLater(waiting);
-    const isRefused = error === 'invalid' && !mayHaveHappened;
+    if (error === 'invalid' && !mayHaveHappened)
+      return waiting.reply({ ...failure(REFUSED, false), refusal: 'invalid' });
     waiting.reply(
       failure(
-        isRefused
-          ? REFUSED
-          : `the cluster did not complete the request in time (${error}); "orrery status" shows which members are unreachable`,
+        `the cluster did not complete the request in time (${error}); "orrery status" shows which members are unreachable`,
         mayHaveHappened,
       ),
     );

@@ -22,7 +22,9 @@ import {
   DEFINITIONS,
   peerFrames,
   request,
+  requestLines,
   targetOf,
+  workerRequest,
   type Operation,
 } from './requests.fixture.js';
 
@@ -154,6 +156,27 @@ it('HTTP', async () => {
     .array(calls, { minLength: 1, maxLength: 3 })
     .map((all) => Buffer.concat(all.map((call) => httpRequest(...call))));
   await fuzz('HTTP bytes', damagedBytes(pipelined), sendHttp, ['400']);
+});
+
+it('remote producers and workers', async () => {
+  const post = (path: string) => async (body: string) => {
+    const headers = { authorization: `Bearer ${tokenOf('operator')}`, 'content-type': 'application/json' };
+    const response = await fetch(`http://${host}:${ports.http}${path}`, { method: 'POST', headers, body });
+    return /"(?:refusal|code)":"([\w-]+)"/.exec(await response.text())?.[1] ?? String(response.status);
+  };
+  await fuzz('request lines', requestLines, post('/api/v1/requests'), ['200', 'invalid']);
+  const open = { type: 'open', name: 'fuzzed', slots: 0, offer: {}, leaseMs: 300_000 };
+  const { session, epoch, member } = JSON.parse(await page('/api/v1/worker', JSON.stringify(open))) as Record<
+    string,
+    unknown
+  >;
+  expect(session).toMatch(/^@fuzzed/);
+  await fuzz('worker requests', workerRequest({ session, epoch, member }), post('/api/v1/worker'), [
+    '200',
+    '400',
+    'invalid',
+    'ended',
+  ]);
 });
 
 it.runIf(IS_LONG)('the most expensive definitions that fit in a request', async () => {

@@ -62,6 +62,41 @@ export const controlLine = request.map(({ verb, fields }) =>
   Buffer.from(`${JSON.stringify({ id: 1, ...fields, verb })}\n`),
 );
 
+/** A batch of a remote producer. It never waits for a result, because the response would not end. */
+export const requestLines = fc
+  .array(
+    fc.oneof(
+      controlLine,
+      damagedBytes(controlLine),
+      damagedValue({ id: 1, verb: 'held-back', executionId: 'once=s', bytesAt: [] }).map((line) =>
+        Buffer.from(`${JSON.stringify(line)}\n`),
+      ),
+    ),
+    { minLength: 1, maxLength: 5 },
+  )
+  .map((lines) => Buffer.concat(lines).toString());
+
+/** A corrupted request of a remote worker. No task of the test matches the worker's offer. */
+export function workerRequest(handle: object): fc.Arbitrary<string> {
+  const settings = { slots: 1, offer: { labels: ['gpu'], queues: ['other'], types: ['function other'] } };
+  const attempt = { executionId: 'once=s', fencingToken: 1 };
+  const valid = [
+    { type: 'open', name: 'fuzzed', leaseMs: 1_000, slots: 0, offer: settings.offer },
+    { type: 'heartbeat', ...handle },
+    {
+      type: 'report',
+      ...handle,
+      results: [{ ...attempt, ok: true, value: 'AP8=' }],
+      bytesAt: [['results', 0, 'value']],
+    },
+    { type: 'report', ...handle, results: [], progress: [{ ...attempt, sequence: 1, value: 0.5 }] },
+    { type: 'poll', ...handle, session: '@unknown', cursor: 0, waitMs: 0 },
+    { type: 'resume', session: '@unknown', epoch: 2, attempts: [attempt], ...settings },
+    { type: 'close', ...handle, session: '@unknown' },
+  ];
+  return fc.oneof(...valid.map((one) => damagedValue(one))).map((value) => JSON.stringify(value) ?? '');
+}
+
 /** An operation from the OpenAPI document. New routes are therefore fuzzed automatically. */
 export type Operation = {
   readonly method: string;

@@ -1,6 +1,7 @@
 import { schedulerActors } from '../../scheduler/program.js';
 import type { NodeConfig } from '../config/config.js';
 import { hasRunner } from '../config/topology.js';
+import { DEFAULT_MAX_SESSIONS } from '../config/http-config.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { exportTraces } from '../tracing/exporting.js';
@@ -44,6 +45,7 @@ export async function schedulerPart(
       abortGraceMs: config.abortGraceMs,
       isSole: sole.wasSoleAtStart,
       offer: WorkerOffer.NOTHING,
+      sessionsMax: config.http?.maxSessions ?? DEFAULT_MAX_SESSIONS,
       auditsExecutions: config.journal !== undefined,
       retentionMs: config.history.hours * 3_600_000,
       retentionCount: config.history.count,

@@ -81,6 +81,13 @@ describe.skipIf(program === undefined)('the dashboard', () => {
     await shown('#nodes').toMatch(/this node\s+n1\s+member, leader/);
   });
 
+  it('lists remote workers', async () => {
+    const open = { type: 'open', name: 'mailer-with-a-long-name.example.org-12345', slots: 0, offer: {} };
+    const headers = { 'content-type': 'application/json' };
+    await fetch(`${origin}/api/v1/worker`, { method: 'POST', headers, body: JSON.stringify(open) });
+    await shown('#remote-workers').toMatch(/@mailer-with-a-long-name[^]*through n1/);
+  });
+
   it('fits a phone screen', async () => {
     expect(await browser.value('document.documentElement.scrollWidth')).toBe(400);
   });

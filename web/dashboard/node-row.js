@@ -77,7 +77,7 @@ export function remoteWorkerRow({ worker }) {
   const work = element('span', 'numbers');
   row.append(state, element('span', 'name', worker), member, work);
   const update = (/** @type {RemoteWorker} */ item) => {
-    say(state, item.slots === 0 ? 'draining' : 'active');
+    say(state, item.slots === 0 ? 'no slots' : 'active');
     say(member, `through ${item.member}`);
     say(work, workOf(item));
   };
