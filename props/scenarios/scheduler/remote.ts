@@ -80,6 +80,19 @@ function drawClientFaults(random: Random): readonly PlannedFault[] {
   }));
 }
 
+/** Holds back writes for longer than a lease: those of one member, so that its workers move, or those of all members. */
+function drawLateWrites({ nodes }: Setup, random: Random): readonly PlannedFault[] {
+  if (oneIn(random, 2)) return [];
+  const { leaseMs } = (nodes.at(-1)!.params as { readonly worker: RemoteWorkerParams }).worker;
+  const from = oneIn(random, 2) ? MEMBERS : [pick(random, MEMBERS)];
+  const to = nodes.filter(({ role }) => role === 'server' || role === 'store').map(({ id }) => id);
+  const at = { ms: random.between(3_000, FAULT_MS - leaseMs - 1_000) };
+  const forMs = leaseMs + random.between(0, 1_000);
+  return [
+    { name: 'late-writes', fault: 'hold', at, target: { kind: 'links', from, to }, forMs, params: { order: 'sent' } },
+  ];
+}
+
 /** Runs all attempts on remote workers, or in a quarter of the seeds on both them and the members. */
 function remoteOn(world: Scenario, coordinator: 'raft' | 'lease' | 'etcd'): Scenario {
   const faults = withStoreFailures(world);
@@ -107,7 +120,11 @@ function remoteOn(world: Scenario, coordinator: 'raft' | 'lease' | 'etcd'): Scen
       ...faults,
       maxFaults: 12,
       reactTo: ['session-resumed', 'attempt-started', 'attempt-reported', 'task-accepted'],
-      scripted: (setup, random) => [...faults.scripted(setup, random), ...drawClientFaults(random)],
+      scripted: (setup, random) => [
+        ...faults.scripted(setup, random),
+        ...drawClientFaults(random),
+        ...drawLateWrites(setup, random),
+      ],
     },
     simulateWork: simulateLongWork,
     properties: whileHistoryKeeps(properties),

@@ -11,6 +11,7 @@ import {
   workerResponses,
   type SessionRequest,
 } from '../../../scheduler/remote/index.js';
+import { oneIn, pick } from '../workloads/draws.js';
 import { observingWork } from '../workloads/instrumented.js';
 
 export type RemoteWorkerParams = {
@@ -19,7 +20,7 @@ export type RemoteWorkerParams = {
   readonly offer: Offer;
   readonly leaseMs: number;
   readonly abortGraceMs: number;
-  /** If true, each request goes to a random member, as it does behind a load balancer. */
+  /** If true, each request goes to a random member, and some are repeated, as behind a load balancer. */
   readonly isBalanced: boolean;
 };
 
@@ -27,6 +28,7 @@ const ownMessages = messages('remote-worker', {
   /** Drains the worker, closes its session and then starts again, as a deployment does. */
   redeploy: {},
   wake: {},
+  repeat: { request: t.plain },
   close: {},
   restart: {},
   'report-progress': { workId: t.int },
@@ -52,19 +54,15 @@ const TIMED_OUT: AttemptResult = Object.freeze({
 });
 
 function portOf(context: WorkerContext, state: State): client.RemoteWorkerPort {
-  const { members, isBalanced, offer } = state.params;
+  const { members, isBalanced } = state.params;
   return {
     nowMs: () => context.nowMs(),
     random: () => context.random('worker').between(0, 999) / 1000,
     send(requestId, address, request) {
-      const member = members[isBalanced ? context.random('balancer').between(0, members.length - 1) : address]!;
-      const token = { owner: context.node, ...(offer.namespace !== undefined && { namespace: offer.namespace }) };
-      const options = { timeoutMs: responseTimeoutMs(request), tag: requestId };
-      context.ask(
-        addressOf<SessionRequest>(member, SESSIONS_ACTOR),
-        { type: 'worker-request', ...token, request },
-        options,
-      );
+      const random = context.random('balancer');
+      ask(context, state, isBalanced ? pick(random, members) : members[address]!, request, requestId);
+      if (!isBalanced || !oneIn(random, request.type === 'resume' ? 2 : 20)) return;
+      context.setTimer(`repeat/${requestId}`, random.between(0, 300), { type: 'repeat', request });
     },
     abandon: () => undefined,
     setTimer: (delayMs) => context.setTimer('wake', delayMs, { type: 'wake' }),
@@ -76,6 +74,26 @@ function portOf(context: WorkerContext, state: State): client.RemoteWorkerPort {
       if (type === 'closed') context.setTimer('restart', 200, { type: 'restart' });
     },
   };
+}
+
+function ask(
+  context: WorkerContext,
+  { params }: State,
+  member: string,
+  request: client.WorkerRequest,
+  tag: number,
+): void {
+  const { namespace } = params.offer;
+  const message = {
+    type: 'worker-request',
+    owner: context.node,
+    ...(namespace !== undefined && { namespace }),
+    request,
+  } as const;
+  context.ask(addressOf<SessionRequest>(member, SESSIONS_ACTOR), message, {
+    timeoutMs: responseTimeoutMs(request),
+    tag,
+  });
 }
 
 function start(context: WorkerContext, state: State, workId: number, work: WorkInput): void {
@@ -132,6 +150,9 @@ const remoteWorker = actor(understood, {
     closed: receive,
     refused: receive,
     restart: connect,
+    repeat(context, state, { request }) {
+      ask(context, state, pick(context.random('balancer'), state.params.members), request as client.WorkerRequest, 0);
+    },
     wake: (context, state) => client.wakeWorker(portOf(context, state), state.machine!),
     redeploy: (context, state) =>
       client.configureWorker(portOf(context, state), state.machine!, { ...state.machine!.settings, slots: 0 }),

@@ -1,6 +1,7 @@
 import { isIn } from '../../../scheduler/model/index.js';
-import type { Lookout, Monitor, Properties, Setup } from '../../../sim/index.js';
+import type { Lookout, Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
+import { firstViolation, RunLog, type LoggedRun } from '../run-log.js';
 import { ofEachWork } from '../workers/real-work.js';
 import { offerOf } from '../workloads/tasks/routed-tasks.js';
 
@@ -20,25 +21,44 @@ function sessionsResumeOnce(): Monitor {
   });
 }
 
-/** A member stores no result or progress for a session after the session was resumed, or after its lease ended. */
+/** A member stores no result or progress for a session after the session was resumed. */
 function sessionWritesAreFenced(): Monitor {
   const fences: { session: string; epoch: number; revision: number }[] = [];
   const writes: { executionId: string; worker?: string; epoch?: number; revision: number }[] = [];
   return {
-    ...watching(['session-resumed', 'session-deleted', 'attempt-reported', 'progress-stored'], (fact) => {
+    ...watching(['session-resumed', 'attempt-reported', 'progress-stored'], (fact) => {
       if (fact.type === 'attempt-reported' || fact.type === 'progress-stored') writes.push(fact);
-      else fences.push({ epoch: Infinity, ...fact });
+      else fences.push(fact);
       return undefined;
     }),
     end() {
       for (const { executionId, worker, epoch = 0, revision } of writes) {
         const fence = fences.find((one) => one.session === worker && one.epoch > epoch && one.revision < revision);
         if (fence === undefined) continue;
-        const what = fence.epoch === Infinity ? 'its lease had ended' : `it was resumed with epoch ${fence.epoch}`;
-        return `${worker} wrote to ${executionId} with epoch ${epoch} at revision ${revision}, but ${what} by revision ${fence.revision}`;
+        return `${worker} wrote to ${executionId} with epoch ${epoch} at revision ${revision}, but was resumed with epoch ${fence.epoch} at revision ${fence.revision}`;
       }
       return undefined;
     },
+  };
+}
+
+/** The store accepts no result after the session's lease has ended. Only the dispatcher or a cancellation ends the attempt. */
+function reportsNeedTheLease(_setup: Setup, shared: Shared): Monitor {
+  const log = shared.the(RunLog);
+  const ended = new Map<string, number>();
+  const check = ({ executionId, states }: LoggedRun): string | undefined =>
+    firstViolation(states.entries(), ([at, { session = '', attempt }]) => {
+      const next = states[at + 1];
+      if (next?.attempt !== attempt || next.outcome === 'lost' || next.outcome === 'cancelled') return undefined;
+      if (next.revision <= (ended.get(session) ?? Infinity)) return undefined;
+      return `${session} reported ${executionId} at revision ${next.revision}, but its lease had ended by revision ${ended.get(session)}`;
+    });
+  return {
+    ...watching(['session-deleted'], ({ session, revision }) => {
+      ended.set(session, Math.min(revision, ended.get(session) ?? Infinity));
+      return undefined;
+    }),
+    end: () => firstViolation(log.all(), check),
   };
 }
 
@@ -70,6 +90,7 @@ export function withSessionProperties({ always, eventually }: Properties): Prope
       ...always,
       'sessions-resume-once': sessionsResumeOnce,
       'session-writes-are-fenced': sessionWritesAreFenced,
+      'reports-need-the-lease': reportsNeedTheLease,
       'sessions-keep-to-their-namespace': sessionsKeepToTheirNamespace,
     },
     eventually,

@@ -9,6 +9,10 @@ import type { PendingRequest } from './state.js';
 
 const context = { node: 'n1', nowMs: () => 0 } as DispatcherContext;
 
+function workerOf(name: string, announcement: object): KnownWorker {
+  return { name, announcement, probed: { address: `${name}/runner`, session: '' } } as KnownWorker;
+}
+
 function requestFor(wanted: number): PendingRequest {
   const question: Partial<PendingRequest> = { executionIds: Array.from({ length: wanted }, (_, n) => `mail=${n}`) };
   return question as PendingRequest;
@@ -19,7 +23,7 @@ it.each([
   [5, ['n1', 'n1', 'n2', 'n2']],
 ])('when requests want %i of four free slots, the slots come from %j', (wanted, order) => {
   const state = startLeadership(newDispatcherState(DEFAULT_SCHEDULER_OPTIONS), { token: 1 } as Leadership, 0);
-  const workers = ['n1', 'n2'].map((name) => ({ name, announcement: { slots: 2 } }) as KnownWorker);
+  const workers = ['n1', 'n2'].map((name) => workerOf(name, { slots: 2 }));
   state.leadership.roster.workers = workers;
   state.leadership.reservations.waiting.push(requestFor(wanted));
   const supply = supplyForLine(context, state)!;
@@ -29,7 +33,7 @@ it.each([
 it.each([1, 30])('no worker prefetches while another has an idle slot, when requests want %i slots', (wanted) => {
   const state = startLeadership(newDispatcherState(DEFAULT_SCHEDULER_OPTIONS), { token: 1 } as Leadership, 0);
   const announcements = { n1: { slots: 1, prefetch: 3 }, n2: { slots: 2 } };
-  const workers = Object.entries(announcements).map(([name, announcement]) => ({ name, announcement }) as KnownWorker);
+  const workers = Object.entries(announcements).map(([name, announcement]) => workerOf(name, announcement));
   state.leadership.roster.workers = workers;
   state.leadership.reservations.waiting.push(requestFor(wanted));
   const supply = supplyForLine(context, state)!;

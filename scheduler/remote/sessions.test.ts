@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest';
+import { gossipCoordinator } from '../../protocols/gossip/index.js';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import type { Message } from '../../runtime/schema/data.js';
+import type { SchedulerOptions } from '../options.js';
+import { schedulerActors } from '../program.js';
+import type { SessionHandle, WorkerResponse } from '../remote-client/protocol.js';
+import { SingleNode, taskOf } from '../single-node.fixture.js';
+import { KEYS } from '../store/keys.js';
+import { put } from '../store/operations.js';
+
+const OPEN = { type: 'open', name: 'web', slots: 2, offer: {} };
+
+class Member extends SingleNode {
+  constructor(version = 12, options: Partial<SchedulerOptions> = {}) {
+    super(raftCoordinator, ...schedulerActors(raftCoordinator.guarantees, { slots: 0, ...options }));
+    this.write([put(KEYS.clusterVersion, { version })]);
+    this.passMs(500, 20);
+  }
+  request(request: object, token: object = { owner: 'a' }): WorkerResponse {
+    return this.ask('n1/sessions', { type: 'worker-request', ...token, request } as Message) as WorkerResponse;
+  }
+  open(): SessionHandle {
+    const { session, epoch, member } = this.request(OPEN) as SessionHandle;
+    return { session, epoch, member };
+  }
+  submit(): void {
+    this.ask('n1/scheduler', { type: 'submit', submissionId: '1', task: taskOf('mail') } as Message);
+    this.passMs(200, 5);
+  }
+  show(): unknown {
+    return this.ask('n1/scheduler', { type: 'show', executionId: 'mail=1' } as Message);
+  }
+}
+
+function refusal(code: string, text: string): object {
+  return { type: 'refused', code, message: expect.stringContaining(text) as unknown };
+}
+
+test('a cluster on gossip or below version 12 refuses a worker with the reason', () => {
+  const gossip = new SingleNode(gossipCoordinator, ...schedulerActors(gossipCoordinator.guarantees));
+  const request = { type: 'worker-request', owner: 'a', request: OPEN } as Message;
+  expect(gossip.ask('n1/sessions', request)).toEqual(refusal('unsupported', 'instead of gossip'));
+  expect(new Member(11).request(OPEN)).toEqual(refusal('unavailable', 'is at version 11'));
+});
+
+test('requests beyond the limits are refused', () => {
+  const member = new Member(12, { sessionsMax: 1 });
+  expect(member.request({ ...OPEN, name: 'a/b' })).toEqual(refusal('invalid', 'name is "a/b"'));
+  expect(member.request({ ...OPEN, slots: -1 })).toEqual(refusal('invalid', 'slots is -1'));
+  expect(member.request({ ...OPEN, leaseMs: 1 })).toEqual(refusal('invalid', 'leaseMs is 1'));
+  member.open();
+  expect(member.request(OPEN)).toEqual(refusal('too-many', 'already holds 1'));
+});
+
+test('only the token that opened a session can use it, until that token is revoked', () => {
+  const member = new Member();
+  const handle = member.open();
+  const resume = { type: 'resume', session: handle.session, epoch: 2, attempts: [], slots: 1, offer: {} };
+  for (const token of [{ owner: 'b' }, { owner: 'a', namespace: 'acme' }]) {
+    expect(member.request(resume, token)).toMatchObject({ code: 'ended' });
+    expect(member.request({ type: 'close', ...handle }, token)).toMatchObject({ code: 'moved' });
+  }
+  expect(member.request({ type: 'heartbeat', ...handle })).toMatchObject({ type: 'renewed' });
+  member.node.tell('n1/sessions', { type: 'keep-owners', owners: ['b'] } as Message);
+  expect(member.request({ type: 'heartbeat', ...handle })).toMatchObject({ code: 'ended' });
+});
+
+test('a run returns to the queue if its worker never polls for it', () => {
+  const member = new Member();
+  member.open();
+  member.submit();
+  expect(member.show()).toMatchObject({ execution: { state: 'RUNNING' } });
+  member.passMs(2_500, 20);
+  expect(member.show()).toMatchObject({ execution: { state: 'PENDING', history: [{ outcome: 'handed-over' }] } });
+});
+
+test('the member ends an attempt whose worker ignores the timeout', () => {
+  const member = new Member();
+  const handle = member.open();
+  member.submit();
+  expect(member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 })).toMatchObject({
+    commands: [{ kind: 'start' }],
+  });
+  for (let beats = 0; beats < 5; beats++) {
+    member.passMs(10_000, 250);
+    member.request({ type: 'heartbeat', ...handle });
+  }
+  expect(member.request({ type: 'poll', ...handle, cursor: 1, waitMs: 0 })).toMatchObject({
+    commands: [{ kind: 'cancel' }],
+  });
+  expect(member.show()).toMatchObject({ execution: { history: [{ outcome: 'timed-out' }] } });
+});
