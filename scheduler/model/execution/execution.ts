@@ -4,6 +4,7 @@ import type { Random } from '../../../runtime/ports.js';
 import { LIMITS } from '../limits.js';
 import type { TaskDefinition } from '../task.js';
 import { DEFAULT_LEASE_MS } from '../fields.js';
+import { isRemoteWorker } from '../worker-messages.js';
 import { isSnoozing } from './snooze.js';
 import { untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
 import { shortened, type StepRun } from '../workflow/steps.js';
@@ -120,6 +121,13 @@ export function leaseNotRenewed({ attempt, task: { leaseMs } }: Execution, since
 /** The failure message when another node notices that a worker is gone. That node does not know the exact cause. */
 function workerGone({ attempt, claim, task: { leaseMs } }: Execution): string {
   const worker = claim?.worker ?? 'unknown';
+  // The lease of a remote worker comes from its session, and not from the task.
+  if (isRemoteWorker(worker)) {
+    return (
+      `Attempt ${attempt} lost its lease: remote worker ${worker} stopped, was cut off, or had its event loop blocked. ` +
+      'If the handler blocks, run it with `inThread()`.'
+    );
+  }
   return (
     `Attempt ${attempt} lost its lease: worker ${worker} stopped, was cut off, or had its event loop blocked, and ` +
     `\`leaseMs\` is ${leaseMs}. If the handler blocks, raise ${LEASE_REMEDY}.`
