@@ -69,10 +69,11 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const healing = new HealingPart(config, { ...options, recoveries: status.recoveries });
   // Creating the control server throws if the socket path is too long, so do that before anything else is created or
   // opened.
-  const server = options.isControlled === false ? undefined : await import('../control/control-server.js');
-  const control = server ? [new server.ControlServer(config.dataDirectory, () => status.status(), findOutage)] : [];
-  const api = config.http && (await import('./api-servers.js'));
-  const recording = config.recording && (await import('../recording/recorded-program.js'));
+  const isControlled = options.isControlled ?? true;
+  const Server = isControlled && (await import('../control/control-server.js')).ControlServer;
+  const control = Server ? [new Server(config.dataDirectory, () => status.status(), findOutage)] : [];
+  const apiServerParts = config.http && (await import('./api-servers.js')).apiServerParts;
+  const recordingOptionsOf = config.recording && (await import('../recording/recorded-program.js')).recordingOptionsOf;
   makeDirectory(config.dataDirectory, 0o700);
   const tls = config.tls && new CertificateFiles('tls', config.tls, log);
   const parts: readonly NodePart[] = [
@@ -82,7 +83,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     disks,
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership, disks),
-    ...(api?.apiServerParts(config, () => status.status(), findOutage, log, tls) ?? []),
+    ...(apiServerParts?.(config, () => status.status(), findOutage, log, tls) ?? []),
     ...(await clusterPartsOf(config, options, () => halt.hasHalted)),
     upgradePart(config, log, membership),
     healing,
@@ -95,7 +96,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const runtime: StartRuntime = (given) =>
     startNode({
       ...given,
-      ...recording?.recordingOptionsOf(config, log),
+      ...recordingOptionsOf?.(config, log),
       ...(tls === undefined ? {} : { tls: tls.current }),
       condition: () => disks.condition(),
     });

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { defaultChangeOptions } from '../../../protocols/etcd/state.js';
+import { defaultChangeOptions } from '../../../protocols/etcd/options.js';
 import { DEFAULT_GOSSIP_OPTIONS } from '../../../protocols/gossip/options.js';
 import { defaultMemberOptions } from '../../../protocols/lease/member/options.js';
 import { defaultServerOptions } from '../../../protocols/lease/server/state.js';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { measureRound } from './measure.js';
-import { Place } from './place.js';
-import { SYSTEMS } from './systems.js';
+import { measureRound } from './peers/measure.js';
+import { Place } from './peers/place.js';
+import { SYSTEMS } from './peers/systems.js';
 
 it('measures every figure of a round on a real node', async () => {
   const place = new Place();
