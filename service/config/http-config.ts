@@ -2,8 +2,6 @@ import { z } from 'zod';
 import { keyFile } from '../parsing/secrets.js';
 import { endpoint } from './endpoint.js';
 
-export const DEFAULT_MAX_SESSIONS = 4_000;
-
 const tlsSchema = z.strictObject({ cert: z.string().min(1), key: keyFile.min(1) });
 
 /** The HTTP server for the dashboard and the API. If no access tokens are configured, only local clients are served. */

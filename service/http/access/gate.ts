@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { performance } from '../../../runtime/node/real-time.js';
-import { DEFAULT_MAX_SESSIONS } from '../../config/http-config.js';
+import { DEFAULT_MAX_SESSIONS } from '../../config/http-defaults.js';
 import type { Log } from '../../log/log.js';
 import { maxBodyBytesOf, plainText, roleFor, type RouteRequest, type Reply, type Route } from '../route.js';
 import { identify, refusalOf, type AccessRules } from './authorization.js';
