@@ -15,6 +15,7 @@ it('without prom-client, the node still starts and /metrics says what to install
     body: '',
     type: '',
     headers: {},
+    peer: '',
     caller: { name: 'ann', role: 'monitor' },
   } as const;
   expect(await route.respond(asked)).toMatchObject({

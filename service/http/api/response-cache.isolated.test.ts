@@ -17,6 +17,7 @@ it('identical requests reach the route once per second', async () => {
       body: '',
       type: '',
       headers: {},
+      peer: '',
       caller,
     };
     return (await route.respond(asked)).body;
