@@ -1,5 +1,4 @@
 export { holdIn } from './cancellation-hold.js';
-export { endedRunsIn } from './ended-runs.js';
 export { expiringKeyIn } from './expiring-key.js';
 export {
   doneKey,

@@ -50,11 +50,12 @@ export function dispatch(context: DispatcherContext, state: LeaderState): void {
   const { leadership } = state;
   if (!isReady(state)) return;
   const maySend = isLaneFree(state.store, LANE);
-  const free = maySend || leadership.roster.awaited.size > 0 ? findFreeWorkers(state) : [];
+  const timeMs = clusterMs(context, state);
+  const needsWorkers = (maySend && hasDueWork(state, timeMs)) || leadership.roster.awaited.size > 0;
+  const free = needsWorkers ? findFreeWorkers(state) : [];
   // Some queues are waiting for a free worker. Unblock them even if nothing can be assigned right now. Otherwise a new
   // submission could take the free slot ahead of their older runs.
   releaseAwaiting(leadership, free);
-  const timeMs = clusterMs(context, state);
   const holdMs = hasDueWork(state, timeMs) && free.length > 0 ? probeWorkers(context, state) : 0;
   const workers = maySend && holdMs === 0 ? free.filter((worker) => isLive(context, state, worker)) : [];
   const slotsFree = workers.reduce((sum, worker) => sum + worker.slotsFree, 0);
