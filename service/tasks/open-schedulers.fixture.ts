@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { ServedNode, tokenOf } from '../http/served-node.fixture.js';
 import type { LogFields } from '../log/log.js';
 import { Scheduler } from './scheduler.js';
 
@@ -25,3 +26,17 @@ export function testScheduler(settings: object = { folder: temporaryFolder() }):
   onTestFinished(() => scheduler.close({ graceMs: 0 }));
   return { scheduler, warnings };
 }
+
+/** For each backend, creates the settings of an empty cluster that is removed when the test ends. */
+export const BACKENDS: readonly (readonly [name: string, settings: () => Promise<object>])[] = [
+  ['embedded', () => Promise.resolve({ folder: temporaryFolder() })],
+  [
+    'remote',
+    async () => {
+      const node = new ServedNode();
+      onTestFinished(() => node.remove());
+      await node.start();
+      return { url: node.url(), token: tokenOf('operator') };
+    },
+  ],
+];

@@ -14,7 +14,7 @@ import {
   type Task,
   type TaskContext,
 } from './index.js';
-import { temporaryFolder, testScheduler } from './open-schedulers.fixture.js';
+import { BACKENDS, temporaryFolder, testScheduler } from './open-schedulers.fixture.js';
 
 const rich = {
   at: new Date(86_400_000),
@@ -93,8 +93,8 @@ test('types follow values through every kind of step, shard, version and schedul
   expect(await resultOf(scheduler.schedules.run('yearly'))).toStrictEqual(rich.at);
 });
 
-test('a handler in a thread gets and returns the same types', async () => {
-  const { scheduler } = testScheduler();
+test.each(BACKENDS)('a handler in a thread gets and returns the same types: %s', async (_, cluster) => {
+  const { scheduler } = testScheduler(await cluster());
   const module = join(temporaryFolder(), 'work.mjs');
   writeFileSync(module, 'export const f = (a, c) => (c.progress(a.at), [a, a.file.toString("base64"), a.link.host]);');
   const threaded = scheduler.handle('threaded', inThread<(input: typeof rich) => unknown>(module, 'f'));

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Snooze, TaskFailed, type Scheduler } from '../../service/tasks/index.js';
+import { defineTask, Snooze, TaskFailed, type Scheduler } from '../../service/tasks/index.js';
 import { elapsedMs, START, startedScheduler } from './test-scheduler.fixture.js';
 import { TestScheduler } from './test-scheduler.js';
 import { VirtualClock } from './virtual-clock.js';
@@ -230,4 +230,15 @@ describe('bad input', () => {
     await expect((await task.submit(null)).result()).rejects.toThrow('a handler cannot move the clock');
     expect(scheduler.now.toISOString()).toBe(START);
   });
+});
+
+test('takes the settings and the shared definitions of an application that connects by URL', async () => {
+  const log = vi.fn();
+  const scheduler = new TestScheduler({ url: 'http://127.0.0.1:1', token: 'unused', log });
+  onTestFinished(() => scheduler.close());
+  const double = defineTask<number, number>('double');
+  scheduler.handle(double, (n) => 2 * n);
+  await scheduler.start();
+  expect(await (await scheduler.task(double).submit(2)).result()).toBe(4);
+  expect(log.mock.calls.filter(([level]) => level === 'warn')).toEqual([]);
 });

@@ -38,7 +38,9 @@ export function clusterOf({ url, token: given, requestTimeoutMs = DEFAULT_TIMEOU
 
 export function requireInRange(setting: string, value: number, min: number, max: number): void {
   if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw new TypeError(`${setting}: expected a whole number from ${min} to ${max}, got ${String(value)}`);
+  throw new TypeError(
+    `${setting}: expected a whole number from ${min} to ${max}, got ${typeof value === 'number' ? value : typeof value}`,
+  );
 }
 
 function tokenOf(given: unknown): string | undefined {
