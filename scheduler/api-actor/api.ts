@@ -28,10 +28,11 @@ import type { ApiContinuation } from './continuations.js';
 import { NO_FINISHED_RUN, retryRun, retrySettled } from './submit/retry-run.js';
 import { changeSchedule, changeSettled, runSchedule, runNowSettled } from './schedules/schedule-changes.js';
 import { registerSettled } from './schedules/register.js';
-import { submissionSettled, submit, submitMany } from './submit/submissions.js';
+import { submissionSettled, submit, submitMany, submitRow } from './submit/submissions.js';
 import { sweepSettled } from './schedules/unstarted-runs.js';
 import { askToRetry, callerOf, fail, type Caller } from '../requests/responses.js';
 import { runCreator } from './submit/create.js';
+import { forgetOutboxRows, listOutboxRows, outboxSettled } from './submit/outbox.js';
 
 /**
  * The API actor, which runs on every node at the address `scheduler` and handles all client requests. It responds only
@@ -63,6 +64,9 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     ...storeHandlers<ApiState, ApiContext>(onStore),
     submit,
     'submit-many': submitMany,
+    'submit-row': submitRow,
+    'outbox-rows': listOutboxRows,
+    'forget-rows': forgetOutboxRows,
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
@@ -131,6 +135,7 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   admission: (context, state, settled) => {
     for (const submission of admissionSettled(context, state, settled)) submissionSettled(context, state, submission);
   },
+  outbox: unlessFailed(outboxSettled),
   dedupe: unlessFailed(keySettled),
   'retry-read': unlessFailed(retrySettled),
   show: unlessFailed(runSettled),

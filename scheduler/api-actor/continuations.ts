@@ -126,6 +126,8 @@ export type CreateContinuation = Submitter & {
   readonly execution: Execution;
   readonly triesLeft: number;
   readonly keepsSchedule?: true;
+  /** Set if the submission is a row of an outbox table. */
+  readonly row?: OutboxEpoch;
   /** Set if the transaction in flight also removes the task's schedule. */
   readonly stopped?: StoppedGenerations;
   /** Identifies the dispatcher that reserved a worker slot for this run. Null if no slot was reserved. */
@@ -136,6 +138,7 @@ export type CreateContinuation = Submitter & {
 export type ApiContinuation =
   | CreateContinuation
   | KeyContinuation
+  | OutboxContinuation
   | RegisterContinuation
   | ExecutionContinuation
   | ListingContinuation
@@ -189,3 +192,11 @@ export type KeyContinuation = Caller & {
 };
 
 export type WorkersContinuation = Caller & { readonly kind: 'workers' };
+
+export type OutboxEpoch = { readonly outbox: string; readonly epoch: number };
+
+export type OutboxContinuation = Caller & { readonly kind: 'outbox' } & (
+    | { readonly step: 'list' }
+    | { readonly step: 'forget' }
+    | { readonly step: 'mark'; readonly submission: CreateContinuation; readonly hasRun: boolean }
+  );

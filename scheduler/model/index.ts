@@ -99,6 +99,8 @@ export {
   type TaskDefinition,
   type Version,
   type WorkExecutor,
+  executionIdOf,
+  hasReusableKey,
 } from './task.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export { functionCall } from './values/input-types.js';

@@ -9,6 +9,7 @@ import { nestedType } from './limits.js';
 import { rollBackRuleType, shareFields } from './rollout.js';
 import { routeType } from './routing/route.js';
 import { startLimitType } from './start-limit.js';
+import { dedupedExecutionId, submittedExecutionId } from './execution/ids.js';
 
 /** The policies for local times that a daylight saving change skips or repeats. */
 export const SKIPPED_TIMES = ['skip', 'before', 'after'] as const;
@@ -189,4 +190,14 @@ export function isSame(left: Plain, right: Plain): boolean {
   const rightFields = new Map(Object.entries(right));
   if (Array.isArray(left) !== Array.isArray(right) || leftFields.length !== rightFields.size) return false;
   return leftFields.every(([name, value]) => rightFields.has(name) && isSame(value, rightFields.get(name) as Plain));
+}
+
+/**
+ * Returns the run id for a one-off task. The id comes from the dedupe key if that key never expires, and otherwise from
+ * the submission id.
+ */
+export function executionIdOf(task: TaskDefinition, submissionId: string): string {
+  return task.dedupeKey === '' || hasReusableKey(task)
+    ? submittedExecutionId(task.id, submissionId)
+    : dedupedExecutionId(task.id, task.dedupeKey);
 }

@@ -13,6 +13,7 @@ export {
 } from './batch.js';
 export { placeInList } from './list-order.js';
 export {
+  FORGET_MAX,
   LAST_TICKS_MAX,
   LIST_LIMIT,
   SCHEDULE_CHANGES,

@@ -49,6 +49,8 @@ export type KnownSchedule = Infer<typeof knownScheduleType>;
 /** Maximum number of items of each kind in one list response. */
 export const LIST_LIMIT = 1_000;
 export const LAST_TICKS_MAX = 100;
+/** Maximum number of rows in one `forget-rows` request. */
+export const FORGET_MAX = 100;
 
 /** The requests that a node's API actor accepts at the actor path `scheduler`. Send them with `ask`. */
 export const schedulerRequests = messages('scheduler-request', {
@@ -76,6 +78,15 @@ export const schedulerRequests = messages('scheduler-request', {
     trace: t.optional(traceHeadersType),
     keepsSchedule: t.optional(t.bool),
   },
+  /**
+   * Like `submit`, for a row of an outbox table. `submissionId` is the row's id. `epoch` must come from an
+   * `outbox-rows` response that arrived before the row was read. Can also respond with `epoch-outdated`.
+   */
+  'submit-row': { submissionId: t.string, task: taskDefinitionType, outbox: t.string, epoch: t.int },
+  /** Reads an outbox's epoch, and up to 1,000 ids of submitted rows. Response: `outbox-rows` or `rejected`. */
+  'outbox-rows': { outbox: t.string, after: t.optional(t.string) },
+  /** Forgets rows that were deleted from the table, and changes the epoch. Response: `rows-forgotten` or `rejected`. */
+  'forget-rows': { outbox: t.string, rows: t.array(t.string) },
   /** Cancels a run. Response: `cancelled`, `not-cancelled` or `scheduler-failed`. */
   cancel: { executionId: t.string },
   /** Reads a run. Response: `shown` or `scheduler-failed`. */
@@ -158,6 +169,11 @@ export const schedulerAnswers = messages('scheduler-answer', {
   },
   /** If `awaitsVersion` is set, the request can succeed once the cluster has reached that version. */
   rejected: { submissionId: t.string, reason: t.string, awaitsVersion: t.optional(t.int) },
+  /** The submission had no effect. Read the epoch again, and then the row. */
+  'epoch-outdated': {},
+  /** If `next` is set, pass it as `after` to get the next page. */
+  'outbox-rows': { epoch: t.int, rows: t.array(t.string), next: t.optional(t.string) },
+  'rows-forgotten': {},
   cancelled: { executionId: t.string },
   /**
    * The run is unknown or has already ended. If `isOpen` is set, the run is still open, but could not be cancelled

@@ -40,6 +40,8 @@ export const KEYS = Object.freeze({
   rolledBack: 'scheduler/rolled-back/',
   /** Dedupe keys that expire, and the duplicate submissions that matched them. */
   expiringKeys: 'scheduler/dedupe/',
+  /** The epoch of each outbox table, and a marker for each of its submitted rows. */
+  outboxes: 'scheduler/outboxes/',
   /** Service instances. Each key is attached to its own lease. */
   services: 'scheduler/services/',
   /** The quota of each namespace. */
@@ -97,6 +99,8 @@ export const rolloutKey = (name: string): string => `${KEYS.rollouts}${name}`;
 export const rolledBackKey = (name: string): string => `${KEYS.rolledBack}${name}`;
 /** The key of a dedupe record. `executionId` is the run id derived from a dedupe key or a submission id. */
 export const expiringKey = (executionId: string): string => `${KEYS.expiringKeys}${executionId}`;
+export const outboxKey = (outbox: string): string => `${KEYS.outboxes}${outbox}`;
+export const outboxRowKey = (outbox: string, row: string): string => `${outboxKey(outbox)}/${row}`;
 export const instancesPrefix = (service: string): string => `${KEYS.services}${service}/`;
 export const clockKey = (node: string): string => `${KEYS.clocks}${node}`;
 export const understoodVersionKey = (node: string): string => `${KEYS.understoodVersions}${node}`;

@@ -33,6 +33,7 @@ const READ_ONLY: ReadonlySet<Waiting['request']['type']> = new Set([
   'ticks',
   'quotas',
   'paused-tasks',
+  'outbox-rows',
   'workers',
   'rollouts',
   'instances',

@@ -2,8 +2,7 @@ import type { KnownSchedule, SchedulerAnswer, SchedulerRequest } from '../../sch
 import type { TaskDefinition } from '../../scheduler/index.js';
 import type { SchedulerReply } from '../client/scheduler-client.js';
 import { createHash } from 'node:crypto';
-import { declaredId, isSameTask } from '../../scheduler/model/index.js';
-import { executionIdOf } from '../../scheduler/api-actor/index.js';
+import { declaredId, executionIdOf, isSameTask } from '../../scheduler/model/index.js';
 import { changedFields } from '../../scheduler/definitions/index.js';
 import { findFieldNeedingOrder } from '../../scheduler/upgrade/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';

@@ -44,6 +44,9 @@ const REQUESTS: readonly (readonly [verb: string, fields: object])[] = [
   ['backfill-schedule', { taskId: 'yearly', afterMs: 1.7e12, endMs: 1.71e12 }],
   ['run-schedule', { taskId: 'yearly', submissionId: 's' }],
   ['retry-run', { executionId: 'flow=s', submissionId: 'again', task: tasks[2] }],
+  ['submit-row', { submissionId: 'row', task: tasks[2], outbox: 'o', epoch: 0 }],
+  ['outbox-rows', { outbox: 'o', after: 'a' }],
+  ['forget-rows', { outbox: 'p', rows: ['row'] }],
   ['change-members', { remove: 'n9' }],
   ['status', {}],
 ];

@@ -8,6 +8,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 /** A private server that listens only on a Unix socket in its own folder. */
 export interface OwnServer {
   readonly folder: string;
+  /** Ends PostgreSQL without any cleanup, so that it has to recover from its log, and starts it again. */
+  crash(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -25,7 +27,7 @@ export function findPostgresql(): string | undefined {
 /** Whether the server is installed. If not, prints to stderr which tests are skipped. */
 export function hasServer(name: 'postgresql' | 'redis-server'): boolean {
   const isThere = name === 'postgresql' ? findPostgresql() !== undefined : spawnSync('which', [name]).status === 0;
-  if (!isThere) process.stderr.write(`skipped: guards on a real server; on Debian: apt-get install ${name}\n`);
+  if (!isThere) process.stderr.write(`skipped: tests on a real server; on Debian: apt-get install ${name}\n`);
   return isThere;
 }
 
@@ -57,17 +59,22 @@ async function start(
   options: SpawnOptions & { readonly cwd: string },
   isReady: () => boolean,
 ): Promise<OwnServer> {
-  const server = spawn(program, flags, { ...options, stdio: 'ignore' });
-  const ended = once(server, 'exit');
+  let stop: (signal: NodeJS.Signals) => Promise<unknown>;
   const close = async (): Promise<void> => {
-    server.kill('SIGINT');
-    await ended;
+    await stop('SIGINT');
     rmSync(options.cwd, { recursive: true });
   };
-  for (let polls = 0; polls < 600; polls++) {
-    if (isReady()) return { folder: options.cwd, close };
-    await wait(100);
-  }
-  await close();
-  throw new Error(`${program} has not started`);
+  const launch = async (): Promise<void> => {
+    const server = spawn(program, flags, { ...options, stdio: 'ignore' });
+    const ended = once(server, 'exit');
+    stop = (signal) => (server.kill(signal), ended);
+    for (let polls = 0; polls < 600; polls++) {
+      if (isReady()) return;
+      await wait(100);
+    }
+    await close();
+    throw new Error(`${program} has not started`);
+  };
+  await launch();
+  return { folder: options.cwd, close, crash: () => stop('SIGQUIT').then(launch) };
 }

@@ -13,6 +13,8 @@ export interface SubmittingClient {
   /** Sends a request, and retries while the cluster is unavailable. Never rejects. */
   ask(request: SchedulerRequest): Promise<SchedulerReply>;
   nextSubmissionId(): string;
+  /** The namespace that the client's token is confined to, if the client has asked the cluster. */
+  readonly namespace?: string | undefined;
 }
 
 /**

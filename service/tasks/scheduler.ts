@@ -28,6 +28,9 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { sleep as wait } from '../../runtime/node/real-time.js';
 import type { Stored, SurvivesStorage } from '../values/stored.js';
 import { parsingInput, splitSchema, type SchemaOption } from './input.js';
+import type { OutboxRelay } from '../outbox/relay.js';
+import type { Queryable } from '../outbox/table.js';
+import { startRelay, type RelayOptions } from './transactions.js';
 
 /** A namespace's quota. `openNow` is the current number of its unfinished runs. */
 export interface QuotaStanding {
@@ -66,6 +69,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #submitter: Submitter;
   /** The tasks for which `#warnOfSplitLimit` has already logged a warning. */
   readonly #splitLimits = new Set<string>();
+  readonly #relays: OutboxRelay[] = [];
   readonly #settings: SchedulerSettings;
   #backend: Backend | undefined;
   #starting: Promise<void> | undefined;
@@ -237,6 +241,18 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   /**
+   * Starts a relay, which submits the runs that were written with the `transaction` option. `database` must not be in a
+   * transaction. With a `pg` pool, the relay keeps one connection for LISTEN. It retries after errors, and stops when
+   * it or the scheduler is closed. Throws `TaskRejected` for an invalid argument, and `SchedulerUnavailable`.
+   */
+  relay(database: Queryable, options: RelayOptions = {}): OutboxRelay {
+    const { log } = this.#connected(this.#closing !== undefined);
+    const relay = this.#onNode(() => startRelay(this.#submitter, database, options, log));
+    this.#relays.push(relay);
+    return relay;
+  }
+
+  /**
    * Shuts down gracefully: starts no new attempts, waits up to `graceMs` (default 10,000) for running attempts, and
    * releases the folder. During the grace period, handlers can still submit runs and results still arrive. Attempts
    * that outlast the grace period are aborted, and are retried by another process or after the next start.
@@ -277,6 +293,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   async #close(graceMs: number): Promise<void> {
+    // A relay can stop at any point, so a database that hangs need not delay the shutdown.
+    for (const relay of this.#relays) void relay.close();
     await this.#starting?.catch(() => undefined);
     try {
       if (this.#backend !== undefined) {

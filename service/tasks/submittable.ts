@@ -1,13 +1,14 @@
 import type { Clock } from './clock.js';
+import type { Connection } from './connection.js';
 import type { Runs } from './runs.js';
 import type { TaskOptions } from './task-options.js';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { sendRequest, type SubmittingClient } from './requests.js';
+import { sendRequest } from './requests.js';
 
 /** The parts of the scheduler that a task or workflow uses. */
 export interface Submitter {
   /** Throws SchedulerUnavailable unless the scheduler is running. */
-  readonly client: () => SubmittingClient;
+  readonly client: () => Connection;
   readonly runs: Runs;
   readonly clock: Clock;
   /** Logs a warning about options that are valid, but probably not what the application means. */

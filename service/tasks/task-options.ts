@@ -27,6 +27,7 @@ import { t } from '../../runtime/schema/schema.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';
 import { isDate } from '../values/kinds.js';
+import type { Queryable } from '../outbox/table.js';
 
 /** A cluster-wide concurrency limit or rate limit for runs. */
 export type LimitOptions = Omit<StartLimit, 'key'> & {
@@ -103,6 +104,11 @@ export interface SubmitOptions {
   readonly namespace?: string;
   /** Each field overrides the same field of the task's route. */
   readonly route?: Route;
+  /**
+   * The PostgreSQL client or query function of an open transaction. The run is written to the outbox table in that
+   * transaction, and a relay submits it after the commit. See `Scheduler.relay`.
+   */
+  readonly transaction?: Queryable;
 }
 
 /** Defines when a schedule is due. Also says how to handle late or overlapping ticks (a tick is one due time). */
@@ -155,6 +161,7 @@ const SUBMIT_OPTIONS = {
   limit: true,
   route: true,
   namespace: true,
+  transaction: true,
 } satisfies Record<keyof SubmitOptions, true>;
 const TASK_OPTIONS = {
   retry: true,

@@ -1,9 +1,9 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { fannedOut, inNamespace, type FanOut } from '../../scheduler/model/index.js';
+import { fannedOut, inNamespace, type FanOut, type StoredValue } from '../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { TaskRejected } from './errors.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './workflows/fan-out.js';
-import { submitTask, type Accepted } from './requests.js';
+import { submitTask } from './requests.js';
 import type { Run } from './runs.js';
 import { submitAll } from './submit-all.js';
 import { Submittable, type Submitter } from './submittable.js';
@@ -20,6 +20,7 @@ import {
 } from './task-options.js';
 import { Versions } from './versions.js';
 import { storedInput, validInput } from './input.js';
+import { submitInTransaction } from './transactions.js';
 
 /** A named kind of work that can be submitted and scheduled. Created by `Scheduler.handle` or `Scheduler.task`. */
 export class Task<Input, Result> extends Submittable {
@@ -50,15 +51,30 @@ export class Task<Input, Result> extends Submittable {
     return new Task(this.name, this.options, this.submitter, this.schema, broadcastOf(options)[0]);
   }
 
-  #submit(task: TaskDefinition): Promise<Accepted> {
-    if (this.fanOut === undefined) return submitTask(this.submitter.client, task);
+  #withFanOut(task: TaskDefinition): TaskDefinition {
+    if (this.fanOut === undefined) return task;
     // For a sharded or broadcast task, `heartbeatMs` applies to each child run. The parent sends no heartbeats.
     const { heartbeatMs: _heartbeatMs, ...whole } = task;
-    return submitTask(this.submitter.client, { ...whole, ...fannedOut(task, this.fanOut) });
+    return { ...whole, ...fannedOut(task, this.fanOut) };
+  }
+
+  /** Stays synchronous without a schema, so that `submitAll` can measure how long encoding blocks the event loop. */
+  #define(input: Input, options: SubmitOptions): TaskDefinition | Promise<TaskDefinition> {
+    const ownOptions = optionsOfSubmission(this.options, options);
+    const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
+    const define = (stored: StoredValue): TaskDefinition => {
+      this.submitter.inspect(this.name, ownOptions);
+      const task = definitionOf(this.name, this.name, stored, schedule, ownOptions, options.key);
+      return this.#withFanOut(routedAs(task, options));
+    };
+    return this.schema === undefined
+      ? define(storedInput(input))
+      : validInput(this.name, this.schema, input).then(define);
   }
 
   /**
-   * Submits one run. Resolves once the run is durable, so that it survives a crash of any process.
+   * Submits one run. Resolves once the run is durable, so that it survives a crash of any process. With a `transaction`,
+   * it resolves once the outbox row is written, and rejects with any error from the query.
    * @throws TaskRejected if the input or an option is invalid, or a quota is exceeded.
    * @throws SchedulerUnavailable if the scheduler is not running or does not respond.
    * @example
@@ -67,16 +83,11 @@ export class Task<Input, Result> extends Submittable {
    * ```
    */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result>> {
-    const { key = '' } = options;
-    const ownOptions = optionsOfSubmission(this.options, options);
-    const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
-    // Stay synchronous without a schema, so that `submitAll` can measure how long encoding blocks the event loop.
-    const stored = this.schema === undefined ? storedInput(input) : await validInput(this.name, this.schema, input);
-    this.submitter.inspect(this.name, ownOptions);
-    const accepted = await this.#submit(
-      routedAs(definitionOf(this.name, this.name, stored, schedule, ownOptions, key), options),
-    );
-    return this.submitter.runs.submitted(accepted, key !== '');
+    const { key = '', transaction } = options;
+    const defined = this.#define(input, options);
+    const task = 'then' in defined ? await defined : defined;
+    if (transaction !== undefined) return (await submitInTransaction<Result>(this.submitter, transaction, [task]))[0]!;
+    return this.submitter.runs.submitted(await submitTask(this.submitter.client, task), key !== '');
   }
 
   /** Submits one run per input, and resolves with the runs in order. If it rejects, some may have been submitted. */
@@ -85,7 +96,10 @@ export class Task<Input, Result> extends Submittable {
       throw new TaskRejected(
         'key: would deduplicate all inputs into one run; call submit() with a separate key for each',
       );
-    return submitAll(inputs, (input) => this.submit(input, options), this.submitter.clock);
+    const { clock } = this.submitter;
+    if (options.transaction === undefined) return submitAll(inputs, (input) => this.submit(input, options), clock);
+    const tasks = await submitAll(inputs, async (input) => this.#define(input, options), clock);
+    return submitInTransaction(this.submitter, options.transaction, tasks);
   }
 
   /**
@@ -100,6 +114,7 @@ export class Task<Input, Result> extends Submittable {
    */
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
     const stored = await validInput(this.name, this.schema, input);
-    await this.#submit(inNamespace(definitionOf(id, this.name, stored, cronOf(when), this.options)));
+    const task = inNamespace(definitionOf(id, this.name, stored, cronOf(when), this.options));
+    await submitTask(this.submitter.client, this.#withFanOut(task));
   }
 }

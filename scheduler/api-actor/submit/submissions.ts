@@ -1,8 +1,7 @@
 import type { Settled } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { hasReusableKey, type TaskDefinition } from '../../model/task.js';
+import { executionIdOf, hasReusableKey, type TaskDefinition } from '../../model/task.js';
 import { newExecution } from '../../model/execution/execution.js';
-import { dedupedExecutionId, submittedExecutionId } from '../../model/execution/ids.js';
 import { foundIn } from '../../store/operations.js';
 import { traceIn, versionForTrace, type TraceHeaders } from '../../model/execution/trace.js';
 import {
@@ -18,7 +17,8 @@ import { askForSlotsNow, countGiven } from '../../dispatcher/reservation/api-sid
 import { isTaskBlocked, keepsBuffers, versionStatus } from '../version-gate.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
 import type { ApiContext, ApiState } from '../state.js';
-import type { CreateContinuation } from '../continuations.js';
+import { createFromRow, isRowRefused, rowConflicted } from './outbox.js';
+import type { CreateContinuation, OutboxEpoch } from '../continuations.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { askToRetry, fail, reject, rejectSubmission, type Submitter } from '../../requests/responses.js';
 import { cancelUnstartedRuns } from '../schedules/unstarted-runs.js';
@@ -34,7 +34,7 @@ import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../re
  */
 const TRACE_WAIT_MS = 5_000;
 
-export function submit(context: ApiContext, state: ApiState, request: RequestOf<'submit'>): void {
+export function submit(context: ApiContext, state: ApiState, request: RequestOf<'submit'>, row?: OutboxEpoch): void {
   const { submissionId, keepsSchedule } = request;
   const submitter = { submissionId, replyTo: context.replyTo(), ...(keepsSchedule === true && { keepsSchedule }) };
   const dropsBuffers = hasInputTypes(request.task) && !keepsBuffers(context, state);
@@ -49,7 +49,13 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
   const status = trace && versionStatus(context, state, versionForTrace(trace), TRACE_WAIT_MS);
   if (status === 'awaited') return askToRetry(context, submitter);
   // The trace context is dropped if older nodes in the cluster could not read it.
-  submitRun(context, state, submitter, task, status === 'reached' ? trace : undefined);
+  submitRun(context, state, row ? { ...submitter, row } : submitter, task, status === 'reached' ? trace : undefined);
+}
+
+export function submitRow(context: ApiContext, state: ApiState, request: RequestOf<'submit-row'>): void {
+  const { submissionId, task, outbox, epoch } = request;
+  if (isRowRefused(context, state, request)) return;
+  submit(context, state, { submissionId, task, keepsSchedule: true }, { outbox, epoch });
 }
 
 /** Handles each run like a `submit`, but validates the shared definition once. */
@@ -86,7 +92,7 @@ function isReady({ epochMs, options, store }: ApiState): boolean {
 function submitRun(
   context: ApiContext,
   state: ApiState,
-  submitter: Submitter & { readonly keepsSchedule?: true },
+  submitter: Submitter & Pick<CreateContinuation, 'keepsSchedule' | 'row'>,
   task: TaskDefinition,
   trace: TraceHeaders | undefined,
 ): void {
@@ -97,7 +103,8 @@ function submitRun(
   const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
   const execution = trace === undefined ? created : { ...created, trace };
   const submission: CreateContinuation = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...submitter };
-  if (hasReusableKey(task)) createUnlessKeyIsHeld(context, state, submission);
+  if (submission.row) createFromRow(context, state, submission, submission.row);
+  else if (hasReusableKey(task)) createUnlessKeyIsHeld(context, state, submission);
   else if (delayMs === 0) createWithSlotIfFree(context, state, submission);
   else createQueued(context, state, submission);
 }
@@ -129,20 +136,12 @@ function finishSubmission(
   const isDone = settled.kind === 'done';
   const { execution, triesLeft } = submission;
   const [open, done, schedule] = settled.results.map(foundIn);
-  if (isDone || (open ?? done) !== undefined) return accept(context, submission, execution.executionId, !isDone);
+  const hasRun = (open ?? done) !== undefined;
+  if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
+  if (isDone || hasRun) return accept(context, submission, execution.executionId, !isDone);
   if (hasReusableKey(execution.task)) return createUnlessKeyIsHeld(context, state, submission);
   const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (triesLeft === 0 || ending === undefined) return askToRetry(context, submission);
   createQueued(context, state, { ...submission, triesLeft: triesLeft - 1, slotFrom: null }, ending);
-}
-
-/**
- * Returns the run id for a one-off task. The id comes from the dedupe key if that key never expires, and otherwise from
- * the submission id.
- */
-export function executionIdOf(task: TaskDefinition, submissionId: string): string {
-  return task.dedupeKey === '' || hasReusableKey(task)
-    ? submittedExecutionId(task.id, submissionId)
-    : dedupedExecutionId(task.id, task.dedupeKey);
 }

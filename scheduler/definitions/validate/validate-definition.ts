@@ -19,9 +19,10 @@ const DATA_FORM = `use plain data nested at most ${LIMITS.storedDepth} levels de
 
 /**
  * Validates a definition that was built in code or received in a message, by the same rules as a definitions file.
- * Returns the first error as `field: reason`, or undefined if the definition is valid.
+ * Returns the first error as `field: reason`, or undefined if the definition is valid. Only a cron schedule needs
+ * the calendar.
  */
-export function findDefinitionFault(task: TaskDefinition, calendar: Calendar): string | undefined {
+export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | null): string | undefined {
   const shape = taskDefinitionType.check(task, 'task');
   if (shape !== undefined) return shape;
   const notPlain = findNotPlain(task, 'task', LIMITS.storedDepth);
@@ -88,12 +89,12 @@ function validateNestedSteps(steps: readonly Step[], outer: Enclosing | undefine
   return undefined;
 }
 
-function validateSchedule({ schedule }: TaskDefinition, calendar: Calendar): string | undefined {
+function validateSchedule({ schedule }: TaskDefinition, calendar: Calendar | null): string | undefined {
   if (schedule.kind === 'now') return undefined;
   const boundsError = validateFields(FIELDS[schedule.kind], schedule, 'schedule.');
   if (boundsError !== undefined || schedule.kind === 'delay') return boundsError;
   const { expression, timeZone, rules } = schedule;
-  const error = validateDays(rules ?? {}) ?? calendar.findFault(expression, timeZone, rules);
+  const error = validateDays(rules ?? {}) ?? calendar?.findFault(expression, timeZone, rules);
   return error && `schedule: ${error}`;
 }
 

@@ -1,4 +1,4 @@
-import { inNamespace, namespaceOf } from '../../../scheduler/model/index.js';
+import { inNamespace, namespaceOf, qualified } from '../../../scheduler/model/index.js';
 import { REMOTE_PATH, type StreamRequestBody, type ControlReply } from '../../control/control-protocol.js';
 import { plainText, type RouteRequest, type Reply, type Route } from '../route.js';
 
@@ -36,9 +36,11 @@ export function confineRequest({ path, remote }: Route, asked: RouteRequest): Ro
 /** Restricts a control request to a namespace. Undefined if the request targets anything outside that namespace. */
 export function confineControlRequest(request: StreamRequestBody, namespace: string): StreamRequestBody | undefined {
   if (isOneOf(request, 'hello', 'status', 'diagnose', 'workers')) return request;
-  if (isOneOf(request, 'submit')) {
-    const isOwn = ['', namespace].includes(namespaceOf(request.task.id));
-    return isOwn ? { ...request, task: inNamespace(request.task, namespace) } : undefined;
+  if (isOneOf(request, 'submit')) return confineSubmission(request, namespace);
+  if (isOneOf(request, 'submit-row', 'outbox-rows', 'forget-rows')) {
+    if (!['', namespace].includes(namespaceOf(request.outbox))) return undefined;
+    const own = { ...request, outbox: qualified(namespace, request.outbox) };
+    return own.verb === 'submit-row' ? confineSubmission(own, namespace) : own;
   }
   if (isOneOf(request, 'paused-tasks') && request.name !== undefined) {
     return namespaceOf(request.name) === namespace ? request : undefined;
@@ -54,6 +56,14 @@ export function confineControlRequest(request: StreamRequestBody, namespace: str
   }
   const isOfSchedule = isOneOf(request, 'ticks', 'change-schedule', 'backfill-schedule', 'run-schedule');
   return isOfSchedule && namespaceOf(request.taskId) === namespace ? request : undefined;
+}
+
+function confineSubmission(
+  request: Extract<StreamRequestBody, { verb: 'submit' | 'submit-row' }>,
+  namespace: string,
+): StreamRequestBody | undefined {
+  const isOwn = ['', namespace].includes(namespaceOf(request.task.id));
+  return isOwn ? { ...request, task: inNamespace(request.task, namespace) } : undefined;
 }
 
 function isOneOf<Verb extends StreamRequestBody['verb']>(

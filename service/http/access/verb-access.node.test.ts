@@ -43,6 +43,13 @@ const VERBS: Readonly<Record<string, Row>> = {
   workers: [READERS, 'always', none],
   submit: [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ submissionId: 's', task: taskOf(`${namespace}:b`) })],
   'retry-run': [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ ...run(namespace), submissionId: 'r' })],
+  'submit-row': [
+    [...OPERATORS, ...PRODUCERS],
+    'own',
+    (namespace) => ({ submissionId: 's', task: taskOf(`${namespace}:c`), outbox: 'o', epoch: 0 }),
+  ],
+  'outbox-rows': [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ outbox: `${namespace}:o` })],
+  'forget-rows': [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ outbox: `${namespace}:o`, rows: ['s'] })],
   show: [[...READERS, ...PRODUCERS], 'own', run],
   result: [[...READERS, ...PRODUCERS], 'own', run],
   'held-back': [[...READERS, ...PRODUCERS], 'own', run],

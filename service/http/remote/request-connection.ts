@@ -79,7 +79,7 @@ export class RequestConnection extends LineConnection {
     }
     if (request.verb === 'result') return this.#awaitResult(request);
     if (request.verb === 'instances' && request.unlike !== undefined) return this.#awaitInstances(request);
-    const ownWeight = request.verb === 'submit' ? 1 : PAGED.has(request.verb) ? PAGE_WEIGHT : RECORD_WEIGHT;
+    const ownWeight = isSubmission(request) ? 1 : PAGED.has(request.verb) ? PAGE_WEIGHT : RECORD_WEIGHT;
     const weight = ownWeight + Math.floor(line.length / LENGTH_PER_WEIGHT);
     this.occupy(weight);
     this.#respond(request.id, this.#execute(request), () => this.release(weight));
@@ -100,7 +100,7 @@ export class RequestConnection extends LineConnection {
 
   async #execute(request: Exclude<StreamRequest, { verb: 'result' }>): Promise<object> {
     const verbs = this.services.verbs();
-    if (request.verb === 'submit') return this.#submit(request);
+    if (isSubmission(request)) return this.#submit(request);
     if (request.verb === 'hello') {
       const { node, coordinator, version = 1 } = verbs.status();
       const { role, namespace } = this.caller;
@@ -115,7 +115,7 @@ export class RequestConnection extends LineConnection {
     return confineReply(reply, this.caller.namespace);
   }
 
-  async #submit(request: RequestOf<'submit'>): Promise<ControlReply> {
+  async #submit(request: RequestOf<'submit' | 'submit-row'>): Promise<ControlReply> {
     const { task, submissionId } = request;
     const isSchedule = task.schedule.kind === 'cron';
     if (!isSchedule) this.#submissions.set(task.id, (this.#submissions.get(task.id) ?? 0) + 1);
@@ -186,4 +186,8 @@ export class RequestConnection extends LineConnection {
     }
     this.#submissions.clear();
   }
+}
+
+function isSubmission(request: StreamRequest): request is RequestOf<'submit' | 'submit-row'> {
+  return request.verb === 'submit' || request.verb === 'submit-row';
 }

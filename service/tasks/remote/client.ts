@@ -15,6 +15,9 @@ import { fetchTransport } from './fetch-transport.js';
 import { RemoteConnection } from './remote-connection.js';
 import { RequestQueue } from './request-queue.js';
 import { clusterOf, type ConnectionSettings } from './settings.js';
+import type { OutboxRelay } from '../../outbox/relay.js';
+import type { Queryable } from '../../outbox/table.js';
+import { startRelay, type RelayOptions } from '../transactions.js';
 
 export interface ClientSettings extends ConnectionSettings {
   /** Replaces the global `fetch`, for example to trust a private certificate authority or to use a proxy. */
@@ -39,6 +42,7 @@ export class Client {
   readonly schedules: Omit<Schedules, 'diff'>;
   readonly #queue: RequestQueue;
   readonly #submitter: Submitter;
+  readonly #relays: OutboxRelay[] = [];
 
   /** @throws TypeError if a setting is invalid, or if the token would be sent to another machine unencrypted. */
   constructor(settings: ClientSettings) {
@@ -80,8 +84,18 @@ export class Client {
     return listRuns(this.#submitter.client, this.#submitter.runs, filter) as AsyncGenerator<ListedRun<Input>, void>;
   }
 
-  /** Rejects all pending and future calls with `SchedulerUnavailable`. */
+  /** See `Scheduler.relay`. A relay keeps the process alive until it or the client is closed. */
+  relay(database: Queryable, options: RelayOptions = {}): OutboxRelay {
+    const relay = startRelay(this.#submitter, database, options, (level, event, fields) => {
+      if (level !== 'info') globalThis.console.warn(event, fields);
+    });
+    this.#relays.push(relay);
+    return relay;
+  }
+
+  /** Stops the relays, and rejects all pending and future calls with `SchedulerUnavailable`. */
   close(): void {
+    for (const relay of this.#relays) void relay.close();
     this.#queue.close();
   }
 }

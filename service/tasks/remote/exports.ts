@@ -12,3 +12,6 @@ export type { Run, RunProgress, RunState } from '../runs.js';
 export type { ListedRun, RunFilter } from '../listed-runs.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from '../task-options.js';
 export { SchedulerUnavailable, TaskFailed, TaskRejected } from '../errors.js';
+export { OUTBOX_TABLES, type Queryable } from '../../outbox/table.js';
+export type { OutboxRelay } from '../../outbox/relay.js';
+export type { RelayOptions } from '../transactions.js';

@@ -13,15 +13,18 @@ const KINDS: Readonly<Record<SchedulerRequest['type'], RequestKind>> = Object.fr
   ticks: 'read',
   quotas: 'read',
   'paused-tasks': 'read',
+  'outbox-rows': 'read',
   workers: 'read',
   rollouts: 'read',
   instances: 'read',
   'choose-instance': 'read',
   // These carry a submission id, which the cluster deduplicates.
   submit: 'idempotent',
+  'submit-row': 'idempotent',
   'retry-run': 'idempotent',
   'run-schedule': 'idempotent',
   // These set a value.
+  'forget-rows': 'idempotent',
   'set-quota': 'idempotent',
   'change-task': 'idempotent',
   'register-instance': 'idempotent',
@@ -40,6 +43,7 @@ type ResultResponse =
 /** A connection to a cluster's HTTP API. */
 export class RemoteConnection implements Connection {
   readonly nextSubmissionId = randomSubmissionIds();
+  namespace: string | undefined;
 
   constructor(protected readonly queue: RequestQueue) {}
 
@@ -64,6 +68,7 @@ export class RemoteConnection implements Connection {
   /** Checks that the cluster responds and accepts the token. Resolves with the name of its coordinator. */
   async hello(): Promise<string> {
     const response = unwrapReply(await this.queue.call({ verb: 'hello' }, 'read'));
+    this.namespace = (response as { readonly namespace?: string }).namespace;
     return (response as { readonly coordinator: string }).coordinator;
   }
 }

@@ -52,6 +52,7 @@ import type {
 } from './workflow-types.js';
 import type { Stored } from '../../values/stored.js';
 import { validInput } from '../input.js';
+import { submitInTransaction } from '../transactions.js';
 
 /** The workflow's type after adding step `Id`. If a step in `Before` can be skipped, then so can `Id`. */
 type With<Input, Parsed, StepResults, Skippable, Id extends string, Before, Returned> = Workflow<
@@ -287,7 +288,10 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     const stored = await validInput(this.name, this.schema, input);
     const task = this.#definition(this.name, stored, schedule, options);
     this.submitter.inspect(this.name, optionsOfSubmission(this.options, options));
-    const accepted = await submitTask(this.submitter.client, routedAs(task, options));
+    const routed = routedAs(task, options);
+    if (options.transaction !== undefined)
+      return (await submitInTransaction<never>(this.submitter, options.transaction, [routed]))[0]!;
+    const accepted = await submitTask(this.submitter.client, routed);
     return this.submitter.runs.of(accepted.executionId, accepted.isDuplicate);
   }
 

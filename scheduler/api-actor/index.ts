@@ -1,1 +1,0 @@
-export { executionIdOf } from './submit/submissions.js';

@@ -1,0 +1,102 @@
+import { findDefinitionFault } from '../../scheduler/definitions/index.js';
+import {
+  executionIdOf,
+  hasReusableKey,
+  inNamespace,
+  namespaceOf,
+  type TaskDefinition,
+} from '../../scheduler/model/index.js';
+import type { Log } from '../log/log.js';
+import { isPool } from '../outbox/listener.js';
+import { OutboxRelay } from '../outbox/relay.js';
+import { isQueryable, OutboxTable, type NewRow, type Queryable } from '../outbox/table.js';
+import type { Clock } from './clock.js';
+import { SchedulerUnavailable, TaskRejected } from './errors.js';
+import type { SubmittingClient } from './requests.js';
+import type { Run } from './runs.js';
+import type { Submitter } from './submittable.js';
+import { requireKnown } from './task-options.js';
+
+export interface RelayOptions {
+  /** How often to look for rows without a notification, and to retry after an error. 10 to 60,000 ms. Default 1,000. */
+  readonly pollMs?: number;
+  /** Receives the relay's log events. Default: the scheduler's log, or `console.warn` for a `Client`. */
+  readonly log?: Log;
+}
+
+/** How long a run's handle waits for the relay. A rollback leaves no trace, so only a timeout can end the wait. */
+const ARRIVAL_MS = 60_000;
+const ARRIVAL_POLL_MIN_MS = 10;
+const ARRIVAL_POLL_MAX_MS = 1_000;
+
+/** Writes one outbox row per definition in the application's transaction. It sends nothing to the cluster. */
+export async function submitInTransaction<Result>(
+  submitter: Submitter,
+  transaction: Queryable,
+  tasks: readonly TaskDefinition[],
+): Promise<readonly Run<Result>[]> {
+  if (!isQueryable(transaction))
+    throw new TaskRejected('transaction: expected a query function, or an object with a query method');
+  if (isPool(transaction))
+    throw new TaskRejected('transaction: is a pool, which has no transaction; pass the client that ran BEGIN');
+  const rows = tasks.map((task) => rowOf(submitter.client(), task));
+  await new OutboxTable(transaction).insert(rows);
+  return rows.map(({ runId }) => relayedRun(submitter, runId));
+}
+
+function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
+  // The cluster would put the task into the token's namespace, which changes the run id.
+  const task = namespaceOf(given.id) === '' ? inNamespace(given, client.namespace) : given;
+  // The caller is gone by the time the cluster sees the row, so it must hear of a mistake now.
+  const error = findDefinitionFault(task, null);
+  if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
+  if (hasReusableKey(task)) {
+    throw new TaskRejected(
+      `${task.id}: with dedupeForMs or dedupeWhileOpen, the id of a run with a key is unknown until the cluster has ` +
+        'seen it; leave out the key, that option or the transaction',
+    );
+  }
+  const id = client.nextSubmissionId();
+  return { id, runId: executionIdOf(task, id), task };
+}
+
+/** A handle whose `result` and `cancel` wait until the cluster knows the run. */
+function relayedRun<Result>({ client, runs, clock }: Submitter, id: string): Run<Result> {
+  const run = runs.of<Result>(id);
+  return {
+    ...run,
+    result: () => awaitArrival(id, clock, async () => (await client().ended(id)) !== null).then(run.result),
+    cancel: () => awaitArrival(id, clock, async () => (await run.state()) !== undefined).then(run.cancel),
+  };
+}
+
+/** Only the pauses count towards the timeout, so an outage of the cluster does not use it up. */
+async function awaitArrival(id: string, clock: Clock, isKnown: () => Promise<boolean>): Promise<void> {
+  for (let waitedMs = 0; waitedMs < ARRIVAL_MS;) {
+    if (await isKnown()) return;
+    const pauseMs = Math.min(waitedMs + ARRIVAL_POLL_MIN_MS, ARRIVAL_POLL_MAX_MS);
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    waitedMs += pauseMs;
+  }
+  throw new SchedulerUnavailable(
+    `${id} has not reached the cluster within ${ARRIVAL_MS / 1_000} s, or has been removed from the history; ` +
+      'check that its transaction has committed and that a relay is running, and look for an error in orrery_outbox',
+    true,
+  );
+}
+
+/** See `Scheduler.relay`. */
+export function startRelay(
+  { client, clock }: Submitter,
+  database: Queryable,
+  options: RelayOptions,
+  defaultLog: Log,
+): OutboxRelay {
+  if (!isQueryable(database))
+    throw new TaskRejected('relay: expected a pg pool, a query function, or an object with a query method');
+  requireKnown(options, { pollMs: true, log: true });
+  const { pollMs = 1_000, log = defaultLog } = options;
+  if (!Number.isInteger(pollMs) || pollMs < 10 || pollMs > 60_000)
+    throw new TaskRejected(`pollMs: expected a whole number from 10 to 60,000, got ${pollMs}`);
+  return new OutboxRelay(database, { ask: async (request) => client().ask(request), clock, pollMs, log });
+}
