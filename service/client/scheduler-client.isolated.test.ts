@@ -127,7 +127,7 @@ it('gives each submission of a batch its own response, and retries only the unav
   await vi.advanceTimersByTimeAsync(0);
   const rejected = { type: 'rejected', submissionId: '2', reason: 'too large' };
   const others = [rejected, unavailable, unavailable].map((one, n) => ({ index: n + 1, answer: one }));
-  answer(1, { type: 'submitted-many', others } as Message);
+  answer(1, { type: 'submitted-many', others });
   expect(await replies[0]).toMatchObject({ result: { type: 'accepted', executionId: 'mail=1', isDuplicate: false } });
   expect(await replies[1]).toEqual({ ok: true, result: rejected });
   vi.advanceTimersByTime(1000);
