@@ -45,10 +45,11 @@ export class HuntPool {
       minThreads: workers,
       maxThreads: workers,
       atomics: placementUsesThreads ? 'disabled' : 'sync',
-      resourceLimits: {
-        maxYoungGenerationSizeMb: YOUNG_GENERATION_MB,
-        ...(memoryMb !== undefined && { maxOldGenerationSizeMb: memoryMb }),
-      },
+      // A heap limit must mean the same here as in the thread that replays the seed.
+      resourceLimits:
+        memoryMb === undefined
+          ? { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB }
+          : { maxOldGenerationSizeMb: memoryMb },
     });
     // The pool replaces a thread that dies between jobs. A thread that dies during a job rejects that job.
     this.pool.on('error', () => undefined);
