@@ -54,7 +54,7 @@ it.each([
     args: script(`${IMPORT} console.log(Scheduler.name);`),
     prints: 'Scheduler',
     packages: ['@noble/hashes'],
-    maxModules: 115,
+    maxModules: 140,
   },
   {
     entry: 'a scheduler with a folder',

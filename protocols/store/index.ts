@@ -14,7 +14,7 @@ export {
 export { changeIndexFrom, compactChanges, recordChange } from './history/history.js';
 export { freezeEntries, readFrozen, readFrozenPage, thawEntries } from './snapshots/frozen-entries.js';
 export { imageOfStore, imageWithoutEntries, stateHash, storeOfImage, type StoreImage } from './snapshots/image.js';
-export { fingerprintOf, plainEqual, plainSizeBytes } from './data/plain-value.js';
+export { fingerprintOf, plainEqual, plainSizeBytes } from '../../runtime/schema/plain-value.js';
 export { checkpointLeases, type LeaseCheckpoint, type StoreEntry } from './leases/leases.js';
 export {
   awaitNextCheckpoint,

@@ -1,7 +1,7 @@
 import { assert } from '../../runtime/assert.js';
 import type { WatchEvent } from '../coordinator/index.js';
 import { changeIndexFrom, firstKeptRevision } from './history/history.js';
-import { plainSizeBytes } from './data/plain-value.js';
+import { plainSizeBytes } from '../../runtime/schema/plain-value.js';
 import { hasPrefix, isWithin, type Span } from './data/sorted-keys.js';
 import type { Change, ChangeHistory } from './store.js';
 

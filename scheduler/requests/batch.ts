@@ -1,4 +1,4 @@
-import { plainEqual } from '../../protocols/store/data/plain-value.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
 import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import { messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 import { submittedExecutionId } from '../model/execution/ids.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isPlain, type Plain } from '../../runtime/schema/data.js';
-import { comparePlain, plainEqual } from '../../protocols/store/data/plain-value.js';
+import { comparePlain, plainEqual } from '../../runtime/schema/plain-value.js';
 import { boundsOfKind, decodeValue, encodeValue } from './values.js';
 
 const text = fc.string({ unit: 'binary' }).map((drawn) => drawn.toWellFormed());

@@ -3,7 +3,7 @@ import { fnv1a } from '../../../runtime/codec/string-hash.js';
 import type { KeyValue } from '../../coordinator/index.js';
 import { packEntry, unpackEntry, type PackedEntry } from '../packing/packed-entry.js';
 import { skimPage } from '../packing/skimmed-page.js';
-import { plainSizeBytes } from './plain-value.js';
+import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 import { addKey, addKeys, isWithin, leastOf, removeKeys, type Span } from './sorted-keys.js';
 import type { Page, Store } from '../store.js';
 

@@ -1,7 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { Compare, KeyValue } from '../../coordinator/index.js';
 import { entriesWithin, entryOf } from '../data/entries.js';
-import { comparePlain, plainEqual } from '../data/plain-value.js';
+import { comparePlain, plainEqual } from '../../../runtime/schema/plain-value.js';
 import type { Span } from '../data/sorted-keys.js';
 import type { Store } from '../store.js';
 

@@ -2,7 +2,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { KeyValue, Operation, OperationResult, Sort } from '../../coordinator/index.js';
 import { failed, type Outcome } from '../command.js';
 import { countEntriesWithin, entriesWithin, entriesWithNewest, entryOf } from '../data/entries.js';
-import { comparePlain } from '../data/plain-value.js';
+import { comparePlain } from '../../../runtime/schema/plain-value.js';
 import type { Span } from '../data/sorted-keys.js';
 import type { Store } from '../store.js';
 import { entriesAt, versionAt } from '../history/versions.js';

@@ -3,7 +3,7 @@ import type { Compare, Operation } from '../../coordinator/index.js';
 import type { StoreCommand, Transaction } from '../command.js';
 import { findDuplicateKey } from './duplicate-keys.js';
 import type { StoreLimits } from '../limits.js';
-import { plainSizeBytes } from '../data/plain-value.js';
+import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 
 /**
  * Validates a well-formed command. Returns an error message that says where the problem is and how to fix it, or

@@ -10,7 +10,7 @@ import {
   pageFrom,
   sealPage,
 } from '../data/pages.js';
-import { plainSizeBytes } from '../data/plain-value.js';
+import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 import { addKey, emptyKeys, keysWithin, type Span } from '../data/sorted-keys.js';
 import type { FrozenEntries, Page, Store } from '../store.js';
 

@@ -6,7 +6,7 @@ import { firstKeptRevision } from '../history/history.js';
 import type { StoreLimits } from '../limits.js';
 import { unpackEntry, type PackedEntry } from '../packing/packed-entry.js';
 import { addPage, isWorthAPage, pageOf, pageOfList } from '../data/pages.js';
-import { digestHex, digestPlain, newDigest } from '../data/plain-value.js';
+import { digestHex, digestPlain, newDigest } from '../../../runtime/schema/plain-value.js';
 import { appendKey } from '../data/sorted-keys.js';
 import { emptyStore, type Change, type PastVersion, type Store } from '../store.js';
 import { indexPast, supersede } from '../history/versions.js';

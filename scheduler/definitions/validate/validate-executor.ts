@@ -1,4 +1,4 @@
-import { plainSizeBytes } from '../../../protocols/store/index.js';
+import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import {
   HASH_KEY_LENGTH,

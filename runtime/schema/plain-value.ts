@@ -1,4 +1,4 @@
-import type { Plain } from '../../../runtime/schema/data.js';
+import type { Plain } from './data.js';
 
 type Fields = { readonly [key: string]: Plain };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Plain } from '../../../runtime/schema/data.js';
+import type { Plain } from './data.js';
 import { comparePlain, fingerprintOf, plainEqual, plainSizeBytes } from './plain-value.js';
 
 const bytes = (...octets: number[]): Uint8Array => new Uint8Array(octets);
