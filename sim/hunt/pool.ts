@@ -23,12 +23,6 @@ const POLL_INTERVAL_MS = 1_000;
 /** The time allowed for loading a scenario's modules before its first run. */
 const LOADING_MS = 60_000;
 
-/**
- * Almost everything that a run allocates is garbage when the run ends. With V8's default of 48 MB, most of it would be
- * copied to the old generation first.
- */
-const YOUNG_GENERATION_MB = 192;
-
 /** Worker threads that execute jobs. A worker that crashes or hangs loses only its own job. */
 export class HuntPool {
   private readonly pool: Piscina<SentJob, JobResult>;
@@ -45,11 +39,7 @@ export class HuntPool {
       minThreads: workers,
       maxThreads: workers,
       atomics: placementUsesThreads ? 'disabled' : 'sync',
-      // A heap limit must mean the same here as in the thread that replays the seed.
-      resourceLimits:
-        memoryMb === undefined
-          ? { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB }
-          : { maxOldGenerationSizeMb: memoryMb },
+      ...(memoryMb === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: memoryMb } }),
     });
     // The pool replaces a thread that dies between jobs. A thread that dies during a job rejects that job.
     this.pool.on('error', () => undefined);
