@@ -1,7 +1,7 @@
 // The scenario that the benchmark's worker thread loads. Only that thread can measure its own heap.
 import { BroadcastChannel, isMainThread } from 'node:worker_threads';
 import type { Scenario } from '../../sim/user-index.js';
-import { shopScenario } from './shop.js';
+import { shopScenario, type ClientKind } from './shop.js';
 
 export const MEMORY_CHANNEL = 'bench-processes-memory';
 /**
@@ -12,6 +12,7 @@ export const READINGS = 3;
 
 type ShopParams = {
   readonly requests: number;
+  readonly client: ClientKind;
   readonly hasBackups: boolean;
   /** The heap is measured each time that this many seeds have run. */
   readonly sampleSeeds: number;
@@ -27,8 +28,8 @@ export function shopModule(params: ShopParams): string {
   return new URL(`?${encodeURIComponent(JSON.stringify(params))}`, import.meta.url).href;
 }
 
-function sampledShop({ requests, hasBackups, sampleSeeds }: ShopParams): Scenario {
-  const shop = shopScenario(requests, hasBackups);
+function sampledShop({ requests, client, hasBackups, sampleSeeds }: ShopParams): Scenario {
+  const shop = shopScenario(requests, client, hasBackups);
   const readings: Memory[] = [];
   let seedsRun = 0;
   return {

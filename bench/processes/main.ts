@@ -5,12 +5,14 @@ import { hunt } from '../../sim/hunt/index.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
 import { wholeNumbers } from '../flags.js';
 import { MEMORY_CHANNEL, READINGS, shopModule, type Memory } from './hunted.js';
+import { CLIENT_KINDS, type ClientKind } from './shop.js';
 
 const MEMORY_SAMPLES = 5;
 const RUN_TIMEOUT_MS = 600_000;
 
 interface Figures {
   readonly requests: number;
+  readonly client: ClientKind;
   readonly seeds: number;
   readonly stepsPerSeed: number;
   readonly simulatedSecondsPerSeed: number;
@@ -23,11 +25,20 @@ interface Figures {
 }
 
 /** Runs the same hunt as `orrery hunt --workers 1 --no-verify`. The times include starting its thread and compiling. */
-async function measure(requests: number, wantedSeeds: number, hasBackups: boolean): Promise<Figures> {
+async function measure(
+  requests: number,
+  client: ClientKind,
+  wantedSeeds: number,
+  hasBackups: boolean,
+): Promise<Figures> {
   const sampleSeeds = Math.max(READINGS, Math.ceil(wantedSeeds / MEMORY_SAMPLES));
   // The heap is measured at the start of a seed, so the last sample needs extra seeds.
   const seeds = sampleSeeds * MEMORY_SAMPLES + READINGS;
-  const reference = { module: shopModule({ requests, hasBackups, sampleSeeds }), export: 'default', params: {} };
+  const reference = {
+    module: shopModule({ requests, client, hasBackups, sampleSeeds }),
+    export: 'default',
+    params: {},
+  };
   const memory: Memory[] = [];
   const channel = new BroadcastChannel(MEMORY_CHANNEL);
   channel.onmessage = (event) => memory.push((event as { data: Memory }).data);
@@ -54,6 +65,7 @@ async function measure(requests: number, wantedSeeds: number, hasBackups: boolea
   if (failure !== undefined) throw new Error(`a seed failed, so the timing means nothing: ${JSON.stringify(failure)}`);
   return {
     requests,
+    client,
     seeds,
     stepsPerSeed: total.steps / seeds,
     simulatedSecondsPerSeed: total.simulatedMs / seeds / 1000,
@@ -80,7 +92,7 @@ function printTable(columns: readonly Figures[]): void {
     row('RSS MB after each fifth', ({ memory }) => memory.map(({ rssMb }) => whole(rssMb)).join(' ')),
   ];
   const output = processOutput();
-  const header = row('', ({ requests }) => `${whole(requests)} REQUESTS`);
+  const header = row('', ({ requests, client }) => `${whole(requests)} REQUESTS, ${client}`);
   const numberColumns = columns.map((_, index) => index + 1);
   output.print(renderTable(output, header, rows, numberColumns));
 }
@@ -88,6 +100,7 @@ function printTable(columns: readonly Figures[]): void {
 const { values } = parseArgs({
   options: {
     requests: { type: 'string', default: '100,1000' },
+    client: { type: 'string' },
     seeds: { type: 'string', default: '1000' },
     backups: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
@@ -96,12 +109,16 @@ const { values } = parseArgs({
 if (globalThis.gc === undefined) throw new Error('the benchmark needs node --expose-gc; use npm run bench:processes');
 const sizes = wholeNumbers('requests', values.requests, 10, 100_000);
 const seeds = wholeNumbers('seeds', values.seeds, 1, 1_000_000)[0]!;
+const clients = CLIENT_KINDS.filter((kind) => values.client === undefined || kind === values.client);
+if (clients.length === 0) throw new Error(`--client must be ${CLIENT_KINDS.join(' or ')}, got ${values.client}`);
 const columns: Figures[] = [];
 for (const requests of sizes) {
   // Larger workloads get fewer seeds, so that each takes about as long as the first.
   const count = Math.ceil((seeds * sizes[0]!) / requests);
-  console.error(`${count} seeds of ${requests} requests`);
-  columns.push(await measure(requests, count, values.backups));
+  for (const client of clients) {
+    console.error(`${count} seeds of ${requests} requests with ${client}`);
+    columns.push(await measure(requests, client, count, values.backups));
+  }
 }
 if (values.json) console.log(JSON.stringify(columns, undefined, 2));
 else printTable(columns);

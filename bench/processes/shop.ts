@@ -3,12 +3,16 @@ import { nodeProcess, scenario, type Scenario } from '../../sim/user-index.js';
 /** The client spreads its requests over this time. */
 const DURATION_MS = 20_000;
 
+/** How the client sends its requests: with `node:http`, or with `fetch`. */
+export const CLIENT_KINDS = ['http', 'fetch'] as const;
+export type ClientKind = (typeof CLIENT_KINDS)[number];
+
 /**
  * Three Express servers and a client, under the default faults. A run ends at the last response, so it has no idle time.
  * It fails if fewer than 90 % of the requests succeed, because failed requests would make it cheaper.
  * @param hasBackups Makes each server call another server for every request.
  */
-export function shopScenario(requests: number, hasBackups: boolean): Scenario {
+export function shopScenario(requests: number, client: ClientKind, hasBackups: boolean): Scenario {
   const servers = ['n1', 'n2', 'n3'];
   const backupOf = (node: string): string | undefined =>
     hasBackups ? servers[(servers.indexOf(node) + 1) % servers.length] : undefined;
@@ -17,7 +21,9 @@ export function shopScenario(requests: number, hasBackups: boolean): Scenario {
     programs: {
       server: (node) => [nodeProcess(new URL('./server.js', import.meta.url), { env: { BACKUP: backupOf(node) } })],
       client: () => [
-        nodeProcess(new URL('./client.js', import.meta.url), { env: { REQUESTS: requests, DURATION_MS } }),
+        nodeProcess(new URL('./client.js', import.meta.url), {
+          env: { REQUESTS: requests, CLIENT: client, DURATION_MS },
+        }),
       ],
     },
     setup: () => ({ nodes: [...servers.map((id) => ({ id, program: 'server' })), { id: 'client', role: 'client' }] }),
