@@ -1,6 +1,6 @@
-/** Sends HTTP requests. Node has a faster implementation than the one with `fetch`. */
+/** Sends HTTP requests. One implementation uses `fetch`, and a faster one for Node uses `node:http`. */
 export interface Transport {
-  /** Sends a POST, and streams the response to `receiver`. It calls the receiver only after it has returned. */
+  /** Sends a POST, and streams the response to `receiver`. The receiver is never called synchronously. */
   post(url: string, headers: Readonly<Record<string, string>>, body: string, receiver: Receiver): SentRequest;
 }
 

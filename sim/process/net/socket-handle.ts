@@ -143,7 +143,7 @@ export class SocketHandle implements EndpointOwner {
     return 0;
   }
 
-  /** Starts reading for a new owner, which must also learn of an end that the previous owner has seen. */
+  /** Restarts reading for a socket that takes over this handle. If the peer has closed, that socket gets EOF too. */
   resumeReading(): void {
     this.isReadFinished = false;
     this.reading = true;
