@@ -33,8 +33,13 @@ export function storedKey(key: string): string {
 /** A readable prefix, so that an operator can recognise the key, followed by a hash that makes it unique. */
 export function hashedKey(key: string): string {
   const readable = key.replace(/[^A-Za-z0-9.-]+/g, '_').replace(/^[_.-]+/, '');
+  const hash = hashOf(key);
+  return readable === '' ? hash : `${readable.slice(0, READABLE_LENGTH)}-${hash}`;
+}
+
+/** A hash of 32 hexadecimal digits. */
+export function hashOf(key: string): string {
   // Hashes UTF-16 code units, because UTF-8 maps all unpaired surrogates to the same bytes.
   const units = Uint8Array.from({ length: 2 * key.length }, (_, at) => key.charCodeAt(at >> 1) >> (8 * (at & 1)));
-  const hash = bytesToHex(sha256(units).subarray(0, HASH_BYTES));
-  return readable === '' ? hash : `${readable.slice(0, READABLE_LENGTH)}-${hash}`;
+  return bytesToHex(sha256(units).subarray(0, HASH_BYTES));
 }

@@ -5,6 +5,7 @@ import { executorType, simulateType } from '../task.js';
 import { contextFields, type Execution } from '../execution/records.js';
 import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
+import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
 
 /**
  * The executor normally ends a timed-out attempt and reports its output. The worker actor waits this much longer for
@@ -29,6 +30,8 @@ export type AttemptResult = WorkResult &
     readonly isStillRunning?: true;
     /** The handler has not failed, but wants to be run again after this delay. From cluster version 12. */
     readonly snoozeMs?: number;
+    /** Set if a durable function has not returned. */
+    readonly durable?: DurableEnd;
     /** The last progress that the attempt reported. */
     readonly progress?: Plain;
     /** The types of `value` and `progress`. An executor sets them only from cluster version 12. */
@@ -63,6 +66,8 @@ export const workInputType = t.object({
   /** The last progress that an earlier attempt reported. */
   checkpoint: t.optional(t.plain),
   checkpointTypes: t.optional(t.plain),
+  /** Set if the run is durable. */
+  durable: t.optional(durableWorkType),
   executor: executorType,
   simulate: simulateType,
   ...contextFields,

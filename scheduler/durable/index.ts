@@ -1,0 +1,11 @@
+export { childRunId } from '../model/durable/child-ids.js';
+export { DURABLE_LIMITS } from '../model/durable/limits.js';
+export type {
+  DurableEnd,
+  DurableWork,
+  InboxMessage,
+  JournalCall,
+  JournalCallOf,
+  JournalCursor,
+  JournalReply,
+} from '../model/durable/protocol.js';

@@ -1,0 +1,22 @@
+/** The limits of durable runs. Lengths are in characters of JSON. */
+export const DURABLE_LIMITS = Object.freeze({
+  /** A function must finish, or continue as new, before its journal has this many records or is this long. */
+  records: 50_000,
+  journalLength: 16_000_000,
+  /** The worker refuses appends beyond this many records. The room above `records` is for compensations. */
+  recordsWithCompensations: 100_000,
+  /** The records of one append. */
+  appendLength: 300_000,
+  /** The messages consumed, children created and children cancelled by one append, in total. etcd limits this. */
+  appendChanges: 25,
+  /** A signal is refused while the inbox has this many messages. */
+  bufferedMessages: 1_000,
+  signalLength: 65_536,
+  signalNameLength: 128,
+  /** How long a signal's dedupe key is remembered. */
+  signalKeyMs: 86_400_000,
+  /** How long the request id of a signal without a dedupe key is remembered. */
+  signalRetryMs: 600_000,
+  /** The name that identifies a child within its parent. */
+  stepLength: 256,
+});

@@ -1,0 +1,104 @@
+import { t, type Infer } from '../../../runtime/schema/schema.js';
+import { taskDefinitionType } from '../task.js';
+
+/*
+ * The calls that the executor of a durable run makes to its worker, and the worker's replies. An embedded executor and
+ * a remote worker use the same ones. Each call gets one reply, and is safe to repeat. The scheduler does not interpret
+ * the journal's records.
+ */
+
+const messageBodies = {
+  signal: { name: t.string, value: t.plain, types: t.optional(t.plain) },
+  /** `executionId` identifies the child. `error` is '' if it succeeded. */
+  'child-ended': {
+    executionId: t.string,
+    step: t.string,
+    state: t.oneOf('SUCCEEDED', 'FAILED', 'CANCELLED'),
+    value: t.plain,
+    types: t.optional(t.plain),
+    error: t.string,
+  },
+  /** Cancellation was requested. This message cannot be consumed, so every later attempt sees it too. */
+  cancel: { reason: t.string },
+};
+
+/** A message as it is stored. `atMs` is the cluster time at which it was sent. */
+export const storedMessageType = t.object({ atMs: t.int, body: t.variants(messageBodies) });
+export type StoredMessage = Infer<typeof storedMessageType>;
+
+/** A message in a run's inbox. A later message has a higher `sequence`, unless both were stored together. */
+export const inboxMessageType = t.object({
+  id: t.string,
+  sequence: t.int,
+  atMs: t.int,
+  body: t.variants(messageBodies),
+});
+export type InboxMessage = Infer<typeof inboxMessageType>;
+
+/** The position of a page in a journal. Pass it on unchanged. */
+export const journalCursorType = t.object({ from: t.int, size: t.int });
+export type JournalCursor = Infer<typeof journalCursorType>;
+
+/** Within an attempt, `callId` increases with each call. */
+const callFields = { executionId: t.string, fencingToken: t.int, callId: t.int };
+
+/** An attempt may have one call of each kind in flight. */
+export const journalCallType = t.variants({
+  /** Reads a page of the journal, by default the first. Reply: `records`. */
+  read: { ...callFields, cursor: t.optional(journalCursorType) },
+  /** Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`. */
+  inbox: { ...callFields, after: t.int, wait: t.bool },
+  /** Adds at least one record to a journal that has `at` records. All changes are one transaction. Reply: `appended`. */
+  append: {
+    ...callFields,
+    at: t.int,
+    records: t.array(t.plain),
+    /** The ids of the messages to remove from the inbox. */
+    consume: t.optional(t.array(t.string)),
+    /** The runs to create. `step` must be unique within the journal. See `childRunId`. */
+    children: t.optional(t.array(t.object({ step: t.string, task: taskDefinitionType }))),
+    /** The children to cancel. Each still sends its `child-ended` message. */
+    cancel: t.optional(t.array(t.object({ step: t.string, taskId: t.string }))),
+  },
+});
+export type JournalCall = Infer<typeof journalCallType>;
+export type JournalCallOf<Kind> = Extract<JournalCall, { readonly kind: Kind }>;
+
+export const journalReplyType = t.variants({
+  /** `next` is absent on the last page. */
+  records: { ...callFields, records: t.array(t.plain), next: t.optional(journalCursorType) },
+  messages: { ...callFields, messages: t.array(inboxMessageType), hasMore: t.bool },
+  appended: callFields,
+  /** `lost`: the attempt no longer owns the run, and must stop. `invalid`: the call had no effect. */
+  refused: { ...callFields, code: t.oneOf('lost', 'invalid'), message: t.string },
+});
+export type JournalReply = Infer<typeof journalReplyType>;
+
+/** The part of an executor's input that only an attempt of a durable run has. */
+export const durableWorkType = t.object({
+  /** Unique to this run and its journal. It changes when the run continues as new. */
+  scope: t.string,
+  /** True if the journal is known to be empty. The inbox may still have messages. */
+  isFirstStart: t.bool,
+  /** The cluster time at which the attempt started. */
+  startedMs: t.int,
+});
+export type DurableWork = Infer<typeof durableWorkType>;
+
+/**
+ * How an attempt of a durable function ended, if the function did not return. It goes with a result that is not `ok`.
+ * The result's `error` is the reason for the wait or the failure. `seen` is the highest sequence of the messages that
+ * the function has been given, or 0. A message with a higher sequence ends the wait.
+ */
+export const durableEndType = t.variants({
+  /** Waits until `untilMs` in cluster time. Without it, waits only for a message. */
+  suspended: { seen: t.int, untilMs: t.optional(t.number) },
+  /** The code does not match the journal. */
+  paused: { seen: t.int },
+  /** Restarts the run with an empty journal. The run keeps its id and its inbox. */
+  continued: { input: t.plain, inputTypes: t.optional(t.plain) },
+  /** Ends the run without a retry. `undo` is set if compensations have run. */
+  failed: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')) },
+  cancelled: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')) },
+});
+export type DurableEnd = Infer<typeof durableEndType>;
