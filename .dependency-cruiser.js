@@ -76,9 +76,9 @@ const layers = [
   },
   only(
     'terminal',
-    'Terminal output imports only libraries and the list of control characters.',
+    'Terminal output imports only libraries, the list of control characters and the duration parser.',
     { path: '^terminal/', pathNot: [test, fixture] },
-    ['^terminal/', '^service/parsing/', ...anyLibrary],
+    ['^terminal/', '^service/parsing/', '^runtime/parsing/duration', ...anyLibrary],
     { builtins: true },
   ),
   only('runtime-core', 'The runtime core imports itself only.', { path: coreOf('runtime'), pathNot: test }, [

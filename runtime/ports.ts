@@ -163,6 +163,8 @@ export type TickRules = {
   readonly onlyDays?: readonly string[];
   /** Never fire on these days. The format is the same as for `onlyDays`. */
   readonly exceptDays?: readonly string[];
+  /** If true, the schedule has no ticks. */
+  readonly isDisabled?: boolean;
 };
 
 /** Evaluates cron expressions in time zones. The simulator and real nodes use the same implementation. */

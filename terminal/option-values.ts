@@ -1,12 +1,11 @@
 import { InvalidArgumentError } from 'commander';
+import { parseDurationMs } from '../runtime/parsing/duration.js';
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-
-/** Parses a duration with a unit, such as `90s`, into milliseconds. */
+/** Parses a duration with a unit, such as `90s` or `1h30m`, into milliseconds. */
 export function durationMs(text: string): number {
-  const [, number, unit] = /^(\d{1,9})(ms|s|m|h)$/.exec(text) ?? [];
-  if (number !== undefined && unit !== undefined && Number(number) > 0) return Number(number) * UNIT_MS[unit]!;
-  throw new InvalidArgumentError('Expected a whole number with a unit, such as 90s, 10m or 2h.');
+  const parsedMs = parseDurationMs(text) ?? 0;
+  if (parsedMs > 0) return parsedMs;
+  throw new InvalidArgumentError('Expected a whole number with a unit, such as 90s, 10m or 1h30m.');
 }
 
 /** Parses an ISO date or time into milliseconds since the Unix epoch. A date alone means midnight UTC. */

@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
-import { fannedStepOf, type Executor, type Progress } from '../../scheduler/model/index.js';
+import { fannedStepOf, type CommandOptions, type Executor, type Progress } from '../../scheduler/model/index.js';
 
 /** A one-line description of what a task runs. */
 export function formatWork(executor: Executor): string {
@@ -21,6 +21,18 @@ export function formatWork(executor: Executor): string {
     case 'workflow':
       return `workflow of ${executor.steps.length} ${executor.steps.length === 1 ? 'step' : 'steps'}`;
   }
+}
+
+/** Describes a command's or script's options, or returns '' if it has none. Omits the values of `env`. */
+export function formatCommandOptions(executor: Executor): string {
+  if (executor.kind !== 'shell' && executor.kind !== 'script') return '';
+  const { env, cwd, shell, stdin }: CommandOptions = executor;
+  const fields = { cwd, shell, env: env && Object.keys(env).join(' '), stdin: stdin && `${stdin.length} characters` };
+  return stripControls(
+    Object.entries(fields)
+      .flatMap(([name, value]) => (value ? `${name}: ${value}` : []))
+      .join(', '),
+  );
 }
 
 /** Removes terminal control characters from a task's output. */

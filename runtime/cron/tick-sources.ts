@@ -23,6 +23,9 @@ export interface TickSources {
   readonly isNewer: boolean;
 }
 
+/** The expression of a schedule that has no ticks. Its task runs only on request. */
+export const MANUAL = '@manual';
+
 const LONGEST_EXPRESSION = 256;
 const MOST_EXPRESSIONS = 32;
 const SHORTEST_INTERVAL_MS = 1000;
@@ -40,10 +43,11 @@ const NICKNAMES: Readonly<Record<string, string>> = Object.freeze({
 
 /**
  * Parses a schedule expression: a cron expression, a nickname such as `@daily`, `@every 15m`, `@at 2026-12-24T18:00`,
- * or several of these separated by `|`.
+ * or several of these separated by `|`. `@manual` has no sources.
  * @throws CronSyntaxError
  */
 export function readTickSources(text: string): TickSources {
+  if (text === MANUAL) return { sources: [], isNewer: true };
   const expressions = text.split('|');
   if (expressions.length > MOST_EXPRESSIONS) {
     throw new CronSyntaxError(`it has ${expressions.length} expressions; at most ${MOST_EXPRESSIONS} are allowed`);

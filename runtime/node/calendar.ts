@@ -1,7 +1,7 @@
 import { LAST_YEAR } from '../cron/cron-expression.js';
 import { CronSyntaxError } from '../cron/cron-syntax-error.js';
 import { DaySet } from '../cron/day-set.js';
-import { readTickSources, type TickSource, type TickSources } from '../cron/tick-sources.js';
+import { MANUAL, readTickSources, type TickSource, type TickSources } from '../cron/tick-sources.js';
 import type { Calendar, TickRules } from '../ports.js';
 import { ZoneClock } from './zone-clock.js';
 import { nextInZone } from './zone-ticks.js';
@@ -38,6 +38,7 @@ export function createCalendar(): Calendar {
     return filter;
   };
   const nextTick: Calendar['nextTick'] = (cron, timeZone, afterWallMs, rules = NO_RULES) => {
+    if (rules.isDisabled === true) return undefined;
     const zone = zoneOf(timeZone);
     const { sources } = sourcesOf(cron);
     if (rules.onlyDays === undefined && rules.exceptDays === undefined) {
@@ -130,8 +131,11 @@ function validateRules(
 ): string | undefined {
   const { startMs = 0, endMs = Infinity } = rules;
   if (endMs < startMs) return 'the schedule ends before it starts';
+  // A disabled schedule must be valid too, so that it can be enabled later.
   return describeError('the schedule', () =>
-    nextTick(cron, timeZone, -1, rules) === undefined ? 'has no tick on any of its days' : undefined,
+    nextTick(cron, timeZone, -1, { ...rules, isDisabled: false }) === undefined && cron !== MANUAL
+      ? 'has no tick on any of its days'
+      : undefined,
   );
 }
 

@@ -12,6 +12,13 @@ test('a duration is an integer with a unit', () => {
   }
 });
 
+test('a duration can combine units, from the largest to the smallest', () => {
+  expect(['1h30m', '1h 30m', '1d2h3m4s5ms', '1m1ms'].map(parseDurationMs)).toEqual([
+    5_400_000, 5_400_000, 93_784_005, 60_001,
+  ]);
+  for (const text of ['30m1h', '1h1h', '1h30', ' 1h', '1h ']) expect(parseDurationMs(text), text).toBeUndefined();
+});
+
 test('formatted durations parse back to the same value', () => {
   fc.assert(
     fc.property(fc.nat(1_000_000_000), (durationMs) => {

@@ -7,17 +7,20 @@ const UNITS_MS: Readonly<Record<string, number>> = Object.freeze({
 });
 
 /** Describes the duration format in error messages. */
-export const DURATION_FORM = 'an integer with one of ms, s, m, h, d, such as 250ms, 5s or 2h';
+export const DURATION_FORM =
+  'an integer with one of ms, s, m, h, d, such as 250ms, 5s or 2h, or several, such as 1h30m';
+
+/** Each unit appears at most once, from the largest to the smallest. A space may separate the parts. */
+export const DURATION = /^(?=\d)(\d{1,12}d)?( ?\d{1,12}h)?( ?\d{1,12}m)?( ?\d{1,12}s)?( ?\d{1,12}ms)?$/;
 
 /**
- * Parses a duration such as `250ms`, `5s` or `2h` into milliseconds. Returns undefined if the string is invalid or the
- * result is not a safe integer.
+ * Parses a duration such as `250ms`, `5s` or `1h30m` into milliseconds. Returns undefined if the string is invalid or
+ * the result is not a safe integer.
  */
 export function parseDurationMs(text: string): number | undefined {
-  const match = /^(\d{1,12})(ms|s|m|h|d)$/.exec(text);
-  if (match === null) return undefined;
-  const [, digits = '', unit = ''] = match;
-  const durationMs = Number(digits) * (UNITS_MS[unit] ?? 0);
+  if (!DURATION.test(text)) return undefined;
+  let durationMs = 0;
+  for (const [, digits, unit] of text.matchAll(/(\d+)([a-z]+)/g)) durationMs += Number(digits) * UNITS_MS[unit!]!;
   return Number.isSafeInteger(durationMs) ? durationMs : undefined;
 }
 

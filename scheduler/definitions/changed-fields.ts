@@ -1,5 +1,12 @@
 import { fannedStepOf } from '../model/workflow/fan-out.js';
-import type { Executor, Schedule, Step, TaskDefinition, Work } from '../model/task.js';
+import {
+  idleReasonOf,
+  type Executor,
+  type Schedule,
+  type Step,
+  type TaskDefinition,
+  type Work,
+} from '../model/task.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -24,6 +31,7 @@ function writtenTask(task: TaskDefinition): Fields {
   const fanned = fannedStepOf(task);
   return {
     schedule: writtenSchedule(schedule),
+    enabled: idleReasonOf(schedule) !== 'disabled',
     ...writtenWork(work),
     // A sharded or broadcast task is stored as a workflow with one step, which does not appear in the file.
     ...(fanned === undefined
@@ -36,7 +44,7 @@ function writtenTask(task: TaskDefinition): Fields {
 function writtenSchedule(schedule: Schedule): Fields {
   if (schedule.kind !== 'cron') return withoutUnits(schedule);
   const { expression, rules = {}, ...policies } = schedule;
-  const { onlyDays: only, exceptDays: except, ...times } = rules;
+  const { onlyDays: only, exceptDays: except, isDisabled: _isDisabled, ...times } = rules;
   const kind = /^@(every|at) /.exec(expression)?.[1] ?? 'cron';
   return { [kind]: expression, ...withoutUnits({ ...policies, ...times }), only, except };
 }
@@ -47,7 +55,7 @@ function writtenStep({ undo, if: condition, ...work }: Step): Fields {
 
 function writtenWork({ executor, simulate, ...rest }: { executor: Executor; simulate: Work['simulate'] }): Fields {
   const { minDurationMs: duration, ...simulated } = simulate;
-  return { ...writtenExecutor(executor), ...withoutUnits({ ...rest, simulate: { duration, ...simulated } }) };
+  return { env: {}, ...writtenExecutor(executor), ...withoutUnits({ ...rest, simulate: { duration, ...simulated } }) };
 }
 
 function writtenExecutor(executor: Executor): Fields {
@@ -56,10 +64,15 @@ function writtenExecutor(executor: Executor): Fields {
       return { steps: Object.fromEntries(executor.steps.map((step) => [step.id, writtenStep(step)])) };
     case 'function':
       return { run: { function: executor.name, input: executor.input } };
-    case 'shell':
-      return { run: { shell: executor.command } };
+    case 'shell': {
+      const { command, env = {}, cwd, shell, stdin } = executor;
+      return { run: { shell: command }, env, cwd, shell, stdin };
+    }
+    case 'script': {
+      const { env = {}, cwd, stdin, ...script } = executor;
+      return { run: { script }, env, cwd, stdin };
+    }
     case 'http':
-    case 'script':
     case 'grpc':
       return { run: { [executor.kind]: executor } };
   }

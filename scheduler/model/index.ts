@@ -26,6 +26,7 @@ export {
   type TickOutcome,
 } from './execution/records.js';
 export { traceIn, type TraceHeaders } from './execution/trace.js';
+export { COMMAND_LIMITS, VARIABLE_NAME, type CommandOptions } from './executors/command-options.js';
 export {
   BALANCINGS,
   countsAsDone,
@@ -95,6 +96,7 @@ export {
   type Executor,
   type Rollout,
   type Step,
+  idleReasonOf,
   taskDefinitionType,
   type TaskDefinition,
   type Version,

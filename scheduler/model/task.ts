@@ -1,7 +1,9 @@
+import { MANUAL } from '../../runtime/cron/tick-sources.js';
 import type { TickRules } from '../../runtime/ports.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { t, type Infer, type InferFields } from '../../runtime/schema/schema.js';
 import { conditionType } from './workflow/condition.js';
+import { commandFields } from './executors/command-options.js';
 import { grpcCallFields, httpRequestFields, scriptFields } from './executors/executor-fields.js';
 import { fieldValues, storedTypes, type FieldValues } from './field-spec.js';
 import { FIELDS } from './fields.js';
@@ -23,13 +25,14 @@ export const tickRulesType = t.object({
   repeatedTimes: t.optional(t.oneOf(...REPEATED_TIMES)),
   onlyDays: t.optional(t.array(t.string)),
   exceptDays: t.optional(t.array(t.string)),
+  isDisabled: t.optional(t.bool),
 });
 
 export const scheduleType = t.variants({
   now: {},
   delay: storedTypes(FIELDS.delay),
   cron: {
-    /** One or more expressions joined by `|`: cron, `@daily`, `@every 15m` or `@at 2026-12-24T18:00`. */
+    /** One or more expressions joined by `|`: cron, `@daily`, `@every 15m` or `@at 2026-12-24T18:00`. Or `@manual`. */
     expression: t.string,
     ...storedTypes(FIELDS.cron),
     rules: t.optional(tickRulesType),
@@ -37,6 +40,13 @@ export const scheduleType = t.variants({
 });
 export type Schedule = Infer<typeof scheduleType>;
 export type CronSchedule = Extract<Schedule, { kind: 'cron' }>;
+
+/** Returns why a schedule never runs its task by itself, or undefined for an ordinary schedule. */
+export function idleReasonOf(schedule: Schedule): 'disabled' | 'manual' | undefined {
+  if (schedule.kind !== 'cron') return undefined;
+  if (schedule.rules?.isDisabled === true) return 'disabled';
+  return schedule.expression === MANUAL ? 'manual' : undefined;
+}
 
 /** Do not reorder the fields in this function: the order affects the stored bytes and the definition's hash. */
 export function cronSchedule(
@@ -53,7 +63,7 @@ const workFields = {
   /** Calls the function registered as `name` on the worker. See `values/value-types.ts` for `inputTypes`. */
   function: { name: t.string, input: t.plain, inputTypes: t.optional(t.plain) },
   /** Runs a command in the worker's shell. */
-  shell: { command: t.string },
+  shell: { command: t.string, ...commandFields },
   http: httpRequestFields,
   script: scriptFields,
   grpc: grpcCallFields,

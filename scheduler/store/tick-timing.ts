@@ -1,6 +1,7 @@
 import type { Calendar } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
 import type { Cursor } from '../model/execution/records.js';
+import { idleReasonOf } from '../model/task.js';
 import { cronOf, validateTimetables, lastTickUpTo, nextTickOf } from './schedule.js';
 
 /** Jitter always leaves at least this much time before the next tick, so that brief runs never overlap. */
@@ -23,12 +24,14 @@ export function jitteredMs(calendar: Calendar, cursor: Cursor, nominalMs: number
 /**
  * Call when a schedule's times change while some of its ticks are overdue. Normally those ticks are discarded as
  * superseded. If the old misfire policy would have run some of them, this returns `changed` with a backfill that runs
- * them. Returns undefined if none would have run, or if another backfill is in progress.
+ * them. Returns undefined if none would have run, if another backfill is in progress, or if the schedule is now
+ * disabled or manual.
  */
 export function withMissedTicks(calendar: Calendar, before: Cursor, changed: Cursor): Cursor | undefined {
   const { replaced } = changed;
   if (replaced === null || changed.backfill !== undefined || validateTimetables(before, calendar) !== undefined)
     return undefined;
+  if (idleReasonOf(changed.task.schedule) !== undefined) return undefined;
   const afterMs = runsAfterMs(calendar, before, replaced.endMs);
   if (afterMs === undefined) return undefined;
   return { ...changed, replaced: { ...replaced, endMs: afterMs }, backfill: { ...replaced, throughMs: afterMs } };

@@ -3,7 +3,9 @@ import { readTickSources } from '../../runtime/cron/tick-sources.js';
 import { t } from '../../runtime/schema/schema.js';
 import { isRouted } from '../model/routing/route-class.js';
 import { VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
-import type { TaskDefinition } from '../model/task.js';
+import { hasCommandOptions } from '../model/executors/command-options.js';
+import { idleReasonOf, type TaskDefinition, type WorkExecutor } from '../model/task.js';
+import { someExecutor } from '../model/workflow/work-tree.js';
 import { hasInputTypes } from '../model/values/input-types.js';
 import { versionForFields } from '../model/field-spec.js';
 import { FIELDS } from '../model/fields.js';
@@ -45,11 +47,20 @@ const firstReleaseType = t.object({
   }),
 });
 
+/** An interval with several units, such as `@every 1h30m`. */
+const COMPOUND_INTERVAL = /@every\s+\d+[a-z]+\s*\d/;
+
+function setsUpProcess(executor: WorkExecutor): boolean {
+  return (executor.kind === 'shell' || executor.kind === 'script') && hasCommandOptions(executor);
+}
+
 /** The lowest cluster version at which every node can read this definition. */
 export function neededVersion(task: TaskDefinition): number {
   const expression = task.schedule.kind === 'cron' ? task.schedule.expression : undefined;
   if (versionForFields(FIELDS.task, task) === VERSION_12 || hasInputTypes(task)) return VERSION_12;
-  if (expression !== undefined && hasQuartzSyntax(expression)) return VERSION_12;
+  if (someExecutor(task, setsUpProcess) || idleReasonOf(task.schedule) !== undefined) return VERSION_12;
+  if (expression !== undefined && (hasQuartzSyntax(expression) || COMPOUND_INTERVAL.test(expression)))
+    return VERSION_12;
   const hasNewerCron = expression !== undefined && readTickSources(expression).isNewer;
   return hasNewerCron || isRouted(task) || firstReleaseType.check(task, '') !== undefined ? VERSION_11 : 1;
 }

@@ -3,7 +3,7 @@ import type { ControlVerbs } from '../control/control-verbs.js';
 import { jsonReply, plainText, type RouteRequest, type Reply, type Route } from './route.js';
 import { namesIn } from './access/audit.js';
 import { confineReply } from './access/namespace-scope.js';
-import { authorizeRequest } from './access/verb-access.js';
+import { authorizeRequest, visibleReply } from './access/verb-access.js';
 
 /**
  * Serves the control commands to remote CLIs. Each command has its own path, so the role is checked before the body is
@@ -25,7 +25,7 @@ async function respond(verbs: ControlVerbs, verb: string, { body, caller }: Rout
   if (asked.verb !== verb) return plainText(400, `verb: this path accepts only ${verb}`);
   const query = authorizeRequest(asked, caller);
   if (typeof query === 'string') return plainText(403, query);
-  const reply = confineReply(await verbs.ask(query), caller.namespace);
+  const reply = visibleReply(confineReply(await verbs.ask(query), caller.namespace), caller);
   const about = { ...namesIn(query), ...(reply.ok ? { result: reply.result.type } : {}) };
   return { ...jsonReply(reply), status: reply.ok ? 200 : 503, about };
 }

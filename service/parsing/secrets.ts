@@ -23,7 +23,7 @@ function withoutCredentials(text: string): string {
 
 /** Whether a field is an environment variable, such as `executors.shell.environment.PIN`, which may be a password. */
 export function mayHoldSecret(field: string): boolean {
-  return /(^|\.)environment(\.|$)/.test(field);
+  return /(^|\.)env(ironment)?(\.|$)/.test(field);
 }
 
 /** The path of a private key. A pasted key is rejected, because it would be logged as the name of a missing file. */

@@ -30,7 +30,15 @@ async function allOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
 test('a schedule can be paused, stays paused when redeclared, and can be resumed and removed', async () => {
   await greet.schedule('yearly', NEW_YEAR, 'you');
   const nextAt = new Date(Date.UTC(new Date().getUTCFullYear() + 1, 0));
-  const expected = { id: 'yearly', ...NEW_YEAR, timeZone: 'UTC', isPaused: false, nextAt, lastRunId: undefined };
+  const expected = {
+    id: 'yearly',
+    ...NEW_YEAR,
+    timeZone: 'UTC',
+    isPaused: false,
+    isDisabled: false,
+    nextAt,
+    lastRunId: undefined,
+  };
   expect(await schedules.get('yearly')).toEqual(expected);
   await schedules.pause('yearly');
   await greet.schedule('yearly', NEW_YEAR, 'you');

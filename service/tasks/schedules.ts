@@ -1,6 +1,6 @@
 import { LAST_TICKS_MAX, LIST_LIMIT, type KnownSchedule, type ScheduleChange } from '../../scheduler/requests/index.js';
 import type { CronSchedule } from '../../scheduler/index.js';
-import { isFullTaskId, type TickOutcome } from '../../scheduler/model/index.js';
+import { idleReasonOf, isFullTaskId, type TickOutcome } from '../../scheduler/model/index.js';
 import type { DeclaredChange } from '../definitions/declared-schedules.js';
 import { sendRequest, pagesOf, runSchedule, type SubmittingClient } from './requests.js';
 import { TaskRejected } from './errors.js';
@@ -15,7 +15,9 @@ export interface ScheduleStanding {
   readonly cron: string;
   readonly timeZone: string;
   readonly isPaused: boolean;
-  /** When the schedule is next due. Undefined if the schedule is paused or has ended. */
+  /** Whether the schedule was defined with `enabled: false`. */
+  readonly isDisabled: boolean;
+  /** When the schedule is next due. Undefined if the schedule is paused, disabled or manual, or has ended. */
   readonly nextAt: Date | undefined;
   /** The id of the schedule's most recent run. Pass it to `Scheduler.run`. */
   readonly lastRunId: string | undefined;
@@ -123,6 +125,7 @@ function detailsOf({ task, isPaused, nextMs, lastExecutionId }: KnownSchedule): 
     cron: expression,
     timeZone,
     isPaused,
+    isDisabled: idleReasonOf(task.schedule) === 'disabled',
     nextAt: nextMs === null ? undefined : new Date(nextMs),
     lastRunId: lastExecutionId === '' ? undefined : lastExecutionId,
   };

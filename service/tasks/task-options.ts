@@ -115,11 +115,14 @@ export interface SubmitOptions {
 export interface ScheduleOptions {
   /**
    * A cron expression with optional seconds (`0 30 3 * * *`), a macro such as `@daily`, `@every 15m`, or `@at
-   * 2026-12-24T18:00`. With an array, the schedule is due whenever any entry is due.
+   * 2026-12-24T18:00`. With an array, the schedule is due whenever any entry is due. `@manual` is never due: start
+   * its runs with `scheduler.schedules.run(id)`.
    */
   readonly cron?: string | readonly string[];
   /** An alternative to `cron`: the five time fields of a crontab line, interpreted as cron does. */
   readonly crontab?: string;
+  /** If false, the schedule is stored but is never due. Default true. */
+  readonly enabled?: boolean;
   /** The IANA time zone of the expression. Default `UTC`. */
   readonly timeZone?: string;
   /** Whether missed ticks are skipped, combined into one run, or all run. Default `run-once`. */
@@ -176,6 +179,7 @@ const RETRY_OPTIONS = { ...FIELDS.retry, never: true, later: true, immediately: 
 const SCHEDULE_OPTIONS = {
   cron: true,
   crontab: true,
+  enabled: true,
   ...FIELDS.cron,
   start: true,
   end: true,
@@ -341,7 +345,16 @@ function lineOf({ cron, crontab }: ScheduleOptions): CrontabLine {
   return line;
 }
 
-function rulesOf({ start, end, only, except, skippedTimes, repeatedTimes }: ScheduleOptions): TickRules {
+function rulesOf({
+  start,
+  end,
+  only,
+  except,
+  skippedTimes,
+  repeatedTimes,
+  enabled = true,
+}: ScheduleOptions): TickRules {
+  if (typeof enabled !== 'boolean') throw new TaskRejected(`enabled: expected true or false, got ${String(enabled)}`);
   return {
     ...(start === undefined ? {} : { startMs: timeMsOf('start', start) }),
     ...(end === undefined ? {} : { endMs: timeMsOf('end', end) }),
@@ -349,6 +362,7 @@ function rulesOf({ start, end, only, except, skippedTimes, repeatedTimes }: Sche
     ...(except === undefined ? {} : { exceptDays: [except].flat() }),
     ...(skippedTimes === undefined ? {} : { skippedTimes }),
     ...(repeatedTimes === undefined ? {} : { repeatedTimes }),
+    ...(enabled ? {} : { isDisabled: true }),
   };
 }
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { formatDuration } from '../../../runtime/parsing/duration.js';
+import { DURATION, formatDuration } from '../../../runtime/parsing/duration.js';
 import {
   COMPARISON_FIELDS,
   FILE_FIELDS,
@@ -17,11 +17,12 @@ import {
   STEP_FIELDS,
   TASK_FIELDS,
   VERSION_FIELDS,
-  WORK_FIELDS,
+  UNDO_FIELDS,
 } from '../../../scheduler/definitions/index.js';
 import {
   ALIASES,
   BALANCINGS,
+  COMMAND_LIMITS,
   FAILURE_CLASS,
   FIELDS,
   fileNameOf,
@@ -40,6 +41,7 @@ import {
   SCRIPT_LIMITS,
   SKIPPED_TIMES,
   USER_KEY_BYTES,
+  VARIABLE_NAME,
   type FieldGroup,
   type FieldSpec,
 } from '../../../scheduler/model/index.js';
@@ -100,7 +102,7 @@ const oneOrMore = (one: z.ZodType) => z.union([one, z.array(one)]);
 const duration = (description: string, minMs: number, maxMs: number) =>
   z
     .string()
-    .regex(/^\d{1,12}(ms|s|m|h|d)$/)
+    .regex(DURATION)
     .describe(`${description} A duration from ${formatDuration(minMs)} to ${formatDuration(maxMs)}.`);
 const id = string(LIMITS.idLength).regex(ID);
 const key = string(USER_KEY_BYTES).min(1);
@@ -182,6 +184,12 @@ const work = {
     immediately: classes('that are retried immediately'),
   }).meta({ id: 'retry' }),
   ...scalars(FIELDS.work),
+  env: z
+    .record(string(COMMAND_LIMITS.nameLength).regex(VARIABLE_NAME), z.union([z.string(), z.number(), z.boolean()]))
+    .meta({ id: 'env', description: 'Environment variables for commands and scripts.' }),
+  cwd: string(COMMAND_LIMITS.pathLength).describe('The working directory of commands and scripts.'),
+  shell: string(COMMAND_LIMITS.pathLength).describe('The shell that runs commands. Default: /bin/sh.'),
+  stdin: string(COMMAND_LIMITS.stdinLength).describe('The standard input of commands and scripts.'),
   simulate: group(FIELDS.simulate).meta({ id: 'simulate', description: 'How the work behaves in the simulator.' }),
 };
 /**
@@ -231,7 +239,7 @@ const step: z.ZodType = object(
     steps: z.lazy(() => z.array(step).max(LIMITS.stepsPerWorkflow)).describe('A sub-workflow, instead of "run".'),
     plannedBy: id.describe('The step whose result selects which of "steps" run.'),
     route: z.lazy(() => route),
-    undo: object(WORK_FIELDS, work, 'run').describe('Compensates the step if the workflow does not succeed.'),
+    undo: object(UNDO_FIELDS, work, 'run').describe('Compensates the step if the workflow does not succeed.'),
     ...workOrSteps,
   },
   'id',
@@ -286,7 +294,8 @@ const task = object(
   {
     id: string(LIMITS.idLength).regex(new RegExp(`^(${NAMESPACE.source.slice(1, -1)}:)?${ID.source.slice(1)}`)),
     ...scalars(FIELDS.about),
-    schedule: z.union([z.literal('now'), schedule]),
+    schedule: z.union([z.enum(['now', 'manual']), schedule]),
+    enabled: z.boolean().describe('If false, the task is stored, but its schedule has no ticks.'),
     steps: z.array(step).max(LIMITS.stepsPerWorkflow).describe('A workflow, instead of "run".'),
     ...workOrSteps,
     dedupeKey: key.describe('Submissions of this task with the same key share one run.'),

@@ -6,16 +6,19 @@ import type { Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode } from '../../client/with-node.js';
 import { noSchedule, readSchedule } from './list-schedules.js';
-import { IN_FILE } from './format-schedule.js';
+import { IN_FILE, nextOf } from './format-schedule.js';
 
 const DONE = Object.freeze({ pause: 'paused', resume: 'resumed', remove: 'removed' });
 
 /** Returns the exit code. */
 export async function changeSchedule(taskId: string, change: ScheduleChange, flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const removed = change === 'remove' ? await readSchedule(client, taskId) : undefined;
+    const known = change === 'pause' ? undefined : await readSchedule(client, taskId);
     const result = await client.ask({ verb: 'change-schedule', taskId, change });
-    if (removed?.isFromFile === true && result.type === 'schedule-changed') output.note(`${taskId}: ${IN_FILE}`);
+    if (change === 'resume' && known !== undefined && nextOf(known) === 'disabled')
+      output.note(`${taskId} stays disabled; remove "enabled: false" from its definition, and submit it again`);
+    if (change === 'remove' && known?.isFromFile === true && result.type === 'schedule-changed')
+      output.note(`${taskId}: ${IN_FILE}`);
     const isSo = result.type === 'schedule-changed' && result.isDuplicate;
     return printResult(
       output,

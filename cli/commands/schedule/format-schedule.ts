@@ -1,9 +1,10 @@
 import { formatDuration } from '../../../runtime/parsing/duration.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
+import { idleReasonOf } from '../../../scheduler/model/index.js';
 import type { CronSchedule } from '../../../scheduler/index.js';
 import { formatCron } from '../task/list-tasks.js';
-import { stripControls, formatWork } from '../../client/format.js';
+import { formatCommandOptions, formatWork, stripControls } from '../../client/format.js';
 
 /** This warning is printed when a command changes a schedule that comes from a node's definitions file. */
 export const IN_FILE =
@@ -11,7 +12,8 @@ export const IN_FILE =
 
 /** Returns the schedule's next due time. If there is none, returns the reason. */
 export function nextOf({ isPaused, nextMs, task: { schedule } }: KnownSchedule): string {
-  if (isPaused) return 'paused';
+  const reason = idleReasonOf(schedule) ?? (isPaused ? 'paused' : undefined);
+  if (reason !== undefined) return reason;
   if (nextMs !== null) return iso(nextMs);
   // The node found no next tick. Either the schedule has ended ('none'), or it cannot be evaluated, for example because
   // its time zone is missing from older time zone data ('unknown').
@@ -25,6 +27,7 @@ export function formatSchedule(known: KnownSchedule): readonly string[] {
   const lines = [
     stripControls(task.description),
     formatWork(task.executor),
+    formatCommandOptions(task.executor),
     fieldsOf(task.schedule as CronSchedule),
     `timeout: ${formatDuration(task.timeoutMs)}, attempts: ${task.retry.maxAttempts}`,
     `next tick: ${nextOf(known)}`,

@@ -54,7 +54,7 @@ async function placeOf(client: NodeClient, text: string): Promise<PlaceInList> {
     return placeInList(execution);
   }
   try {
-    return { executionId: '', atMs: /^\d+[a-z]+$/.test(text) ? Date.now() - durationMs(text) : calendarTimeMs(text) };
+    return { executionId: '', atMs: /^\d+[a-z]/.test(text) ? Date.now() - durationMs(text) : calendarTimeMs(text) };
   } catch {
     throw new UsageError(
       `--before: ${JSON.stringify(text)} is not a run id or a time. Use an id from \`list\`, a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago.`,

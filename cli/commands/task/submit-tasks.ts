@@ -77,6 +77,8 @@ async function readWarnings(client: NodeClient, results: readonly ControlResult[
       if (known === undefined) return [];
       return [
         ...(known.isPaused ? [`${taskId} stays paused until "orrery schedule resume ${taskId}"`] : []),
+        ...(nextOf(known) === 'disabled' ? [`${taskId} is disabled; remove "enabled: false" to schedule it`] : []),
+        ...(nextOf(known) === 'manual' ? [`${taskId} runs only with "orrery schedule run ${taskId}"`] : []),
         ...(nextOf(known) === 'none' ? [`${taskId} has no future ticks`] : []),
         ...(known.isFromFile && !isDuplicate ? [`${taskId}: ${IN_FILE}`] : []),
       ];

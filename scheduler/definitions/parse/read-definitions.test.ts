@@ -117,17 +117,17 @@ const invalidFiles: readonly (readonly [what: string, text: string, expected: st
   [
     'an unknown field',
     taskWith('    zzz: 5s\n'),
-    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, dedupeKey, dedupeFor, dedupeWhileOpen, priority, attributes, rollout, limit, route',
+    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, enabled, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, env, cwd, shell, stdin, dedupeKey, dedupeFor, dedupeWhileOpen, priority, attributes, rollout, limit, route',
   ],
   [
     'a wrong unit',
     taskWith('    timeout: 5 sec\n'),
-    'tasks.yaml:5:14: tasks[0].timeout: "5 sec" is not a duration; write an integer with one of ms, s, m, h, d, such as 250ms, 5s or 2h',
+    'tasks.yaml:5:14: tasks[0].timeout: "5 sec" is not a duration; write an integer with one of ms, s, m, h, d, such as 250ms, 5s or 2h, or several, such as 1h30m',
   ],
   [
     'a number for a duration',
     taskWith('    lease: 5\n'),
-    'tasks.yaml:5:12: tasks[0].lease: 5 is not a duration; write an integer with one of ms, s, m, h, d, such as 250ms, 5s or 2h',
+    'tasks.yaml:5:12: tasks[0].lease: 5 is not a duration; write an integer with one of ms, s, m, h, d, such as 250ms, 5s or 2h, or several, such as 1h30m',
   ],
   [
     'a lease too short to renew',
@@ -172,7 +172,7 @@ const invalidFiles: readonly (readonly [what: string, text: string, expected: st
   [
     'an unknown kind of schedule',
     'tasks: [{ id: a, schedule: soon, run: { shell: x } }]',
-    'tasks.yaml:1:28: tasks[0].schedule: "soon" is not a schedule; write now, { delay: 5s }, { at: 2026-12-24T18:00 }, { every: 15m } or { cron: "30 2 * * *" }',
+    'tasks.yaml:1:28: tasks[0].schedule: "soon" is not a schedule; write now, manual, { delay: 5s }, { at: 2026-12-24T18:00 }, { every: 15m } or { cron: "30 2 * * *" }',
   ],
   [
     'a schedule of two kinds',

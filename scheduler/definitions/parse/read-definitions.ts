@@ -7,9 +7,17 @@ import type { Schedule, TaskDefinition } from '../../model/task.js';
 import { TTL_NEEDS_KEY, WHILE_OPEN_EXCLUDES_TTL, WHILE_OPEN_NEEDS_KEY } from '../validate/validate-definition.js';
 import { validateOverlap } from '../validate/validate-steps.js';
 import { describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
+import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
 import { readVersioning } from './read-rollout.js';
 import { readLimit, readRoute, readUserKey } from './read-routing.js';
-import { readDayList, readSchedule, SCHEDULE_FORM, type NamedDays, type ScheduleContext } from './read-schedule.js';
+import {
+  readDayList,
+  readSchedule,
+  SCHEDULE_FORM,
+  withEnabled,
+  type NamedDays,
+  type ScheduleContext,
+} from './read-schedule.js';
 import { FAN_OUT_FIELDS, readTaskWork } from './read-steps.js';
 import { WORK_FIELDS } from './read-work.js';
 import type { DefinitionFault, SourceNode } from './source.js';
@@ -25,9 +33,11 @@ export const TASK_FIELDS = [
   'id',
   ...fileNames(FIELDS.about),
   'schedule',
+  'enabled',
   'steps',
   ...FAN_OUT_FIELDS,
   ...WORK_FIELDS,
+  ...COMMAND_FIELDS,
   'dedupeKey',
   ...fileNames(FIELDS.task),
   'attributes',
@@ -134,13 +144,14 @@ function readTask(context: ScheduleContext, task: Field): TaskDefinition {
   const work = readTaskWork(reader, task, fields);
   const { executor, retry, simulate } = work;
   const id = readId(reader, reader.required(task, fields, 'id', 'give the task a unique id'));
-  const schedule: Schedule = when === undefined ? { kind: 'now' } : readSchedule(context, when);
+  const schedule: Schedule =
+    when === undefined ? { kind: 'now' } : withEnabled(reader, fields.get('enabled'), readSchedule(context, when));
   const overlapError = executor.kind === 'workflow' ? validateOverlap(schedule, executor.steps) : undefined;
   if (when && overlapError !== undefined) reader.report({ ...when, path: `${when.path}.overlap` }, overlapError);
   const { priority, ...options } = reader.scalars(FIELDS.task, fields);
   checkDedupe(reader, fields, schedule);
   // Do not reorder these fields: the order affects the stored bytes and the definition's hash.
-  return {
+  return withCommandOptions(reader, fields, {
     id,
     ...reader.scalars(FIELDS.about, fields),
     schedule,
@@ -154,7 +165,7 @@ function readTask(context: ScheduleContext, task: Field): TaskDefinition {
     ...(priority !== undefined && { priority }),
     ...(limit && { limit: readLimit(reader, limit, id) }),
     ...(route && { route: readRoute(reader, route) }),
-  };
+  });
 }
 
 /** Returns '' if the id is missing or invalid. */

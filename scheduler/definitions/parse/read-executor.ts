@@ -141,5 +141,5 @@ function readGrpcCall(reader: FieldReader, field: Field): GrpcCall {
 function reportAtField(reader: FieldReader, fallback: Field, fields: Fields, error: ExecutorError | undefined): void {
   if (error === undefined) return;
   const { node, path } = fields.get(error.field) ?? fallback;
-  reader.report({ node, path: error.header === undefined ? path : `${path}.${error.header}` }, error.message);
+  reader.report({ node, path: error.key === undefined ? path : `${path}.${error.key}` }, error.message);
 }

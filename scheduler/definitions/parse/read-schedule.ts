@@ -3,7 +3,8 @@ import { DaySet } from '../../../runtime/cron/day-set.js';
 import { formatDuration } from '../../../runtime/parsing/duration.js';
 import type { Calendar, TickRules } from '../../../runtime/ports.js';
 import { readCrontabLine, type CrontabLine } from '../../../runtime/cron/crontab.js';
-import { fileNames } from '../../model/field-spec.js';
+import { MANUAL } from '../../../runtime/cron/tick-sources.js';
+import { fieldValues, fileNames } from '../../model/field-spec.js';
 import { FIELDS } from '../../model/fields.js';
 import { LIMITS } from '../../model/limits.js';
 import { cronSchedule, REPEATED_TIMES, SKIPPED_TIMES, type CronSchedule, type Schedule } from '../../model/task.js';
@@ -13,7 +14,8 @@ import { describe, scalarOf, type Field, type FieldReader, type Fields } from '.
 export const SCHEDULE_KINDS = ['delay', 'at', 'every', 'cron', 'crontab'] as const;
 const RULE_FIELDS = ['start', 'end', 'only', 'except', 'skippedTimes', 'repeatedTimes'] as const;
 export const SCHEDULE_FIELDS = [...SCHEDULE_KINDS, ...fileNames(FIELDS.cron), ...RULE_FIELDS] as const;
-export const SCHEDULE_FORM = 'now, { delay: 5s }, { at: 2026-12-24T18:00 }, { every: 15m } or { cron: "30 2 * * *" }';
+export const SCHEDULE_FORM =
+  'now, manual, { delay: 5s }, { at: 2026-12-24T18:00 }, { every: 15m } or { cron: "30 2 * * *" }';
 
 /** The named sets of days that a definitions file declares under `days`. */
 export type NamedDays = ReadonlyMap<string, readonly string[]>;
@@ -26,6 +28,7 @@ export interface ScheduleContext {
 
 export function readSchedule(context: ScheduleContext, schedule: Field): Schedule {
   const { reader } = context;
+  if (scalarOf(schedule) === 'manual') return cronSchedule(MANUAL, fieldValues(FIELDS.cron), {});
   if (schedule.node.kind !== 'map') {
     if (scalarOf(schedule) !== 'now')
       reader.report(schedule, `${describe(schedule.node)} is not a schedule; write ${SCHEDULE_FORM}`);
@@ -43,6 +46,17 @@ export function readSchedule(context: ScheduleContext, schedule: Field): Schedul
     if (name !== 'delay') reader.report(field, 'cannot be combined with "delay"; remove it');
   }
   return { kind: 'delay', ...reader.scalars(FIELDS.delay, fields) };
+}
+
+/** Applies a task's `enabled` field to its schedule. */
+export function withEnabled(reader: FieldReader, enabled: Field | undefined, schedule: Schedule): Schedule {
+  if (enabled === undefined || reader.boolean(enabled) !== false) return schedule;
+  if (schedule.kind === 'cron') return { ...schedule, rules: { ...schedule.rules, isDisabled: true } };
+  reader.report(
+    enabled,
+    'cannot disable a one-off task; to store the task without running it, write "schedule: manual"',
+  );
+  return schedule;
 }
 
 function readTicks(context: ScheduleContext, fields: Fields): CronSchedule {

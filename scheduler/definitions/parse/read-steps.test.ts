@@ -105,7 +105,6 @@ test('a step can have a compensation with its own retries', () => {
   });
   expect(neededVersion(tasks[0]!)).toBe(11);
   expect(errorsOf(`      - { id: a, ${RUN}, undo: { shell: 'true' } }\n`)).toEqual([
-    'tasks.yaml:5:50: tasks[0].steps[0].undo.shell: unknown field "shell"; use one of run, retry, timeout, heartbeat, lease, simulate',
     expect.stringContaining('tasks[0].steps[0].undo: "run" is missing; write { shell: "a command" }'),
   ]);
 });

@@ -2,12 +2,13 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { fieldValues, fileNames } from '../../model/field-spec.js';
 import { DEFAULT_WORKFLOW_TIMEOUT_MS, FIELDS } from '../../model/fields.js';
 import { LIMITS, TOO_DEEP } from '../../model/limits.js';
-import type { AnyWork, Step } from '../../model/task.js';
+import type { AnyWork, Step, Work } from '../../model/task.js';
 import { ONE_OPERATOR, OPERATORS, type Comparison, type Condition } from '../../model/workflow/condition.js';
 import { fannedOut, workflowOf, type FanOut } from '../../model/workflow/fan-out.js';
 import { enclosingOf, stepsIn, type Enclosing } from '../../model/workflow/sub-workflows.js';
 import { validateStepsSize, validateSteps, type StepError } from '../validate/validate-steps.js';
 import { describe, itemsOf, type Field, type FieldReader, type Fields } from './field-reader.js';
+import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
 import { readRoute } from './read-routing.js';
 import { readWork, RUN_FORM, WORK_FIELDS } from './read-work.js';
 
@@ -26,7 +27,9 @@ export const STEP_FIELDS = [
   'route',
   'undo',
   ...WORK_FIELDS,
+  ...COMMAND_FIELDS,
 ] as const;
+export const UNDO_FIELDS = [...WORK_FIELDS, ...COMMAND_FIELDS] as const;
 
 /** The nesting level of a list of workflow steps. */
 interface Level {
@@ -75,7 +78,7 @@ function readSteps(level: Level, list: Field): readonly Step[] {
   }
   const found = itemsOf(list).map((item) => {
     const fields = reader.map(item, STEP_FIELDS);
-    return { item, fields, step: readStep(level, item, fields) };
+    return { item, fields, step: withCommandOptions(reader, fields, readStep(level, item, fields)) };
   });
   const steps = found.map(({ step }) => step);
   for (const error of validateSteps(steps, outer?.visible)) {
@@ -107,11 +110,16 @@ function readStep({ reader, depth, outer }: Level, item: Field, fields: Fields):
     ...step,
     // A sub-workflow without a timeout is bounded by the deadline of its parent.
     ...(readWorkflow(below, fields, LIMITS.workflowTimeoutMs) ?? readWork(reader, item, fields)),
-    ...(undo && { undo: readWork(reader, undo, reader.map(undo, WORK_FIELDS)) }),
+    ...(undo && { undo: readUndo(reader, undo) }),
     ...(condition && { if: readCondition(reader, condition) }),
     ...(route && { route: readRoute(reader, route) }),
     ...readFanOut(reader, fields),
   };
+}
+
+function readUndo(reader: FieldReader, undo: Field): Work {
+  const fields = reader.map(undo, UNDO_FIELDS);
+  return withCommandOptions(reader, fields, readWork(reader, undo, fields));
 }
 
 /** Reads a map. Any other value is shorthand for a map with the single field `main`. */

@@ -1,5 +1,6 @@
 import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
 import type { Plain } from '../../../runtime/schema/data.js';
+import { COMMAND_LIMITS, VARIABLE_NAME, type CommandOptions } from '../../model/executors/command-options.js';
 import {
   HASH_KEY_LENGTH,
   isGrpcTarget,
@@ -16,8 +17,8 @@ import type { WorkExecutor } from '../../model/task.js';
 
 export interface ExecutorError {
   readonly field: string;
-  /** The name of the invalid header, if the field is `headers`. */
-  readonly header?: string;
+  /** The name of the invalid header or variable, if the field is `headers` or `env`. */
+  readonly key?: string;
   readonly message: string;
 }
 
@@ -29,11 +30,11 @@ export function validateExecutor(executor: WorkExecutor): string | undefined {
       return error === undefined ? validateLength(name, LIMITS.functionNameLength) : `input: ${error}`;
     }
     case 'shell':
-      return validateLength(executor.command, LIMITS.commandLength);
+      return validateLength(executor.command, LIMITS.commandLength) ?? format(validateCommandOptions(executor));
     case 'http':
       return format(validateHttpRequest(executor));
     case 'script':
-      return format(validateScript(executor));
+      return format(validateScript(executor) ?? validateCommandOptions(executor));
     case 'grpc':
       return format(validateGrpcCall(executor));
   }
@@ -46,7 +47,7 @@ function validateLength({ length }: string, maxLength: number): string | undefin
 }
 
 function format(error: ExecutorError | undefined): string | undefined {
-  return error && `executor.${error.field}${error.header === undefined ? '' : `.${error.header}`}: ${error.message}`;
+  return error && `executor.${error.field}${error.key === undefined ? '' : `.${error.key}`}: ${error.message}`;
 }
 
 /** Checks a value's size. Returns undefined if it fits, and otherwise an error message without the value's name. */
@@ -98,12 +99,12 @@ function validateHeaders(headers: HttpRequest['headers']): Omit<ExecutorError, '
   if (entries.length > LIMITS.headers)
     return { message: `has ${entries.length} headers; at most ${LIMITS.headers} are allowed` };
   for (const [header, value] of entries) {
-    if (!HEADER_NAME.test(header)) return { header, message: 'is not a valid header name' };
-    if (RESERVED_HEADERS.test(header)) return { header, message: 'is set by Orrery; remove it' };
+    if (!HEADER_NAME.test(header)) return { key: header, message: 'is not a valid header name' };
+    if (RESERVED_HEADERS.test(header)) return { key: header, message: 'is set by Orrery; remove it' };
     if (value.length > LIMITS.headerLength)
-      return { header, message: `is longer than ${LIMITS.headerLength} characters` };
+      return { key: header, message: `is longer than ${LIMITS.headerLength} characters` };
     if (!HEADER_VALUE.test(value))
-      return { header, message: 'contains characters that are not allowed in a header; encode them' };
+      return { key: header, message: 'contains characters that are not allowed in a header; encode them' };
   }
   return undefined;
 }
@@ -137,6 +138,41 @@ export function validateScript(script: Script): ExecutorError | undefined {
     return { field: 'args', message: `must be at most ${args} strings of up to ${argLength} characters, without NUL` };
   }
   return undefined;
+}
+
+/** Error messages never quote a variable's value, because it may be a secret and errors are logged. */
+export function validateCommandOptions({
+  env = {},
+  cwd,
+  shell,
+  stdin = '',
+}: CommandOptions): ExecutorError | undefined {
+  const { pathLength, stdinLength } = COMMAND_LIMITS;
+  for (const [field, path] of Object.entries({ cwd, shell })) {
+    if (path !== undefined && (path.trim() === '' || path.length > pathLength || path.includes('\0')))
+      return { field, message: `must be a path of 1 to ${pathLength} characters, without NUL` };
+  }
+  if (stdin.length > stdinLength) return { field: 'stdin', message: `is longer than ${stdinLength} characters` };
+  const error = validateVariables(Object.entries(env));
+  return error && { field: 'env', ...error };
+}
+
+function validateVariables(entries: readonly (readonly [string, string])[]): Omit<ExecutorError, 'field'> | undefined {
+  const { variables, nameLength, envLength } = COMMAND_LIMITS;
+  if (entries.length > variables)
+    return { message: `has ${entries.length} variables; at most ${variables} are allowed` };
+  let length = 0;
+  for (const [key, value] of entries) {
+    // The name is not quoted either: in `{ TOKEN=abc: '' }` it contains the value.
+    if (key.length > nameLength || !VARIABLE_NAME.test(key) || key === '__proto__')
+      return {
+        message: `has an invalid name; use up to ${nameLength} letters, digits and "_", and do not start with a digit`,
+      };
+    if (key.startsWith('ORRERY_')) return { key, message: 'starts with ORRERY_, which is reserved; use another name' };
+    if (value.includes('\0')) return { key, message: 'contains a NUL character; remove it' };
+    length += key.length + value.length;
+  }
+  return length > envLength ? { message: `has ${length} characters; at most ${envLength} are allowed` } : undefined;
 }
 
 const METHOD = /^[A-Za-z_][\w.]{0,255}\/[A-Za-z_]\w{0,127}$/;

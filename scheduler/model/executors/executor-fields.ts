@@ -1,4 +1,5 @@
 import { t, type InferFields } from '../../../runtime/schema/schema.js';
+import { processFields } from './command-options.js';
 
 export const BALANCINGS = ['round-robin', 'least-loaded', 'hash'] as const;
 export type Balancing = (typeof BALANCINGS)[number];
@@ -44,6 +45,7 @@ export const scriptFields = {
   source: t.string,
   /** Passed to the interpreter directly, without a shell. */
   args: t.array(t.string),
+  ...processFields,
 };
 export type Script = InferFields<typeof scriptFields>;
 

@@ -1,4 +1,4 @@
-import type { AttemptResult, WorkInput } from '../../../scheduler/model/index.js';
+import type { AttemptResult, CommandOptions, WorkInput } from '../../../scheduler/model/index.js';
 import { traceVariables } from '../../tracing/variables.js';
 import { formatFailure, rejectWorkPermanently, type Executor, type RunningWork } from '../executor.js';
 import { failure } from '../function/function-result.js';
@@ -6,7 +6,8 @@ import { lineOf, ProgressLines } from './progress-lines.js';
 import type { Beat } from '../progress.js';
 import { ShellProcess, type ShellCommand, type ShellOutcome } from './shell-process.js';
 import { findMissingResult, stepVariables, withoutNul } from './step-variables.js';
-import { constants } from 'node:os';
+import { constants, homedir } from 'node:os';
+import { resolve as resolvePath } from 'node:path';
 
 export interface ShellOptions {
   readonly directory: string;
@@ -31,7 +32,9 @@ export class ShellExecutor implements Executor {
   run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
     const command = input.executor.kind === 'shell' ? input.executor.command : '';
     const missing = findMissingResult(input, command);
-    return missing === undefined ? this.runProcess(command, input, done, beat) : rejectWorkPermanently(missing, done);
+    if (missing !== undefined) return rejectWorkPermanently(missing, done);
+    const shell = optionsOf(input).shell?.trim().split(/\s+/);
+    return this.runProcess(shell === undefined ? command : [...shell, '-c', command], input, done, beat);
   }
 
   /** Runs an attempt as a process: either a shell command line or a program with its arguments. */
@@ -41,7 +44,13 @@ export class ShellExecutor implements Executor {
     done: (result: AttemptResult) => void,
     beat: Beat,
   ): Required<Omit<RunningWork, 'settled'>> {
-    const { directory, maxOutputBytes, killGraceMs } = this.options;
+    const { maxOutputBytes, killGraceMs } = this.options;
+    const { cwd = '.', stdin } = optionsOf(input);
+    const environment = this.#environment(input);
+    const directory = resolvePath(
+      this.options.directory,
+      cwd.replace(/^~(?=\/|$)/, () => environment.HOME ?? homedir()),
+    );
     let refusal: string | undefined;
     const lines = new ProgressLines(beat, (reason) => {
       refusal = `ended by its worker: ${reason}`;
@@ -51,7 +60,7 @@ export class ShellExecutor implements Executor {
     let markEnded = (): void => undefined;
     const ended = new Promise<void>((resolve) => (markEnded = resolve));
     const shell = new ShellProcess(
-      { command, directory, environment: this.#environment(input), maxOutputBytes, killGraceMs, onProgress },
+      { command, directory, environment, stdin, maxOutputBytes, killGraceMs, onProgress },
       (outcome) => {
         markEnded();
         // A retry resumes from the last progress line of a failed command, so accept that line even without a newline.
@@ -75,6 +84,7 @@ export class ShellExecutor implements Executor {
   #environment(input: WorkInput): Readonly<Record<string, string>> {
     return {
       ...this.options.environment,
+      ...optionsOf(input).env,
       ORRERY_TASK: input.taskId,
       ORRERY_EXECUTION_ID: input.executionId,
       ORRERY_ATTEMPT: String(input.attempt),
@@ -87,6 +97,10 @@ export class ShellExecutor implements Executor {
       ...traceVariables(input.trace),
     };
   }
+}
+
+function optionsOf({ executor }: WorkInput): CommandOptions {
+  return executor.kind === 'shell' || executor.kind === 'script' ? executor : {};
 }
 
 function resultOf(

@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { accessSync, constants } from 'node:fs';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { clearTimeout, setImmediate, setTimeout } from '../../../runtime/node/real-time.js';
 import { OutputTail } from './output-tail.js';
@@ -11,6 +12,8 @@ export interface ShellCommand {
   readonly directory: string;
   /** The command's complete environment. Nothing is inherited. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Written to the command's standard input, which is then closed. Default: `/dev/null`. */
+  readonly stdin?: string | undefined;
   readonly maxOutputBytes: number;
   /** The delay between SIGTERM and SIGKILL in `terminate`. */
   readonly killGraceMs: number;
@@ -73,7 +76,7 @@ export class ShellProcess {
       this.#child = this.#spawn();
     } catch (error) {
       // `spawn` throws if the command contains a NUL byte, or if the command and its environment are too large.
-      setImmediate(() => this.#finish(null, null, thrownText(error)));
+      setImmediate(() => this.#finish(null, null, this.#startErrorOf(error)));
     }
   }
 
@@ -103,7 +106,7 @@ export class ShellProcess {
   }
 
   #spawn(): ChildProcess {
-    const { command, directory, environment } = this.command;
+    const { command, directory, environment, stdin } = this.command;
     // Use an absolute path, because the command's PATH may not contain a shell. The last argument is the shell's name
     // in error messages.
     const words = typeof command === 'string' ? [SHELL, '-c', command, 'sh'] : command;
@@ -111,18 +114,32 @@ export class ShellProcess {
       cwd: directory,
       env: { ...environment },
       detached: true,
-      stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+      stdio: [stdin === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe', 'pipe'],
     });
-    child.once('error', (error) => this.#finish(null, null, error.message));
+    child.once('error', (error) => this.#finish(null, null, this.#startErrorOf(error)));
     child.once('exit', (code, signal) => this.#exited(child, code, signal));
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => this.#output.push(chunk));
     }
     child.stdout?.on('data', (chunk: Buffer) => this.#standardOutput.push(chunk));
     for (const stream of pipesOf(child)) stream.on('error', () => undefined);
+    // The write fails if the command exits without reading its input.
+    child.stdin?.on('error', () => undefined).end(stdin);
     const progressPipe = pipesOf(child)[2] as Duplex | undefined;
     if (progressPipe !== undefined) this.#listen(progressPipe);
     return child;
+  }
+
+  /** Node's error names the shell even if the working directory is the cause. */
+  #startErrorOf(error: unknown): string {
+    const { directory } = this.command;
+    try {
+      accessSync(`${directory}/.`, constants.X_OK);
+      return thrownText(error);
+    } catch (cause) {
+      const { code } = cause as NodeJS.ErrnoException;
+      return `cannot enter the working directory ${directory} (${code}); create it on the worker, or change "cwd"`;
+    }
   }
 
   #listen(progressPipe: Duplex): void {
@@ -189,8 +206,11 @@ export class ShellProcess {
   }
 }
 
-/** If this process has run out of file descriptors, the child has no pipes at all, despite the type declarations. */
+/**
+ * The pipes of file descriptors 1 to 3. If this process has run out of file descriptors, the child has no pipes at all,
+ * despite the type declarations.
+ */
 function pipesOf({ stdio }: ChildProcess): readonly (Readable | Writable)[] {
   const pipes = (stdio ?? []) as readonly (Readable | Writable | null | undefined)[];
-  return pipes.filter((pipe) => pipe !== null && pipe !== undefined);
+  return pipes.slice(1).filter((pipe) => pipe !== null && pipe !== undefined);
 }

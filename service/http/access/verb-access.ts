@@ -1,6 +1,7 @@
 import type { TaskDefinition } from '../../../scheduler/model/index.js';
 import { STREAM_ROLES, type StreamRequestBody } from '../../control/control-protocol.js';
 import { describeRole, includesRole, type Caller } from '../../control/roles.js';
+import { withoutEnvValues } from './hidden-values.js';
 import { confineControlRequest, outsideOf } from './namespace-scope.js';
 
 /** Restricts a control request to the caller's role and namespace. Returns the reason if the request is forbidden. */
@@ -18,6 +19,13 @@ export function authorizeRequest<Request extends StreamRequestBody>(
   if (confined === undefined) return outsideOf(namespace ?? '');
   if (confined.verb !== 'submit' || includesRole(role, 'operator')) return confined as Request;
   return findForbiddenSchedule([confined.task], caller) ?? ({ ...confined, ...submitOptionsOf(caller) } as Request);
+}
+
+/**
+ * Hides the values of `env` in a control response. An operator sees them, because `schedule diff` compares them.
+ */
+export function visibleReply<Reply>(reply: Reply, { role }: Caller): Reply {
+  return includesRole(role, 'operator') ? reply : withoutEnvValues(reply);
 }
 
 /** A producer cannot create or replace a schedule. Returns the reason if one of the tasks would. */

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { issueMessage } from '../../parsing/issue-message.js';
+import { bodyWithoutEnvValues } from '../access/hidden-values.js';
 import { plainText, type RouteRequest, type Reply, type Purpose, type Route } from '../route.js';
 
 /** Describes an API route. Request validation, the OpenAPI document and the gRPC service are derived from it. */
@@ -60,7 +61,9 @@ function describedRoute<Query extends z.ZodObject>(
       const problem = findLikelyMistake(description, asked, given, read.data);
       if (problem !== undefined) return plainText(400, problem);
       const reply = await handle(asked, read.data);
-      return { ...reply, about: { ...given, ...reply.about } };
+      // A worker needs the values to run the command.
+      const body = description.remote === undefined ? bodyWithoutEnvValues(reply) : reply.body;
+      return { ...reply, body, about: { ...given, ...reply.about } };
     },
   };
 }

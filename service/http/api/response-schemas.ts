@@ -35,10 +35,11 @@ export type WorkflowList = z.infer<typeof workflowListResponse>;
 
 const scheduleRow = z.strictObject({
   task: z.string(),
-  when: z.string().describe('The cron expression.'),
+  when: z.string().describe('The cron expression, or @manual.'),
   timeZone: z.string(),
   isPaused: z.boolean(),
-  nextMs: ms.nullable().describe('The next tick. Null if the schedule is paused or has ended.'),
+  isDisabled: z.boolean().describe('Whether the definition has `enabled: false`.'),
+  nextMs: ms.nullable().describe('The next tick. Null if the schedule is paused, disabled or manual, or has ended.'),
   lastMs: ms.nullable().describe('The last tick that ran, if any.'),
   lastExecutionId: z.string().describe('The run of that tick. Empty if there is none.'),
 });

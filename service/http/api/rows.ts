@@ -1,4 +1,4 @@
-import { isTerminal, reasonOf, tickMsOf, type Execution } from '../../../scheduler/model/index.js';
+import { idleReasonOf, isTerminal, reasonOf, tickMsOf, type Execution } from '../../../scheduler/model/index.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import type { ScheduleRow, TaskRow, WorkflowRow } from './response-schemas.js';
 
@@ -44,6 +44,7 @@ export function scheduleRow({ task, isPaused, nextMs, lastExecutionId }: KnownSc
     when: expression,
     timeZone,
     isPaused,
+    isDisabled: idleReasonOf(schedule) === 'disabled',
     nextMs,
     lastMs: tickMsOf(lastExecutionId) ?? null,
     lastExecutionId,

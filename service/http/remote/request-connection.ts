@@ -14,7 +14,7 @@ import type { Log } from '../../log/log.js';
 import { audit, namesIn } from '../access/audit.js';
 import type { ConcurrencyLimit } from '../access/client-limits.js';
 import { confineReply } from '../access/namespace-scope.js';
-import { authorizeRequest } from '../access/verb-access.js';
+import { authorizeRequest, visibleReply } from '../access/verb-access.js';
 import { LineConnection } from './line-connection.js';
 import type { ConnectionPool } from './connection-pool.js';
 
@@ -112,7 +112,7 @@ export class RequestConnection extends LineConnection {
     }
     const reply = await verbs.ask(request);
     this.#audit(request, reply.ok ? 200 : 503);
-    return confineReply(reply, this.caller.namespace);
+    return visibleReply(confineReply(reply, this.caller.namespace), this.caller);
   }
 
   async #submit(request: RequestOf<'submit' | 'submit-row'>): Promise<ControlReply> {
@@ -139,7 +139,7 @@ export class RequestConnection extends LineConnection {
     };
     const listener: ResultListener = (reply) => {
       stop();
-      this.sendWhenReadable(() => ({ id, ...reply() }));
+      this.sendWhenReadable(() => ({ id, ...visibleReply(reply(), this.caller) }));
     };
     this.#awaited.add(stop);
     const reading = results.listen(executionId, listener);
