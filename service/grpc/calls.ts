@@ -86,13 +86,13 @@ function sendStream(grpc: Libraries['grpc'], call: Call, stream: Readable): void
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Converts a decoded gRPC request to the parameters and body of the equivalent HTTP request. */
-export function contentOf(path: string, { definitions = '', ...fields }: JsonObject): Content {
+export function contentOf(path: string, { definitions, json, ...fields }: JsonObject): Content {
   const inPath = namesInPath(path);
   const named = Object.fromEntries(inPath.map((name) => [name, String(fields[name] ?? '')]));
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(fields)) if (!inPath.includes(name)) query.set(name, String(value));
   // JSON is valid YAML, so one content type covers both.
-  return { named, query, body: String(definitions), type: 'application/yaml' };
+  return { named, query, body: String(definitions ?? json ?? ''), type: 'application/yaml' };
 }
 
 /** Converts a JSON response to the shape that protobufjs encodes. Null fields are omitted. */

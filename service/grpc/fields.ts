@@ -28,10 +28,12 @@ const SCALARS: Readonly<Record<string, string>> = Object.freeze({
 const FIELD_NUMBERS = 18_999;
 
 /** The request message's fields: the HTTP route's path parameters, query and body. */
-export function requestFields({ path, description: { query, definitions } }: DescribedRoute): readonly Field[] {
+export function requestFields({ path, description: { query, definitions, json } }: DescribedRoute): readonly Field[] {
   const inPath = Object.fromEntries(namesInPath(path).map((name) => [name, z.string()]));
-  const body =
-    definitions === undefined ? {} : { definitions: z.string().describe('a definitions file, YAML or JSON') };
+  const body = {
+    ...(definitions !== undefined && { definitions: z.string().describe('a definitions file, YAML or JSON') }),
+    ...(json !== undefined && { json: z.string().describe('the JSON body of the equivalent HTTP request') }),
+  };
   const schema = z.toJSONSchema(z.strictObject({ ...inPath, ...query?.shape, ...body }));
   // Query parameters must be optional fields, because protobuf otherwise cannot distinguish 0 from an absent value.
   return fieldsOf({ ...schema, required: Object.keys({ ...inPath, ...body }) });

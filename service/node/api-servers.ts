@@ -29,6 +29,10 @@ import { healthRoutes } from '../http/health-routes.js';
 import { httpPart } from '../http/http-part.js';
 import type { Site } from '../http/listener.js';
 import { dashboardRoutes } from '../http/dashboard-files.js';
+import { bulkRoutes } from '../http/dashboard/bulk-routes.js';
+import { QueueDepthPart } from '../http/dashboard/queue-depth.js';
+import { runRoute } from '../http/dashboard/run-route.js';
+import { breakersRoute, callerRoute } from '../http/dashboard/status-routes.js';
 import { ProducerPart } from '../http/remote/producer-part.js';
 import { WorkerPart } from '../http/remote/worker-part.js';
 import type { Route } from '../http/route.js';
@@ -60,7 +64,8 @@ export function apiServerParts(
   const workers = new WorkerPart(tokens, findOutage, log);
   const remote = [producers.route, workers.route];
   const definitions = new DefinitionsReader();
-  const api = [...apiRoutes(config, verbs, definitions), changes.route];
+  const depth = new QueueDepthPart();
+  const api = [...apiRoutes(config, verbs, definitions), changes.route, depth.route];
   const routes: readonly Route[] = [
     ...dashboardRoutes(),
     ...healthRoutes(findOutage),
@@ -74,7 +79,7 @@ export function apiServerParts(
   const grpc = grpcPort === undefined ? [] : [grpcPart(siteAt(grpcPort), api)];
   // The change feed and the parser thread are closed after the servers, so that a late request cannot restart either of
   // them.
-  return [metrics.part, part, producers, workers, httpPart(site, routes), ...grpc, changes.part, definitions];
+  return [metrics.part, part, depth, producers, workers, httpPart(site, routes), ...grpc, changes.part, definitions];
 }
 
 /** These routes are served over HTTP and gRPC, and appear in the OpenAPI document and the proto file. */
@@ -89,6 +94,10 @@ function apiRoutes(
     heldBackRoute(verbs),
     ...scheduleReadRoutes(verbs, definitions),
     ...writeRoutes(client, definitions),
+    ...bulkRoutes(client),
+    runRoute(client),
+    callerRoute(config.cluster),
+    breakersRoute(verbs),
     ...rolloutRoutes(client),
     ...serviceRoutes(client),
     ...routingRoutes(client),

@@ -5,11 +5,14 @@ import { plainText, type RouteRequest, type Reply, type Route } from '../route.j
 /* The allow list for a token that is confined to a namespace. Routes that are not listed here are denied. */
 
 /** Routes that take a namespace in their query. */
-const COLLECTIONS = /^\/api\/v1\/(tasks|workflows|schedules|schedules\/diff|quotas|paused-tasks)$/;
+const COLLECTIONS = /^\/api\/v1\/(tasks|workflows|schedules|schedules\/diff|quotas|paused-tasks|breakers|queue-depth)$/;
 /** Routes whose path names one run, task, schedule or rollout. */
 const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\}|(rollouts|tasks)\/\{name\})(\/[\w-]+)?$/;
 /** The routes that describe the API (OpenAPI and proto). Their responses are the same for every caller. */
 const DESCRIPTIONS = /^\/api\/v1\/(openapi\.json|orrery\.proto)$/;
+
+/** The dashboard's files, and the routes that check the caller's namespace themselves. */
+const DASHBOARD = /^\/(dashboard\/[\w.-]+|api\/v1\/(caller|bulk\/\w+))?$/;
 
 export function outsideOf(namespace: string): string {
   return `this token is confined to the tasks and schedules of the namespace ${namespace}, whose ids start with "${namespace}:"`;
@@ -21,13 +24,14 @@ export function confineRequest({ path, remote }: Route, asked: RouteRequest): Ro
   // Control requests name their target in the body, so `confineControlRequest` checks them. A worker's session
   // carries the namespace with it.
   if (namespace === undefined || remote !== undefined || path.startsWith(REMOTE_PATH)) return asked;
-  if (DESCRIPTIONS.test(path)) return asked;
+  if (DESCRIPTIONS.test(path) || DASHBOARD.test(path)) return asked;
   const areOwn = (ids: readonly string[]): boolean =>
     ids.length > 0 && ids.every((id) => namespaceOf(id) === namespace);
   if (ITEMS.test(path) && areOwn(Object.values(asked.named))) return asked;
   if (path === '/api/v1/rollouts' && areOwn(asked.query.getAll('name'))) return asked;
   const isOwn = asked.query.getAll('namespace').every((named) => named === namespace);
-  if (!COLLECTIONS.test(path) || !isOwn) return plainText(403, outsideOf(namespace));
+  const isCollection = COLLECTIONS.test(path) || (path === '/api/v1/rollouts' && asked.query.has('namespace'));
+  if (!isCollection || !isOwn) return plainText(403, outsideOf(namespace));
   const query = new URLSearchParams(asked.query);
   query.set('namespace', namespace);
   return { ...asked, query };

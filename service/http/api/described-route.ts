@@ -4,7 +4,7 @@ import { bodyWithoutEnvValues } from '../access/hidden-values.js';
 import { plainText, type RouteRequest, type Reply, type Purpose, type Route } from '../route.js';
 
 /** Describes an API route. Request validation, the OpenAPI document and the gRPC service are derived from it. */
-export type Description<Query extends z.ZodObject = z.ZodObject> = Pick<
+export type Description<Query extends z.ZodObject = z.ZodObject, Body = unknown> = Pick<
   Route,
   'role' | 'isEndless' | 'awaitsChange' | 'remote'
 > & {
@@ -15,13 +15,15 @@ export type Description<Query extends z.ZodObject = z.ZodObject> = Pick<
   readonly query?: Query;
   /** Set if the body is a definitions file. */
   readonly definitions?: 'needed' | 'optional';
+  /** Set if the body is a JSON document. An empty body counts as `{}`. */
+  readonly json?: z.ZodType<Body>;
   /** The success response. For a stream, the schema of each event or line. */
   readonly response: z.ZodType | 'bytes';
 };
 
-type RouteDefinition<Query extends z.ZodObject> = Description<Query> & {
-  /** Called with the validated query. */
-  readonly handle: (request: RouteRequest, query: z.infer<Query>) => Reply | Promise<Reply>;
+type RouteDefinition<Query extends z.ZodObject, Body> = Description<Query, Body> & {
+  /** Called with the validated query and JSON body. */
+  readonly handle: (request: RouteRequest, query: z.infer<Query>, json: Body) => Reply | Promise<Reply>;
 };
 
 export type DescribedRoute = Route & { readonly description: Description };
@@ -30,9 +32,9 @@ const NO_QUERY = z.strictObject({});
 /** The maximum length of a path parameter. No id is longer. */
 const NAME_LENGTH = 512;
 
-type RouteFactory = <Query extends z.ZodObject = typeof NO_QUERY>(
+type RouteFactory = <Query extends z.ZodObject = typeof NO_QUERY, Body = unknown>(
   path: string,
-  definition: RouteDefinition<Query>,
+  definition: RouteDefinition<Query, Body>,
 ) => DescribedRoute;
 
 /** Creates a read-only route under `/api/v1/`. */
@@ -40,10 +42,10 @@ export const getRoute: RouteFactory = (path, definition) => describedRoute('read
 /** Creates a route under `/api/v1/` that changes something or needs a body. */
 export const postRoute: RouteFactory = (path, definition) => describedRoute('change', path, definition);
 
-function describedRoute<Query extends z.ZodObject>(
+function describedRoute<Query extends z.ZodObject, Body>(
   purpose: Purpose,
   path: string,
-  { handle, ...description }: RouteDefinition<Query>,
+  { handle, ...description }: RouteDefinition<Query, Body>,
 ): DescribedRoute {
   const schema = (description.query ?? NO_QUERY) as Query;
   return {
@@ -60,7 +62,9 @@ function describedRoute<Query extends z.ZodObject>(
       if (!read.success) return plainText(400, describeIssue(read.error, given));
       const problem = findLikelyMistake(description, asked, given, read.data);
       if (problem !== undefined) return plainText(400, problem);
-      const reply = await handle(asked, read.data);
+      const json = description.json && readJson(description.json, asked.body);
+      if (typeof json === 'string') return plainText(400, json);
+      const reply = await handle(asked, read.data, json?.data as Body);
       // A worker needs the values to run the command.
       const body = description.remote === undefined ? bodyWithoutEnvValues(reply) : reply.body;
       return { ...reply, body, about: { ...given, ...reply.about } };
@@ -77,12 +81,12 @@ export function namesInPath(path: string): readonly string[] {
 
 /** Rejects likely mistakes: a body that would be ignored, an empty number that would become 0, or an overlong id. */
 function findLikelyMistake(
-  { definitions, remote }: Pick<Description, 'definitions' | 'remote'>,
+  { definitions, json, remote }: Pick<Description, 'definitions' | 'json' | 'remote'>,
   { named, body }: RouteRequest,
   given: Readonly<Record<string, string>>,
   read: Readonly<Record<string, unknown>>,
 ): string | undefined {
-  if (definitions === undefined && remote === undefined && !/^\s*(\{\s*\}\s*)?$/.test(body)) {
+  if ((definitions ?? json ?? remote) === undefined && !/^\s*(\{\s*\}\s*)?$/.test(body)) {
     return 'this path takes no body; put the fields in the query, as in ?name=value';
   }
   const blank = Object.keys(given).find((name) => typeof read[name] === 'number' && given[name]?.trim() === '');
@@ -91,8 +95,24 @@ function findLikelyMistake(
   return long && `${long[0]}: has more than ${NAME_LENGTH} characters`;
 }
 
-function describeIssue({ issues: [issue] }: z.ZodError, given: Readonly<Record<string, string>>): string {
+/** Parses and validates a JSON body. Returns a message if it is not valid. */
+function readJson<Body>(schema: z.ZodType<Body>, body: string): { readonly data: Body } | string {
+  let value: unknown;
+  try {
+    value = JSON.parse(body.trim() || '{}');
+  } catch (error) {
+    return `the body is not JSON: ${(error as SyntaxError).message}`;
+  }
+  const read = schema.safeParse(value, { reportInput: true });
+  return read.success ? read : describeIssue(read.error, {}, 'body');
+}
+
+function describeIssue(
+  { issues: [issue] }: z.ZodError,
+  given: Readonly<Record<string, string>>,
+  whole = 'query',
+): string {
   const field = issue?.path.join('.') ?? '';
-  const message = issue === undefined ? 'is not valid' : issueMessage(issue, { found: given[field] });
-  return `${field === '' ? 'query' : field}: ${message}`;
+  const message = issue === undefined ? 'is not valid' : issueMessage(issue, { found: given[field] ?? issue.input });
+  return `${field === '' ? whole : field}: ${message}`;
 }

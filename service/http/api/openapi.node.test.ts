@@ -85,6 +85,12 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['get /api/v1/workflows/{id}', 'workflows/flow=s'],
   ['post /api/v1/workflows/{id}/retry', 'workflows/flow=s/retry', TASKS],
   ['post /api/v1/tasks/{id}/retry', 'tasks/later=s/retry'],
+  ['post /api/v1/tasks/{id}/run', 'tasks/later=s/run?submission=again', '{"input":7}'],
+  ['post /api/v1/bulk/cancel', 'bulk/cancel', '{"executionIds":["later=s"]}'],
+  ['post /api/v1/bulk/retry', 'bulk/retry', '{"executionIds":["later=s"]}'],
+  ['get /api/v1/caller', 'caller'],
+  ['get /api/v1/breakers', 'breakers'],
+  ['get /api/v1/queue-depth', 'queue-depth?bucketMs=60000'],
 ];
 
 /** Operations that have their own tests, because they do not return JSON, or need several nodes or the admin role. */

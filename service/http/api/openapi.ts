@@ -45,7 +45,7 @@ function openApiDocument(routes: readonly DescribedRoute[]): Plain & { readonly 
 
 function operationOf(route: DescribedRoute): Plain {
   const { path, description } = route;
-  const { summary, definitions, remote } = description;
+  const { summary, definitions, json, remote } = description;
   const inPath = namesInPath(path).map((name) => {
     return { name, in: 'path', required: true, schema: { type: 'string' } };
   });
@@ -55,6 +55,7 @@ function operationOf(route: DescribedRoute): Plain {
     description: `Needs the role ${describeRole(roleFor(route))}.`,
     parameters: [...inPath, ...inQuery(description)],
     ...(definitions === undefined ? {} : { requestBody: bodyOf(definitions === 'needed') }),
+    ...(json !== undefined && { requestBody: jsonBodyOf(json) }),
     ...(remote !== undefined && { requestBody: REMOTE_BODIES[remote] }),
     responses: {
       200: { description: 'done', content: contentOf(description) },
@@ -91,6 +92,10 @@ function bodyOf(required: boolean): Plain {
     description: 'A definitions file. application/yaml is also accepted.',
     content: { 'application/json': json },
   };
+}
+
+function jsonBodyOf(json: z.ZodType): Plain {
+  return { required: !json.safeParse({}).success, content: { 'application/json': { schema: schemaOf(json) } } };
 }
 
 function remoteBody(discriminator: string, description: string): Plain {

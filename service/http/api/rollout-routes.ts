@@ -1,9 +1,11 @@
 import { z } from 'zod';
-import type { RolloutStatus } from '../../../scheduler/requests/index.js';
-import { taskId } from '../../control/control-protocol.js';
+import { isIn, qualified } from '../../../scheduler/model/index.js';
+import type { RolloutStatus, SchedulerAnswer } from '../../../scheduler/requests/index.js';
+import { namespaceName, taskId } from '../../control/control-protocol.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
+import { jsonReply } from '../route.js';
 import { getRoute, postRoute, type DescribedRoute } from './described-route.js';
-import { fieldsReply } from './responses.js';
+import { fieldsReply, schedulerReply } from './responses.js';
 
 const rolloutSchema = z.strictObject({
   name: z.string(),
@@ -30,12 +32,20 @@ export function rolloutRoutes(client: () => SchedulerClient): readonly Described
     getRoute('rollouts', {
       name: 'listRollouts',
       summary: 'List rollouts, with statistics for each version',
-      query: z.strictObject({ name: taskId.optional(), after: taskId.optional() }),
+      query: z.strictObject({ name: taskId.optional(), after: taskId.optional(), namespace: namespaceName.optional() }),
       response: z.strictObject({
         rollouts: z.array(rolloutSchema),
         next: z.string().optional().describe('The "after" cursor of the next page.'),
       }),
-      handle: (_, query) => fieldsReply(client(), { type: 'rollouts', ...query }),
+      handle(_, { name, namespace, after = qualified(namespace ?? '', '') }) {
+        const request = { type: 'rollouts', after, ...(name !== undefined && { name }) } as const;
+        return schedulerReply(client(), request, (response) => {
+          const { rollouts, next = '' } = response as Extract<SchedulerAnswer, { type: 'rollouts' }>;
+          // The names of a namespace are adjacent, so its list ends at the first name of another namespace.
+          const own = rollouts.filter((rollout) => isIn(namespace, rollout.name));
+          return jsonReply({ rollouts: own, ...(next !== '' && isIn(namespace, next) && { next }) });
+        });
+      },
     }),
     postRoute('rollouts/{name}/roll-back', {
       name: 'rollBackVersion',

@@ -32,7 +32,7 @@ import { namespaceName } from '../../control/control-protocol.js';
 import { SUBMITS_RUNS } from '../../control/roles.js';
 import { findForbiddenSchedule, submitOptionsOf } from '../access/verb-access.js';
 
-const onceQuery = z.strictObject({
+export const onceQuery = z.strictObject({
   submission: z
     .string()
     .refine(isSubmissionKey, `use ${KEY_FORM}`)
