@@ -9,3 +9,4 @@ export type {
   JournalCursor,
   JournalReply,
 } from '../model/durable/protocol.js';
+export { untilRetryMs } from '../model/retry/backoff.js';

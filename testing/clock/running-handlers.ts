@@ -81,15 +81,18 @@ export class RunningHandlers {
 
   /** Wraps a handler, so that its calls are tracked. */
   tracking(work: TaskFunction): TaskFunction {
-    return async (input, context) => {
-      const owner = ownerOfRunningCode()!;
-      this.#calls.set(owner, new RunningHandler(owner.name));
-      try {
-        return await work(input, context);
-      } finally {
-        this.#calls.delete(owner);
-      }
-    };
+    return (input, context) => this.track(() => work(input, context));
+  }
+
+  /** Tracks one call of a handler or a step. It must be called as user code. */
+  async track(call: () => unknown): Promise<unknown> {
+    const owner = ownerOfRunningCode()!;
+    this.#calls.set(owner, new RunningHandler(owner.name));
+    try {
+      return await call();
+    } finally {
+      this.#calls.delete(owner);
+    }
   }
 
   holdClock(): boolean {

@@ -24,6 +24,8 @@ export interface TestSchedulerSettings extends Omit<SchedulerSettings, 'folder' 
 /** With the production default of 24 hours, a test could not read a run after advancing a few days. */
 const LONGEST_HISTORY = Object.freeze({ hours: 8_760 });
 
+export const DEFAULT_WAIT_LIMITS: WaitLimits = Object.freeze({ ioWaitMs: 3_000, stuckAfterMs: 250 });
+
 interface SplitSettings {
   readonly nowMs: number;
   readonly seed: number;
@@ -33,7 +35,8 @@ interface SplitSettings {
 
 /** Validates the clock's settings, and separates them from the scheduler's. Throws TypeError. */
 export function splitSettings(settings: TestSchedulerSettings): SplitSettings {
-  const { now = Date.now(), seed = 1, ioWaitMs = 3_000, stuckAfterMs = 250, ...rest } = settings;
+  const { now = Date.now(), seed = 1, ...others } = settings;
+  const { ioWaitMs = DEFAULT_WAIT_LIMITS.ioWaitMs, stuckAfterMs = DEFAULT_WAIT_LIMITS.stuckAfterMs, ...rest } = others;
   const { config, ...scheduler } = rest as typeof rest & { readonly config?: unknown };
   if (config !== undefined) {
     throw new TypeError(

@@ -1,0 +1,44 @@
+import { Operation } from './operation.js';
+import type { Compensation } from './port.js';
+import { restoreValue } from './recorded-values.js';
+import { labelOf, type Ended } from './records.js';
+
+/** The compensations that a run owes, in the order in which their steps ended. */
+export class Compensations {
+  readonly #owed: Operation[] = [];
+  #current: Operation | undefined;
+  #stillRunning: Operation | undefined;
+
+  get isEmpty(): boolean {
+    return this.#owed.length === 0 && this.#current === undefined;
+  }
+
+  /** Valid once `next` has returned undefined. */
+  get result(): Compensation | undefined {
+    if (this.#current === undefined) return undefined;
+    const error = this.#current.ended?.error;
+    if (error !== undefined)
+      return { state: 'UNDO_FAILED', reason: `${labelOf(this.#current)} failed: ${error.message}` };
+    if (this.#stillRunning === undefined) return { state: 'UNDONE' };
+    const reason = `${labelOf(this.#stillRunning)} ignored its abort signal, and may have had its effect after its compensation`;
+    return { state: 'UNDO_FAILED', reason };
+  }
+
+  stepEnded(operation: Operation, { error }: Ended): void {
+    if (operation.request.undo === undefined || (error !== undefined && !operation.mayHaveHappened)) return;
+    this.#owed.push(operation);
+    if (operation.isStillRunning) this.#stillRunning = operation;
+  }
+
+  /** Returns the next compensation. There is none after one has failed, because earlier steps may depend on it. */
+  next(): Operation | undefined {
+    const compensated = this.#current?.ended?.error === undefined ? this.#owed.pop() : undefined;
+    if (compensated === undefined) return undefined;
+    const { call, policy } = compensated.request.undo!;
+    return (this.#current = new Operation(compensated.step, {
+      kind: 'undo',
+      call: (context) => call(restoreValue(compensated.ended!), context),
+      policy,
+    }));
+  }
+}

@@ -1,0 +1,81 @@
+import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { jsonLength } from '../../scheduler/model/index.js';
+import type { Append, DurablePort, PreparedChild } from './port.js';
+import type { JournalRecord } from './records.js';
+
+/** The change that is made in the same transaction as a record. */
+export type Change =
+  | { readonly consume: string }
+  | { readonly child: PreparedChild }
+  | { readonly cancel: Append['cancel'][number] };
+
+interface Entry {
+  readonly record: JournalRecord;
+  readonly change: Change | undefined;
+}
+
+/** Appends records in order. Records that are added while an append is in flight share the next one. */
+export class JournalWriter {
+  #queued: Entry[] = [];
+  #durable: JournalRecord[] = [];
+  /** Messages to remove whenever an append has room for them. */
+  readonly #obsolete: string[] = [];
+  #isAppending = false;
+
+  constructor(
+    private readonly port: DurablePort,
+    private readonly appended: () => void,
+    private readonly failed: (error: unknown) => void,
+  ) {}
+
+  /** True if every record has been written and taken. */
+  get isIdle(): boolean {
+    return !this.#isAppending && this.#queued.length === 0 && this.#durable.length === 0;
+  }
+
+  add(record: JournalRecord, change?: Change): void {
+    this.#queued.push({ record, change });
+  }
+
+  discardMessage(id: string): void {
+    this.#obsolete.push(id);
+  }
+
+  /** Returns the records that have become durable since the last call. */
+  takeDurable(): readonly JournalRecord[] {
+    return this.#durable.splice(0);
+  }
+
+  flush(): void {
+    if (this.#isAppending || this.#queued.length === 0) return;
+    const append = this.#nextAppend();
+    this.#isAppending = true;
+    this.port.append(append).then(() => {
+      this.#isAppending = false;
+      this.#durable = this.#durable.concat(append.records);
+      this.appended();
+    }, this.failed);
+  }
+
+  #nextAppend(): Append {
+    let [count, length, changesLeft] = [0, 1, DURABLE_LIMITS.appendChanges as number];
+    for (const { record, change } of this.#queued) {
+      // A single record always fits, so the usual append of one record is not measured.
+      if (this.#queued.length > 1) length += jsonLength(record) + 1;
+      if (count > 0 && (length > DURABLE_LIMITS.appendLength || (change !== undefined && changesLeft === 0))) break;
+      count++;
+      if (change !== undefined) changesLeft--;
+    }
+    const entries = this.#queued.splice(0, count);
+    const append = { consume: this.#obsolete.splice(0, changesLeft), children: [], cancel: [] } as Changes;
+    for (const { change } of entries) {
+      if (change === undefined) continue;
+      if ('consume' in change) append.consume.push(change.consume);
+      else if ('child' in change) append.children.push(change.child);
+      else append.cancel.push(change.cancel);
+    }
+    return { records: entries.map(({ record }) => record), ...append };
+  }
+}
+
+type Changes = { [List in Exclude<keyof Append, 'records'>]: Append[List][number][] };

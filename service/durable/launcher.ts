@@ -1,0 +1,138 @@
+import { createHash } from 'node:crypto';
+import type { Random } from '../../runtime/ports.js';
+import { untilRetryMs } from '../../scheduler/durable/index.js';
+import type { JournalWriter } from './journal-writer.js';
+import type { Operation, Request, Work } from './operation.js';
+import type { DurablePort, ExecutionOptions } from './port.js';
+import { recordError } from './recorded-values.js';
+import { labelOf, type Ended, type Started } from './records.js';
+import { StepAttempt, type AttemptEnd } from './step-attempt.js';
+import type { ReadyWait } from './waits.js';
+
+/** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
+export const SHORT_BACKOFF_MS = 1_000;
+
+/** Starts operations, and turns their progress into records. */
+export class Launcher {
+  /** Once this is set, failed steps are not retried, and children are not created. */
+  isStopping = false;
+  readonly #attempts = new Set<StepAttempt>();
+  #preparing = 0;
+
+  constructor(
+    private readonly port: DurablePort,
+    private readonly options: ExecutionOptions,
+    private readonly writer: JournalWriter,
+    private readonly changed: () => void,
+  ) {}
+
+  get isIdle(): boolean {
+    return this.#attempts.size === 0 && this.#preparing === 0;
+  }
+
+  launch(operation: Operation): void {
+    const { request } = operation;
+    if (request.kind === 'sleep') this.recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
+    else if (request.kind === 'call') void this.#createChild(operation, request);
+    else if (request.kind !== 'signal') this.#attempt(operation, request);
+    else if (request.timeoutMs === undefined) this.recordStart(operation);
+    else this.recordStart(operation, { untilMs: this.#nowMs() + request.timeoutMs });
+  }
+
+  recordStart({ step, kind }: Operation, fields: Partial<Started> = {}): void {
+    this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), ...fields });
+  }
+
+  /** Records the outcome of a sleep, a `waitFor` or a child. */
+  endWait({ operation, message }: ReadyWait): void {
+    if (message === undefined) return this.writer.add(this.#ended(operation, {}));
+    const { body } = message;
+    let outcome: Partial<Ended> = { value: body.value, ...(body.types !== undefined && { types: body.types }) };
+    if (body.kind === 'child-ended' && body.state !== 'SUCCEEDED') {
+      const value = { runId: body.executionId, state: body.state };
+      const error = { name: 'TaskFailed', message: body.error, value };
+      outcome = { error, ...(body.state === 'CANCELLED' && { mayHaveHappened: true }) };
+    }
+    this.writer.add(this.#ended(operation, outcome), { consume: message.id });
+  }
+
+  /** Records that a step which is not running will not run again. */
+  endUnfinished(operation: Operation, message: string): void {
+    const { attempts, mayHaveHappened } = operation;
+    const error = { name: 'AbortError', message };
+    this.writer.add(this.#ended(operation, { error, attempts, ...(mayHaveHappened && { mayHaveHappened }) }));
+  }
+
+  abortAll(message: string): void {
+    for (const attempt of this.#attempts) attempt.abort(message);
+  }
+
+  abandonAll(message: string): void {
+    for (const attempt of this.#attempts) attempt.abandon(message);
+    this.#attempts.clear();
+  }
+
+  /** Rounds up, so that a wait is never shorter than the function asked for. */
+  #nowMs(): number {
+    return Math.ceil(this.port.nowMs());
+  }
+
+  #ended({ step, kind }: Operation, fields: Partial<Ended>): Ended {
+    return { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
+  }
+
+  async #createChild(operation: Operation, { target, input, options }: Request & { kind: 'call' }): Promise<void> {
+    const { step, kind } = operation;
+    this.#preparing++;
+    try {
+      const child = await this.port.prepareChild({ step, target, input, options });
+      const { runId, taskId } = child;
+      if (!this.isStopping)
+        this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), runId, taskId }, { child });
+    } catch (error) {
+      if (!this.isStopping) this.writer.add(this.#ended(operation, { error: recordError(error) }));
+    }
+    this.#preparing--;
+    this.changed();
+  }
+
+  #attempt(operation: Operation, { call, policy }: Work): void {
+    const { port, options } = this;
+    const startedMs = this.#nowMs();
+    const idempotencyKey = `${port.idempotencyKey}+${encodeURIComponent(operation.step)}${operation.kind === 'undo' ? '+undo' : ''}`;
+    const context = { idempotencyKey, fencingToken: port.fencingToken, attempt: operation.attempts + 1 };
+    const attempt = new StepAttempt(labelOf(operation), port.runId, options.abortGraceMs, (end) => {
+      this.#attempts.delete(attempt);
+      this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);
+      this.changed();
+    });
+    this.#attempts.add(attempt);
+    const { aroundStep } = options;
+    const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
+    attempt.start(watched, context, policy.timeoutMs);
+  }
+
+  #attemptEnded(
+    operation: Operation,
+    end: AttemptEnd,
+    startedMs: number,
+    retry: Work['policy']['retry'],
+    key: string,
+  ): void {
+    const attempts = operation.attempts + 1;
+    if ('result' in end) return this.writer.add(this.#ended(operation, { startedMs, attempts, ...end.result }));
+    const failure = { ...end.failure, ...(operation.mayHaveHappened && { mayHaveHappened: true as const }) };
+    const ended = this.#ended(operation, { startedMs, attempts, ...failure });
+    const delayMs = untilRetryMs(retry, attempts, end.advice, jitterOf(`${key} ${attempts}`));
+    if (delayMs === undefined || (this.isStopping && operation.kind !== 'undo')) return this.writer.add(ended);
+    // A long backoff suspends the run. The retry then has a higher fencing token than the attempt that is still running.
+    const untilMs = ended.atMs + Math.max(delayMs, failure.isStillRunning ? 2 * SHORT_BACKOFF_MS : 0);
+    this.writer.add({ ...ended, ...failure, type: 'retrying', startedMs, attempts, untilMs });
+  }
+}
+
+/** Jitter only has to differ between runs. Deriving it from the key makes tests repeatable. */
+function jitterOf(key: string): Random {
+  const uint32 = (): number => createHash('sha256').update(key).digest().readUInt32BE();
+  return { uint32, between: (low, high) => low + (uint32() % (high - low + 1)) };
+}

@@ -1,0 +1,77 @@
+import type { AttemptPolicy } from './arguments.js';
+import type { StepContext } from './context.js';
+import type { ChildRequest } from './port.js';
+import { restoreError, restoreValue } from './recorded-values.js';
+import type { Ended, Retrying, Started, StepKind } from './records.js';
+
+/** The code of a step or a compensation. */
+export interface Work {
+  readonly call: (context: StepContext) => unknown;
+  readonly policy: AttemptPolicy;
+}
+
+export interface Undo {
+  readonly call: (result: unknown, context: StepContext) => unknown;
+  readonly policy: AttemptPolicy;
+}
+
+/** What the function has asked for. */
+export type Request = { readonly undo?: Undo | undefined } & (
+  | ({ readonly kind: 'step' | 'undo' } & Work)
+  | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
+  | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
+  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step'>)
+);
+
+/** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
+export class Operation {
+  readonly kind: StepKind;
+  readonly promise: Promise<unknown>;
+  started: Started | undefined;
+  ended: Ended | undefined;
+  /** The number of failed attempts. */
+  attempts = 0;
+  /** Whether an attempt may have had its effect although it did not succeed. */
+  mayHaveHappened = false;
+  /** Whether an aborted attempt did not return within the grace period. */
+  isStillRunning = false;
+  /** When the latest failed attempt is retried. */
+  retryAtMs: number | undefined;
+  #resolve!: (value: unknown) => void;
+  #reject!: (error: unknown) => void;
+
+  constructor(
+    readonly step: string,
+    readonly request: Request,
+  ) {
+    this.kind = request.kind;
+    this.promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+  }
+
+  get runsCode(): boolean {
+    return this.kind === 'step' || this.kind === 'undo';
+  }
+
+  apply(record: Started | Retrying | Ended): void {
+    if (record.type === 'started') {
+      this.started = record;
+      return;
+    }
+    if (record.type === 'ended') this.ended = record;
+    else this.retryAtMs = record.untilMs;
+    this.attempts = record.attempts ?? 0;
+    this.mayHaveHappened ||= record.mayHaveHappened === true;
+    this.isStillRunning ||= record.isStillRunning === true;
+  }
+
+  /** Passes the recorded outcome to the function. */
+  deliver(ended: Ended): void {
+    if (ended.error === undefined) return this.#resolve(restoreValue(ended));
+    // The function may await this promise later, or never. An unhandled rejection would end the process.
+    this.promise.catch(() => undefined);
+    this.#reject(restoreError(ended.error, this.step));
+  }
+}

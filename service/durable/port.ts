@@ -1,0 +1,85 @@
+import type { InboxMessage } from '../../scheduler/durable/index.js';
+import type { StoredValue } from '../../scheduler/model/index.js';
+import type { AttemptOptions, CallOptions, DurableContext } from './context.js';
+import type { JournalRecord } from './records.js';
+
+/** The arguments of `run.call`. */
+export interface ChildRequest {
+  /** The step id, which can contain any printable character. */
+  readonly step: string;
+  readonly target: { readonly name: string };
+  readonly input: unknown;
+  readonly options: Pick<CallOptions, 'priority'>;
+}
+
+/** A child run that an append can create. The port adds the fields that it needs for that. */
+export interface PreparedChild {
+  readonly runId: string;
+  readonly taskId: string;
+}
+
+/** One atomic write. It has at least one record, and is within `DURABLE_LIMITS`. */
+export interface Append<Child extends PreparedChild = PreparedChild> {
+  readonly records: readonly JournalRecord[];
+  /** The ids of the messages to remove from the inbox. */
+  readonly consume: readonly string[];
+  readonly children: readonly Child[];
+  /** The children to cancel. Earlier appends created them. */
+  readonly cancel: readonly { readonly step: string; readonly taskId: string }[];
+}
+
+/** Everything that one execution of a durable function needs from the scheduler. */
+export interface DurablePort<Child extends PreparedChild = PreparedChild> {
+  readonly runId: string;
+  /** The prefix of the steps' idempotency keys. It must change when the run continues as new. */
+  readonly idempotencyKey: string;
+  readonly fencingToken: number;
+  /** False only if no earlier execution of this journal can have started a step. */
+  readonly isResumed: boolean;
+  readonly records: readonly JournalRecord[];
+  /** Aborted when the worker loses the run. A cancellation is a message instead. */
+  readonly signal: AbortSignal;
+  /** The cluster time. */
+  nowMs(): number;
+  /** Calls `listener` with each pending message now, and with each new message later. Repeats are ignored. */
+  subscribe(listener: (message: InboxMessage) => void): void;
+  /** Resolves when the write is durable. One append is in flight at a time. A rejection ends the execution. */
+  append(append: Append<Child>): Promise<void>;
+  /** Validates a child's input and builds its definition. A rejection fails the `run.call`. */
+  prepareChild(request: ChildRequest): Promise<Child>;
+  /** Logs a mistake in the function that does not stop the run. */
+  warn(reason: string): void;
+  /** While this is true, no step starts, and the run is suspended as soon as its running steps have ended. */
+  isDraining?(): boolean;
+}
+
+export type Randomness = Pick<DurableContext, 'random' | 'uuid'>;
+
+export interface ExecutionOptions {
+  /** How long to wait for an aborted step to return. */
+  readonly abortGraceMs: number;
+  readonly stepDefaults?: AttemptOptions;
+  /** Waits in memory instead of suspending. The test tools use it to run a function without any replay. */
+  readonly neverSuspends?: boolean;
+  /** Replaces the source of `run.random` and `run.uuid`. */
+  readonly randomness?: Randomness;
+  /** Wraps each attempt of a step or compensation. The test tools use it to watch the user's code. */
+  readonly aroundStep?: (attempt: () => unknown) => unknown;
+}
+
+/** The result of compensating. It is absent if there was nothing to compensate. */
+export type Compensation = { readonly state: 'UNDONE' } | { readonly state: 'UNDO_FAILED'; readonly reason: string };
+
+/** How one execution of a durable function ended. */
+export type Outcome =
+  /** `value` has not passed through the codec yet. */
+  | { readonly type: 'returned'; readonly value: unknown }
+  | { readonly type: 'continued'; readonly input: StoredValue }
+  /** The first line of `reason` is the message, and a stack trace may follow. The run must not be retried. */
+  | { readonly type: 'failed' | 'cancelled'; readonly reason: string; readonly undo?: Compensation }
+  /** Resume at `untilMs`, which is at most 366 days ahead, or when a message has a sequence above `seen`. */
+  | { readonly type: 'suspended'; readonly untilMs: number | undefined; readonly reason: string; readonly seen: number }
+  /** This code cannot continue the journal. `reason` names the step. */
+  | { readonly type: 'paused'; readonly reason: string; readonly seen: number }
+  /** The port's signal was aborted, or an append failed. Another execution can continue the run. */
+  | { readonly type: 'interrupted'; readonly error: unknown };

@@ -1,0 +1,55 @@
+import { formatFailure } from '../executors/executor.js';
+import { thrownDetail, thrownText } from '../process/user-code.js';
+import type { Operation } from './operation.js';
+import { labelOf } from './records.js';
+import type { FunctionEnd } from './replayed-function.js';
+import { StepFailed } from './step-failed.js';
+
+/* The texts that explain why a run has failed, or is waiting or paused. */
+
+const NAMED_MAX = 3;
+const WRAP_IT = 'await only the methods of run, and move other async work into run.step()';
+
+export function failureReason(error: unknown): string {
+  const step = error instanceof StepFailed ? `step ${JSON.stringify(error.step)}: ` : '';
+  return formatFailure(step + thrownText(error), thrownDetail(error));
+}
+
+export function limitReason(limit: string): string {
+  return `the journal has more than ${limit}; call run.continueAsNew() when run.shouldContinueAsNew is true, or split the work with run.call()`;
+}
+
+export function waitReason(waiting: Iterable<Operation>): string {
+  return `waiting for ${listOf([...waiting], waitOf)}`;
+}
+
+function waitOf({ kind, step, request, started, attempts }: Operation): string {
+  if (request.kind === 'signal') return `signal ${JSON.stringify(request.name)}`;
+  if (kind === 'call') return `child run ${started?.runId}`;
+  return `${kind === 'sleep' ? 'the end' : `attempt ${attempts + 1}`} of ${labelOf({ kind, step })}`;
+}
+
+/** @param recorded What the journal has next, such as `step "charge"`. */
+export function mismatchReason(recorded: string, open: Iterable<Operation>, end: FunctionEnd | undefined): string {
+  const awaited = [...open];
+  let actual = awaited.length === 0 ? 'has no such step' : `is at ${listOf(awaited, labelOf)}`;
+  if (end !== undefined) actual = end.type === 'threw' ? `throws "${thrownText(end.error)}"` : 'ends before that';
+  return `the code does not match the journal: the journal has ${recorded} next, but the function ${actual}; deploy the code that started the run, and guard the change with run.patched()`;
+}
+
+export function lateCallReason(operation: Operation): string {
+  return `the function called ${labelOf(operation)} after it awaited a promise that a replay cannot repeat; ${WRAP_IT}`;
+}
+
+export function notAwaitedReason(operation: Operation): string {
+  return `the function returned before ${labelOf(operation)} could start, so it will not run; await it`;
+}
+
+export function stuckReason(waitedMs: number): string {
+  return `for ${waitedMs} ms, the function has awaited a promise that is not a step; ${WRAP_IT}`;
+}
+
+function listOf(operations: readonly Operation[], describe: (operation: Operation) => string): string {
+  const named = operations.slice(0, NAMED_MAX).map(describe).join(', ');
+  return operations.length > NAMED_MAX ? `${named} and ${operations.length - NAMED_MAX} more` : named;
+}

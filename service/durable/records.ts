@@ -1,0 +1,84 @@
+import type { Plain } from '../../runtime/schema/data.js';
+
+/** `signal` is a `waitFor`, and `undo` is the compensation of the step or call with the same id. */
+export type StepKind = 'step' | 'sleep' | 'signal' | 'call' | 'undo';
+
+/** A value as the codec stores it. Both fields are absent for `undefined`. */
+export type RecordedValue = { readonly value?: Plain; readonly types?: Plain };
+
+/** An error. `value` and `types` hold its other fields. */
+export type RecordedError = RecordedValue & {
+  readonly name: string;
+  readonly message: string;
+  readonly stack?: string;
+};
+
+type OfStep = { readonly step: string; readonly kind: StepKind; readonly atMs: number };
+
+/** What is known about a failed attempt and the attempts before it. */
+export type Failure = {
+  readonly error: RecordedError;
+  /** An attempt timed out, was aborted or lost its worker, so the step may have had its effect. */
+  readonly mayHaveHappened?: true;
+  /** An aborted attempt did not return within the grace period. */
+  readonly isStillRunning?: true;
+};
+
+/** A wait or a child has started. A step has this record only if it has a compensation and is being retried. */
+export type Started = OfStep & {
+  readonly type: 'started';
+  readonly untilMs?: number;
+  readonly taskId?: string;
+  readonly runId?: string;
+};
+
+/** An attempt has failed, and the next one is due at `untilMs`. */
+export type Retrying = OfStep &
+  Failure & {
+    readonly type: 'retrying';
+    readonly startedMs: number;
+    readonly attempts: number;
+    readonly untilMs: number;
+  };
+
+/** The outcome of a step or wait. The function receives outcomes in the order of these records. */
+export type Ended = OfStep &
+  RecordedValue &
+  Partial<Failure> & { readonly type: 'ended'; readonly startedMs?: number; readonly attempts?: number };
+
+/** The function is not resumed after this record. Only the outcomes of aborted steps and compensations can follow. */
+export type Stopped = {
+  readonly type: 'stopped';
+  readonly atMs: number;
+  readonly cause: 'finished' | 'failed' | 'cancelled';
+  readonly reason: string;
+};
+
+/** One entry of a run's journal. */
+export type JournalRecord =
+  | Started
+  | Retrying
+  | Ended
+  | Stopped
+  | { readonly type: 'child-cancelled'; readonly child: string }
+  | { readonly type: 'value'; readonly key: string; readonly value: number | string }
+  | { readonly type: 'patch'; readonly name: string };
+
+/** The id of the `count`th step with this name, such as `poll` or `poll#2`. A `#` in the name is doubled. */
+export function stepIdOf(name: string, count: number): string {
+  const escaped = name.replaceAll('#', '##');
+  return count === 1 ? escaped : `${escaped}#${count}`;
+}
+
+const KIND_NAMES: Readonly<Record<StepKind, string>> = {
+  step: 'step',
+  sleep: 'sleep',
+  signal: 'waitFor',
+  call: 'call',
+  undo: 'the compensation of',
+};
+
+/** Names a step in a message, as in `sleep "cool-off"`. */
+export function labelOf({ kind, step }: { readonly kind: StepKind; readonly step: string }): string {
+  return `${KIND_NAMES[kind]} ${JSON.stringify(step)}`;
+}

@@ -1,0 +1,150 @@
+import { nextTick, queueMicrotask } from '../../runtime/node/real-time.js';
+import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
+import { runUserCode } from '../process/user-code.js';
+import { Operation, type Request } from './operation.js';
+import { stepIdOf, type Ended, type JournalRecord } from './records.js';
+import type { ContextHost } from './run-context.js';
+
+export type FunctionEnd =
+  | { readonly type: 'returned'; readonly value: unknown }
+  | { readonly type: 'continued'; readonly input: StoredValue }
+  | { readonly type: 'threw'; readonly error: unknown };
+
+/** What the function's calls cause. */
+export interface FunctionListener {
+  /** `isLate` means that the function was resumed by something other than a recorded outcome. */
+  requested(operation: Operation, isLate: boolean): void;
+  /** The record must be durable before another step starts, because the step may depend on it. */
+  decided(record: JournalRecord): void;
+  /** The function has ended, or has made its calls after a late resumption. */
+  changed(): void;
+  nowMs(): number;
+}
+
+const LONG_JOURNAL = { records: 10_000, length: 4_000_000 };
+
+/**
+ * Runs the user's function in turns. A turn delivers one recorded outcome, and lasts until no promise callback is left.
+ * So the function's state depends only on the order of the outcomes, however many async chains it has.
+ */
+export class ReplayedFunction implements ContextHost {
+  end: FunctionEnd | undefined;
+  isInTurn = false;
+  shouldContinueAsNew = false;
+  #turns = 0;
+  readonly #valuesInTurn = new Map<string, number>();
+  /** The time of the latest outcome. */
+  #nowMs: number | undefined;
+  #records = 0;
+  #length = 0;
+  readonly #nameCounts = new Map<string, number>();
+  readonly #values = new Map<string, number | string>();
+  readonly #patches = new Map<string, boolean>();
+  /** The length of the journal at the start, not counting values and patches at its end. */
+  readonly #storedRecords: number;
+
+  constructor(
+    stored: readonly JournalRecord[],
+    private readonly listener: FunctionListener,
+  ) {
+    this.#storedRecords = stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch') + 1;
+    for (const record of stored) {
+      if (record.type === 'value') this.#values.set(record.key, record.value);
+      else if (record.type === 'patch') this.#patches.set(record.name, true);
+    }
+  }
+
+  /** Says which limit the journal has exceeded, if any. */
+  get exceededLimit(): string | undefined {
+    const { records, journalLength } = DURABLE_LIMITS;
+    if (this.#records > records) return `${records} records`;
+    return this.#length > journalLength ? `${journalLength} characters of JSON` : undefined;
+  }
+
+  /** Must be called for each record, in the order of the journal. */
+  count(record: JournalRecord): void {
+    this.#records++;
+    this.#length += jsonLength(record);
+  }
+
+  start(runId: string, call: () => unknown): Promise<void> {
+    // An unhandled rejection is reported at a time that a replay cannot repeat, so it must not affect the run.
+    const owner = { name: `the durable function of run ${runId}`, failed: () => false };
+    return this.#turn(() => {
+      new Promise((resolve) => resolve(runUserCode(owner, call))).then(
+        (value) => this.#finish({ type: 'returned', value }),
+        (error: unknown) => this.#finish({ type: 'threw', error }),
+      );
+    });
+  }
+
+  deliver(operation: Operation, ended: Ended): Promise<void> {
+    this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
+    this.shouldContinueAsNew = this.#records >= LONG_JOURNAL.records || this.#length >= LONG_JOURNAL.length;
+    return this.#turn(() => operation.deliver(ended));
+  }
+
+  request(name: string, request: Request): Promise<unknown> {
+    const count = (this.#nameCounts.get(name) ?? 0) + 1;
+    this.#nameCounts.set(name, count);
+    const operation = new Operation(stepIdOf(name, count), request);
+    const isLate = !this.isInTurn;
+    if (isLate) this.#openTurn(() => this.listener.changed());
+    if (this.end === undefined) this.listener.requested(operation, isLate);
+    return operation.promise;
+  }
+
+  nowMs(): number {
+    return (this.#nowMs ??= this.recorded('now', () => this.listener.nowMs()));
+  }
+
+  /** The key includes the turn, so a call that a deploy adds does not shift the values of later turns. */
+  recorded<Value extends number | string>(method: string, make: () => Value): Value {
+    const count = (this.#valuesInTurn.get(method) ?? 0) + 1;
+    this.#valuesInTurn.set(method, count);
+    const key = `${method} ${this.#turns}.${count}`;
+    const stored = this.#values.get(key);
+    if (stored !== undefined) return stored as Value;
+    const value = make();
+    this.listener.decided({ type: 'value', key, value });
+    return value;
+  }
+
+  patched(name: string): boolean {
+    const known = this.#patches.get(name);
+    if (known !== undefined) return known;
+    const isPatched = this.#records >= this.#storedRecords;
+    this.#patches.set(name, isPatched);
+    if (isPatched) this.listener.decided({ type: 'patch', name });
+    return isPatched;
+  }
+
+  continueAsNew(input: StoredValue): void {
+    this.#finish({ type: 'continued', input });
+  }
+
+  #finish(end: FunctionEnd): void {
+    this.end ??= end;
+    this.listener.changed();
+  }
+
+  #turn(resume: () => void): Promise<void> {
+    this.#turns++;
+    if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
+    return new Promise((resolve) => {
+      this.#openTurn(resolve);
+      resume();
+    });
+  }
+
+  #openTurn(ended: () => void): void {
+    this.isInTurn = true;
+    const endTurn = (): void => {
+      this.isInTurn = false;
+      ended();
+    };
+    // A tick that is queued by a microtask runs after all other microtasks.
+    queueMicrotask(() => nextTick(endTurn));
+  }
+}

@@ -1,0 +1,339 @@
+import { clearTimeout, nextTurn, setTimeout } from '../../runtime/node/real-time.js';
+import { LIMITS } from '../../scheduler/model/index.js';
+import { DEFAULT_POLICY, policyOver } from './arguments.js';
+import { Compensations } from './compensations.js';
+import type { DurableContext, DurableFunction } from './context.js';
+import { JournalWriter } from './journal-writer.js';
+import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
+import type { Operation } from './operation.js';
+import type { DurablePort, ExecutionOptions, Outcome, PreparedChild } from './port.js';
+import {
+  failureReason,
+  lateCallReason,
+  limitReason,
+  mismatchReason,
+  notAwaitedReason,
+  stuckReason,
+  waitReason,
+} from './reasons.js';
+import { labelOf, type Ended, type JournalRecord, type Retrying, type Started, type Stopped } from './records.js';
+import { ReplayedFunction } from './replayed-function.js';
+import { runContextOf } from './run-context.js';
+import { Waits, type ReadyWait } from './waits.js';
+
+/** How long a function may await something other than its steps, such as a dynamic import. */
+const FOREIGN_WAIT_MS = 30_000;
+/** A replay lets the event loop run after this many records, so that the worker can renew its lease. */
+const RECORDS_PER_TURN = 1_000;
+
+const STOP_MESSAGES = {
+  finished: 'the run has finished',
+  failed: 'the run has failed',
+  cancelled: 'the run was cancelled',
+};
+
+/** Replays a run's journal through `durable`, and continues until the run ends or has to wait. */
+export function runDurable<Input, Child extends PreparedChild>(
+  durable: DurableFunction<Input, unknown>,
+  input: Input,
+  port: DurablePort<Child>,
+  options: ExecutionOptions,
+): Promise<Outcome> {
+  return new Execution(port, options).run((run) => durable(input, run));
+}
+
+/**
+ * One execution of a durable function. Its state changes only when a durable record is applied, and `#apply` does not
+ * know whether the record is old or new. That is why a replay reaches the same state as the first execution.
+ */
+class Execution {
+  readonly #function: ReplayedFunction;
+  readonly #writer: JournalWriter;
+  readonly #launcher: Launcher;
+  readonly #waits = new Waits();
+  readonly #compensations = new Compensations();
+  /** The operations that have no recorded outcome, by step id. */
+  readonly #open = new Map<string, Operation>();
+  /** The open operations that have to be started, or started again. */
+  readonly #runnable = new Set<Operation>();
+  /** The new records that must be applied before another step starts. */
+  readonly #decisions = new Set<JournalRecord>();
+  /** The waits whose outcome is being written. */
+  readonly #ending = new Set<Operation>();
+  /** The step ids of the children that have been cancelled. */
+  readonly #cancelled = new Set<string>();
+  #stopped: Stopped | undefined;
+  #isWoundDown = false;
+  #outcome: Outcome | undefined;
+  #hasChanged = false;
+  #wake: (() => void) | undefined;
+
+  constructor(
+    private readonly port: DurablePort,
+    private readonly options: ExecutionOptions,
+  ) {
+    this.#writer = new JournalWriter(port, this.#changed, (error) => this.#end({ type: 'interrupted', error }));
+    this.#launcher = new Launcher(port, options, this.#writer, this.#changed);
+    this.#function = new ReplayedFunction(port.records, {
+      requested: (operation, isLate) => this.#requested(operation, isLate),
+      decided: (record) => {
+        this.#decisions.add(record);
+        this.#writer.add(record);
+      },
+      changed: this.#changed,
+      nowMs: () => Math.floor(port.nowMs()),
+    });
+  }
+
+  async run(durable: (run: DurableContext) => unknown): Promise<Outcome> {
+    const { port } = this;
+    const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, this.options.stepDefaults ?? {});
+    const interrupt = (): void => this.#end({ type: 'interrupted', error: port.signal.reason });
+    if (port.signal.aborted) return { type: 'interrupted', error: port.signal.reason };
+    port.signal.addEventListener('abort', interrupt);
+    port.subscribe((message) => {
+      this.#waits.receive(message);
+      this.#changed();
+    });
+    const context = runContextOf(port.runId, this.#function, defaults, this.options.randomness);
+    await this.#function.start(port.runId, () => durable(context));
+    await this.#applyAll(port.records);
+    // An earlier execution may have started these steps before it lost its worker.
+    for (const operation of port.isResumed ? this.#runnable : []) operation.mayHaveHappened = operation.kind === 'step';
+    for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
+    while (this.#outcome === undefined) {
+      this.#hasChanged = false;
+      const records = this.#writer.takeDurable();
+      if (records.length > 0) await this.#applyAll(records);
+      if (!this.#isOver()) await this.#advance();
+    }
+    port.signal.removeEventListener('abort', interrupt);
+    return this.#outcome;
+  }
+
+  readonly #changed = (): void => {
+    this.#hasChanged = true;
+    this.#wake?.();
+  };
+
+  /** Resolves with true when something has changed, or with false after `timeoutMs`. */
+  #nextChange(timeoutMs: number | undefined): Promise<boolean> {
+    if (this.#hasChanged) return Promise.resolve(true);
+    return new Promise((resolve) => {
+      const timer = timeoutMs === undefined ? undefined : setTimeout(() => resolve(false), timeoutMs);
+      this.#wake = () => {
+        if (timer !== undefined) clearTimeout(timer);
+        this.#wake = undefined;
+        resolve(true);
+      };
+    });
+  }
+
+  #isOver(): boolean {
+    return this.#outcome !== undefined;
+  }
+
+  #end(outcome: Outcome): void {
+    this.#outcome ??= outcome;
+    this.#launcher.abandonAll(outcome.type === 'interrupted' ? 'the worker has lost the run' : 'the run has stopped');
+    this.#changed();
+  }
+
+  #pause(reason: string): void {
+    this.#end({ type: 'paused', reason, seen: this.#waits.seen });
+  }
+
+  #requested(operation: Operation, isLate: boolean): void {
+    if (this.#stopped !== undefined) return;
+    if (this.#outcome?.type === 'suspended') return this.port.warn(lateCallReason(operation));
+    // The journal would not say whether this call came before or after the outcomes of the open operations.
+    if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
+    this.#add(operation);
+  }
+
+  #add(operation: Operation): Operation {
+    this.#open.set(operation.step, operation);
+    this.#runnable.add(operation);
+    return operation;
+  }
+
+  /** Whether the function awaits something that the engine knows nothing about. */
+  #isElsewhere(): boolean {
+    const isOver = this.#isOver() || this.#function.end !== undefined || this.#stopped !== undefined;
+    return !isOver && (this.#open.size === 0 || this.#function.isInTurn);
+  }
+
+  async #awaitElsewhere(): Promise<void> {
+    this.#hasChanged = false;
+    if (!(await this.#nextChange(FOREIGN_WAIT_MS))) this.#pause(stuckReason(FOREIGN_WAIT_MS));
+  }
+
+  async #applyAll(records: readonly JournalRecord[]): Promise<void> {
+    let count = 0;
+    for (const record of records) {
+      while ('step' in record && this.#isElsewhere()) await this.#awaitElsewhere();
+      if (++count % RECORDS_PER_TURN === 0) await nextTurn();
+      if (this.#isOver()) return;
+      const turn = this.#apply(record);
+      if (turn !== undefined) await turn;
+    }
+  }
+
+  /** Returns a promise if the record resumes the function. */
+  #apply(record: JournalRecord): Promise<void> | undefined {
+    this.#function.count(record);
+    if ('step' in record) {
+      const operation = this.#operationOf(record);
+      if (operation !== undefined) return this.#applyTo(operation, record);
+      this.#mismatch(labelOf(record));
+    } else if (record.type === 'stopped') this.#applyStop(record);
+    else if (record.type === 'child-cancelled') this.#cancelled.add(record.child);
+    else this.#decisions.delete(record);
+    return undefined;
+  }
+
+  #operationOf({ step, kind }: Started | Retrying | Ended): Operation | undefined {
+    const operation = this.#open.get(step) ?? (kind === 'undo' ? this.#nextCompensation() : undefined);
+    return operation?.step === step && operation.kind === kind ? operation : undefined;
+  }
+
+  #nextCompensation(): Operation | undefined {
+    const compensation = this.#compensations.next();
+    return compensation && this.#add(compensation);
+  }
+
+  #mismatch(recorded: string): void {
+    const end = this.#stopped === undefined ? this.#function.end : undefined;
+    this.#pause(mismatchReason(recorded, this.#open.values(), end));
+  }
+
+  #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
+    this.#runnable.delete(operation);
+    this.#waits.remove(operation);
+    operation.apply(record);
+    if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
+    else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
+    else {
+      this.#open.delete(operation.step);
+      this.#ending.delete(operation);
+      this.#compensations.stepEnded(operation, record);
+      const isResumable = this.#stopped === undefined && this.#function.end === undefined;
+      if (isResumable) return this.#function.deliver(operation, record);
+    }
+    return undefined;
+  }
+
+  #applyStop(record: Stopped): void {
+    const { end } = this.#function;
+    if (record.cause === 'finished' && (end === undefined || end.type === 'threw'))
+      return this.#mismatch('the end of the function');
+    this.#stopped = record;
+    this.#launcher.isStopping = true;
+    if (record.cause === 'finished') this.#launcher.abandonAll(STOP_MESSAGES.finished);
+    else this.#launcher.abortAll(STOP_MESSAGES[record.cause]);
+  }
+
+  /** Does everything that is possible now, and then ends the execution or waits for a change. */
+  async #advance(): Promise<void> {
+    if (this.#function.isInTurn) return this.#awaitElsewhere();
+    if (!this.#launcher.isStopping) this.#stopIfNeeded();
+    if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
+    if (!this.#launcher.isStopping || this.#isWoundDown) {
+      this.#endReadyWaits();
+      this.#launchRunnable();
+    }
+    this.#writer.flush();
+    const dueMs = this.#waits.nextDueMs;
+    const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.port.nowMs());
+    if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
+      await this.#nextChange(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
+    } else if (this.#runnable.size > 0) this.#suspend(this.port.nowMs(), 'waiting for another worker');
+    else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
+    else if (this.#isElsewhere()) await this.#awaitElsewhere();
+    else this.#compensateOrEnd();
+  }
+
+  #stopIfNeeded(): void {
+    const { end, exceededLimit } = this.#function;
+    const { cancelReason } = this.#waits;
+    if (end === undefined) {
+      if (cancelReason !== undefined) this.#stop('cancelled', cancelReason);
+      else if (exceededLimit !== undefined) this.#stop('failed', limitReason(exceededLimit));
+    } else if (end.type === 'threw') {
+      if (this.#open.size > 0 || !this.#compensations.isEmpty) this.#stop('failed', failureReason(end.error));
+    } else if (this.#open.size > 0) {
+      const forgotten = [...this.#runnable].find((one) => one.kind !== 'sleep' && one.kind !== 'signal');
+      if (forgotten !== undefined && !this.port.isResumed) this.port.warn(notAwaitedReason(forgotten));
+      this.#stop('finished', '');
+    }
+  }
+
+  #stop(cause: Stopped['cause'], reason: string): void {
+    this.#launcher.isStopping = true;
+    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.port.nowMs()), cause, reason });
+  }
+
+  /** Cancels the children, and gives up the waits and the steps that are not running. */
+  #windDown({ cause }: Stopped): void {
+    this.#isWoundDown = true;
+    for (const operation of [...this.#runnable, ...this.#waits.operations]) {
+      const { kind, step, started, request, attempts } = operation;
+      if (kind === 'undo') continue;
+      if (started?.taskId !== undefined && !this.#cancelled.has(step))
+        this.#writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
+      // A child compensates its own steps, and must have done so before this run's earlier steps are compensated.
+      if (started?.taskId !== undefined && cause !== 'finished') continue;
+      this.#runnable.delete(operation);
+      this.#waits.remove(operation);
+      if (kind === 'step' && (attempts > 0 || request.undo !== undefined))
+        this.#launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
+    }
+  }
+
+  #endReadyWaits(): void {
+    const nowMs = this.port.nowMs();
+    // An earlier outcome may end the function or move it on, and a signal that it has not taken must stay buffered.
+    const next = (): ReadyWait | undefined => this.#waits.takeReady(nowMs, this.#ending.size === 0);
+    for (let ready = next(); ready !== undefined; ready = next()) {
+      const { operation } = ready;
+      if (!operation.runsCode) {
+        this.#ending.add(operation);
+        this.#launcher.endWait(ready);
+      } else if (operation.request.undo === undefined || operation.mayHaveHappened) this.#runnable.add(operation);
+      // Without this record, a crash during the retry would look like a crash during the backoff.
+      else this.#launcher.recordStart(operation);
+    }
+  }
+
+  #launchRunnable(): void {
+    const holdsSteps = this.#decisions.size > 0 || this.port.isDraining?.() === true;
+    for (const operation of this.#runnable) {
+      if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
+      this.#runnable.delete(operation);
+      this.#launcher.launch(operation);
+    }
+  }
+
+  #waitsInMemory(): boolean {
+    if (this.options.neverSuspends === true) return this.#waits.size > 0;
+    const limitMs = this.port.nowMs() + SHORT_BACKOFF_MS;
+    if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.port.isDraining?.() === true) return false;
+    return [...this.#waits.operations].some(({ retryAtMs = Infinity }) => retryAtMs <= limitMs);
+  }
+
+  #suspend(dueMs: number | undefined, reason: string): void {
+    const untilMs = dueMs === undefined ? undefined : Math.min(dueMs, this.port.nowMs() + LIMITS.delayMs);
+    this.#end({ type: 'suspended', untilMs, reason, seen: this.#waits.seen });
+  }
+
+  #compensateOrEnd(): void {
+    const stopped = this.#stopped;
+    if (stopped === undefined || stopped.cause === 'finished') {
+      const end = this.#function.end!;
+      return this.#end(end.type === 'threw' ? { type: 'failed', reason: failureReason(end.error) } : end);
+    }
+    if (this.#nextCompensation() !== undefined) return;
+    const undo = this.#compensations.result;
+    this.#end({ type: stopped.cause, reason: stopped.reason, ...(undo && { undo }) });
+  }
+}

@@ -1,0 +1,109 @@
+import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import { PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
+import { withSignal } from '../executors/function/lazy-signal.js';
+import { adviceOfError } from '../executors/retry-advice.js';
+import { runUserCode, thrownText, type CodeOwner } from '../process/user-code.js';
+import type { StepContext } from './context.js';
+import { recordError, recordValue } from './recorded-values.js';
+import type { Failure, RecordedError, RecordedValue } from './records.js';
+
+export type AttemptEnd =
+  | { readonly result: RecordedValue }
+  | { readonly failure: Failure; readonly advice: RetryAdvice };
+
+/** Why an attempt is aborted. */
+type AbortReason = RecordedError & { readonly name: 'TimeoutError' | 'AbortError' };
+
+/** One call of a step's function. An aborted attempt ends when the function returns, or after the grace period. */
+export class StepAttempt implements CodeOwner {
+  /** Created lazily, because most steps never read their signal. */
+  #controller: AbortController | undefined;
+  #abortReason: AbortReason | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #isOver = false;
+
+  constructor(
+    /** Such as `step "charge"`. */
+    readonly label: string,
+    private readonly runId: string,
+    private readonly graceMs: number,
+    private readonly done: (end: AttemptEnd) => void,
+  ) {}
+
+  get name(): string {
+    return `${this.label} of run ${this.runId}`;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    this.#abortSignal();
+    return this.#controller.signal;
+  }
+
+  start(call: (context: StepContext) => unknown, context: Omit<StepContext, 'signal'>, timeoutMs: number): void {
+    const timeOut = (): void => this.#abort({ name: 'TimeoutError', message: `timed out after ${timeoutMs} ms` });
+    this.#timer = setTimeout(timeOut, timeoutMs);
+    new Promise((resolve) => resolve(runUserCode(this, () => call(withSignal(context, this))))).then(
+      (value) => this.#returned(value),
+      (error: unknown) => this.#threw(error),
+    );
+  }
+
+  abort(message: string): void {
+    this.#abort({ name: 'AbortError', message });
+  }
+
+  /** Aborts the attempt without waiting for it, or reporting its end. */
+  abandon(message: string): void {
+    this.abort(message);
+    this.#isOver = true;
+    clearTimeout(this.#timer);
+  }
+
+  failed(reason: string): boolean {
+    if (this.#isOver) return false;
+    this.abort(`ended by an uncaught error: ${reason}`);
+    this.#threw(undefined);
+    return true;
+  }
+
+  #abort(reason: AbortReason): void {
+    if (this.#isOver || this.#abortReason !== undefined) return;
+    this.#abortReason = reason;
+    const message = `${reason.message}; it ignored the abort signal and was still running ${this.graceMs} ms later`;
+    const failure = { error: { ...reason, message }, mayHaveHappened: true, isStillRunning: true } as const;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#end({ failure, advice: {} }), this.graceMs);
+    runUserCode(this, () => this.#abortSignal());
+  }
+
+  #abortSignal(): void {
+    if (this.#abortReason === undefined) return;
+    this.#controller?.abort(Object.assign(new Error(this.#abortReason.message), { name: this.#abortReason.name }));
+  }
+
+  #returned(value: unknown): void {
+    // A result that comes after a cancellation is kept, because the compensation needs it.
+    if (this.#abortReason?.name === 'TimeoutError') return this.#threw(undefined);
+    try {
+      this.#end({ result: recordValue(value) });
+    } catch (error) {
+      // The step has done its work, so it must not run again.
+      const failure = { error: { name: 'TypeError', message: thrownText(error) }, mayHaveHappened: true } as const;
+      this.#end({ failure, advice: { classes: [PERMANENT_FAILURE] } });
+    }
+  }
+
+  #threw(thrown: unknown): void {
+    const reason = this.#abortReason;
+    if (reason !== undefined) this.#end({ failure: { error: reason, mayHaveHappened: true }, advice: {} });
+    else this.#end({ failure: { error: recordError(thrown) }, advice: adviceOfError(thrown) });
+  }
+
+  #end(end: AttemptEnd): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    clearTimeout(this.#timer);
+    this.done(end);
+  }
+}

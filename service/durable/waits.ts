@@ -1,0 +1,109 @@
+import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
+import type { InboxMessage } from '../../scheduler/durable/index.js';
+import type { Operation } from './operation.js';
+
+type MessageOf<Kind> = InboxMessage & { readonly body: { readonly kind: Kind } };
+export type SignalMessage = MessageOf<'signal'>;
+export type ChildMessage = MessageOf<'child-ended'>;
+
+/** A wait that can end. Without a message, its time has come. */
+export interface ReadyWait {
+  readonly operation: Operation;
+  readonly message?: SignalMessage | ChildMessage;
+}
+
+/** Matches the operations that are waiting with the clock and the inbox. */
+export class Waits {
+  /** Set once cancellation has been requested. */
+  cancelReason: string | undefined;
+  /** The highest sequence of the messages received. */
+  seen = 0;
+  readonly #due = newDueTimes();
+  /** Every waiting operation, and its id in `#due`. */
+  readonly #timerIds = new Map<Operation, string>();
+  readonly #byTimerId = new Map<string, Operation>();
+  readonly #bySignalName = new Map<string, Set<Operation>>();
+  readonly #byChildRunId = new Map<string, Operation>();
+  readonly #receivedIds = new Set<string>();
+  /** The messages that have not been taken, oldest first. */
+  readonly #messages = new Set<SignalMessage | ChildMessage>();
+  #added = 0;
+
+  get operations(): Iterable<Operation> {
+    return this.#timerIds.keys();
+  }
+
+  get size(): number {
+    return this.#timerIds.size;
+  }
+
+  get nextDueMs(): number | undefined {
+    return nextDue(this.#due);
+  }
+
+  receive(message: InboxMessage): void {
+    if (this.#receivedIds.has(message.id)) return;
+    this.#receivedIds.add(message.id);
+    this.seen = Math.max(this.seen, message.sequence);
+    if (message.body.kind === 'cancel') this.cancelReason ??= message.body.reason;
+    else this.#messages.add(message as SignalMessage | ChildMessage);
+  }
+
+  add(operation: Operation, untilMs: number | undefined): void {
+    // Waits with the same deadline end in the order of their ids.
+    const id = (this.#added++).toString(36).padStart(6, '0');
+    this.#timerIds.set(operation, id);
+    this.#byTimerId.set(id, operation);
+    if (untilMs !== undefined) setDue(this.#due, id, untilMs);
+    const { request, started } = operation;
+    if (started?.runId !== undefined) this.#byChildRunId.set(started.runId, operation);
+    if (request.kind !== 'signal') return;
+    this.#bySignalName.set(request.name, (this.#bySignalName.get(request.name) ?? new Set()).add(operation));
+  }
+
+  remove(operation: Operation): void {
+    const id = this.#timerIds.get(operation);
+    if (id === undefined) return;
+    this.#timerIds.delete(operation);
+    this.#byTimerId.delete(id);
+    forgetDue(this.#due, id);
+    const { request, started } = operation;
+    if (started?.runId !== undefined) this.#byChildRunId.delete(started.runId);
+    if (request.kind === 'signal') this.#bySignalName.get(request.name)!.delete(operation);
+  }
+
+  /**
+   * Removes and returns the wait that became ready first. A worker may resume a run long after both a deadline and a
+   * signal, so the order depends on when they happened, and not on when they are noticed. A signal wins a tie.
+   */
+  takeReady(nowMs: number, takesSignals: boolean): ReadyWait | undefined {
+    const first = this.#firstAwaitedMessage();
+    const timerId = takeDue(this.#due, Math.min(nowMs, (first?.message.atMs ?? Infinity) - 1));
+    if (timerId === undefined && first?.message.body.kind === 'signal' && !takesSignals) return undefined;
+    const ready: ReadyWait | undefined = timerId === undefined ? first : { operation: this.#byTimerId.get(timerId)! };
+    if (ready?.message !== undefined) this.#messages.delete(ready.message);
+    if (ready !== undefined) this.remove(ready.operation);
+    return ready;
+  }
+
+  /** Removes the messages of children that no call waits for, and returns their ids. They precede a `continueAsNew`. */
+  takeObsolete(): string[] {
+    const obsolete = [...this.#messages].filter((one) => one.body.kind !== 'signal' && !this.#waiterOf(one));
+    return obsolete.map((message) => (this.#messages.delete(message), message.id));
+  }
+
+  #firstAwaitedMessage(): Required<ReadyWait> | undefined {
+    if (this.#timerIds.size === 0) return undefined;
+    for (const message of this.#messages) {
+      const operation = this.#waiterOf(message);
+      if (operation !== undefined) return { operation, message };
+    }
+    return undefined;
+  }
+
+  #waiterOf({ body }: SignalMessage | ChildMessage): Operation | undefined {
+    if (body.kind === 'child-ended') return this.#byChildRunId.get(body.executionId);
+    const [oldest] = this.#bySignalName.get(body.name) ?? [];
+    return oldest;
+  }
+}
