@@ -32,6 +32,8 @@ export class ReplayedFunction implements ContextHost {
   end: FunctionEnd | undefined;
   isInTurn = false;
   shouldContinueAsNew = false;
+  /** The first step or child that the function has requested in its latest turn. */
+  latestWork: Operation | undefined;
   #turns = 0;
   readonly #valuesInTurn = new Map<string, number>();
   /** The time of the latest outcome. */
@@ -89,6 +91,7 @@ export class ReplayedFunction implements ContextHost {
     const count = (this.#nameCounts.get(name) ?? 0) + 1;
     this.#nameCounts.set(name, count);
     const operation = new Operation(stepIdOf(name, count), request);
+    if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());
     if (this.end === undefined) this.listener.requested(operation, isLate);
@@ -131,6 +134,7 @@ export class ReplayedFunction implements ContextHost {
 
   #turn(resume: () => void): Promise<void> {
     this.#turns++;
+    this.latestWork = undefined;
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {
       this.#openTurn(resolve);

@@ -254,7 +254,7 @@ class Execution {
   }
 
   #stopIfNeeded(): void {
-    const { end, exceededLimit } = this.#function;
+    const { end, exceededLimit, latestWork } = this.#function;
     const { cancelReason } = this.#waits;
     if (end === undefined) {
       if (cancelReason !== undefined) this.#stop('cancelled', cancelReason);
@@ -262,8 +262,7 @@ class Execution {
     } else if (end.type === 'threw') {
       if (this.#open.size > 0 || !this.#compensations.isEmpty) this.#stop('failed', failureReason(end.error));
     } else if (this.#open.size > 0) {
-      const forgotten = [...this.#runnable].find((one) => one.kind !== 'sleep' && one.kind !== 'signal');
-      if (forgotten !== undefined && !this.port.isResumed) this.port.warn(notAwaitedReason(forgotten));
+      if (latestWork !== undefined && this.#runnable.has(latestWork)) this.port.warn(notAwaitedReason(latestWork));
       this.#stop('finished', '');
     }
   }

@@ -187,7 +187,8 @@ describe('promises that are not steps', () => {
     ['has awaited a promise that is not a step', () => new Promise(() => undefined)],
     ['returned before step "a" could start', async (run) => void run.step('a', () => 1)],
   ])('are reported: the function %s', async (reason, body) => {
-    expect((await trialOf(body)).problem).toContain(reason);
+    const { warning, problem } = await trialOf(body);
+    expect(warning ?? problem).toContain(reason);
   });
 });
 

@@ -18,6 +18,9 @@ export type DefineDurable<Input, Result> = (
   effect: Effect,
 ) => Callable<Input, Result> | Promise<Callable<Input, Result>>;
 
+/** A place at which the worker stops. Journal writes are counted from 1, over the run and its children. */
+export type CrashPoint = `${'before' | 'after'} write ${number}`;
+
 /** A signal that a test sends. */
 export interface TestSignal {
   readonly name: string;

@@ -1,6 +1,7 @@
 import type { DurableContext } from '../../service/durable/context.js';
 import type { Scheduler } from '../../service/tasks/scheduler.js';
 import type { DefineDurable, DurableTest, Effect } from './options.js';
+import { DurableTestFailed } from './report.js';
 import { runTrial, type Trial, type TrialPlan } from './trial.js';
 
 export type Body<Result = unknown> = (run: DurableContext, effect: Effect) => Promise<Result>;
@@ -35,3 +36,13 @@ export function fail(message: string, fields: object = {}): never {
 
 export const ONCE = { retry: { maxAttempts: 1 } };
 export const DAY_MS = 86_400_000;
+
+/** The error of a tool that is expected to find a bug. */
+export async function failureOf(tool: Promise<unknown>): Promise<DurableTestFailed> {
+  const error = await tool.then(
+    () => new Error('the tool found no bug'),
+    (thrown: unknown) => thrown,
+  );
+  if (error instanceof DurableTestFailed) return error;
+  throw error;
+}

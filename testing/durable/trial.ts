@@ -12,10 +12,7 @@ import { VirtualClock } from '../clock/virtual-clock.js';
 import { withDeployment, type Deployment } from './definitions.js';
 import type { MemoryRun } from './memory-run.js';
 import { MemoryWorker, type Definition, type WorkerHooks } from './memory-worker.js';
-import type { DefineDurable, DurableTest, Effect, TrialOutcome } from './options.js';
-
-/** A place at which the worker can crash. Writes are counted from 1, over the run and its children. */
-export type CrashPoint = `${'before' | 'after'} write ${number}`;
+import type { CrashPoint, DefineDurable, DurableTest, Effect, TrialOutcome } from './options.js';
 
 /** How one trial differs from the others. */
 export interface TrialPlan<Input> extends Partial<Pick<WorkerHooks, 'neverSuspends' | 'seed' | 'delayMs'>> {
@@ -28,10 +25,12 @@ export interface Trial<Result = unknown> {
   readonly outcome: TrialOutcome<Result>;
   /** Why the trial fails, whatever the test's check says. */
   readonly problem: string | undefined;
+  /** The first mistake in the function that the engine has reported. */
+  readonly warning: string | undefined;
   /** What each journal write recorded, such as `the result of step "charge"`. */
   readonly writes: readonly string[];
   /** Every record that was written, and the run that wrote it. */
-  readonly records: readonly (JournalRecord & { readonly taskId: string })[];
+  readonly records: readonly (JournalRecord & { readonly writer: Pick<MemoryRun, 'id' | 'taskId'> })[];
   readonly startMs: number;
 }
 
@@ -69,6 +68,7 @@ class TrialRunner {
   readonly #signalIds = new Map<number, string>();
   #hasCrashed = false;
   #problem: string | undefined;
+  #warning: string | undefined;
   #finish!: () => void;
   #fail!: (error: unknown) => void;
 
@@ -101,9 +101,16 @@ class TrialRunner {
       const { durationMs = Infinity } = this.test;
       if (await new TimeDriver(scope).advanceUntil(finished, durationMs, TIMERS_MAX)) await finished;
       else if (durationMs === Infinity)
-        this.#problem ??= `the run does not end: it is ${run.wait?.reason ?? 'still waiting'}; send the signal that it needs, or set durationMs`;
+        this.#problem ??= `the run does not end: it is ${waitOf(run)}; send the signal that it needs, or set durationMs`;
       const [writes, records, startMs] = [this.#writes, this.#records, this.#startMs];
-      return { outcome: this.#outcomeOf(run), problem: this.#problem, writes, records, startMs };
+      return {
+        outcome: this.#outcomeOf(run),
+        problem: this.#problem,
+        warning: this.#warning,
+        writes,
+        records,
+        startMs,
+      };
     } finally {
       worker.close();
       scope.close();
@@ -119,7 +126,7 @@ class TrialRunner {
       definitionOf: (taskId) => definitionIn(deployed(), taskId),
       crashesAt: (side, run, append) => this.#crashesAt(side, run, append),
       aroundStep: (attempt, lost) => workerOfStep.run(lost, () => this.#handlers.track(attempt)),
-      warn: (reason) => (this.#problem ??= reason),
+      warn: (reason) => (this.#warning ??= reason),
       settled: ({ wait, taskId }) => {
         if (wait !== undefined) this.#problem ??= `the run of ${taskId} pauses: ${wait.reason}`;
         if (wait !== undefined || [...worker.runs.values()].every(({ end }) => end !== undefined)) this.#finish();
@@ -143,9 +150,9 @@ class TrialRunner {
     this.#clock.setTimeout(() => worker.send(run, { kind: 'cancel', reason: 'cancelled by the test' }), cancelAtMs);
   }
 
-  #crashesAt(side: 'before' | 'after', { taskId, parent }: MemoryRun, { records }: Append): boolean {
-    if (side === 'before') this.#writes.push(describeWrite(records) + (parent === undefined ? '' : ` in ${taskId}`));
-    else this.#records.push(...records.map((record) => ({ ...record, taskId })));
+  #crashesAt(side: 'before' | 'after', writer: MemoryRun, { records }: Append): boolean {
+    if (side === 'before') this.#writes.push(describeWrite(records) + (writer.parent ? ` in ${writer.taskId}` : ''));
+    else this.#records.push(...records.map((record) => ({ ...record, writer })));
     if (this.#writes.length > WRITES_MAX) {
       this.#problem ??= `the run has not ended after ${WRITES_MAX} journal writes; set a shorter durationMs`;
       this.#finish();
@@ -155,12 +162,13 @@ class TrialRunner {
     return crashes;
   }
 
-  #outcomeOf({ end, wait, records, inbox }: MemoryRun): TrialOutcome {
+  #outcomeOf(run: MemoryRun): TrialOutcome {
+    const { end, records, inbox } = run;
     const failure = end?.type === 'succeeded' ? undefined : end;
     return {
       state: end === undefined ? 'PENDING' : (end.type.toUpperCase() as TrialOutcome['state']),
       result: end?.type === 'succeeded' ? decodeValue(end.result.value, end.result.types) : undefined,
-      reason: (failure ?? wait)?.reason.split('\n', 1)[0],
+      reason: end === undefined ? waitOf(run) : failure?.reason.split('\n', 1)[0],
       undo: failure?.undo?.state,
       effects: [...this.#effects],
       steps: describeJournal(records),
@@ -170,6 +178,12 @@ class TrialRunner {
       }),
     };
   }
+}
+
+/** A run that is never suspended has no reason of its own. */
+function waitOf({ wait, records }: MemoryRun): string {
+  const open = describeJournal(records).findLast(({ endedMs }) => endedMs === undefined);
+  return wait?.reason ?? (open === undefined ? 'running' : `at ${labelOf({ kind: open.kind, step: open.name })}`);
 }
 
 function definitionIn({ definitions }: Deployment, taskId: string): Definition {
@@ -184,7 +198,7 @@ function describeWrite(records: readonly JournalRecord[]): string {
   return describeRecord(record) + more;
 }
 
-function describeRecord(record: JournalRecord): string {
+export function describeRecord(record: JournalRecord): string {
   switch (record.type) {
     case 'started':
       return `the start of ${labelOf(record)}`;

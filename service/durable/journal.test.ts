@@ -1,0 +1,137 @@
+import { describe, expect, test, vi } from 'vitest';
+import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { fail, ONCE } from '../../testing/durable/trial.fixture.js';
+import type { DurableContext } from './context.js';
+import { describeJournal } from './describe-journal.js';
+import { TestJournal } from './port.fixture.js';
+
+const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
+
+describe('a deploy', () => {
+  const old = async (run: DurableContext) => [await run.step('a', () => 1), await run.waitFor('b')];
+  const work = vi.fn();
+
+  test.each<[string, (run: DurableContext) => unknown, string]>([
+    ['removes a step', (run) => run.waitFor('b'), 'has step "a" next, but the function is at waitFor "b"'],
+    [
+      'changes the kind of a step',
+      (run) => run.sleep('a', { ms: 1 }),
+      'has step "a" next, but the function is at sleep "a"',
+    ],
+    ['returns earlier', (run) => run.step('a', work), 'has waitFor "b" next, but the function ends before that'],
+    ['throws earlier', () => fail('typo'), 'has step "a" next, but the function throws "typo"'],
+  ])('that %s pauses the run without a write, and a rollback resumes it', async (_change, changed, reason) => {
+    const journal = new TestJournal();
+    await journal.execute(old);
+    expect(await journal.execute(changed)).toMatchObject({ type: 'paused', reason: expect.stringContaining(reason) });
+    expect(await journal.execute(old)).toMatchObject({ type: 'suspended' });
+    expect([journal.records.length, work.mock.calls.length]).toEqual([2, 0]);
+  });
+
+  test('with a patch applies only to runs that have not passed it, and the patch can be deleted later', async () => {
+    const patched = async (run: DurableContext) => (run.patched('p') && (await run.step('new', () => 0)), old(run));
+    const [before, after] = [new TestJournal(), new TestJournal()];
+    await before.execute(old);
+    for (const journal of [before, after, before, after])
+      expect((await journal.execute(patched)).type).toBe('suspended');
+    const names = [before, after].map(({ records }) => describeJournal(records).map(({ name }) => name));
+    expect(names).toEqual([
+      ['a', 'b'],
+      ['new', 'a', 'b'],
+    ]);
+    expect((await after.execute(async (run) => (await run.step('new', work), old(run)))).type).toBe('suspended');
+  });
+
+  test('that adds a random id does not change the later ones', async () => {
+    const ids: string[] = [];
+    const journal = new TestJournal();
+    for (const addsId of [false, true]) {
+      await journal.execute(async (run) => {
+        if (addsId) run.uuid();
+        await run.step('a', () => 1);
+        ids.push(run.uuid());
+        await run.waitFor('b');
+      });
+    }
+    expect(ids).toEqual([ids[0], ids[0]]);
+  });
+});
+
+test('appends stay within the limits of the scheduler', async () => {
+  const journal = new TestJournal();
+  await journal.execute((run) =>
+    Promise.all(
+      range(60).flatMap((n) => [run.call('child', { name: 'task' }, n), run.step('big', () => 'x'.repeat(60_000))]),
+    ),
+  );
+  expect(journal.appends.flatMap(({ children }) => children)).toHaveLength(60);
+  for (const { records, children } of journal.appends) {
+    expect(JSON.stringify(records).length).toBeLessThanOrEqual(DURABLE_LIMITS.appendLength);
+    expect(children.length).toBeLessThanOrEqual(DURABLE_LIMITS.appendChanges);
+  }
+});
+
+test('a journal that grows too long advises continueAsNew, then fails and is compensated', async () => {
+  const undo = vi.fn();
+  let advisedAt = 0;
+  const outcome = await new TestJournal().execute(async (run) => {
+    await run.step('first', () => 1, { undo });
+    for (const index of range(1_000)) {
+      await run.step('page', () => 'x'.repeat(50_000));
+      if (run.shouldContinueAsNew) advisedAt ||= index + 1;
+    }
+  });
+  const reason = expect.stringMatching(/more than 16000000 characters of JSON; call run.continueAsNew/);
+  expect(outcome).toEqual({ type: 'failed', reason, undo: { state: 'UNDONE' } });
+  expect([advisedAt, undo.mock.calls.length]).toEqual([80, 1]);
+});
+
+test('a draining worker finishes the running step, and leaves the next one to another worker', async () => {
+  let isDraining = false;
+  const journal = new TestJournal();
+  const body = async (run: DurableContext) => [
+    await run.step('a', () => (isDraining = true)),
+    await run.step('b', () => 2),
+  ];
+  expect(await journal.execute(body, { isDraining: () => isDraining })).toMatchObject({
+    type: 'suspended',
+    untilMs: 1_000,
+  });
+  expect(journal.records).toHaveLength(1);
+  expect(await journal.execute(body)).toEqual({ type: 'returned', value: [true, 2] });
+});
+
+test('describeJournal gives the state of each step', async () => {
+  const journal = new TestJournal();
+  await journal.execute(async (run) => {
+    await run.step('a', () => new Date(0));
+    await run.step('a', () => fail('no'), ONCE).catch(() => undefined);
+    await run.waitFor('review', { timeoutMs: 0 });
+    const retry = { initialMs: 5_000, jitterPercent: 0 };
+    await Promise.all([run.step('flaky', () => fail('busy'), { retry }), run.call('ship', { name: 'task' }, 1)]);
+  });
+  const times = { startedMs: 1_000, endedMs: 1_000 };
+  expect(describeJournal(journal.records)).toEqual([
+    {
+      name: 'a',
+      kind: 'step',
+      state: 'SUCCEEDED',
+      ...times,
+      attempts: 1,
+      result: new Date(0).toISOString(),
+      resultTypes: 'Date',
+    },
+    { name: 'a#2', kind: 'step', state: 'FAILED', ...times, attempts: 1, error: 'Error: no' },
+    { name: 'review', kind: 'signal', state: 'TIMED_OUT', ...times },
+    {
+      name: 'flaky',
+      kind: 'step',
+      state: 'RETRYING',
+      startedMs: 1_000,
+      untilMs: 6_000,
+      attempts: 1,
+      error: 'Error: busy',
+    },
+    { name: 'ship', kind: 'call', state: 'WAITING', startedMs: 1_000, childRunId: 'ship' },
+  ]);
+});

@@ -1,0 +1,35 @@
+import type { DurableContext } from './context.js';
+import type { Append, DurablePort, Outcome } from './port.js';
+import type { JournalRecord } from './records.js';
+import { runDurable } from './run-durable.js';
+
+/** A journal that several executions can use. Only the latest execution may append. */
+export class TestJournal {
+  readonly records: JournalRecord[] = [];
+  readonly appends: Append[] = [];
+  #fencingToken = 0;
+
+  execute(body: (run: DurableContext) => unknown, changes: Partial<DurablePort> = {}): Promise<Outcome> {
+    const fencingToken = ++this.#fencingToken;
+    const port: DurablePort = {
+      runId: 'run',
+      idempotencyKey: 'run',
+      fencingToken,
+      isResumed: fencingToken > 1,
+      records: [...this.records],
+      signal: new AbortController().signal,
+      nowMs: () => 1_000,
+      subscribe: () => undefined,
+      append: (append) => {
+        if (fencingToken < this.#fencingToken) return Promise.reject(new Error('lost'));
+        this.appends.push(append);
+        this.records.push(...append.records);
+        return Promise.resolve();
+      },
+      prepareChild: ({ step, target }) => Promise.resolve({ runId: step, taskId: target.name }),
+      warn: () => undefined,
+      ...changes,
+    };
+    return runDurable((_input, run) => body(run), null, port, { abortGraceMs: 1_000 });
+  }
+}

@@ -1,0 +1,221 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { sized } from '../../checks/vitest/long-run.fixture.js';
+import type { CrashPoint, DefineDurable } from '../../testing/durable/options.js';
+import { delay, fail } from '../../testing/durable/trial.fixture.js';
+import { runTrial, type Trial } from '../../testing/durable/trial.js';
+import type { DurableContext, StepContext } from './context.js';
+import { restoreValue } from './recorded-values.js';
+import { stepIdOf } from './records.js';
+import type { StepFailed } from './step-failed.js';
+
+type Program =
+  | { type: 'step'; name: string; ms: number; failures: number; hasUndo: boolean }
+  | { type: 'sleep' | 'waitFor'; name: string; ms: number }
+  | { type: 'throw' | 'random' }
+  | { type: 'microtasks' | 'loop'; count: number; body: Program }
+  | { type: 'call'; name: string; body: Program }
+  | { type: 'sequence' | 'all' | 'race' | 'allSettled' | 'try' | 'if'; parts: Program[] };
+
+// Few names and durations, so that counts are shared between chains and many events fall on the same instant.
+const name = fc.constantFrom('a', 'b');
+const ms = fc.constantFrom(0, 1, 2, 2_000);
+const typed = (...types: string[]) => fc.constantFrom(...types);
+const leaves = [
+  {
+    weight: 6,
+    arbitrary: fc.record({
+      type: typed('step'),
+      name,
+      ms,
+      failures: fc.constantFrom(0, 0, 0, 1, 2),
+      hasUndo: fc.boolean(),
+    }),
+  },
+  { weight: 3, arbitrary: fc.record({ type: typed('sleep', 'waitFor'), name, ms }) },
+  { weight: 1, arbitrary: fc.record({ type: typed('throw', 'random') }) },
+];
+
+function programs(depth: number): fc.Arbitrary<unknown> {
+  if (depth === 0) return fc.oneof(...leaves);
+  const body = programs(depth - 1);
+  const parts = fc.array(body, { minLength: 2, maxLength: 3 });
+  return fc.oneof(
+    { weight: 1, arbitrary: programs(0) },
+    { weight: 6, arbitrary: fc.record({ type: typed('sequence', 'all', 'race', 'allSettled', 'try', 'if'), parts }) },
+    {
+      weight: 2,
+      arbitrary: fc.record({ type: typed('microtasks', 'loop'), count: fc.integer({ min: 1, max: 3 }), body }),
+    },
+    { weight: 1, arbitrary: fc.record({ type: typed('call'), name, body }) },
+  );
+}
+
+/** What one execution of the function saw. */
+class Execution {
+  /** Every outcome that was delivered, as `[step id, value or error message]`. */
+  readonly outcomes: [string, unknown][] = [];
+  /** Every call and every finished part of the program, with the number of outcomes before it. */
+  readonly trace: [number, string][] = [];
+  readonly startMs: number;
+  hasRunStep = false;
+  readonly #counts = new Map<string, number>();
+
+  constructor(
+    private readonly run: DurableContext,
+    private readonly world: World,
+  ) {
+    this.startMs = +run.now();
+  }
+
+  async evaluate(program: Program): Promise<unknown> {
+    const value = await this.#evaluate(program);
+    this.trace.push([this.outcomes.length, `${program.type} gave ${JSON.stringify(value)} at ${+this.run.now()}`]);
+    return value;
+  }
+
+  async #evaluate(program: Program): Promise<unknown> {
+    const { run } = this;
+    const each = (parts: Program[]) => parts.map((part) => this.evaluate(part));
+    switch (program.type) {
+      case 'step':
+        return this.#watch(program.name, (id) => this.#step(program, id));
+      case 'sleep':
+        return this.#watch(program.name, () => run.sleep(program.name, { ms: program.ms }));
+      case 'waitFor':
+        return this.#watch(program.name, () => run.waitFor(program.name, { timeoutMs: program.ms }));
+      case 'call':
+        return this.#watch(program.name, () => run.call(program.name, { name: 'main' }, program.body));
+      case 'throw':
+        return fail('thrown');
+      case 'random':
+        return run.random();
+      case 'microtasks':
+        for (let left = 7 * program.count; left > 0; left--) await null;
+        return this.evaluate(program.body);
+      case 'loop':
+        return this.#inTurn(Array.from({ length: program.count }, () => program.body));
+      case 'sequence':
+        return this.#inTurn(program.parts);
+      case 'try':
+        return this.evaluate(program.parts[0]!).catch(() => this.evaluate(program.parts[1]!));
+      case 'if': {
+        const condition = String(JSON.stringify(await this.evaluate(program.parts[0]!)));
+        return /[02468]\D*$/.test(condition) ? this.evaluate(program.parts[1]!) : 'skipped';
+      }
+      default:
+        return Promise[program.type as 'all'](each(program.parts));
+    }
+  }
+
+  async #inTurn(parts: Program[]): Promise<unknown[]> {
+    const values = [];
+    for (const part of parts) values.push(await this.evaluate(part));
+    return values;
+  }
+
+  #step({ name, ms, failures, hasUndo }: Program & { type: 'step' }, id: string): Promise<unknown> {
+    const { run, world } = this;
+    const work = async ({ attempt, signal }: StepContext) => {
+      this.hasRunStep = true;
+      const result = world.called(`${run.id} step ${id}`);
+      if (ms > 0) await delay(ms, signal);
+      // Each call has its own result, so a step that ran again would show in the trace.
+      return attempt <= failures ? fail(`error ${result}`) : result;
+    };
+    const undo = () => world.called(`${run.id} undo ${id}`);
+    return run.step(name, work, { retry: { maxAttempts: 2, initialMs: ms || 1 }, ...(hasUndo && { undo }) });
+  }
+
+  #watch(name: string, call: (id: string) => Promise<unknown>): Promise<unknown> {
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
+    const id = stepIdOf(name, this.#counts.get(name)!);
+    this.trace.push([this.outcomes.length, `called ${id}`]);
+    const promise = call(id);
+    promise.then(
+      (value) => this.outcomes.push([id, value]),
+      (error: StepFailed) => this.outcomes.push([id, error.message]),
+    );
+    return promise;
+  }
+}
+
+/** What survives the crashes of one trial. */
+class World {
+  readonly executions = new Map<string, Execution[]>();
+  /** The calls of each step and compensation. */
+  readonly calls = new Map<string, number[]>();
+  #count = 0;
+
+  readonly define: DefineDurable<Program, unknown> = (scheduler) =>
+    scheduler.durable('main', (program: Program, run: DurableContext) => {
+      const execution = new Execution(run, this);
+      this.executions.set(run.id, [...(this.executions.get(run.id) ?? []), execution]);
+      return execution.evaluate(program);
+    });
+
+  called(key: string): number {
+    this.calls.set(key, [...(this.calls.get(key) ?? []), ++this.#count]);
+    return this.#count;
+  }
+}
+
+function expectAgreement(world: World, trial: Trial): void {
+  expect(trial.problem).toBeUndefined();
+  for (const [runId, executions] of world.executions) {
+    const ended = trial.records.flatMap((record) =>
+      record.writer.id === runId && record.type === 'ended' ? record : [],
+    );
+    const last = executions.at(-1)!;
+    const journal = ended.map((record) => [record.step, record.error?.message ?? restoreValue(record)]);
+    for (const { outcomes, trace, startMs, hasRunStep } of executions) {
+      if (startMs !== last.startMs) {
+        // A crash can lose a value before it is written, but then nothing may have depended on it.
+        expect([outcomes, hasRunStep]).toEqual([[], false]);
+        continue;
+      }
+      expect(outcomes).toEqual(journal.slice(0, outcomes.length));
+      expect(trace).toEqual(last.trace.filter(([outcomesBefore]) => outcomesBefore <= outcomes.length));
+    }
+    expect(new Set(ended.map(({ kind, step }) => `${kind} ${step}`)).size).toBe(ended.length);
+    for (const { kind, step, value, error } of ended) {
+      // The recorded call of a step or a compensation is its last call.
+      if ((kind === 'step' || kind === 'undo') && error === undefined)
+        expect(world.calls.get(`${runId} ${kind} ${step}`)!.at(-1)).toBe(value);
+    }
+  }
+}
+
+test('a replay after a crash at any point agrees with the journal', { timeout: 3_600_000 }, async () => {
+  const signals = fc.array(fc.record({ name, atMs: ms, payload: fc.nat(9) }), { maxLength: 3 });
+  const cancellation = fc.oneof(fc.constant({}), fc.constant({}), fc.record({ cancelAtMs: ms }));
+  const delays = fc.array(fc.constantFrom(0, 0, 1), { minLength: 1, maxLength: 5 });
+  const property = fc.asyncProperty(
+    programs(3),
+    signals,
+    cancellation,
+    delays,
+    fc.nat(6),
+    async (input, signals, cancel, delaysMs, gap) => {
+      const check = async (crashes: CrashPoint[]): Promise<Trial> => {
+        const world = new World();
+        let count = 0;
+        const delayMs = () => delaysMs[count++ % delaysMs.length]!;
+        const trial = await runTrial(
+          world.define,
+          { input: input as Program, signals, ...cancel },
+          { crashes, delayMs },
+        );
+        expectAgreement(world, trial);
+        return trial;
+      };
+      const { writes } = await check([]);
+      for (let write = 1; write <= writes.length; write++) {
+        await check([`after write ${write}`]);
+        // The second crash hits a run that has already been replayed.
+        await check([`before write ${write}`, `after write ${write + 1 + gap}`]);
+      }
+    },
+  );
+  await fc.assert(property, { numRuns: sized(25, 1_000) });
+});

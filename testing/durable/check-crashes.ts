@@ -1,0 +1,94 @@
+import { isDeepStrictEqual } from 'node:util';
+import { crashPointsOf } from './crash-points.js';
+import { requireTest, type CrashPoint, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
+import { countsOf, DurableTestFailed, problemsOf, problemsOfTrial, requirePassing, shown, times } from './report.js';
+import type { TrialFailure } from './report.js';
+import { runTrial, type Trial } from './trial.js';
+
+/** The options of `checkCrashes`. */
+export interface CrashTest<Input, Result> extends DurableTest<Input, Result> {
+  readonly define: DefineDurable<Input, Result>;
+  /** Tries only this crash. A failure's report names its point. */
+  readonly point?: CrashPoint;
+  /**
+   * Replaces the comparison with the undisturbed run, for a function that has several correct outcomes. The trial fails
+   * if it throws or returns false. By default the state and the result must be equal, and each effect must happen
+   * equally often.
+   */
+  readonly compare?: (outcome: TrialOutcome<NoInfer<Result>>, undisturbed: TrialOutcome<NoInfer<Result>>) => unknown;
+}
+
+/** What `checkCrashes` or `checkDeploy` has tried. */
+export interface CrashReport<Result> {
+  readonly points: readonly CrashPoint[];
+  /** The outcome without a crash. For `checkDeploy`, it is the outcome of the new code. */
+  readonly undisturbed: TrialOutcome<Result>;
+}
+
+/**
+ * Runs a durable function once without any replay, and then once for each crash before and after a journal write. Each
+ * trial must have the same result and effects as the first. It runs in memory, on a virtual clock.
+ *
+ * @throws DurableTestFailed with each crash point that changes the outcome or pauses the run.
+ * @throws TypeError if an option is invalid.
+ * @example
+ * ```ts
+ * await checkCrashes({
+ *   define: (scheduler, effect) => defineOrder(scheduler, { charge: (id, key) => effect(`charged ${id}`, key) }),
+ *   input: { id: 'a' },
+ * });
+ * ```
+ */
+export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>): Promise<CrashReport<Result>> {
+  requireTest('checkCrashes', test, ['define'], ['point', 'compare']);
+  const { define, compare } = test;
+  const first = await runTrial(define, test, { neverSuspends: true });
+  await requirePassing('checkCrashes', 'Without a crash or a replay:', first, test);
+  const undisturbed = first.outcome;
+  const problemsIn = async (trial: Trial<Result>): Promise<string[]> => {
+    const own = await problemsOfTrial(trial, test);
+    if (trial.problem !== undefined) return own;
+    const { outcome } = trial;
+    return own.concat(
+      compare ? await problemsOf('compare', () => compare(outcome, undisturbed)) : differences(outcome, undisturbed),
+    );
+  };
+  const requireSame = async (trial: Trial<Result>, summary: string, title: string): Promise<void> => {
+    const failure = { repeat: {}, title, problems: await problemsIn(trial), outcome: trial.outcome };
+    if (failure.problems.length > 0) throw new DurableTestFailed(`checkCrashes: ${summary}`, [failure]);
+  };
+  await requireSame(
+    await runTrial(define, test, { neverSuspends: true }),
+    'two undisturbed runs differ. Use run.random() and run.uuid(), and create the fakes inside define, or pass compare.',
+    'The second undisturbed run:',
+  );
+  const replayed = await runTrial(define, test);
+  await requireSame(replayed, 'a replay changes the outcome.', 'Without a crash, but with a replay after each wait:');
+  const points = crashPointsOf('checkCrashes', replayed, test.point);
+  const failures: TrialFailure[] = [];
+  for (const [point, place] of points) {
+    const trial = await runTrial(define, test, { crashes: [point] });
+    const problems = await problemsIn(trial);
+    if (problems.length > 0)
+      failures.push({ repeat: { point }, title: `Crash ${place}:`, problems, outcome: trial.outcome });
+  }
+  if (failures.length === 0) return { points: [...points.keys()], undisturbed };
+  throw new DurableTestFailed(`checkCrashes: ${failures.length} of ${points.size} crash points failed.`, failures);
+}
+
+function differences(outcome: TrialOutcome, undisturbed: TrialOutcome): string[] {
+  const found: string[] = [];
+  const [counts, expected] = [countsOf(outcome.effects), countsOf(undisturbed.effects)];
+  for (const effect of new Set([...expected.keys(), ...counts.keys()])) {
+    const [count = 0, expectedCount = 0] = [counts.get(effect), expected.get(effect)];
+    if (count !== expectedCount)
+      found.push(
+        `The effect ${shown(effect)} happened ${times(count)}, but ${times(expectedCount)} in the undisturbed run.`,
+      );
+  }
+  if (outcome.state !== undisturbed.state) found.push(`The undisturbed run is ${undisturbed.state}.`);
+  else if (!isDeepStrictEqual(outcome.result, undisturbed.result))
+    found.push(`The undisturbed run has the result ${shown(undisturbed.result)}.`);
+  if (outcome.undo === 'UNDO_FAILED' && undisturbed.undo !== 'UNDO_FAILED') found.push('A compensation failed.');
+  return found;
+}

@@ -1,0 +1,91 @@
+import { inspect } from 'node:util';
+import { thrownText } from '../../service/process/user-code.js';
+import type { CrashPoint, DurableTest, TrialOutcome } from './options.js';
+import type { Trial } from './trial.js';
+
+/** A trial that failed. */
+export interface TrialFailure {
+  /** The option that repeats only this trial. It is empty if the trial had no fault. */
+  readonly repeat: { readonly point?: CrashPoint; readonly seed?: number };
+  /** What happened in the trial. */
+  readonly title: string;
+  readonly problems: readonly string[];
+  readonly outcome: TrialOutcome;
+}
+
+const FAILURES_SHOWN = 5;
+const EFFECTS_SHOWN = 20;
+
+/** Thrown by `checkCrashes`, `searchRaces` and `checkDeploy`. The message reports the first few of `failures`. */
+export class DurableTestFailed extends Error {
+  override readonly name = 'DurableTestFailed';
+  declare readonly failures: readonly TrialFailure[];
+
+  /** @internal */
+  constructor(summary: string, failures: readonly TrialFailure[]) {
+    const more =
+      failures.length > FAILURES_SHOWN ? [`${failures.length - FAILURES_SHOWN} more are in error.failures.`] : [];
+    super([summary, ...failures.slice(0, FAILURES_SHOWN).map(formatFailure), ...more].join('\n\n'));
+    // Test runners print enumerable fields, which would bury the report.
+    Object.defineProperty(this, 'failures', { value: failures });
+  }
+}
+
+function formatFailure({ repeat, title, problems, outcome }: TrialFailure): string {
+  const { state, result, reason, undo, effects } = outcome;
+  const lines = [
+    ...problems.flatMap((problem) => problem.trimEnd().split('\n')),
+    `Run: ${state}, ${state === 'SUCCEEDED' ? `with the result ${shown(result)}` : reason}${undo ? ` (${undo})` : ''}`,
+    `Effects: ${inspect(effects, { breakLength: Infinity, compact: true, maxArrayLength: EFFECTS_SHOWN })}`,
+    ...Object.entries(repeat).map(([option, value]) => `To repeat only this trial, pass ${option}: ${shown(value)}.`),
+  ];
+  return [title, ...lines.map((line) => `  ${line}`)].join('\n');
+}
+
+export function shown(value: unknown): string {
+  return inspect(value, { breakLength: Infinity, depth: 4, maxStringLength: 200 });
+}
+
+export function sentence(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+}
+
+export function times(count: number): string {
+  return count === 1 ? 'once' : `${count} times`;
+}
+
+export function countsOf(effects: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const effect of effects) counts.set(effect, (counts.get(effect) ?? 0) + 1);
+  return counts;
+}
+
+/** Calls one of the test's assertions, and says why it failed. */
+export async function problemsOf(name: string, assertion: () => unknown): Promise<string[]> {
+  try {
+    return (await assertion()) === false ? [`${name} returned false.`] : [];
+  } catch (error) {
+    return [`${name} threw: ${thrownText(error)}`];
+  }
+}
+
+/** Says why a trial fails by itself, without comparing it with another. */
+export async function problemsOfTrial<Result>(
+  { warning, problem = warning, outcome }: Trial<Result>,
+  { check }: Pick<DurableTest<never, Result>, 'check'>,
+): Promise<string[]> {
+  return problem === undefined ? problemsOf('check', () => check?.(outcome)) : [sentence(problem)];
+}
+
+/** Throws unless a trial without faults passes. */
+export async function requirePassing<Result>(
+  tool: string,
+  title: string,
+  trial: Trial<Result>,
+  test: Pick<DurableTest<never, Result>, 'check'>,
+): Promise<void> {
+  const problems = await problemsOfTrial(trial, test);
+  if (problems.length === 0) return;
+  const failure = { repeat: {}, title, problems, outcome: trial.outcome };
+  throw new DurableTestFailed(`${tool}: the test fails without any fault.`, [failure]);
+}
