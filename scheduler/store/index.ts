@@ -17,6 +17,6 @@ export {
 export { foundIn, isUnchanged, put } from './operations.js';
 export { pauseNamesOf } from './paused-tasks.js';
 export { decodePlaced, placeIn, POSITIONS, revisionOfToken, tokenOf } from './places.js';
-export { isPaused, NEVER_MS, nextTickOf } from './schedule.js';
+export { isPaused, pausedInBackup, NEVER_MS, nextTickOf } from './schedule.js';
 export { decodeExecution, executionIn } from './stored-execution.js';
 export * as keys from './keys.js';

@@ -1,7 +1,7 @@
 import { assert } from '../../runtime/assert.js';
 import type { Calendar } from '../../runtime/ports.js';
 import { isDeclared } from '../model/execution/ids.js';
-import { isSame, isSameTask, type CronSchedule, type TaskDefinition } from '../model/task.js';
+import { idleReasonOf, isSame, isSameTask, type CronSchedule, type TaskDefinition } from '../model/task.js';
 import type { Cursor } from '../model/execution/records.js';
 
 const SUBMISSIONS_REMEMBERED = 32;
@@ -110,6 +110,17 @@ export function endedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined
 /** Pauses a schedule. Its definition can still be changed. Undefined while a change is in progress. */
 export function pausedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined {
   return stopped(cursor, nowMs, PAUSED);
+}
+
+/**
+ * Pauses a schedule in a backup, where no planner can finish a change in progress. Undefined if the schedule has no
+ * ticks to pause.
+ */
+export function pausedInBackup(cursor: Cursor): Cursor | undefined {
+  if (isEnded(cursor) || isPaused(cursor) || idleReasonOf(cursor.task.schedule) !== undefined) return undefined;
+  // The pause starts at the last planned tick, so only the earlier change can have ticks that still need an outcome.
+  const paused = pausedSchedule({ ...cursor, replaced: null }, cursor.throughMs)!;
+  return { ...paused, replaced: cursor.replaced ?? paused.replaced };
 }
 
 /** Resumes a paused schedule. Ticks that fell within the pause are not run. */

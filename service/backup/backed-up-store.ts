@@ -2,8 +2,8 @@ import { clusterVersionOf, CLUSTER_VERSION_KEY, type KeyValue } from '../../prot
 import { ELECTION_PREFIX } from '../../protocols/raft/coordinator/elections.js';
 import { defaultStoreLimits, storeOfImage, type Store } from '../../protocols/store/index.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
-import { KEYS } from '../../scheduler/store/index.js';
-import { NEWEST_VERSION } from '../../scheduler/model/index.js';
+import { KEYS, pausedInBackup } from '../../scheduler/store/index.js';
+import { decodeCursor, NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { readBackupFile } from './backup-file.js';
 import type { BackupRecord } from './take-backup.js';
 
@@ -13,7 +13,11 @@ export type BackedUpStore = {
   readonly digest: string;
   readonly takenMs: number;
   readonly store: Store;
+  /** The ids of the schedules that the restore has paused. */
+  readonly paused: readonly string[];
 };
+
+export type RestoreOptions = { readonly pauseSchedules?: boolean | undefined };
 
 /** Fencing tokens are store revisions. A restore skips this many revisions, so new tokens are higher than old ones. */
 const REVISIONS_SKIPPED = 1_000_000_000;
@@ -25,7 +29,7 @@ const RESTORED_KEY = `${KEYS.cluster}restored`;
 const NOT_RESTORED_PREFIXES = Object.freeze([ELECTION_PREFIX, KEYS.clocks, KEYS.understoodVersions, KEYS.shortLeases]);
 
 /** Throws NodeSetupError if the file is damaged, is not a backup, or needs a newer build. */
-export function readBackup(file: string): BackedUpStore {
+export function readBackup(file: string, { pauseSchedules = false }: RestoreOptions = {}): BackedUpStore {
   const { digest, records } = readBackupFile(file);
   const newest = new Map<string, KeyValue>();
   const deleted = new Set<KeyValue>();
@@ -45,7 +49,24 @@ export function readBackup(file: string): BackedUpStore {
   }
   checkVersion(file, newest.get(CLUSTER_VERSION_KEY));
   const present = [...newest.values()].filter((entry) => !deleted.has(entry) && outlivesNodes(entry));
-  return { digest, takenMs, store: storeWith(present, endRevision + REVISIONS_SKIPPED, takenMs) };
+  const paused: string[] = [];
+  const entries = present.map((entry) => {
+    const cursor = pauseSchedules ? pausedScheduleIn(entry) : undefined;
+    if (cursor === undefined) return entry;
+    paused.push(cursor.task.id);
+    return { ...entry, value: cursor };
+  });
+  return {
+    digest,
+    takenMs,
+    store: storeWith(entries, endRevision + REVISIONS_SKIPPED, takenMs),
+    paused: paused.sort(),
+  };
+}
+
+function pausedScheduleIn(entry: KeyValue): ReturnType<typeof pausedInBackup> {
+  const cursor = entry.key.startsWith(KEYS.schedules) ? decodeCursor(entry)?.value : undefined;
+  return cursor && pausedInBackup(cursor);
 }
 
 function outlivesNodes({ key, leaseId }: KeyValue): boolean {

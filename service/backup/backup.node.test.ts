@@ -86,6 +86,15 @@ it('a backup taken under load contains every acknowledged run, and a new cluster
   client.close();
 });
 
+it('a restore can pause the schedules', async () => {
+  await nodes.configure('paused', ['p1']);
+  const { stdout } = await runHere(nodes.folder, 'restore', 'a.backup', '--config', 'p1.json', '--pause-schedules');
+  expect(stdout).toContain('paused schedules: report\n');
+  nodes.start('p1');
+  expect(await nodes.ask('p1', { verb: 'schedules', limit: 10 })).toMatchObject({ schedules: [{ isPaused: true }] });
+  await nodes.end('p1');
+});
+
 it('rejects a damaged, truncated or foreign file, and a directory that is not empty', async () => {
   const whole = readFileSync(join(nodes.folder, 'a.backup'));
   const refused = async (message: RegExp): Promise<void> => {

@@ -9,20 +9,25 @@ import { writeAheadLog, type NodeStorage, type StorageWrite } from '../../runtim
 import type { NodeConfig } from '../config/config.js';
 import { membersOf } from '../config/topology.js';
 import { recordCoordinator } from '../membership/recorded-coordinator.js';
-import { readBackup } from './backed-up-store.js';
+import { readBackup, type RestoreOptions } from './backed-up-store.js';
 
 /** The temporary name of the log directory while the restore is writing it. */
 const DRAFT = 'log.restoring';
 /** Files that do not count as data: the remains of an interrupted restore, and the `lost+found` of a new volume. */
 const NO_DATA = new Set([DRAFT, 'lost+found']);
 
-export type Restored = { readonly entries: number; readonly takenMs: number; readonly members: readonly string[] };
+export type Restored = {
+  readonly entries: number;
+  readonly takenMs: number;
+  readonly members: readonly string[];
+  readonly paused: readonly string[];
+};
 
 /**
  * Creates the data directory for a member of a new cluster from a backup. Throws NodeSetupError, and changes nothing,
  * if the backup is unusable or the directory is not empty.
  */
-export async function restoreBackup(file: string, config: NodeConfig): Promise<Restored> {
+export async function restoreBackup(file: string, config: NodeConfig, options: RestoreOptions = {}): Promise<Restored> {
   const { node, dataDirectory, coordinator } = config;
   const members = membersOf(config);
   if (coordinator !== 'raft' || !members.includes(node)) {
@@ -33,8 +38,9 @@ export async function restoreBackup(file: string, config: NodeConfig): Promise<R
       `${dataDirectory} already contains data, and a restore never overwrites it; move it away, or set another "dataDirectory"`,
     );
   }
-  const { digest, takenMs, store } = readBackup(file);
-  const origin = digest.slice(0, 16);
+  const { digest, takenMs, store, paused } = readBackup(file, options);
+  // Members with different origins refuse each other. Pausing changes the store, so it must change the origin too.
+  const origin = paused.length === 0 ? digest.slice(0, 16) : digest.slice(16, 32);
   const writes = foundingWrites(replicatedStore(), store, {
     node,
     members,
@@ -49,7 +55,7 @@ export async function restoreBackup(file: string, config: NodeConfig): Promise<R
   renameSync(draft, join(dataDirectory, 'log'));
   syncDirectory(dataDirectory);
   recordCoordinator(config);
-  return { entries: store.entries.size, takenMs, members };
+  return { entries: store.entries.size, takenMs, members, paused };
 }
 
 /**

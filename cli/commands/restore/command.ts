@@ -19,19 +19,30 @@ export function registerRestoreCommand(program: Command): void {
     .command('restore')
     .argument('<file>', 'a file written by "orrery backup"')
     .option('-c, --config <file>', 'configuration of a member that has never been started (default: ./orrery.yaml)')
+    .option('--pause-schedules', 'start the new cluster with its schedules paused; pass it for every member')
     .description("Creates a member's data directory from a backup. Run it for every member of the new cluster.")
     .addHelpText('after', EXAMPLES)
-    .action(async (file: string, { config: named }: { readonly config?: string }) => {
-      const config = named ?? configHere();
-      if (config === undefined)
-        throw new UsageError("there is no orrery.yaml here. Use --config to specify a member's configuration.");
-      const { readConfig } = await import('../../../service/config/config.js');
-      const { restoreBackup } = await import('../../../service/backup/restore-backup.js');
-      const node = readConfig(config);
-      const { takenMs, members } = await restoreBackup(file, node);
-      const output = processOutput();
-      output.print(`restored the backup from ${new Date(takenMs).toISOString()} to ${node.dataDirectory}`);
-      const others = members.filter((member) => member !== node.node);
-      if (others.length > 0) output.note(`restore it on ${others.join(' and ')} too, then start all members`);
-    });
+    .action(
+      async (
+        file: string,
+        { config: named, pauseSchedules }: { readonly config?: string; readonly pauseSchedules?: true },
+      ) => {
+        const config = named ?? configHere();
+        if (config === undefined)
+          throw new UsageError("there is no orrery.yaml here. Use --config to specify a member's configuration.");
+        const { readConfig } = await import('../../../service/config/config.js');
+        const { restoreBackup } = await import('../../../service/backup/restore-backup.js');
+        const node = readConfig(config);
+        const { takenMs, members, paused } = await restoreBackup(file, node, { pauseSchedules });
+        const output = processOutput();
+        output.print(`restored the backup from ${new Date(takenMs).toISOString()} to ${node.dataDirectory}`);
+        if (paused.length > 0) {
+          output.print(`paused schedules: ${paused.join(' ')}`);
+          output.note('resume each one with "orrery schedule resume TASK"');
+        }
+        const flag = pauseSchedules ? ', with --pause-schedules' : '';
+        const others = members.filter((member) => member !== node.node);
+        if (others.length > 0) output.note(`restore it on ${others.join(' and ')} too${flag}, then start all members`);
+      },
+    );
 }

@@ -13,7 +13,7 @@ import { planner } from '../../schedules/planner/planner.js';
 import { KEYS, lastPartOf, scheduleKey } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 import type { Cursor, Tick } from '../../model/execution/records.js';
-import { isEnded, newSchedule } from '../../store/schedule.js';
+import { isEnded, newSchedule, nextGeneration, pausedInBackup } from '../../store/schedule.js';
 import { api } from '../api.js';
 import type { ScheduleChange, SchedulerAnswer, SchedulerRequest } from '../../requests/messages.js';
 import { executionIn } from '../../store/stored-execution.js';
@@ -250,4 +250,54 @@ test('a schedule that a file has declared stays marked as from a file until it i
   cluster.manage({ type: 'change-schedule', taskId: 'beat', change: 'remove' });
   cluster.submit('again', everySecond);
   expect(known()).toMatchObject({ schedules: [{ isFromFile: false }] });
+});
+
+function beat(rules?: CronSchedule['rules']): TaskDefinition {
+  const schedule = { ...(everyHour('beat', 0).schedule as CronSchedule), expression: '* * * * * *' };
+  return taskOf('beat', { ...schedule, ...(rules && { rules }) });
+}
+
+function newestCluster(options?: { plans: boolean }): Cluster {
+  const cluster = new Cluster(options);
+  cluster.write([put(KEYS.clusterVersion, { version: 12 })]);
+  cluster.passMs(1_000, 20);
+  return cluster;
+}
+
+test('a disabled schedule runs only by hand, and does not catch up when it is enabled', () => {
+  const cluster = newestCluster();
+  cluster.submit('one', beat({ isDisabled: true }));
+  cluster.passMs(3_000, 20);
+  expect(cluster.manage({ type: 'run-schedule', taskId: 'beat', submissionId: 'now' })).toMatchObject({
+    executionId: 'beat=now',
+  });
+  expect(cluster.ticks()).toEqual([]);
+  const enabledMs = cluster.node.nowUs / 1000;
+  cluster.submit('two', beat());
+  cluster.passMs(3_000, 20);
+  expect(cluster.ticks().length).toBeGreaterThan(1);
+  expect(cluster.ticks()[0]!.nominalMs).toBeGreaterThan(enabledMs);
+});
+
+test('disabling a schedule discards its overdue ticks', () => {
+  const cluster = newestCluster({ plans: false });
+  cluster.submit('one', beat());
+  cluster.passMs(3_000, 20);
+  cluster.submit('two', beat({ isDisabled: true }));
+  expect(cluster.schedule('beat')).toMatchObject({ generation: 2 });
+  expect(cluster.schedule('beat')).not.toHaveProperty('backfill');
+});
+
+test('a schedule that is paused in a backup in the middle of a change has no ticks until it is resumed', () => {
+  const cluster = newestCluster();
+  const nowMs = Math.floor(cluster.node.nowUs / 1000);
+  const changing = nextGeneration(newSchedule(everyHour('beat', 1), nowMs, 'one'), beat(), nowMs, 'two')!;
+  cluster.write([put(scheduleKey('beat'), pausedInBackup(changing)!)]);
+  cluster.passMs(3_000, 20);
+  expect(cluster.ticks()).toEqual([]);
+  expect(cluster.insist({ type: 'change-schedule', taskId: 'beat', change: 'resume' })).toMatchObject({
+    isDuplicate: false,
+  });
+  cluster.passMs(2_000, 20);
+  expect(cluster.ticks()).not.toEqual([]);
 });
