@@ -37,6 +37,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-prefetch': { module: 'scheduler/prefetch', export: 'schedulerPrefetchScenario' },
   'scheduler-prefetch-raft': { module: 'scheduler/prefetch', export: 'schedulerPrefetchRaftScenario' },
   'scheduler-stopping': { module: 'scheduler/stopping', export: 'schedulerStoppingScenario' },
+  'scheduler-notifications': { module: 'scheduler/notifications', export: 'schedulerNotificationsScenario' },
   'scheduler-remote-raft': { module: 'scheduler/remote', export: 'schedulerRemoteRaftScenario' },
   'scheduler-remote-lease': { module: 'scheduler/remote', export: 'schedulerRemoteLeaseScenario' },
   'scheduler-remote-etcd': { module: 'scheduler/remote', export: 'schedulerRemoteEtcdScenario' },

@@ -27,6 +27,7 @@ import { apiMessages, type ApiContext, type ApiMessage, type ApiState } from './
 import type { ApiContinuation } from './continuations.js';
 import { NO_FINISHED_RUN, retryRun, retrySettled } from './submit/retry-run.js';
 import { changeSchedule, changeSettled, runSchedule, runNowSettled } from './schedules/schedule-changes.js';
+import { resultsSettled } from './schedules/read-results.js';
 import { registerSettled } from './schedules/register.js';
 import { submissionSettled, submit, submitMany, submitRow } from './submit/submissions.js';
 import { sweepSettled } from './schedules/unstarted-runs.js';
@@ -151,6 +152,7 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   'read-back': (context, state, settled) => resume(context, state, resultOfWrite(settled)),
   'unstarted-runs': sweepSettled,
   schedules: schedulesSettled,
+  'schedule-results': unlessFailed(resultsSettled),
   ticks: ticksSettled,
   quota: unlessFailed(quotaSettled),
   'change-task': unlessFailed(pauseSettled),

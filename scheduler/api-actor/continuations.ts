@@ -64,7 +64,20 @@ export type SchedulesContinuation = Caller & {
   readonly kind: 'schedules';
   readonly query: RequestOf<'schedules'>;
   readonly reading: Reading;
-  readonly found: readonly KnownSchedule[];
+  readonly found: readonly ListedSchedule[];
+};
+
+/** A schedule whose results have not been read yet. The other fields come from its record. */
+export type ListedSchedule = {
+  readonly known: KnownSchedule;
+  readonly startMs: number;
+  readonly createRevision: number;
+};
+
+export type ResultsContinuation = Caller & {
+  readonly kind: 'schedule-results';
+  readonly schedules: readonly ListedSchedule[];
+  readonly next: string | undefined;
 };
 
 export type TicksContinuation = Caller & {
@@ -143,6 +156,7 @@ export type ApiContinuation =
   | ExecutionContinuation
   | ListingContinuation
   | SchedulesContinuation
+  | ResultsContinuation
   | TicksContinuation
   | ChangeContinuation
   | RunNowContinuation

@@ -27,7 +27,7 @@ function differences(before: unknown, after: unknown, path: readonly string[]): 
 }
 
 function writtenTask(task: TaskDefinition): Fields {
-  const { schedule, attributes, ...work } = task;
+  const { schedule, attributes, onFailure, ...work } = task;
   const fanned = fannedStepOf(task);
   return {
     schedule: writtenSchedule(schedule),
@@ -38,6 +38,7 @@ function writtenTask(task: TaskDefinition): Fields {
       ? {}
       : { steps: undefined, ...writtenStep(fanned), id: task.id, after: undefined, when: undefined }),
     attributes,
+    onFailure: onFailure && writtenWork(onFailure),
   };
 }
 

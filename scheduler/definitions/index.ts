@@ -2,6 +2,7 @@ export { changedFields } from './changed-fields.js';
 export { readJson } from './parse/json.js';
 export { FILE_FIELDS, readDefinitions, TASK_FIELDS } from './parse/read-definitions.js';
 export { GRPC_FIELDS, HTTP_FIELDS, RUN_FIELDS, SCRIPT_FIELDS } from './parse/read-executor.js';
+export { NOTIFICATION_FIELDS } from './parse/read-work.js';
 export { HASH_FIELDS, ROLLOUT_FIELDS, VERSION_FIELDS } from './parse/read-rollout.js';
 export { LIMIT_FIELDS } from './parse/read-routing.js';
 export { SCHEDULE_FIELDS, SCHEDULE_KINDS } from './parse/read-schedule.js';

@@ -6,6 +6,7 @@ export {
   declaredId,
   isDeclared,
   isUndoId,
+  notificationTaskId,
   runIdOf,
   stepExecutionId,
   stepTaskId,
@@ -48,6 +49,7 @@ export {
   workInputType,
   type AttemptFailure,
   type AttemptResult,
+  type RunFailure,
   type WorkInput,
 } from './executors/work.js';
 export { fieldValues, fileNameOf, fileNames, validateFields, type FieldGroup, type FieldSpec } from './field-spec.js';
@@ -94,6 +96,8 @@ export {
   REPEATED_TIMES,
   SKIPPED_TIMES,
   type Executor,
+  type Notification,
+  NOTIFICATION_RETRY,
   type Rollout,
   type Step,
   idleReasonOf,

@@ -156,6 +156,10 @@ const rolloutType = t.object({
 export type Rollout = Infer<typeof rolloutType>;
 export type Version = Rollout['versions'][number];
 
+/** The work that reports a failed run. It becomes a run of its own. */
+const notificationType = t.object({ ...workOfStep, route: t.optional(routeType) });
+export type Notification = Infer<typeof notificationType>;
+
 export const taskDefinitionType = t.object({
   id: t.string,
   ...storedTypes(FIELDS.about),
@@ -172,11 +176,21 @@ export const taskDefinitionType = t.object({
   rollout: t.optional(rolloutType),
   limit: t.optional(startLimitType),
   route: t.optional(routeType),
+  /** Since cluster version 12. */
+  onFailure: t.optional(notificationType),
 });
 export type TaskDefinition = Infer<typeof taskDefinitionType>;
 
 export const DEFAULT_RETRY: Retry = Object.freeze(fieldValues(FIELDS.retry));
 export const DEFAULT_SIMULATE: Simulate = Object.freeze(fieldValues(FIELDS.simulate));
+
+/** Retries a notification for about two hours, so that it outlasts an outage of its receiver. */
+export const NOTIFICATION_RETRY: Retry = Object.freeze({
+  ...DEFAULT_RETRY,
+  maxAttempts: 22,
+  initialMs: 1_000,
+  maxMs: 600_000,
+});
 
 /** Whether successive runs can reuse the task's dedupe key. If not, the key is part of the run id. */
 export function hasReusableKey({ dedupeForMs, dedupeWhileOpen }: TaskDefinition): boolean {

@@ -5,7 +5,13 @@ import { quotaType } from '../model/namespaces/quota.js';
 import { offerType } from '../model/routing/offer.js';
 import { rolloutAnswers, rolloutRequests } from './rollouts.js';
 import { serviceAnswers, serviceRequests } from './services.js';
-import { cursorType, executionStateType, executionType, tickOutcomeType } from '../model/execution/records.js';
+import {
+  cursorType,
+  executionStateType,
+  executionType,
+  scheduleResultsFields,
+  tickOutcomeType,
+} from '../model/execution/records.js';
 import { traceHeadersType } from '../model/execution/trace.js';
 
 /** The actor path of a node's API actor, which accepts `schedulerRequests`. */
@@ -43,6 +49,12 @@ const knownScheduleType = t.object({
   lastExecutionId: t.string,
   /** Set while a backfill is in progress. It still has to run the ticks in `(throughMs, endMs]`. */
   backfill: t.optional(t.object({ throughMs: t.int, endMs: t.int })),
+  ...scheduleResultsFields,
+  /**
+   * The first tick after the last success, or after the last change of the schedule. A time in the past means that a
+   * success is outstanding. Absent if `nextMs` is null.
+   */
+  successDueMs: t.optional(t.int),
 });
 export type KnownSchedule = Infer<typeof knownScheduleType>;
 

@@ -27,6 +27,7 @@ import { packExecution } from '../store/packed-execution.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.js';
 import { decode, decodeCursor, tickType, type Execution } from '../model/execution/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
+import { deleteResults } from '../store/schedule-results.js';
 import { executionIn } from '../store/stored-execution.js';
 import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } from './age-sample.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
@@ -340,13 +341,18 @@ function removalOfEnded(round: Round, entry: KeyValue, keptMs: number): Operatio
   if (cursor === undefined) return undefined;
   if (cursor.task.rollout !== undefined && !isEnded(cursor)) round.scheduledRollouts.add(cursor.task.rollout.name);
   noteExpiry(round, endedMsOf(cursor) + keptMs);
-  return endedMsOf(cursor) < round.nowMs - keptMs ? removalIfUnchanged(entry) : undefined;
+  if (endedMsOf(cursor) >= round.nowMs - keptMs) return undefined;
+  return removalIfUnchanged(entry, [], deleteResults(cursor.task.id));
 }
 
 /** Deletes a key only if it is unchanged, because a submission can reuse it between the read and the deletion. */
-function removalIfUnchanged({ key, modRevision }: KeyValue, conditions: readonly Compare[] = []): Operation {
+function removalIfUnchanged(
+  { key, modRevision }: KeyValue,
+  conditions: readonly Compare[] = [],
+  further: readonly Operation[] = [],
+): Operation {
   const compare = [isUnchanged(key, modRevision), ...conditions];
-  return { kind: 'txn', compare, then: [{ kind: 'delete', key }], else: [] };
+  return { kind: 'txn', compare, then: [{ kind: 'delete', key }, ...further], else: [] };
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */

@@ -10,6 +10,8 @@ export const KEYS = Object.freeze({
   all: 'scheduler/',
   schedules: 'scheduler/schedules/',
   ticks: 'scheduler/ticks/',
+  /** The latest successful, failed and cancelled run of each schedule. */
+  results: 'scheduler/results/',
   openExecutions: 'scheduler/executions/open/',
   doneExecutions: 'scheduler/executions/done/',
   /**
@@ -78,6 +80,7 @@ export const KEYS = Object.freeze({
 
 export const scheduleKey = (taskId: string): string => `${KEYS.schedules}${taskId}`;
 export const ticksPrefix = (taskId: string): string => `${KEYS.ticks}${taskId}/`;
+export const resultKey = (state: string, taskId: string): string => `${KEYS.results}${state}/${taskId}`;
 export const openKey = (executionId: string): string => `${KEYS.openExecutions}${executionId}`;
 export const doneKey = (executionId: string): string => `${KEYS.doneExecutions}${executionId}`;
 export const progressKey = (executionId: string): string => `${KEYS.progress}${executionId}`;

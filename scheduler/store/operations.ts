@@ -3,6 +3,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import type { Compare, KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { isTerminal } from '../model/execution/execution.js';
+import { notificationOf } from './failure-notification.js';
 import { claimKey, doneKey, idKeys, openKey, type IdKeys } from './keys.js';
 import type { Execution, Stored } from '../model/execution/records.js';
 
@@ -114,7 +115,9 @@ function replaceOpen(after: Execution): readonly Operation[] {
   const { executionId } = after;
   const release: Operation = { kind: 'delete', key: claimKey(executionId) };
   if (!isTerminal(after.state)) return [put(openKey(executionId), after), release];
-  return [{ kind: 'delete', key: openKey(executionId) }, release, put(doneKey(executionId), after)];
+  const notification = notificationOf(after);
+  const notify = notification === undefined ? [] : [put(openKey(notification.executionId), notification)];
+  return [{ kind: 'delete', key: openKey(executionId) }, release, put(doneKey(executionId), after), ...notify];
 }
 
 /** The entry that a `get` returned, if any. */

@@ -6,6 +6,7 @@ import { DEFAULT_PRIORITY } from '../model/fields.js';
 import { isRouted, routeClassOf } from '../model/routing/route-class.js';
 import { claimed, isTerminal } from '../model/execution/execution.js';
 import { awaitsRetry } from '../model/execution/hand-over.js';
+import { notificationOf } from './failure-notification.js';
 import { eventsOnEnd } from './workflow-events.js';
 import {
   dueKey,
@@ -204,7 +205,14 @@ export function putInPlace(
 
 function end(after: Execution, form: RecordForm, { open, done } = idKeys(after.executionId)): readonly Operation[] {
   const packed = form === 'packed' ? packExecution(after) : undefined;
-  return [{ kind: 'delete', key: open }, put(done, packed ?? after), ...eventsOnEnd(after), ...dropLeftProgress(after)];
+  const notification = notificationOf(after);
+  return [
+    { kind: 'delete', key: open },
+    put(done, packed ?? after),
+    ...eventsOnEnd(after),
+    ...dropLeftProgress(after),
+    ...(notification === undefined ? [] : putInPlace(notification, 1, 0, form)),
+  ];
 }
 
 /** The key that an index entry points to. Undefined if the entry holds the run itself, as in the old key layout. */

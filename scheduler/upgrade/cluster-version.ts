@@ -7,6 +7,7 @@ import { withEndListed } from '../store/ended-runs.js';
 import { KEYS } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import type { RecordForm, StoredPlaced } from '../store/places.js';
+import { withScheduleResult } from '../store/schedule-results.js';
 import { releaseVersionOf, VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
 
@@ -53,9 +54,12 @@ export function isVersionUnchanged(store: StoreClient): Compare {
   return isUnchanged(KEYS.clusterVersion, entry?.modRevision ?? 0);
 }
 
-/** Completes a transaction that stores `after`. From version 12, a run that has ended is listed in an index. */
+/**
+ * Completes a transaction that stores `after`. From version 12, a run that has ended is listed in an index, and among
+ * the results of its schedule.
+ */
 export function listingEnd(store: StoreClient, after: Execution, transaction: Transaction): Transaction {
-  return hasReached(store, VERSION_12) ? withEndListed(transaction, after) : transaction;
+  return hasReached(store, VERSION_12) ? withEndListed(withScheduleResult(transaction, after), after) : transaction;
 }
 
 /** Cancels a run. From version 12, a running attempt keeps its slot until it has stopped (`cancellation-hold.ts`). */

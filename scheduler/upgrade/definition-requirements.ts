@@ -58,6 +58,7 @@ function setsUpProcess(executor: WorkExecutor): boolean {
 export function neededVersion(task: TaskDefinition): number {
   const expression = task.schedule.kind === 'cron' ? task.schedule.expression : undefined;
   if (versionForFields(FIELDS.task, task) === VERSION_12 || hasInputTypes(task)) return VERSION_12;
+  if (task.onFailure !== undefined) return VERSION_12;
   if (someExecutor(task, setsUpProcess) || idleReasonOf(task.schedule) !== undefined) return VERSION_12;
   if (expression !== undefined && (hasQuartzSyntax(expression) || COMPOUND_INTERVAL.test(expression)))
     return VERSION_12;
@@ -80,7 +81,10 @@ export function findFieldNeedingOrder(task: TaskDefinition): string | undefined 
   if (task.rollout !== undefined) return 'rollout';
   if (task.attributes !== undefined) return 'attributes';
   if (task.dedupeForMs !== undefined) return 'dedupeFor';
-  const { executor } = task;
-  const namesService = executor.kind === 'http' && readServiceUrl(executor.url) !== undefined;
+  const { executor, onFailure } = task;
+  if (onFailure?.route !== undefined) return 'onFailure.route';
+  const namesService = [executor, onFailure?.executor].some(
+    (one) => one?.kind === 'http' && readServiceUrl(one.url) !== undefined,
+  );
   return namesService ? 'the address of a service' : undefined;
 }

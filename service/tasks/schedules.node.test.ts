@@ -38,6 +38,7 @@ test('a schedule can be paused, stays paused when redeclared, and can be resumed
     isDisabled: false,
     nextAt,
     lastRunId: undefined,
+    consecutiveFailures: 0,
   };
   expect(await schedules.get('yearly')).toEqual(expected);
   await schedules.pause('yearly');

@@ -4,9 +4,18 @@ import { idleReasonOf, isFullTaskId, type TickOutcome } from '../../scheduler/mo
 import type { DeclaredChange } from '../definitions/declared-schedules.js';
 import { sendRequest, pagesOf, runSchedule, type SubmittingClient } from './requests.js';
 import { TaskRejected } from './errors.js';
-import type { Run, Runs } from './runs.js';
+import type { Run, Runs, RunState } from './runs.js';
 import { requireKnown, timeMsOf } from './task-options.js';
 import type { Stored } from '../values/stored.js';
+
+/** How a run of a schedule ended. */
+export interface ScheduleResult {
+  readonly runId: string;
+  readonly state: RunState;
+  readonly endedAt: Date;
+  /** Why the run did not succeed, in at most 200 characters. Empty if it succeeded. */
+  readonly reason: string;
+}
 
 /** The current state of a schedule. */
 export interface ScheduleStanding {
@@ -21,6 +30,11 @@ export interface ScheduleStanding {
   readonly nextAt: Date | undefined;
   /** The id of the schedule's most recent run. Pass it to `Scheduler.run`. */
   readonly lastRunId: string | undefined;
+  /** The run that ended last. It is remembered even after the run has left the history. */
+  readonly lastResult: ScheduleResult | undefined;
+  readonly lastSuccessAt: Date | undefined;
+  /** The number of runs that have failed since the last success. */
+  readonly consecutiveFailures: number;
 }
 
 /** The outcome of one tick, that is, one time at which a schedule was due. */
@@ -118,7 +132,8 @@ export class Schedules {
   }
 }
 
-function detailsOf({ task, isPaused, nextMs, lastExecutionId }: KnownSchedule): ScheduleStanding {
+function detailsOf(known: KnownSchedule): ScheduleStanding {
+  const { task, isPaused, nextMs, lastExecutionId, lastResult, lastSuccess, consecutiveFailures = 0 } = known;
   const { expression, timeZone } = task.schedule as CronSchedule;
   return {
     id: task.id,
@@ -128,5 +143,13 @@ function detailsOf({ task, isPaused, nextMs, lastExecutionId }: KnownSchedule): 
     isDisabled: idleReasonOf(task.schedule) === 'disabled',
     nextAt: nextMs === null ? undefined : new Date(nextMs),
     lastRunId: lastExecutionId === '' ? undefined : lastExecutionId,
+    lastResult: lastResult && {
+      runId: lastResult.executionId,
+      state: lastResult.state,
+      endedAt: new Date(lastResult.endedMs),
+      reason: lastResult.reason,
+    },
+    lastSuccessAt: lastSuccess && new Date(lastSuccess.endedMs),
+    consecutiveFailures,
   };
 }

@@ -12,17 +12,20 @@ import {
   isNamespace,
   LIMITS,
   NAMESPACE_FORM,
+  NOTIFICATION_RETRY,
   storedKey,
   validateClasses,
   validateFields,
   validateUserKey,
   type FieldSpec,
+  type Notification,
   type StoredValue,
 } from '../../scheduler/model/index.js';
 import { readCrontabLine, type CrontabLine } from '../../runtime/cron/crontab.js';
 import { withoutUndefined } from '../client/without-undefined.js';
 import { timeZoneWarning } from '../definitions/time-zone-warning.js';
 import { TaskRejected } from './errors.js';
+import { FAILURE_OPTIONS, notificationFrom, type FailureOptions } from './failure-options.js';
 import { t } from '../../runtime/schema/schema.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';
@@ -78,6 +81,8 @@ export interface TaskOptions {
    * worker on the `default` queue that has the handler. A run waits until there is such a worker.
    */
   readonly route?: Route;
+  /** Reports each run that fails on its last attempt, including after a timeout or the loss of its worker. */
+  readonly onFailure?: FailureOptions;
 }
 
 /** The options of one submission. */
@@ -174,6 +179,7 @@ const TASK_OPTIONS = {
   rollout: true,
   attributes: true,
   route: true,
+  onFailure: true,
 } satisfies Record<keyof TaskOptions, unknown>;
 const RETRY_OPTIONS = { ...FIELDS.retry, never: true, later: true, immediately: true, atOnce: true };
 const SCHEDULE_OPTIONS = {
@@ -209,6 +215,7 @@ export function checkedOptions<Options extends TaskOptions>(given: Options, know
   requireKnown(options, known);
   requireKnown(options.retry ?? {}, RETRY_OPTIONS, 'retry');
   requireConditions(given.rollout);
+  if (options.onFailure !== undefined) notificationOf(options.onFailure);
   if (options.retry?.immediately === undefined) return options;
   const validate = (value: unknown, name: string): string | undefined =>
     t.array(t.string).check(value, name) ?? validateClasses(name, value as readonly string[]);
@@ -253,7 +260,7 @@ export function definitionOf(
   options: TaskOptions,
   dedupeKey = '',
 ): TaskDefinition {
-  const { retry, rollout, attributes, limit, route } = options;
+  const { retry, rollout, attributes, limit, route, onFailure } = options;
   const { dedupeForMs, dedupeWhileOpen, ...others } = fieldValues(FIELDS.task, options);
   // Do not reorder the fields: their order affects the stored bytes. The dedupe options apply only to a submission with
   // a key.
@@ -273,7 +280,14 @@ export function definitionOf(
     ...others,
     ...(limit !== undefined && { limit: limitOf(handler, limit) }),
     ...(route !== undefined && { route }),
+    ...(onFailure !== undefined && { onFailure: notificationOf(onFailure) }),
   };
+}
+
+function notificationOf(options: FailureOptions): Notification {
+  requireKnown(options, FAILURE_OPTIONS, 'onFailure');
+  const { retry } = checkedOptions({ ...(options.retry && { retry: options.retry }) });
+  return notificationFrom(options, retry === undefined ? NOTIFICATION_RETRY : retryOver(DEFAULT_RETRY, retry));
 }
 
 function limitOf(name: string, limit: LimitOptions): StartLimit {

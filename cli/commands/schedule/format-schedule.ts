@@ -30,12 +30,24 @@ export function formatSchedule(known: KnownSchedule): readonly string[] {
     formatCommandOptions(task.executor),
     fieldsOf(task.schedule as CronSchedule),
     `timeout: ${formatDuration(task.timeoutMs)}, attempts: ${task.retry.maxAttempts}`,
+    task.onFailure && `on failure: ${formatWork(task.onFailure.executor)}`,
     `next tick: ${nextOf(known)}`,
     backfill && `backfill: ticks after ${iso(backfill.throughMs)} and up to ${iso(backfill.endMs)} remain`,
     `last run: ${lastExecutionId === '' ? 'none' : lastExecutionId}`,
+    ...formatResults(known),
     `generation ${generation}, from ${isFromFile ? 'a definitions file' : 'a command'}`,
   ];
   return [`${task.id}  ${formatCron(task)}`, ...lines.flatMap((line) => (line ? `  ${line}` : []))];
+}
+
+function formatResults({ lastResult, lastSuccess, consecutiveFailures = 0 }: KnownSchedule): readonly string[] {
+  if (lastResult === undefined) return [];
+  const { state, endedMs, executionId, reason } = lastResult;
+  return [
+    `last result: ${state} at ${iso(endedMs)} (${executionId})${reason === '' ? '' : `: ${stripControls(reason)}`}`,
+    `last success: ${lastSuccess === undefined ? 'none' : `${iso(lastSuccess.endedMs)} (${lastSuccess.executionId})`}`,
+    `consecutive failures: ${consecutiveFailures}`,
+  ];
 }
 
 function fieldsOf({ rules = {}, ...schedule }: CronSchedule): string {

@@ -59,6 +59,10 @@ function printSchedules(output: Output, schedules: readonly KnownSchedule[]): vo
     formatCron(schedule.task),
     nextOf(schedule),
     schedule.lastExecutionId,
+    schedule.lastResult?.state ?? '',
+    schedule.lastSuccess === undefined ? '' : new Date(schedule.lastSuccess.endedMs).toISOString(),
+    String(schedule.consecutiveFailures ?? ''),
   ]);
-  output.print(renderTable(output, ['SCHEDULE', 'CRON', 'NEXT', 'LAST EXECUTION'], rows));
+  const heads = ['SCHEDULE', 'CRON', 'NEXT', 'LAST EXECUTION', 'LAST RESULT', 'LAST SUCCESS', 'FAILURES'];
+  output.print(renderTable(output, heads, rows));
 }

@@ -1,3 +1,4 @@
+import { withRunStates } from '../../../service/client/tick-results.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
@@ -14,10 +15,19 @@ export interface TicksFlags extends TaskFlags {
  */
 export async function listTicks(taskId: string, flags: TicksFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const { ticks } = (await client.ask({ verb: 'ticks', taskId, limit: flags.count })) as Result<'ticks'>;
-    const rows = ticks.map((tick) => [new Date(tick.nominalMs).toISOString(), tick.outcome, tick.executionId]);
+    const recorded = (await client.ask({ verb: 'ticks', taskId, limit: flags.count })) as Result<'ticks'>;
+    const ticks = await withRunStates(
+      recorded.ticks,
+      async (executionId) => ((await client.ask({ verb: 'show', executionId })) as Result<'shown'>).execution,
+    );
+    const rows = ticks.map((tick) => [
+      new Date(tick.nominalMs).toISOString(),
+      tick.outcome,
+      tick.executionId,
+      tick.state ?? '',
+    ]);
     if (flags.json === true) output.print(JSON.stringify(ticks, null, 2));
-    else if (rows.length > 0) output.print(renderTable(output, ['TICK', 'OUTCOME', 'EXECUTION'], rows));
+    else if (rows.length > 0) output.print(renderTable(output, ['TICK', 'OUTCOME', 'EXECUTION', 'RESULT'], rows));
     if (rows.length > 0) return EXIT.fine;
     const isThere = (await readSchedule(client, taskId)) !== undefined;
     output.note(isThere ? `${taskId} has no ticks in the retained history` : noSchedule(taskId));

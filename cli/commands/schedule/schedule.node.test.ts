@@ -57,7 +57,7 @@ afterAll(async () => {
 
 it('manages the schedules that a node declares in its definitions file', async () => {
   expect((await schedule('list')).stdout).toMatch(
-    /^SCHEDULE\tCRON\tNEXT\tLAST EXECUTION\nbackup\t.*\nreport\t.*T09:00:00/,
+    /^SCHEDULE\tCRON\tNEXT\tLAST EXECUTION\tLAST RESULT\tLAST SUCCESS\tFAILURES\nbackup\t.*\nreport\t.*T09:00:00/,
   );
   expect(await schedule('pause', 'report')).toEqual({ code: 0, stdout: 'paused report\n', stderr: '' });
   expect((await schedule('show', 'report')).stdout).toContain('next tick: paused');
@@ -150,7 +150,7 @@ it('shows the outcome of recent ticks', async () => {
   writeFileSync(join(folder, 'often.yaml'), "tasks: [{ id: often, schedule: { every: 1s }, run: { shell: 'true' } }]");
   await runHere(folder, 'task', 'submit', 'often.yaml', '--config', 'n1.yaml');
   const ticks = await scheduleUntil((stdout) => /\tran\t[^]*\n20/.test(stdout), 'ticks', 'often');
-  expect(ticks).toMatch(/^TICK\tOUTCOME\tEXECUTION\n[^]*Z\tran\toften@\d+\.1\n/);
+  expect(ticks).toMatch(/^TICK\tOUTCOME\tEXECUTION\tRESULT\n[^]*Z\tran\toften@\d+\.1\t[A-Z]+\n/);
   expect(JSON.parse((await schedule('ticks', 'often', '-n', '1', '--json')).stdout)).toHaveLength(1);
   expect(await schedule('ticks', 'past')).toEqual({
     code: 0,

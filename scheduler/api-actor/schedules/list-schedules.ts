@@ -9,7 +9,8 @@ import { cronOf, validateTimetables, isEnded, isFromFile, isPaused, nextTickOf }
 import { LAST_TICKS_MAX, LIST_LIMIT, type KnownSchedule, type RequestOf } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { fail, respond } from '../../requests/responses.js';
-import type { SchedulesContinuation, TicksContinuation } from '../continuations.js';
+import type { ListedSchedule, SchedulesContinuation, TicksContinuation } from '../continuations.js';
+import { readResults } from './read-results.js';
 
 export function listSchedules(context: ApiContext, state: ApiState, asked: RequestOf<'schedules'>): void {
   const query = { ...withinNamespace(asked), limit: Math.max(1, Math.min(asked.limit, LIST_LIMIT)) };
@@ -32,16 +33,18 @@ export function schedulesSettled(context: ApiContext, state: ApiState, settled: 
     return readOn(context, state, { ...scan, reading: whole });
   }
   const { entries, rest } = consumePage(reading, settled.results);
-  const cursors = entries.map((entry) => decodeCursor(entry)?.value).filter((cursor) => cursor !== undefined);
-  const wanted = cursors.filter(
-    (cursor) => !isEnded(cursor) && (query.task === undefined || cursor.task.id === query.task),
-  );
-  const found = [...scan.found, ...wanted.map((cursor) => knownSchedule(context, state, cursor))];
+  const wanted = entries.flatMap((entry): ListedSchedule[] => {
+    const cursor = decodeCursor(entry)?.value;
+    if (cursor === undefined || isEnded(cursor) || (query.task ?? cursor.task.id) !== cursor.task.id) return [];
+    const known = knownSchedule(context, state, cursor);
+    return [{ known, startMs: cursor.startMs, createRevision: entry.createRevision }];
+  });
+  const found = [...scan.found, ...wanted];
   const isOver = rest === undefined || query.task !== undefined || found.length > query.limit;
   if (!isOver) return readOn(context, state, { ...scan, reading: rest, found });
   const schedules = found.slice(0, query.limit);
-  const last = found.length > schedules.length ? schedules.at(-1) : undefined;
-  respond(context, scan, { type: 'schedules', schedules, ...(last === undefined ? {} : { next: last.task.id }) });
+  const next = found.length > schedules.length ? schedules.at(-1)?.known.task.id : undefined;
+  readResults(context, state, { kind: 'schedule-results', schedules, next, replyTo: scan.replyTo });
 }
 
 /**

@@ -60,7 +60,8 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   );
   const next = newExecution({ executionId: nextId, task, generation, ...times });
   const execution = task.executor.kind === 'workflow' ? resumedWorkflow(next, run) : next;
-  createManualRun(context, state, request, run.trace ? { ...execution, trace: run.trace } : execution);
+  const { trace, failure } = run;
+  createManualRun(context, state, request, { ...execution, ...(trace && { trace }), ...(failure && { failure }) });
 }
 
 export const NO_FINISHED_RUN =

@@ -117,7 +117,7 @@ const invalidFiles: readonly (readonly [what: string, text: string, expected: st
   [
     'an unknown field',
     taskWith('    zzz: 5s\n'),
-    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, enabled, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, env, cwd, shell, stdin, dedupeKey, dedupeFor, dedupeWhileOpen, priority, attributes, rollout, limit, route',
+    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, enabled, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, env, cwd, shell, stdin, dedupeKey, dedupeFor, dedupeWhileOpen, priority, attributes, rollout, limit, route, onFailure',
   ],
   [
     'a wrong unit',

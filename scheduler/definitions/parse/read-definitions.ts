@@ -8,6 +8,7 @@ import { TTL_NEEDS_KEY, WHILE_OPEN_EXCLUDES_TTL, WHILE_OPEN_NEEDS_KEY } from '..
 import { validateOverlap } from '../validate/validate-steps.js';
 import { describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
 import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
+import { readNotification, WORK_FIELDS } from './read-work.js';
 import { readVersioning } from './read-rollout.js';
 import { readLimit, readRoute, readUserKey } from './read-routing.js';
 import {
@@ -19,7 +20,6 @@ import {
   type ScheduleContext,
 } from './read-schedule.js';
 import { FAN_OUT_FIELDS, readTaskWork } from './read-steps.js';
-import { WORK_FIELDS } from './read-work.js';
 import type { DefinitionFault, SourceNode } from './source.js';
 
 /** The result of reading a definitions file. If there are any errors in `faults`, `tasks` is empty. */
@@ -44,6 +44,7 @@ export const TASK_FIELDS = [
   'rollout',
   'limit',
   'route',
+  'onFailure',
 ] as const;
 
 /**
@@ -139,7 +140,7 @@ function readTasks(context: ScheduleContext, list: Field, namespace: string | un
 function readTask(context: ScheduleContext, task: Field): TaskDefinition {
   const { reader } = context;
   const fields = reader.map(task, TASK_FIELDS);
-  const { dedupeKey, limit, route } = Object.fromEntries(fields);
+  const { dedupeKey, limit, route, onFailure } = Object.fromEntries(fields);
   const when = reader.required(task, fields, 'schedule', `write ${SCHEDULE_FORM}`);
   const work = readTaskWork(reader, task, fields);
   const { executor, retry, simulate } = work;
@@ -165,6 +166,7 @@ function readTask(context: ScheduleContext, task: Field): TaskDefinition {
     ...(priority !== undefined && { priority }),
     ...(limit && { limit: readLimit(reader, limit, id) }),
     ...(route && { route: readRoute(reader, route) }),
+    ...(onFailure && { onFailure: readNotification(reader, onFailure) }),
   });
 }
 

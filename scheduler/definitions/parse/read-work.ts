@@ -1,10 +1,22 @@
 import { fileNames } from '../../model/field-spec.js';
 import { FIELDS } from '../../model/fields.js';
 import { areClasses, CLASSES_FORM, FAILURE_CLASS, RETRY_TIMES } from '../../model/retry/failure-classes.js';
-import { DEFAULT_RETRY, DEFAULT_SIMULATE, heartbeatOf, type Retry, type Work } from '../../model/task.js';
+import {
+  DEFAULT_RETRY,
+  DEFAULT_SIMULATE,
+  NOTIFICATION_RETRY,
+  heartbeatOf,
+  type Notification,
+  type Retry,
+  type Work,
+} from '../../model/task.js';
 import { canSendHeartbeats, NO_HEARTBEATS } from '../../model/work-bounds.js';
 import { describe, itemsOf, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
 import { readExecutor } from './read-executor.js';
+import { NO_NOTIFICATION_INPUT } from '../validate/validate-definition.js';
+import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
+import { readRoute } from './read-routing.js';
+import type { SourceNode } from './source.js';
 
 /** The fields that tasks, steps and compensations share. */
 export const WORK_FIELDS = ['run', 'retry', ...fileNames(FIELDS.work), 'simulate'] as const;
@@ -44,4 +56,26 @@ function readClasses(reader: FieldReader, field: Field): readonly string[] {
   const { node } = items.find((_, index) => !FAILURE_CLASS.test(names[index]!)) ?? field;
   if (!areClasses(names)) reader.report(field, `found ${describe(node)}; write ${CLASSES_FORM}`, node.at);
   return names;
+}
+
+export const NOTIFICATION_FIELDS = [...WORK_FIELDS, ...COMMAND_FIELDS, 'route'] as const;
+
+/** Reads `onFailure`. It differs from other work in its default retries, and in that an HTTP request is a POST. */
+export function readNotification(reader: FieldReader, field: Field): Notification {
+  const fields = reader.map(field, NOTIFICATION_FIELDS);
+  const { run, retry, route } = Object.fromEntries(fields);
+  const work = withCommandOptions(reader, fields, readWork(reader, field, fields));
+  const { executor } = work;
+  if (run !== undefined && childOf(run.node, 'input') !== undefined) reader.report(run, NO_NOTIFICATION_INPUT);
+  const hasMethod = childOf(childOf(run?.node, 'http'), 'method') !== undefined;
+  return {
+    ...work,
+    ...(executor.kind === 'http' && !hasMethod && { executor: { ...executor, method: 'POST' } }),
+    ...(retry === undefined && { retry: NOTIFICATION_RETRY }),
+    ...(route && { route: readRoute(reader, route) }),
+  };
+}
+
+function childOf(node: SourceNode | undefined, name: string): SourceNode | undefined {
+  return node?.kind === 'map' ? node.entries.find(({ key }) => key === name)?.value : undefined;
 }

@@ -4,7 +4,7 @@ import { validateFields } from '../../model/field-spec.js';
 import { FIELDS } from '../../model/fields.js';
 import { ID_FORM, isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
 import { FULL_ID_FORM, isFullTaskId } from '../../model/namespaces/names.js';
-import { taskDefinitionType, type Step, type TaskDefinition, type Work } from '../../model/task.js';
+import { taskDefinitionType, type Notification, type Step, type TaskDefinition, type Work } from '../../model/task.js';
 import { validateBounds } from '../../model/work-bounds.js';
 import { enclosingOf, type Enclosing } from '../../model/workflow/sub-workflows.js';
 import { validateExecutor } from './validate-executor.js';
@@ -15,6 +15,7 @@ import { validateOverlap, validateStepsSize, validateSteps } from './validate-st
 export const TTL_NEEDS_KEY = 'sets how long a dedupe key is held, but there is no key; add "dedupeKey"';
 export const WHILE_OPEN_NEEDS_KEY = 'sets how long a dedupe key is held, but there is no key; add "dedupeKey"';
 export const WHILE_OPEN_EXCLUDES_TTL = 'cannot be combined with a time to live for the key; remove one of them';
+export const NO_NOTIFICATION_INPUT = 'the function gets the failure as its input; remove "input"';
 const DATA_FORM = `use plain data nested at most ${LIMITS.storedDepth} levels deep in total`;
 
 /**
@@ -38,6 +39,7 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | n
     validateRollout(task, (version) => validateWork({ ...task, ...version })) ??
     (executor.kind === 'workflow' ? validateWorkflow(task, executor.steps) : validateExecutor(executor)) ??
     (limit && validateLimit(limit)) ??
+    (task.onFailure && validateNotification(task.onFailure)) ??
     validateDedupe(task) ??
     validateBounds(task) ??
     validateSchedule(task, calendar)
@@ -53,6 +55,13 @@ export function validateInput({ executor }: TaskDefinition): string | undefined 
 
 function validateWork(work: Work): string | undefined {
   return validateExecutor(work.executor) ?? validateBounds(work);
+}
+
+function validateNotification(notification: Notification): string | undefined {
+  const { executor, route } = notification;
+  if (executor.kind === 'function' && executor.input !== null) return `onFailure: ${NO_NOTIFICATION_INPUT}`;
+  const error = validateWork(notification) ?? validateRoute(route);
+  return error && `onFailure.${error}`;
 }
 
 function validateDedupe({ dedupeForMs, dedupeWhileOpen, dedupeKey }: TaskDefinition): string | undefined {

@@ -1,3 +1,5 @@
+import { LIMITS } from '../limits.js';
+
 /**
  * Run ids are derived, never random, so creating the same run twice hits the same key. The separators (`@`, `=`, `~`,
  * `+`) cannot occur in task ids, so different kinds of id never collide.
@@ -30,6 +32,13 @@ export function dedupedExecutionId(taskId: string, dedupeKey: string): string {
 export function taskIdOf(executionId: string): string {
   const [taskId = ''] = executionId.split(/[=@~]/, 1);
   return taskId;
+}
+
+const ON_FAILURE = '.on-failure';
+
+/** The task id of a task's failure notifications. A long id is shortened, so that the result is still valid. */
+export function notificationTaskId(taskId: string): string {
+  return `${taskId.slice(0, LIMITS.idLength - ON_FAILURE.length)}${ON_FAILURE}`;
 }
 
 const UNDO = '+undo';

@@ -63,6 +63,18 @@ export const compensationType = t.object({
   detail: t.string,
 });
 
+/** The stored form of `RunFailure`, which documents the fields. */
+const runFailureType = t.object({
+  text: t.string,
+  task: t.string,
+  runId: t.string,
+  outcome: t.string,
+  reason: t.string,
+  attempts: t.int,
+  endedMs: t.int,
+  output: t.string,
+});
+
 /** The optional fields of a run that are passed on to its executor. */
 export const contextFields = {
   /** The idempotency key for the run's requests, if it differs from the run id. */
@@ -76,6 +88,8 @@ export const contextFields = {
   shard: t.optional(shardType),
   /** The trace context of the submission. A step has the context of its workflow run. */
   trace: t.optional(traceHeadersType),
+  /** For a failure notification: the failure that it reports. Since cluster version 12. */
+  failure: t.optional(runFailureType),
 };
 
 /** One run of a task, with all its attempts. Times are epoch milliseconds, by the clock of the node that wrote them. */
@@ -184,6 +198,19 @@ export const cursorType = t.object({
   backfill: t.optional(t.object(spanFields)),
 });
 export type Cursor = Infer<typeof cursorType>;
+
+const successFields = { executionId: t.string, endedMs: t.int };
+export const scheduleResultType = t.object({ ...successFields, state: executionStateType, reason: t.string });
+
+export const scheduleResultsFields = {
+  /** The schedule's run that ended last. Runs that were cancelled before they started do not count. */
+  lastResult: t.optional(scheduleResultType),
+  lastSuccess: t.optional(t.object(successFields)),
+  /** The number of runs that have failed since the last success. Absent if a released version responds. */
+  consecutiveFailures: t.optional(t.int),
+};
+const scheduleResultsType = t.object(scheduleResultsFields);
+export type ScheduleResults = Infer<typeof scheduleResultsType>;
 
 /** A member's wall clock at the time it was published. */
 export const clockType = t.object({ wallMs: t.int });

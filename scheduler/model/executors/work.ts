@@ -1,8 +1,9 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { WorkResult } from '../../../runtime/ports.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
-import { executorType, simulateType } from '../task.js';
+import { executorType, simulateType, type Executor } from '../task.js';
 import { contextFields, type Execution } from '../execution/records.js';
+import type { HttpRequest } from './executor-fields.js';
 import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
 import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
@@ -81,6 +82,8 @@ export function workInput(execution: Execution, fencingToken: number): WorkInput
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (execution.progress !== undefined) input = { ...input, checkpoint: execution.progress.value };
   if (execution.progress?.types !== undefined) input = { ...input, checkpointTypes: execution.progress.types };
+  const { failure } = execution;
+  if (failure !== undefined) input = { ...input, executor: reporting(executor, failure), failure };
   const { stepsBefore, element, idempotencyKey, trace } = execution;
   if (stepsBefore === undefined && trace === undefined) return input;
   return {
@@ -92,4 +95,44 @@ export function workInput(execution: Execution, fencingToken: number): WorkInput
     ...(execution.shard === undefined ? {} : { shard: execution.shard }),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
   };
+}
+
+/** The run that a failure notification reports. */
+export type RunFailure = {
+  /** One sentence that names the run and the reason. */
+  readonly text: string;
+  /** The id of the task or schedule. */
+  readonly task: string;
+  readonly runId: string;
+  /** How the last attempt ended: `failed`, `timed-out`, `lost`, `handed-over` or `cancelled`. */
+  readonly outcome: string;
+  readonly reason: string;
+  readonly attempts: number;
+  /** Milliseconds since the epoch. */
+  readonly endedMs: number;
+  /** The last 4,000 characters of the last attempt's output, or the stack trace of a handler. */
+  readonly output: string;
+};
+
+/** Passes the failure to a function as its input, and to an HTTP request in its body. */
+function reporting(executor: Executor, failure: RunFailure): Executor {
+  if (executor.kind === 'function') return { ...executor, input: failure };
+  return executor.kind === 'http' ? { ...executor, ...contentOf(executor, failure) } : executor;
+}
+
+function contentOf({ method, headers, body }: HttpRequest, failure: RunFailure): Pick<HttpRequest, 'headers' | 'body'> {
+  if (method === 'GET' || method === 'HEAD') return { headers, body };
+  const [, type] = Object.entries(headers).find(([name]) => name.toLowerCase() === 'content-type') ?? [];
+  if (body === '') {
+    const typed = type === undefined ? { ...headers, 'content-type': 'application/json' } : headers;
+    return { headers: typed, body: JSON.stringify(failure) };
+  }
+  const escaped = (text: string): string => {
+    if (/json/i.test(type ?? '')) return JSON.stringify(text).slice(1, -1);
+    return /x-www-form-urlencoded/i.test(type ?? '') ? encodeURIComponent(text.toWellFormed()) : text;
+  };
+  const filled = body.replace(/\{\{(\w+)\}\}/g, (placeholder, name: string) =>
+    Object.hasOwn(failure, name) ? escaped(String(failure[name as keyof RunFailure])) : placeholder,
+  );
+  return { headers, body: filled };
 }

@@ -7,6 +7,7 @@ import { reapExecution } from '../../store/operations.js';
 import { claimType, decode, type Execution, type Stored } from '../../model/execution/records.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { decodeExecution } from '../../store/stored-execution.js';
+import { withScheduleResult } from '../../store/schedule-results.js';
 import { isAssigning } from '../../upgrade/cluster-version.js';
 import {
   isReady,
@@ -55,7 +56,8 @@ function reapOne(context: PlannerContext, state: LeaderState, before: Stored<Exe
   const { executionId } = before.value;
   const after = workerLost(before.value, clusterMs(context, state), context.random('retry-jitter'));
   const otherClaim = entriesOf(state.store, MIRRORS.claims).get(claimKey(executionId))?.modRevision ?? 0;
-  const transaction = reapExecution(before, after, otherClaim);
+  const reap = reapExecution(before, after, otherClaim);
+  const transaction = state.options.assigns ? reap : withScheduleResult(reap, after);
   const guarded: Transaction = { ...transaction, compare: [state.leadership.guard, ...transaction.compare] };
   const continuation: ReapContinuation = { kind: 'reap', lost: lostAttemptOf(after) };
   state.reaping.add(executionId);

@@ -13,6 +13,7 @@ import { dropLease, isLeaseAlive, leaseFor, type WorkerLease } from '../attempt/
 import { abandon, AttemptMachine, preempted } from '../attempt/machine.js';
 import { findAttempt, newAttempt, type AttemptId } from '../attempt/state.js';
 import { OPEN_MIRROR, type ClaimedAttempt, type WorkerContext, type WorkerMessage, type WorkerState } from './state.js';
+import { withScheduleResult } from '../../store/schedule-results.js';
 
 /** The delay before trying to claim a run again, so that the worker's watch cache can catch up. */
 const CLAIM_RETRY_MS = 100;
@@ -25,7 +26,8 @@ export const machine = new AttemptMachine<WorkerMessage, WorkerState, ClaimedAtt
     const { token, ttlMs, leaseId } = attempt;
     if (!isLeaseAlive(context, state, ttlMs, leaseId))
       return preempt(context, state, attempt, 'the lease ended before the report');
-    const { compare, ...ending } = endAttempt(after, token, leaseId);
+    const report = endAttempt(after, token, leaseId);
+    const { compare, ...ending } = state.options.assigns ? report : withScheduleResult(report, after);
     // Gossip replicas merge key by key, so they can hold both a claim and a concurrent cancellation.
     const notEnded = state.options.assigns ? [] : [isAbsent(doneKey(after.executionId))];
     transact(context, state.store, { ...ending, compare: [...compare, ...notEnded] }, continuation);

@@ -1,6 +1,6 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import { variableOf } from '../../../scheduler/definitions/index.js';
-import { findNotKept, isUndoId, type WorkInput } from '../../../scheduler/model/index.js';
+import { findNotKept, isUndoId, type RunFailure, type WorkInput } from '../../../scheduler/model/index.js';
 import { isObject, LEFT_OUT, outputIn, WROTE_TOO_MUCH } from '../../../scheduler/workflows/index.js';
 import { jsonOf } from '../../values/json.js';
 
@@ -9,7 +9,9 @@ import { jsonOf } from '../../values/json.js';
  * Strings are passed verbatim and other values as JSON. A truncated result goes in ORRERY_REST_* instead of
  * ORRERY_RESULT_*, so that a command cannot mistake it for the complete result.
  */
-export function stepVariables({ stepsBefore = {}, element, shard }: WorkInput): Readonly<Record<string, string>> {
+export function stepVariables(input: WorkInput): Readonly<Record<string, string>> {
+  const { stepsBefore = {}, element, shard, failure } = input;
+  if (failure !== undefined) return failureVariables(failure);
   const variables: Record<string, string> = element === undefined ? {} : { ORRERY_ELEMENT: variableValueOf(element) };
   if (shard !== undefined) {
     variables.ORRERY_SHARD_INDEX = String(shard.index);
@@ -23,6 +25,14 @@ export function stepVariables({ stepsBefore = {}, element, shard }: WorkInput): 
       variables[`ORRERY_${whyIncomplete(result) === undefined ? 'RESULT' : 'REST'}_${name}`] = variableValueOf(result);
   }
   return variables;
+}
+
+/** The environment variables that describe the failure that a notification reports. */
+function failureVariables({ runId, endedMs, ...others }: RunFailure): Record<string, string> {
+  const fields = Object.entries({ ...others, run: runId, ended_ms: endedMs });
+  return Object.fromEntries(
+    fields.map(([name, value]) => [`ORRERY_FAILURE_${name.toUpperCase()}`, withoutNul(String(value))]),
+  );
 }
 
 /**

@@ -42,6 +42,12 @@ const scheduleRow = z.strictObject({
   nextMs: ms.nullable().describe('The next tick. Null if the schedule is paused, disabled or manual, or has ended.'),
   lastMs: ms.nullable().describe('The last tick that ran, if any.'),
   lastExecutionId: z.string().describe('The run of that tick. Empty if there is none.'),
+  lastResult: z
+    .strictObject({ executionId: z.string(), state: z.enum(EXECUTION_STATES), endedMs: ms, reason: z.string() })
+    .nullable()
+    .describe('The run that ended last. It is remembered even after the run has left the history.'),
+  lastSuccess: z.strictObject({ executionId: z.string(), endedMs: ms }).nullable(),
+  consecutiveFailures: count.describe('The number of runs that have failed since the last success.'),
 });
 export type ScheduleRow = z.infer<typeof scheduleRow>;
 export const scheduleListResponse = z.strictObject({ schedules: z.array(scheduleRow), next });
@@ -49,7 +55,14 @@ export const scheduleResponse = scheduleRow.extend({
   definition: z.looseObject({ id: z.string() }),
   upcomingMs: z.array(ms).describe('The times of the next ticks.'),
   ticks: z
-    .array(z.strictObject({ nominalMs: ms, outcome: z.string(), executionId: z.string() }))
+    .array(
+      z.strictObject({
+        nominalMs: ms,
+        outcome: z.string(),
+        executionId: z.string(),
+        state: z.enum(EXECUTION_STATES).nullable().describe("The state of the tick's run, if it is in the history."),
+      }),
+    )
     .nullable()
     .describe('The outcomes of recent ticks, newest first. Null if the cluster did not respond in time.'),
   backfill: z

@@ -36,7 +36,8 @@ function outputIn(result: Execution['result']): string {
   return typeof output === 'string' ? output : '';
 }
 
-export function scheduleRow({ task, isPaused, nextMs, lastExecutionId }: KnownSchedule): ScheduleRow {
+export function scheduleRow(known: KnownSchedule): ScheduleRow {
+  const { task, isPaused, nextMs, lastExecutionId, lastResult = null, lastSuccess = null } = known;
   const { schedule } = task;
   const { expression, timeZone } = schedule.kind === 'cron' ? schedule : { expression: schedule.kind, timeZone: 'UTC' };
   return {
@@ -48,5 +49,8 @@ export function scheduleRow({ task, isPaused, nextMs, lastExecutionId }: KnownSc
     nextMs,
     lastMs: tickMsOf(lastExecutionId) ?? null,
     lastExecutionId,
+    lastResult,
+    lastSuccess,
+    consecutiveFailures: known.consecutiveFailures ?? 0,
   };
 }

@@ -1,11 +1,12 @@
 import { z } from 'zod';
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import type { SchedulerAnswer } from '../../../scheduler/index.js';
+import type { Execution, SchedulerAnswer } from '../../../scheduler/index.js';
 import { LAST_TICKS_MAX } from '../../../scheduler/requests/index.js';
 import { ID_FORM, inNamespace, isFullTaskId, validateTaskNamespaces } from '../../../scheduler/model/index.js';
 import { namespaceName, taskId } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { readChanges, resultOf } from '../../definitions/declared-schedules.js';
+import { withRunStates } from '../../client/tick-results.js';
 import { upcomingTicks } from '../../client/upcoming-ticks.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonReply, plainText, type RouteRequest, type Reply } from '../route.js';
@@ -75,13 +76,15 @@ async function showSchedule({ scheduler }: ControlVerbs, task: string, count: nu
   const known = resultOf(reply, 'schedules')?.schedules[0];
   if (known?.task.schedule.kind !== 'cron') return plainText(404, `there is no schedule ${task}`);
   const { nextMs } = known;
-  const past = await scheduler.ask({ type: 'ticks', taskId: task, limit: count });
+  const past = resultOf(await scheduler.ask({ type: 'ticks', taskId: task, limit: count }), 'ticks')?.ticks;
+  const findRun = async (executionId: string): Promise<Execution | null | undefined> =>
+    resultOf(await scheduler.ask({ type: 'show', executionId }), 'shown')?.execution;
   return jsonReply({
     ...scheduleRow(known),
     definition: known.task,
     backfill: known.backfill ?? null,
     upcomingMs: nextMs === null ? [] : upcomingTicks(createCalendar(), known.task.schedule, nextMs - 1, count),
-    ticks: resultOf(past, 'ticks')?.ticks ?? null,
+    ticks: past === undefined ? null : await withRunStates(past, findRun),
   });
 }
 

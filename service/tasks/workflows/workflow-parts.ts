@@ -37,6 +37,7 @@ const RUN_LEVEL_OPTION = 'applies to the whole run, not to a step; pass it to Sc
 const MISPLACED_OPTIONS = {
   priority: RUN_LEVEL_OPTION,
   limit: RUN_LEVEL_OPTION,
+  onFailure: 'applies to the whole run, not to a step; pass it to Scheduler.workflow',
   dedupeForMs: 'a step has no key of its own',
   dedupeWhileOpen: 'a step has no key of its own',
   attributes: 'they select a version, and a step has no versions',
