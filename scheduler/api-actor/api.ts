@@ -34,6 +34,8 @@ import { sweepSettled } from './schedules/unstarted-runs.js';
 import { askToRetry, callerOf, fail, type Caller } from '../requests/responses.js';
 import { runCreator } from './submit/create.js';
 import { forgetOutboxRows, listOutboxRows, outboxSettled } from './submit/outbox.js';
+import { EMPTY_INBOX, EMPTY_JOURNAL, inboxListed, journalListed, listInbox, listJournal } from './durable/reads.js';
+import { NO_RUN_TO_SIGNAL, signalRun, signalSettled } from './durable/signals.js';
 
 /**
  * The API actor, which runs on every node at the address `scheduler` and handles all client requests. It responds only
@@ -71,6 +73,9 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
     },
+    signal: unlessIdIsOverlong(onceTimeIsKnown(signalRun), ({ executionId }) => ({ ...NO_RUN_TO_SIGNAL, executionId })),
+    'read-journal': unlessIdIsOverlong(listJournal, () => EMPTY_JOURNAL),
+    'read-inbox': unlessIdIsOverlong(listInbox, () => EMPTY_INBOX),
     'change-task': changeTask,
     'paused-tasks': listPausedTasks,
     'set-quota': setQuota,
@@ -138,6 +143,9 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   },
   outbox: unlessFailed(outboxSettled),
   dedupe: unlessFailed(keySettled),
+  signal: unlessFailed(signalSettled),
+  journal: unlessFailed(journalListed),
+  inbox: unlessFailed(inboxListed),
   'retry-read': unlessFailed(retrySettled),
   show: unlessFailed(runSettled),
   cancel: unlessFailed(runSettled),

@@ -11,11 +11,41 @@ import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { TaskDefinition } from '../model/task.js';
 import type { StoppedGenerations } from '../store/schedule.js';
 import type { NodeId } from '../../runtime/actor/address.js';
+import type { JournalCursor } from '../model/durable/protocol.js';
+import type { Signal } from '../requests/durable.js';
 
 export type ExecutionContinuation = Caller & {
   readonly kind: 'show' | 'cancel' | 'cancelled';
   readonly executionId: string;
   readonly triesLeft: number;
+  readonly force?: true;
+  /** True if the transaction in flight asks a durable run to cancel itself. */
+  readonly isRequested?: boolean;
+};
+
+export type SignalContinuation = Caller & {
+  readonly kind: 'signal';
+  readonly executionId: string;
+  /** The id in the request. It differs from `executionId` if it names a reusable dedupe key. */
+  readonly addressedTo: string;
+  readonly signal: Signal;
+  readonly triesLeft: number;
+  /** Set if the signal came with a submission. */
+  readonly submissionId?: string;
+  readonly isWriting?: true;
+};
+
+export type JournalContinuation = Caller & {
+  readonly kind: 'journal';
+  readonly executionId: string;
+  readonly cursor: JournalCursor;
+};
+
+export type InboxContinuation = Caller & {
+  readonly kind: 'inbox';
+  readonly executionId: string;
+  readonly after: number;
+  readonly upTo?: number;
 };
 
 /** The progress of a list request. */
@@ -139,6 +169,7 @@ export type CreateContinuation = Submitter & {
   readonly execution: Execution;
   readonly triesLeft: number;
   readonly keepsSchedule?: true;
+  readonly signal?: Signal;
   /** Set if the submission is a row of an outbox table. */
   readonly row?: OutboxEpoch;
   /** Set if the transaction in flight also removes the task's schedule. */
@@ -150,6 +181,9 @@ export type CreateContinuation = Submitter & {
 /** Plain data that is passed with a store request and says how to continue when the store responds. */
 export type ApiContinuation =
   | CreateContinuation
+  | SignalContinuation
+  | JournalContinuation
+  | InboxContinuation
   | KeyContinuation
   | OutboxContinuation
   | RegisterContinuation

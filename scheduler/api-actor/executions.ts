@@ -12,6 +12,7 @@ import { progressIn, readProgress, withProgress } from '../store/progress.js';
 import { askToRetry, respond } from '../requests/responses.js';
 import type { RequestOf } from '../requests/messages.js';
 import type { ExecutionContinuation } from './continuations.js';
+import { cancelsItself } from '../model/durable/durable-run.js';
 
 export const NO_SUCH_RUN = 'there is no such execution';
 
@@ -19,8 +20,9 @@ export function show(context: ApiContext, state: ApiState, { executionId }: Requ
   readRun(context, state, { kind: 'show', executionId, triesLeft: LOOKUPS_MAX, replyTo: context.replyTo() });
 }
 
-export function cancel(context: ApiContext, state: ApiState, { executionId }: RequestOf<'cancel'>): void {
-  readRun(context, state, { kind: 'cancel', executionId, triesLeft: LOOKUPS_MAX, replyTo: context.replyTo() });
+export function cancel(context: ApiContext, state: ApiState, { executionId, force }: RequestOf<'cancel'>): void {
+  const request = { kind: 'cancel', executionId, triesLeft: LOOKUPS_MAX, replyTo: context.replyTo() } as const;
+  readRun(context, state, force === true ? { ...request, force } : request);
 }
 
 function readRun(context: ApiContext, state: ApiState, request: ExecutionContinuation, at?: string): void {
@@ -33,7 +35,13 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
   const { executionId, triesLeft } = request;
   const again: ExecutionContinuation = { ...request, triesLeft: triesLeft - 1 };
   if (request.kind === 'cancelled') {
-    if (kind === 'done') return respond(context, request, { type: 'cancelled', executionId });
+    const { isRequested } = request;
+    if (kind === 'done')
+      return respond(context, request, {
+        type: 'cancelled',
+        executionId,
+        ...(isRequested === true && { isRequested }),
+      });
     return readRun(context, state, { ...again, kind: 'cancel' });
   }
   const found = findExecution(results);
@@ -48,9 +56,12 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
 
 /** Cancels the `found` run, or responds with the reason why it cannot be cancelled. */
 function cancelFound(context: ApiContext, state: ApiState, request: ExecutionContinuation, found: Found): void {
-  const { executionId, triesLeft } = request;
-  const transaction = triesLeft > 0 ? cancellation(context, state, found) : undefined;
-  if (transaction !== undefined) return transact(context, state.store, transaction, { ...request, kind: 'cancelled' });
+  const { executionId, triesLeft, force = false } = request;
+  const transaction = triesLeft > 0 ? cancellation(context, state, found, force) : undefined;
+  if (transaction !== undefined) {
+    const isRequested = !force && found.execution !== undefined && cancelsItself(found.execution);
+    return transact(context, state.store, transaction, { ...request, kind: 'cancelled', isRequested });
+  }
   const isOpen = found.open !== undefined && found.done === undefined;
   const reason = whyNotCancellable(found);
   respond(context, request, { type: 'not-cancelled', executionId, reason, ...(isOpen ? { isOpen } : {}) });
@@ -65,14 +76,19 @@ function whyNotCancellable({ open, done, execution }: Found): string {
 }
 
 /** Returns the transaction that cancels an open run, or undefined if the run cannot be cancelled. */
-export function cancellation(context: ApiContext, state: ApiState, found: Found): Transaction | undefined {
+export function cancellation(
+  context: ApiContext,
+  state: ApiState,
+  found: Found,
+  force = false,
+): Transaction | undefined {
   const { open, done, placed } = found;
   if (open === undefined || done !== undefined) return undefined;
-  const after = (before: Execution): Execution =>
-    cancelled(before, clusterMs(context, state), `cancelled through ${context.node}`);
+  const reason = `cancelled through ${context.node}`;
+  const after = (before: Execution): Execution => cancelled(before, clusterMs(context, state), reason);
   const inPlace = placed === undefined ? undefined : decodePlaced(placed);
   if (inPlace?.value.execution.undo !== undefined) return undefined;
-  if (inPlace !== undefined) return cancelPlaced(state, inPlace, after(inPlace.value.execution));
+  if (inPlace !== undefined) return cancelPlaced(state, inPlace, after(inPlace.value.execution), { reason, force });
   const claimable = executionIn(open);
   return claimable === undefined ? undefined : cancelExecution(claimable, after(claimable.value));
 }

@@ -178,6 +178,8 @@ export const taskDefinitionType = t.object({
   route: t.optional(routeType),
   /** Since cluster version 12. */
   onFailure: t.optional(notificationType),
+  /** The task's function is a durable function. If this is absent, the first attempt sets it. Since cluster version 12. */
+  durable: t.optional(t.bool),
 });
 export type TaskDefinition = Infer<typeof taskDefinitionType>;
 

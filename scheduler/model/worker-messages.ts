@@ -1,5 +1,6 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
 import { offerType } from './routing/offer.js';
+import { journalCallType, journalReplyType } from './durable/protocol.js';
 
 /** The path of the runner: the worker actor that runs attempts assigned by the dispatcher. */
 export const RUNNER_ACTOR = 'runner';
@@ -36,8 +37,13 @@ export const runnerRequests = messages('runner-request', {
   'tell-load': {},
   /** Progress from a running attempt. Sent only when every node can read stored progress. No reply. */
   progress: { executionId: t.string, token: t.int, value: t.plain, types: t.optional(t.plain) },
+  /** Calls from the attempts of durable runs. The runner sends `journal-replies` to the sender as they complete. */
+  'journal-calls': { calls: t.array(journalCallType) },
 });
 export type RunnerRequest = MessageOf<typeof runnerRequests>;
+
+export const journalReplies = messages('journal-reply', { 'journal-replies': { replies: t.array(journalReplyType) } });
+export type JournalReplies = MessageOf<typeof journalReplies>;
 
 /** How long attempts waited to start, in cluster time. Each field is a total over the life of the process. */
 const delaysType = t.object({

@@ -2,4 +2,12 @@ export { failOver, newFailover, type Failover } from './failover.js';
 export { SESSION_LIMITS } from './limits.js';
 export type { RefusalCode, StoredResult, WorkerRequest, WorkerResponse, WorkerSettings } from './protocol.js';
 export { newRemoteWorker, type RemoteWorker, type RemoteWorkerEvent, type RemoteWorkerPort } from './state.js';
-export { closeWorker, configureWorker, finishWork, receiveResponse, reportProgress, wakeWorker } from './worker.js';
+export {
+  callJournal,
+  closeWorker,
+  configureWorker,
+  finishWork,
+  receiveResponse,
+  reportProgress,
+  wakeWorker,
+} from './worker.js';

@@ -1,6 +1,7 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
 import { attemptOutcomeType, executionStateType } from '../model/execution/records.js';
 import { workInputType } from '../model/executors/work.js';
+import { durableEndType, journalCallType, journalReplyType } from '../model/durable/protocol.js';
 
 /*
  * The messages between a remote worker and a member. Each request gets one response, and is safe to repeat. The rest of
@@ -40,6 +41,7 @@ const resultType = t.object({
   classes: t.optional(t.array(t.string)),
   retryAfterMs: t.optional(t.number),
   snoozeMs: t.optional(t.number),
+  durable: t.optional(durableEndType),
   isStillRunning: t.optional(t.bool),
   progress: t.optional(t.plain),
   progressTypes: t.optional(t.plain),
@@ -65,6 +67,11 @@ const requestFields = {
   poll: { ...handleFields, cursor: t.int, waitMs: t.int },
   /** Response: `reported`, once every result has been stored or is no longer wanted. */
   report: { ...handleFields, results: t.array(resultType), progress: t.optional(t.array(progressType)) },
+  /**
+   * Makes calls for the attempts of durable runs. Their replies arrive as commands. After a `resume`, repeat the calls
+   * that have no reply yet. Response: `called`.
+   */
+  call: { ...handleFields, calls: t.array(journalCallType) },
   /** Ends the session, so that its remaining attempts are retried immediately. Response: `closed`. */
   close: handleFields,
 };
@@ -78,6 +85,8 @@ const commandType = t.variants({
   abort: attemptIdFields,
   /** Stop the attempt, and report a result without waiting for it. */
   cancel: attemptIdFields,
+  /** The reply to a call. Ignore it if the attempt is not waiting for that `callId`. */
+  reply: { reply: journalReplyType },
 });
 export type WorkerCommand = Infer<typeof commandType>;
 
@@ -107,6 +116,7 @@ export const workerResponses = messages('worker-response', {
   commands: { commands: t.array(commandType), cursor: t.int },
   /** `stored` lists the results that this request has written to the store. Snoozes are not listed. */
   reported: { stored: t.array(storedResultType) },
+  called: {},
   closed: {},
   refused: { code: refusalCodeType, message: t.string },
 });

@@ -84,7 +84,7 @@ export function disconnect(port: RemoteWorkerPort, worker: RemoteWorker, reconne
   worker.nextMs = port.nowMs() + reconnectInMs;
 }
 
-function countPending({ pending }: RemoteWorker, type: WorkerRequest['type']): number {
+export function countPending({ pending }: RemoteWorker, type: WorkerRequest['type']): number {
   let count = 0;
   for (const request of pending.values()) if (request.type === type) count++;
   return count;

@@ -4,6 +4,7 @@ import { SESSION_LIMITS } from './limits.js';
 import type { RefusalCode, WorkerCommand, WorkerResponse } from './protocol.js';
 import { disconnect, timeoutMsOf } from './requests.js';
 import type { HeldAttempt, PendingRequest, RemoteWorker, RemoteWorkerPort } from './state.js';
+import { dropCalls, takeReply } from './calls.js';
 
 export function handleResponse(
   port: RemoteWorkerPort,
@@ -34,6 +35,7 @@ export function handleResponse(
       if (request.type === 'report' && response.code === 'invalid')
         return reportRefused(worker, request, response.message);
       return requestFailed(port, worker, response.code, response.message);
+    case 'called':
     case 'closed':
       return;
   }
@@ -56,6 +58,7 @@ function connected(
   for (const { workId, result, progress } of worker.attempts.values()) {
     if (result !== null || progress !== null) worker.unsent.add(workId);
   }
+  for (const key of worker.calls.keys()) worker.unsentCalls.add(key);
   port.emit({ type: 'connected', ...worker.handle });
 }
 
@@ -67,6 +70,7 @@ function confirm(worker: RemoteWorker, { sentMs }: PendingRequest): void {
 }
 
 function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerCommand): void {
+  if (command.kind === 'reply') return takeReply(port, worker, command.reply);
   if (command.kind === 'start') {
     const { executionId, fencingToken, timeoutMs } = command.work;
     const timeoutAtMs = port.nowMs() + timeoutMs;
@@ -97,6 +101,7 @@ function cancel(
   error: string,
 ): void {
   port.cancelWork(attempt.workId, error);
+  dropCalls(worker, attempt);
   attempt.result = { ...attempt.id, ok: false, error, outcome };
   worker.unsent.add(attempt.workId);
 }

@@ -11,6 +11,7 @@ import type {
   WorkerRequest,
   WorkerSettings,
 } from './protocol.js';
+import type { JournalCall, JournalReply } from '../model/durable/protocol.js';
 
 export type RemoteWorkerEvent =
   /** A session was opened or resumed. */
@@ -41,6 +42,8 @@ export interface RemoteWorkerPort {
   abortWork(workId: number): void;
   /** Stops an attempt. Its result is no longer wanted. */
   cancelWork(workId: number, reason: string): void;
+  /** Delivers the reply to a `callJournal`. Only a worker with durable functions needs it. */
+  journalReplied?(workId: number, reply: JournalReply): void;
   emit(event: RemoteWorkerEvent): void;
 }
 
@@ -60,6 +63,8 @@ export interface HeldAttempt {
   readonly timeoutAtMs: number;
   result: RemoteResult | null;
   progress: RemoteProgress | null;
+  /** The keys of the attempt's entries in `RemoteWorker.calls`. */
+  callKeys?: Set<string>;
 }
 
 export interface PendingRequest {
@@ -95,6 +100,10 @@ export interface RemoteWorker {
   readonly attempts: Map<number, HeldAttempt>;
   /** The work ids of the attempts whose result or progress has to be sent. */
   readonly unsent: Set<number>;
+  /** The calls of durable attempts that have no reply yet, by `callKey`. */
+  readonly calls: Map<string, { readonly workId: number; readonly call: JournalCall }>;
+  /** The keys of the calls that have to be sent. */
+  readonly unsentCalls: Set<string>;
   /** Limits the results in a report. It is 1 while the worker looks for a result that the member refuses. */
   resultsMax: number;
   readonly pending: Map<number, PendingRequest>;
@@ -122,6 +131,8 @@ export function newRemoteWorker(options: RemoteWorkerOptions, random: number): R
     cursor: 0,
     attempts: new Map(),
     unsent: new Set(),
+    calls: new Map(),
+    unsentCalls: new Set(),
     resultsMax: SESSION_LIMITS.batchItems,
     pending: new Map(),
     lastId: 0,

@@ -5,6 +5,8 @@ import type { WorkerResponse, WorkerSettings } from './protocol.js';
 import { canReport, disconnect, send, sendDueRequests, sendReport, timeoutMsOf } from './requests.js';
 import { handleResponse, loseLease, requestFailed } from './responses.js';
 import type { RemoteWorker, RemoteWorkerPort } from './state.js';
+import type { JournalCall } from '../model/durable/protocol.js';
+import { addCall, canCall, dropCalls, sendCalls } from './calls.js';
 
 /*
  * The inputs of a remote worker's state machine. The worker recovers from every failure in the same way: it ignores all
@@ -22,6 +24,7 @@ export function wakeWorker(port: RemoteWorkerPort, worker: RemoteWorker): void {
     const message = `no response to the "${late.type}" request after ${Math.round(nowMs - late.sentMs)} ms`;
     requestFailed(port, worker, 'unavailable', message);
   }
+  while (worker.handle !== null && canCall(worker)) sendCalls(port, worker, worker.handle);
   while (worker.handle !== null && canReport(worker)) sendReport(port, worker, worker.handle);
   proceed(port, worker);
 }
@@ -50,6 +53,15 @@ export function finishWork(port: RemoteWorkerPort, worker: RemoteWorker, workId:
   const hasTimedOut = !result.ok && result.outcome === undefined && port.nowMs() - stalledMs >= attempt.timeoutAtMs;
   attempt.result = { ...attempt.id, ...fields, ...(hasTimedOut && { outcome: 'timed-out', mayHaveHappened: true }) };
   worker.unsent.add(workId);
+  dropCalls(worker, attempt);
+  setTimer(port, worker);
+}
+
+/** Makes a call for a running attempt of a durable run. The port gets one reply, unless the attempt ends first. */
+export function callJournal(port: RemoteWorkerPort, worker: RemoteWorker, workId: number, call: JournalCall): void {
+  const attempt = worker.attempts.get(workId);
+  if (attempt === undefined || attempt.result !== null) return;
+  addCall(worker, attempt, call);
   setTimer(port, worker);
 }
 
@@ -127,7 +139,7 @@ function isDrained({ settings, attempts, session, handle }: RemoteWorker): boole
 /** Results wait for the timer, so that those of one event loop turn share a report. */
 function setTimer(port: RemoteWorkerPort, worker: RemoteWorker): void {
   const nowMs = port.nowMs();
-  let atMs = canReport(worker) ? nowMs : worker.nextMs;
+  let atMs = canReport(worker) || canCall(worker) ? nowMs : worker.nextMs;
   if (worker.confirmedMs > -Infinity) atMs = Math.min(atMs, worker.confirmedMs + worker.leaseMs);
   for (const { deadlineMs } of worker.pending.values()) atMs = Math.min(atMs, deadlineMs);
   if (atMs >= worker.timerMs) return;

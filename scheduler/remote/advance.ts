@@ -16,6 +16,7 @@ export function advance(context: SessionsContext, state: SessionsState, session:
   inheritAssignments(context, state, session);
   if (session.inherited !== null) return;
   if (session.closing === null) announce(context, state, session);
+  for (const reply of session.runner.journal.replies.splice(0)) session.outbox.commands.push({ kind: 'reply', reply });
   if (session.outbox.commands.length > session.outbox.sent) withdrawUnwanted(context, session);
   if (session.reports.length > 0) answerReports(context, session);
   if (session.outbox.commands.length > 0) answerPoll(context, session);

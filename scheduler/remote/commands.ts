@@ -26,7 +26,7 @@ export function withdrawStarts({ outbox }: Session, isWithdrawn: (command: Start
   const withdrawn = new Set<number>();
   for (const command of outbox.commands.splice(outbox.sent)) {
     if (command.kind === 'start' && isWithdrawn(command)) withdrawn.add(command.work.fencingToken);
-    else if (command.kind === 'start' || !withdrawn.has(command.fencingToken)) outbox.commands.push(command);
+    else if (!('fencingToken' in command) || !withdrawn.has(command.fencingToken)) outbox.commands.push(command);
   }
 }
 

@@ -12,6 +12,7 @@ import { report } from './reports.js';
 import { responseTimeoutMs, type SessionRequest } from './requests.js';
 import { askTag, findSession, refuse, type SessionsContext, type SessionsState } from './state.js';
 import { validateRequest } from './validation.js';
+import { call } from './calls.js';
 
 type MessageOfType<Type> = Extract<SessionRequest, { type: Type }>;
 
@@ -53,6 +54,7 @@ export function routeRequest(
     endOverdueAttempts(context, session);
   } else if (request.type === 'poll') poll(context, session, replyTo, request);
   else if (request.type === 'report') report(context, session, replyTo, request);
+  else if (request.type === 'call') call(context, state, session, replyTo, request.calls);
   else session.closing = replyTo;
   advance(context, state, session);
 }

@@ -44,6 +44,7 @@ import {
   type SessionsMessage,
   type SessionsState,
 } from './state.js';
+import { messagesArrived, WAKES_MIRROR, wokenRunsIn } from '../worker/assigned/inbox-calls.js';
 
 const store = storeHandlers<SessionsState, SessionsContext>(onStore);
 
@@ -111,6 +112,7 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
     renewed: relay,
     commands: relay,
     reported: relay,
+    called: relay,
     closed: relay,
     refused: relay,
   },
@@ -182,6 +184,14 @@ function onStore(context: SessionsContext, state: SessionsState, event: StoreEve
   if (event.kind === 'settled') onSettled(context, state, event.settled);
   else if (event.mirror === SESSIONS_MIRROR) dropReplacedSessions(context, state);
   else if (event.mirror === WORK_MIRROR) workChanged(context, state, event.changes);
+  else if (event.mirror === WAKES_MIRROR) wakesChanged(context, state, wokenRunsIn(event.changes));
+}
+
+function wakesChanged(context: SessionsContext, { sessions: all }: SessionsState, runIds: ReadonlySet<string>): void {
+  if (runIds.size === 0) return;
+  for (const session of all.values()) {
+    if (session.runner.journal.isPollSet) messagesArrived(sessionContext(context, session), session.runner, runIds);
+  }
 }
 
 function workChanged(context: SessionsContext, state: SessionsState, changes: readonly Change[]): void {

@@ -24,6 +24,7 @@ export function validateRequest(request: WorkerRequest): string | undefined {
   }
   if (!isNodeId(request.member))
     return `member is ${quoted(request.member)}; use the member from the response to "open" or "resume"`;
+  if (request.type === 'call') return outside('the number of calls', request.calls.length, 0, batchItems);
   if (request.type !== 'report') return undefined;
   return (
     outside('the number of results', request.results.length, 0, batchItems) ??

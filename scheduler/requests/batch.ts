@@ -43,7 +43,12 @@ export function isPlainCall({ executor, schedule, dedupeKey, rollout }: TaskDefi
 }
 
 export function isBatchable(request: SchedulerRequest): request is Submit {
-  return request.type === 'submit' && request.trace === undefined && isPlainCall(request.task);
+  return (
+    request.type === 'submit' &&
+    request.trace === undefined &&
+    request.signal === undefined &&
+    isPlainCall(request.task)
+  );
 }
 
 /** Whether two batchable submissions differ only in their id and input. */

@@ -13,6 +13,7 @@ import {
   tickOutcomeType,
 } from '../model/execution/records.js';
 import { traceHeadersType } from '../model/execution/trace.js';
+import { durableAnswers, durableRequests, signalType } from './durable.js';
 
 /** The actor path of a node's API actor, which accepts `schedulerRequests`. */
 export const SCHEDULER_ACTOR = 'scheduler';
@@ -68,6 +69,7 @@ export const FORGET_MAX = 100;
 export const schedulerRequests = messages('scheduler-request', {
   ...rolloutRequests,
   ...serviceRequests,
+  ...durableRequests,
   /**
    * Pauses or resumes a task, identified by its id or its function name. Response: `task-changed`, `rejected` or
    * `scheduler-failed`.
@@ -89,6 +91,8 @@ export const schedulerRequests = messages('scheduler-request', {
     task: taskDefinitionType,
     trace: t.optional(traceHeadersType),
     keepsSchedule: t.optional(t.bool),
+    /** A signal for the new run, or for the existing run of a duplicate. The response can then be `not-signalled`. */
+    signal: t.optional(signalType),
   },
   /**
    * Like `submit`, for a row of an outbox table. `submissionId` is the row's id. `epoch` must come from an
@@ -99,8 +103,11 @@ export const schedulerRequests = messages('scheduler-request', {
   'outbox-rows': { outbox: t.string, after: t.optional(t.string) },
   /** Forgets rows that were deleted from the table, and changes the epoch. Response: `rows-forgotten` or `rejected`. */
   'forget-rows': { outbox: t.string, rows: t.array(t.string) },
-  /** Cancels a run. Response: `cancelled`, `not-cancelled` or `scheduler-failed`. */
-  cancel: { executionId: t.string },
+  /**
+   * Cancels a run. With `force`, a durable run ends immediately: it neither compensates nor cancels its children.
+   * Response: `cancelled`, `not-cancelled` or `scheduler-failed`.
+   */
+  cancel: { executionId: t.string, force: t.optional(t.bool) },
   /** Reads a run. Response: `shown` or `scheduler-failed`. */
   show: { executionId: t.string },
   /**
@@ -167,6 +174,7 @@ export type ListQuery = RequestOf<'list'>;
 export const schedulerAnswers = messages('scheduler-answer', {
   ...rolloutAnswers,
   ...serviceAnswers,
+  ...durableAnswers,
   /** `isDuplicate` is true if the task was already in that state. */
   'task-changed': { name: t.string, change: taskChangeType, isDuplicate: t.bool },
   /** If `next` is set, pass it as `after` to get the next page. */
@@ -186,7 +194,8 @@ export const schedulerAnswers = messages('scheduler-answer', {
   /** If `next` is set, pass it as `after` to get the next page. */
   'outbox-rows': { epoch: t.int, rows: t.array(t.string), next: t.optional(t.string) },
   'rows-forgotten': {},
-  cancelled: { executionId: t.string },
+  /** `isRequested` is set for a durable run that has started. It ends once it has compensated, and may still succeed. */
+  cancelled: { executionId: t.string, isRequested: t.optional(t.bool) },
   /**
    * The run is unknown or has already ended. If `isOpen` is set, the run is still open, but could not be cancelled
    * because it kept changing or is being compensated.

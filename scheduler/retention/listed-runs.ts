@@ -1,7 +1,9 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { endedRunsIn } from '../store/ended-runs.js';
-import { doneKey } from '../store/keys.js';
+import { doneKey, openKey } from '../store/keys.js';
+import { isAbsent } from '../store/operations.js';
 import { isToBeRemembered } from './remembered-key.js';
+import { deleteJournalAndInbox } from '../store/journal.js';
 
 /**
  * The maximum number of index entries that one transaction removes. An entry lists up to 20 runs, and deleting them
@@ -15,7 +17,9 @@ export const ENTRIES_PER_BATCH = 25;
  */
 export function removalOfListed(entry: KeyValue): { readonly removal: Operation; readonly leavesRuns: boolean } {
   const listed = endedRunsIn(entry);
-  const keys = listed.flatMap(({ executionId }) => (isToBeRemembered(executionId) ? [] : doneKey(executionId)));
+  const runs = listed.filter(({ executionId }) => !isToBeRemembered(executionId));
+  const keys = runs.map(({ executionId }) => doneKey(executionId));
+  const durableIds = runs.flatMap(({ executionId, isDurable }) => (isDurable ? executionId : []));
   // The scan may have deleted a listed run already, and a newer run may have taken its id.
   const compare = keys.map((key): Compare => ({
     key,
@@ -23,7 +27,13 @@ export function removalOfListed(entry: KeyValue): { readonly removal: Operation;
     operator: '<',
     operand: entry.modRevision + 1,
   }));
+  // Such a run may still be open, and must keep its journal.
+  for (const executionId of durableIds) compare.push(isAbsent(openKey(executionId)));
   const unlist: Operation = { kind: 'delete', key: entry.key };
-  const then = [unlist, ...keys.map((key): Operation => ({ kind: 'delete', key }))];
+  const then = [
+    unlist,
+    ...keys.map((key): Operation => ({ kind: 'delete', key })),
+    ...durableIds.map(deleteJournalAndInbox),
+  ];
   return { removal: { kind: 'txn', compare, then, else: [unlist] }, leavesRuns: keys.length < listed.length };
 }

@@ -17,7 +17,7 @@ import {
   type Settled,
   type StoreClient,
 } from '../../protocols/recipes/client/client.js';
-import { plainEqual, plainSizeBytes } from '../../protocols/store/index.js';
+import { plainEqual } from '../../protocols/store/index.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
 import { expiringKeyIn } from '../store/expiring-key.js';
@@ -34,10 +34,12 @@ import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from '.
 import { assert } from '../../runtime/assert.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
 import { newReminder, remindPlanner, scanFinished, startReminder, storeChanged, type Reminder } from './reminder.js';
-import { endedRunsIn } from '../store/ended-runs.js';
+import { endedRunsIn, retainedBytesOf } from '../store/ended-runs.js';
 import { ENTRIES_PER_BATCH, removalOfListed } from './listed-runs.js';
 import { longestPage, pauseAfterMs } from './pace.js';
 import { noteExpiry, RECORDS, type Records, type Round } from './round.js';
+import { deleteInbox } from '../store/inbox.js';
+import { deleteJournalAndInbox } from '../store/journal.js';
 
 /** The path of the actor that deletes old records. It works only while the planner on its node is the leader. */
 export const RETENTION_ACTOR = 'retention';
@@ -318,14 +320,16 @@ function changeOfExecution({ options }: RetentionState, round: Round, entry: Key
   if (execution === undefined) return undefined;
   const left = leftOf(options, round, execution);
   if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
-  else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, plainSizeBytes(left));
+  else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, retainedBytesOf(left));
   if (left !== undefined)
     noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
   else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
   if (left === execution) return undefined;
-  if (left === undefined) return { kind: 'delete', key };
-  return put(key, typeof entry.value === 'string' ? (packExecution(left) ?? left) : left);
+  const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
+  const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);
+  if (execution.task.durable !== true) return change;
+  return ifUnchanged(entry, [change, deleteJournalAndInbox(execution.executionId)]);
 }
 
 function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
@@ -333,7 +337,8 @@ function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operat
   if (key === undefined) return undefined;
   noteExpiry(round, key.untilMs + keptMs);
   if (key.untilMs > round.nowMs - keptMs) return undefined;
-  return removalIfUnchanged(entry, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
+  const removals = [removalOf(entry), ...(key.hasInbox === true ? [deleteInbox(key.executionId)] : [])];
+  return ifUnchanged(entry, removals, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
 }
 
 function removalOfEnded(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
@@ -342,17 +347,16 @@ function removalOfEnded(round: Round, entry: KeyValue, keptMs: number): Operatio
   if (cursor.task.rollout !== undefined && !isEnded(cursor)) round.scheduledRollouts.add(cursor.task.rollout.name);
   noteExpiry(round, endedMsOf(cursor) + keptMs);
   if (endedMsOf(cursor) >= round.nowMs - keptMs) return undefined;
-  return removalIfUnchanged(entry, [], deleteResults(cursor.task.id));
+  return ifUnchanged(entry, [removalOf(entry), ...deleteResults(cursor.task.id)]);
 }
 
-/** Deletes a key only if it is unchanged, because a submission can reuse it between the read and the deletion. */
-function removalIfUnchanged(
-  { key, modRevision }: KeyValue,
-  conditions: readonly Compare[] = [],
-  further: readonly Operation[] = [],
-): Operation {
-  const compare = [isUnchanged(key, modRevision), ...conditions];
-  return { kind: 'txn', compare, then: [{ kind: 'delete', key }, ...further], else: [] };
+function removalOf({ key }: KeyValue): Operation {
+  return { kind: 'delete', key };
+}
+
+/** Writes only if the key is unchanged, because a submission can reuse it between the read and the write. */
+function ifUnchanged(entry: KeyValue, then: readonly Operation[], conditions: readonly Compare[] = []): Operation {
+  return { kind: 'txn', compare: [isUnchanged(entry.key, entry.modRevision), ...conditions], then, else: [] };
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */

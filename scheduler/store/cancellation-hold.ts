@@ -8,6 +8,8 @@ import { lastPartOf, workflowEventKey } from './keys.js';
 import { isUnchanged, put } from './operations.js';
 import { moveOn, placeOf, tokenOf, type StoredPlaced } from './places.js';
 import { claimType, decode, type Execution } from '../model/execution/records.js';
+import { storedMessageType } from '../model/durable/protocol.js';
+import { childEndOf, messagesOnEnd, sendChildEnd } from './inbox.js';
 
 /*
  * Cancelling a run takes effect in the store immediately, but its handler may take a while to stop. Meanwhile a
@@ -23,6 +25,8 @@ const holdType = t.object({
   heldToken: t.int,
   /** For a workflow step: the event to write once the cancelled attempt has stopped. */
   step: t.optional(t.object({ end: stepEndType, endedMs: t.int })),
+  /** For the child of a durable run: the message to send once the cancelled attempt has stopped. */
+  child: t.optional(t.object({ parentId: t.string, message: storedMessageType })),
 });
 type Hold = Infer<typeof holdType>;
 
@@ -31,17 +35,21 @@ export type StoredHold = Hold & { readonly key: string; readonly revision: numbe
 /** Cancels a run. With `mayHold`, a running attempt leaves a placeholder, which occupies its slot until it stops. */
 export function cancelInPlace(before: StoredPlaced, after: Execution, mayHold: boolean): Transaction {
   const move = moveOn(before, after);
-  const { executionId, claim, task, stepsBefore } = before.value.execution;
+  const { executionId, claim, task, stepsBefore, parent } = before.value.execution;
   if (!mayHold || claim === null || task.executor.kind === 'workflow') return move;
   const key = placeOf(before.value.execution);
   const hold: Hold = {
     execution: { task: withoutWork(task), claim },
     heldToken: tokenOf(before),
     ...(stepsBefore !== undefined && { step: { end: endOf(after), endedMs: after.finishedMs } }),
+    ...(parent !== undefined && { child: { parentId: parent.executionId, message: childEndOf(after)! } }),
   };
-  const isPostponed = (operation: Operation): boolean =>
-    'key' in operation && (operation.key === key || operation.key === workflowEventKey(executionId));
-  return { ...move, then: [...move.then.filter((operation) => !isPostponed(operation)), put(key, hold)] };
+  const postponed = [key, workflowEventKey(executionId), ...messagesOnEnd(after).map(keyOf)];
+  return { ...move, then: [...move.then.filter((operation) => !postponed.includes(keyOf(operation))), put(key, hold)] };
+}
+
+function keyOf(operation: Operation): string | undefined {
+  return 'key' in operation ? operation.key : undefined;
 }
 
 /** Drops the task's input, which may be too large to write twice in one transaction. */
@@ -58,8 +66,9 @@ export function holdIn(entry: KeyValue): StoredHold | undefined {
 }
 
 /** Deletes a cancelled attempt's placeholder. Set `isStillRunning` if the handler outlasted the grace period. */
-export function releaseHold({ key, revision, step }: StoredHold, isStillRunning: boolean): Transaction {
+export function releaseHold({ key, revision, step, child }: StoredHold, isStillRunning: boolean): Transaction {
   const end = step && (isStillRunning ? { ...step.end, isStillRunning } : step.end);
   const events = step && end ? [stepEndedEvent(lastPartOf(key), end, step.endedMs)] : [];
-  return { compare: [isUnchanged(key, revision)], then: [{ kind: 'delete', key }, ...events], else: [] };
+  const messages = child ? sendChildEnd(child.parentId, lastPartOf(key), child.message) : [];
+  return { compare: [isUnchanged(key, revision)], then: [{ kind: 'delete', key }, ...events, ...messages], else: [] };
 }

@@ -9,7 +9,7 @@ import { put } from './operations.js';
 /*
  * From cluster version 12, the transaction that ends a run also lists it in an index that is ordered by end time. Runs
  * that are reported together share one entry, whose key has the latest of their end times. An entry has one line for
- * each run: its size in bytes, a space, and its id.
+ * each run: its size in bytes, a space, and its id. The size of a durable run includes its journal, and ends in `j`.
  *
  * Retention reads this index instead of the runs. A reader that must see every finished run should use the entries'
  * revisions as its cursor, because a late report adds an entry below the last key.
@@ -19,6 +19,7 @@ import { put } from './operations.js';
 export interface EndedRun {
   readonly executionId: string;
   readonly bytes: number;
+  readonly isDurable: boolean;
 }
 
 /** How a lane merges the transactions that end runs. */
@@ -28,12 +29,23 @@ export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended });
 export function withEndListed(transaction: Transaction, after: Execution): Transaction {
   if (!isTerminal(after.state)) return transaction;
   const { executionId, finishedMs } = after;
-  const entry = put(endedKey(finishedMs, executionId), `${plainSizeBytes(after)} ${executionId}\n`);
+  const entry = put(
+    endedKey(finishedMs, executionId),
+    `${retainedBytesOf(after)}${after.task.durable === true ? 'j' : ''} ${executionId}\n`,
+  );
   return { compare: transaction.compare, then: [...transaction.then, entry], else: transaction.else };
+}
+
+export function retainedBytesOf(execution: Execution): number {
+  return plainSizeBytes(execution) + (execution.journalBytes ?? 0);
 }
 
 /** The runs that an index entry lists. Damaged lines are skipped. */
 export function endedRunsIn({ value }: KeyValue): readonly EndedRun[] {
   if (typeof value !== 'string') return [];
-  return [...value.matchAll(/^(\d+) (.+)$/gm)].map(([, bytes, id]) => ({ executionId: id!, bytes: Number(bytes) }));
+  return [...value.matchAll(/^(\d+)(j?) (.+)$/gm)].map(([, bytes, flag, id]) => ({
+    executionId: id!,
+    bytes: Number(bytes),
+    isDurable: flag !== '',
+  }));
 }

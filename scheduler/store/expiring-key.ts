@@ -8,6 +8,8 @@ const expiringKeyType = t.object({
   untilMs: t.int,
   /** If set, the dedupe key lasts until its run finishes. Cleanup starts checking the run at `untilMs`. */
   whileOpen: t.optional(t.bool),
+  /** The run was signalled before it was known to be durable. Its inbox is deleted together with this record. */
+  hasInbox: t.optional(t.bool),
 });
 export type ExpiringKey = Infer<typeof expiringKeyType>;
 

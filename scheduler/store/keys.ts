@@ -62,6 +62,12 @@ export const KEYS = Object.freeze({
   runs: 'scheduler/workflows/runs/',
   /** Events that report the end of a step or workflow. Each stays until the conductor has processed it. */
   workflowNews: 'scheduler/workflows/news/',
+  /** The events that concern durable runs. They share the conductor's watch, and no run id starts with `!`. */
+  durableEvents: 'scheduler/workflows/news/!',
+  /** One marker for each message to a durable run that the conductor has not processed yet. */
+  wakes: 'scheduler/workflows/news/!wake/',
+  /** The journal and the inbox of each durable run. They are outside `all`, so that its watchers do not copy them. */
+  durable: 'scheduler-durable/',
   /** A permanent marker. It is written once all open runs have been migrated to the dispatcher's key layout. */
   allAssigned: 'scheduler/all-assigned',
   /** The members' wall clocks. */
@@ -102,6 +108,17 @@ export const rolloutKey = (name: string): string => `${KEYS.rollouts}${name}`;
 export const rolledBackKey = (name: string): string => `${KEYS.rolledBack}${name}`;
 /** The key of a dedupe record. `executionId` is the run id derived from a dedupe key or a submission id. */
 export const expiringKey = (executionId: string): string => `${KEYS.expiringKeys}${executionId}`;
+/** The record of a signal that was stored. It expires like a dedupe key. */
+export const signalKey = (executionId: string, name: string): string => `${expiringKey(executionId)}!${name}`;
+export const durablePrefix = (executionId: string): string => `${KEYS.durable}${executionId}/`;
+export const journalPrefix = (executionId: string): string => `${durablePrefix(executionId)}j/`;
+/** The key of the append whose first record has this index. */
+export const journalKey = (executionId: string, index: number): string =>
+  `${journalPrefix(executionId)}${String(index).padStart(6, '0')}`;
+export const inboxPrefix = (executionId: string): string => `${durablePrefix(executionId)}i/`;
+export const inboxKey = (executionId: string, messageId: string): string => `${inboxPrefix(executionId)}${messageId}`;
+export const wakeKey = (name: string, executionId: string): string => `${KEYS.wakes}${name}/${executionId}`;
+export const pausedRunKey = (executionId: string): string => `${KEYS.durableEvents}paused/${executionId}`;
 export const outboxKey = (outbox: string): string => `${KEYS.outboxes}${outbox}`;
 export const outboxRowKey = (outbox: string, row: string): string => `${outboxKey(outbox)}/${row}`;
 export const instancesPrefix = (service: string): string => `${KEYS.services}${service}/`;

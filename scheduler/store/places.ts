@@ -28,6 +28,7 @@ import { packExecution, unpackExecution } from './packed-execution.js';
 import { decode, executionType, type Claim, type Execution, type Stored } from '../model/execution/records.js';
 import { isProcessable } from './stored-execution.js';
 import { dropLeftProgress } from './progress.js';
+import { messagesOnEnd } from './inbox.js';
 
 /*
  * With a dispatcher, each open run is stored at exactly one key, called its "place": under its due time while it waits,
@@ -164,8 +165,9 @@ export function refile(before: StoredPlaced, notBeforeMs: number, guard: Compare
   return waitElsewhere(before, { ...before.value.execution, notBeforeMs }, guard);
 }
 
-function waitElsewhere(before: StoredPlaced, after: Execution, guard: Compare): Transaction {
-  const move = moveOn(before, after, 0, [guard]);
+/** Moves a waiting run to the different key at which `after` belongs. */
+export function waitElsewhere(before: StoredPlaced, after: Execution, ...guards: readonly Compare[]): Transaction {
+  const move = moveOn(before, after, 0, guards);
   return { ...move, then: [{ kind: 'delete', key: placeOf(before.value.execution) }, ...move.then] };
 }
 
@@ -210,6 +212,7 @@ function end(after: Execution, form: RecordForm, { open, done } = idKeys(after.e
     { kind: 'delete', key: open },
     put(done, packed ?? after),
     ...eventsOnEnd(after),
+    ...messagesOnEnd(after),
     ...dropLeftProgress(after),
     ...(notification === undefined ? [] : putInPlace(notification, 1, 0, form)),
   ];

@@ -10,6 +10,8 @@ import type { RecordForm, StoredPlaced } from '../store/places.js';
 import { withScheduleResult } from '../store/schedule-results.js';
 import { releaseVersionOf, VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
+import { cancelsItself } from '../model/durable/durable-run.js';
+import { requestCancellation } from '../store/inbox.js';
 
 export const VERSION_MIRROR = 'cluster-version';
 const RESYNC_MS = 30_000;
@@ -62,12 +64,18 @@ export function listingEnd(store: StoreClient, after: Execution, transaction: Tr
   return hasReached(store, VERSION_12) ? withEndListed(withScheduleResult(transaction, after), after) : transaction;
 }
 
-/** Cancels a run. From version 12, a running attempt keeps its slot until it has stopped (`cancellation-hold.ts`). */
+/**
+ * Cancels a run. From version 12, a running attempt keeps its slot until it has stopped (`cancellation-hold.ts`). Without
+ * `force`, a durable run that has started only gets a message.
+ */
 export function cancelPlaced(
   { store, options }: { readonly store: StoreClient; readonly options: SchedulerOptions },
   before: StoredPlaced,
   after: Execution,
+  { reason = 'cancelled by its schedule', force = false } = {},
 ): Transaction {
+  if (!force && cancelsItself(before.value.execution))
+    return requestCancellation(after.executionId, after.finishedMs, reason);
   const mayHold = options.abortGraceMs !== undefined && hasReached(store, VERSION_12);
   return listingEnd(store, after, cancelInPlace(before, after, mayHold));
 }

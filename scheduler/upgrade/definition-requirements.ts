@@ -59,6 +59,7 @@ export function neededVersion(task: TaskDefinition): number {
   const expression = task.schedule.kind === 'cron' ? task.schedule.expression : undefined;
   if (versionForFields(FIELDS.task, task) === VERSION_12 || hasInputTypes(task)) return VERSION_12;
   if (task.onFailure !== undefined) return VERSION_12;
+  if (task.durable !== undefined) return VERSION_12;
   if (someExecutor(task, setsUpProcess) || idleReasonOf(task.schedule) !== undefined) return VERSION_12;
   if (expression !== undefined && (hasQuartzSyntax(expression) || COMPOUND_INTERVAL.test(expression)))
     return VERSION_12;
@@ -75,6 +76,7 @@ export function findFieldNeedingOrder(task: TaskDefinition): string | undefined 
   if (fanned !== undefined) return fanned.shards === undefined ? 'broadcast' : 'shards';
   if (task.executor.kind === 'workflow') return 'steps';
   if (isRouted(task)) return task.route === undefined ? 'namespace' : 'route';
+  if (task.durable === true) return 'durable';
   if (task.limit !== undefined) return 'limit';
   if (task.dedupeWhileOpen === true) return 'dedupeWhileOpen';
   if (task.priority !== undefined) return 'priority';

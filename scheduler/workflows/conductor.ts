@@ -24,6 +24,15 @@ import {
   type ConductorState,
   type MoveContinuation,
 } from './state.js';
+import {
+  forgetMarkers,
+  markersChanged,
+  NEW_WORKERS_MIRROR,
+  processMarkers,
+  wakeSettled,
+  workersChanged,
+  type WakeContinuation,
+} from '../durable/waker.js';
 
 export const CONDUCTOR_ACTOR = 'conductor';
 
@@ -31,7 +40,7 @@ const election = leaderElection<ConductorState, ConductorContext>({
   key: KEYS.conductorElection,
   active: observed.conductorActive,
   inactive: observed.conductorInactive,
-  mirrors: [...Object.values(MIRRORS), WORKERS_MIRROR],
+  mirrors: [...Object.values(MIRRORS), WORKERS_MIRROR, NEW_WORKERS_MIRROR],
   timers: ['review'],
   onElected,
   onStepDown,
@@ -40,7 +49,7 @@ const election = leaderElection<ConductorState, ConductorContext>({
 /**
  * The conductor runs workflows. It runs on every node, but only the elected leader acts. It starts each step when the
  * step's dependencies have ended, and it finishes the workflow run. Steps are ordinary runs, which the dispatcher
- * assigns. The conductor keeps all its state in the store, and every transaction checks its leadership.
+ * assigns. It also wakes durable runs that have a message. The conductor keeps all its state in the store, and every transaction checks its leadership.
  */
 export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions & Plain> = actor(conductorMessages, {
   init: (options: SchedulerOptions & Plain): ConductorState => newConductorState(options),
@@ -54,6 +63,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
     'cluster-time'(context, state, { epochMs }) {
       if (epochMs < (state.epochMs ?? -Infinity)) onClockWentBack(context, state);
       state.epochMs = epochMs;
+      processMarkers(context, state);
       reviewIfLeader(context, state);
     },
     'review-runs'(context, state) {
@@ -95,19 +105,33 @@ function onStepDown(_context: ConductorContext, state: ConductorState): void {
   ])
     known.clear();
   forgetAllDue(state.deadlines);
+  forgetMarkers(state.wakes);
 }
 
-function onStore(context: ConductorContext, state: ConductorState, event: StoreEvent<MoveContinuation>): void {
+function onStore(
+  context: ConductorContext,
+  state: ConductorState,
+  event: StoreEvent<MoveContinuation | WakeContinuation>,
+): void {
   if (state.leadership === null) {
     if (isAssigning(state.store)) election.join(context, state);
     return;
   }
   if (event.kind === 'settled') {
-    return moveSettled(context, state, event.settled.continuation, event.settled);
+    const { continuation } = event.settled;
+    if (continuation.kind === 'wake') return wakeSettled(context, state, continuation, event.settled);
+    return moveSettled(context, state, continuation, event.settled);
   }
+  if (event.mirror === NEW_WORKERS_MIRROR) return workersChanged(context, state, event.changes);
+  const markers = event.changes.filter(isMarker);
+  if (markers.length > 0) markersChanged(context, state, markers);
   if (event.mirror === WORKERS_MIRROR) for (const runId of state.broadcasting) state.runsToCheck.add(runId);
-  for (const change of event.changes) noteChange(state, event.mirror, change);
+  for (const change of event.changes) if (!isMarker(change)) noteChange(state, event.mirror, change);
   reviewRuns(context, state);
+}
+
+function isMarker({ key }: Change): boolean {
+  return key.startsWith(KEYS.durableEvents);
 }
 
 /** After the clock goes back, the deadlines stored in runs may be too far in the future. */

@@ -13,10 +13,11 @@ import type { SchedulerOptions } from '../options.js';
 import { newDueTimes, type DueTimes } from '../../runtime/collections/timer-heap.js';
 import type { Leadership } from '../election/leadership.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
+import { newWakes, type WakeContinuation, type Wakes } from '../durable/waker.js';
 
 /** The API actor's responses to a request to cancel a step. See `schedulerAnswers`. */
 const cancelResponses = messages('cancel-answer', {
-  cancelled: { executionId: t.string },
+  cancelled: { executionId: t.string, isRequested: t.optional(t.bool) },
   'not-cancelled': { executionId: t.string, reason: t.string, isOpen: t.optional(t.bool) },
   'scheduler-failed': { error: t.string, mayHaveHappened: t.bool },
 });
@@ -44,7 +45,7 @@ export type MoveContinuation = { readonly kind: 'move'; readonly runId: string }
 
 export interface ConductorState extends KnowsTime {
   readonly options: SchedulerOptions;
-  readonly store: StoreClient<MoveContinuation>;
+  readonly store: StoreClient<MoveContinuation | WakeContinuation>;
   leadership: Leadership | null;
   /** The ids of the workflow runs to check, because they may have changed. */
   readonly runsToCheck: Set<string>;
@@ -65,6 +66,7 @@ export interface ConductorState extends KnowsTime {
   readonly stopping: Map<string, Set<string>>;
   /** The ids of workflow runs with a broadcast. They must be checked again when a worker joins or leaves. */
   readonly broadcasting: Set<string>;
+  readonly wakes: Wakes;
 }
 
 export function newConductorState(options: SchedulerOptions): ConductorState {
@@ -81,6 +83,7 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     cancelling: new Map(),
     stopping: new Map(),
     broadcasting: new Set(),
+    wakes: newWakes(),
   };
 }
 

@@ -16,6 +16,7 @@ import { isSubmissionKey, KEY_FORM } from '../../model/limits.js';
 import { rejectSubmission, respond, type Submitter } from '../../requests/responses.js';
 import { awaitSlot, claimSlot, type Create, type Slot } from '../../dispatcher/reservation/api-side.js';
 import { knownPausesOf } from '../../store/paused-tasks.js';
+import { signalExisting, signalWrites } from '../durable/signals.js';
 
 export function validateSubmissionId(submissionId: string): string | undefined {
   return isSubmissionKey(submissionId) ? undefined : `submissionId: use ${KEY_FORM}`;
@@ -40,7 +41,8 @@ export function createWithSlotIfFree(context: ApiContext, state: ApiState, submi
   if (task.executor.kind !== 'workflow' && knownPausesOf(state.store, task).length > 0) {
     return createQueued(context, state, { ...submission, execution: { ...submission.execution, hasOwnQueue: true } });
   }
-  if (!awaitSlot(context, state, submission)) createQueued(context, state, submission);
+  if (submission.signal !== undefined || !awaitSlot(context, state, submission))
+    createQueued(context, state, submission);
 }
 
 /**
@@ -94,13 +96,13 @@ export function createQueued(
 ): void {
   const { options, store } = state;
   const continuation = withStopped(submission, schedule.then);
-  const { execution } = submission;
+  const { execution, signal } = submission;
   const isPlaced = options.assigns && isAssigning(store);
   const { compare, then } = isPlaced ? placeNew(execution, recordFormOf(store)) : createExecution(execution);
   const guards = options.assigns && !isPlaced ? [isVersionUnchanged(store)] : [];
   const transaction: Transaction = {
     compare: [...compare, ...schedule.compare, ...guards],
-    then: [...then, ...schedule.then],
+    then: [...then, ...schedule.then, ...(signal ? signalWrites(execution, signal, execution.createdMs) : [])],
     else: conflictReads(execution, isPlaced),
   };
   if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, { transaction, continuation });
@@ -144,16 +146,21 @@ function keyOnlyReads({ open, done }: IdKeys, schedule: string): readonly Operat
   ];
 }
 
-/** Responds with `accepted` and the id of the new run, or of the existing run for a duplicate. */
+/**
+ * Responds with `accepted` and the id of the new run, or of the existing run for a duplicate.
+ * The existing run first gets the submission's signal, if there is one.
+ */
 export function accept(
   context: ApiContext,
+  state: ApiState,
   submission: CreateContinuation,
   executionId: string,
   isDuplicate: boolean,
 ): void {
-  const { submissionId } = submission;
+  const { submissionId, signal } = submission;
   const taskId = submission.execution.task.id;
   context.observe(observed.taskAccepted({ submissionId, taskId, executionId, isDuplicate }));
+  if (signal !== undefined && isDuplicate) return signalExisting(context, state, submission, executionId, signal);
   respond(context, submission, { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate });
 }
 

@@ -91,12 +91,12 @@ export function forgetOutboxRows(context: ApiContext, state: ApiState, request: 
   transact(context, state.store, transaction, { kind: 'outbox', step: 'forget', ...callerOf(context) });
 }
 
-export function outboxSettled(context: ApiContext, _state: ApiState, settled: Completed<OutboxContinuation>): void {
+export function outboxSettled(context: ApiContext, state: ApiState, settled: Completed<OutboxContinuation>): void {
   const { continuation, results } = settled;
   if (continuation.step === 'mark') {
     const { submission, hasRun } = continuation;
     const hadMarker = settled.kind === 'lost';
-    if (hasRun || hadMarker) return accept(context, submission, submission.execution.executionId, true);
+    if (hasRun || hadMarker) return accept(context, state, submission, submission.execution.executionId, true);
     return respond(context, continuation, { type: 'epoch-outdated' });
   }
   if (continuation.step === 'forget') return respond(context, continuation, { type: 'rows-forgotten' });

@@ -23,7 +23,7 @@ import type { RetryContinuation } from '../continuations.js';
 
 /**
  * Retries a finished run as a new run. A workflow keeps its completed steps. A workflow whose compensation failed
- * resumes the compensation.
+ * resumes the compensation. A durable function starts again with an empty journal.
  */
 export function retryRun(context: ApiContext, state: ApiState, request: RequestOf<'retry-run'>): void {
   const { inputTypes, ...untyped } = request;
@@ -54,10 +54,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const { nominalMs, generation } = run;
   const createdMs = clusterMs(context, state);
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
-  const nextId = submittedExecutionId(
-    task.id,
-    run.undo?.state === 'UNDO_FAILED' ? compensationRetryId(run) : submissionId,
-  );
+  const nextId = submittedExecutionId(task.id, resumesCompensation(run) ? compensationRetryId(run) : submissionId);
   const next = newExecution({ executionId: nextId, task, generation, ...times });
   const execution = task.executor.kind === 'workflow' ? resumedWorkflow(next, run) : next;
   const { trace, failure } = run;
@@ -77,6 +74,10 @@ function compensationRetryId({ executionId, finishedMs }: Execution): string {
   const random = randomStream(`undoing ${executionId}`);
   const parts = [finishedMs, random.between(0, RANDOM_MAX), random.between(0, RANDOM_MAX)];
   return `undoing-${parts.map((part) => part.toString(36)).join('')}`;
+}
+
+function resumesCompensation({ task, undo }: Execution): boolean {
+  return task.executor.kind === 'workflow' && undo?.state === 'UNDO_FAILED';
 }
 
 function correctedTask(run: Execution, request: RequestOf<'retry-run'>): TaskDefinition {
@@ -109,7 +110,7 @@ function validateRequest(run: Execution, task: TaskDefinition, { input }: Reques
   if (input !== undefined && withOwnInput !== undefined) {
     return `version ${withOwnInput.name} would not get this input; pass a corrected definition instead`;
   }
-  const left = run.undo?.state === 'UNDO_FAILED' ? findForgottenStep(run, task) : undefined;
+  const left = resumesCompensation(run) ? findForgottenStep(run, task) : undefined;
   return left === undefined
     ? undefined
     : `step ${left} still has to be compensated, but the definition of ${task.id} no longer has an undo for it`;

@@ -46,7 +46,7 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
   const [key, noted, open, done, schedule, openHolder] = results.map(foundIn);
   const own = (open ?? done) && submission.execution.executionId;
   const known = duplicateOf ?? own ?? expiringKeyIn(noted)?.executionId;
-  if (known !== undefined) return accept(context, submission, known, true);
+  if (known !== undefined) return accept(context, state, submission, known, true);
   const holder = expiringKeyIn(key);
   if (holder?.whileOpen === true && holder.executionId !== continuation.holderId) {
     return createUnlessKeyIsHeld(context, state, submission, holder.executionId);

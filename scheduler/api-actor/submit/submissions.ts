@@ -27,6 +27,7 @@ import { hasInputTypes, withoutBufferTypes } from '../../model/values/input-type
 import { isVersionKnown } from '../../upgrade/cluster-version.js';
 import { register } from '../schedules/register.js';
 import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../requests/batch.js';
+import { isSignalRefused } from '../durable/signals.js';
 
 /**
  * A new cluster raises its version within this time. Submissions with a trace context wait for the new version, because
@@ -35,14 +36,22 @@ import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../re
 const TRACE_WAIT_MS = 5_000;
 
 export function submit(context: ApiContext, state: ApiState, request: RequestOf<'submit'>, row?: OutboxEpoch): void {
-  const { submissionId, keepsSchedule } = request;
-  const submitter = { submissionId, replyTo: context.replyTo(), ...(keepsSchedule === true && { keepsSchedule }) };
+  const { submissionId, keepsSchedule, signal } = request;
+  const submitter = {
+    submissionId,
+    replyTo: context.replyTo(),
+    ...(keepsSchedule === true && { keepsSchedule }),
+    ...(signal && { signal }),
+  };
   const dropsBuffers = hasInputTypes(request.task) && !keepsBuffers(context, state);
   const task = dropsBuffers ? withoutBufferTypes(request.task) : request.task;
   const reason = validateSubmissionId(submissionId) ?? findDefinitionFault(task, context.calendar);
   if (reason !== undefined) return rejectSubmission(context, submitter, reason);
   if (!isReady(state)) return askToRetry(context, submitter);
   if (isTaskBlocked(context, state, submitter, task)) return;
+  if (signal !== undefined && task.schedule.kind === 'cron')
+    return rejectSubmission(context, submitter, 'signal: a schedule cannot be signalled; signal one of its runs');
+  if (signal !== undefined && isSignalRefused(context, state, submitter, signal)) return;
   if (task.schedule.kind === 'cron') return register(context, state, submissionId, task);
   if (isStoreFull(context, state, submitter)) return;
   const trace = request.trace && traceIn(request.trace);
@@ -92,7 +101,7 @@ function isReady({ epochMs, options, store }: ApiState): boolean {
 function submitRun(
   context: ApiContext,
   state: ApiState,
-  submitter: Submitter & Pick<CreateContinuation, 'keepsSchedule' | 'row'>,
+  submitter: Submitter & Pick<CreateContinuation, 'keepsSchedule' | 'row' | 'signal'>,
   task: TaskDefinition,
   trace: TraceHeaders | undefined,
 ): void {
@@ -117,7 +126,7 @@ export function submissionSettled(context: ApiContext, state: ApiState, settled:
   const duplicates = takeDuplicates(state, submission);
   finishSubmission(context, state, submission, settled);
   for (const duplicate of duplicates) {
-    if (settled.kind === 'done') accept(context, duplicate, submission.execution.executionId, true);
+    if (settled.kind === 'done') accept(context, state, duplicate, submission.execution.executionId, true);
     else finishSubmission(context, state, duplicate, settled);
   }
 }
@@ -138,7 +147,7 @@ function finishSubmission(
   const [open, done, schedule] = settled.results.map(foundIn);
   const hasRun = (open ?? done) !== undefined;
   if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
-  if (isDone || hasRun) return accept(context, submission, execution.executionId, !isDone);
+  if (isDone || hasRun) return accept(context, state, submission, execution.executionId, !isDone);
   if (hasReusableKey(execution.task)) return createUnlessKeyIsHeld(context, state, submission);
   const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
   // The planner is still applying the previous schedule change, or this write has conflicted too often.

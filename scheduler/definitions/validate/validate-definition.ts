@@ -34,6 +34,8 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | n
   if (routingError !== undefined) return routingError;
   if (task.dedupeKey !== '' && !isSubmissionKey(task.dedupeKey)) return `dedupeKey: use ${KEY_FORM}`;
   const { executor, limit } = task;
+  if (task.durable === true && executor.kind !== 'function')
+    return 'durable: only a function can be durable; remove the field';
   return (
     validateFields(FIELDS.about, task) ??
     validateRollout(task, (version) => validateWork({ ...task, ...version })) ??

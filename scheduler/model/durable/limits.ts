@@ -7,6 +7,8 @@ export const DURABLE_LIMITS = Object.freeze({
   recordsWithCompensations: 100_000,
   /** The records of one append. */
   appendLength: 300_000,
+  /** The definitions of one append's children, with their inputs. */
+  childrenLength: 500_000,
   /** The messages consumed, children created and children cancelled by one append, in total. etcd limits this. */
   appendChanges: 25,
   /** A signal is refused while the inbox has this many messages. */

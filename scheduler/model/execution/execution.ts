@@ -5,8 +5,8 @@ import { LIMITS } from '../limits.js';
 import type { TaskDefinition } from '../task.js';
 import { DEFAULT_LEASE_MS } from '../fields.js';
 import { isRemoteWorker } from '../worker-messages.js';
-import { isSnoozing } from './snooze.js';
-import { untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
+import { isSnoozing, snoozed } from './snooze.js';
+import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
 import { shortened, type StepRun } from '../workflow/steps.js';
 import { isAnyToUndo } from '../workflow/tree.js';
 import type { Attempt, AttemptOutcome, Claim, Execution, ExecutionState } from './records.js';
@@ -92,7 +92,12 @@ export function attemptFailed(
   advice: RetryAdvice = {},
 ): Execution {
   const isFree = outcome === 'handed-over' && isHandOverFree(execution);
-  const delayMs = isFree ? 0 : untilRetryMs(execution.task.retry, attemptsSpent(execution), advice, random);
+  const { retry, durable } = execution.task;
+  let delayMs: number | undefined = 0;
+  // The backoff slows down a durable run that crashes every worker that it gets.
+  if (outcome === 'lost' && durable === true && hasHandOversLeft(execution))
+    delayMs = retryDelayMs(retry, execution.attempt, random);
+  else if (!isFree) delayMs = untilRetryMs(retry, attemptsSpent(execution), advice, random);
   if (delayMs === undefined) return ended(execution, 'FAILED', outcome, atMs, detail);
   if (atMs + delayMs >= (execution.deadlineMs ?? Infinity)) return ended(execution, 'FAILED', outcome, atMs, detail);
   return { ...ended(execution, 'PENDING', outcome, atMs, detail), finishedMs: 0, notBeforeMs: atMs + delayMs };
@@ -138,6 +143,7 @@ function workerGone({ attempt, claim, task: { leaseMs } }: Execution): string {
  * Requeues a prefetched attempt that never started. The run keeps its due time, and runs even if `maxAttempts` is 1.
  */
 export function givenBack(execution: Execution, atMs: number, random: Random): Execution {
+  if (execution.task.durable === true) return snoozed(execution, atMs, 0);
   if (!hasHandOversLeft(execution)) return attemptFailed(execution, 'handed-over', atMs, GIVEN_BACK, random);
   return { ...ended(execution, 'PENDING', 'handed-over', atMs, GIVEN_BACK), finishedMs: 0 };
 }

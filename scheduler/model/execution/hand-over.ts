@@ -8,8 +8,12 @@ import { isSnoozing } from './snooze.js';
  */
 const HAND_OVERS_MAX = 100;
 
-function handOversOf({ history }: Execution): number {
-  return Math.min(HAND_OVERS_MAX, history.filter(({ outcome }) => outcome === 'handed-over').length);
+/** A durable run loses no work with its worker, so its lost attempts count as hand-overs. */
+function handOversOf({ history, task }: Execution): number {
+  const free = history.filter(
+    ({ outcome }) => outcome === 'handed-over' || (outcome === 'lost' && task.durable === true),
+  );
+  return Math.min(HAND_OVERS_MAX, free.length);
 }
 
 /** The number of attempts that count against `maxAttempts`, including a running one. */

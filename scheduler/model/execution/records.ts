@@ -121,7 +121,17 @@ export const executionType = t.object({
    */
   isSetAside: t.optional(t.bool),
   /** How many times the run has snoozed, and the attempt and time of the last snooze. From cluster version 12. */
-  snooze: t.optional(t.object({ count: t.int, attempt: t.int, atMs: t.int })),
+  snooze: t.optional(
+    t.object({
+      count: t.int,
+      attempt: t.int,
+      atMs: t.int,
+      /** For a durable run: why it waits. See `waitOf`. */
+      reason: t.optional(t.string),
+      /** For a durable run: how many times in a row it has paused. */
+      pauses: t.optional(t.int),
+    }),
+  ),
   /** Set if the run was moved to a per-task queue because its task was paused. Since cluster version 12. */
   hasOwnQueue: t.optional(t.bool),
   /** The last reported progress, which is the next attempt's checkpoint. */
@@ -135,6 +145,12 @@ export const executionType = t.object({
   canBeUndone: t.optional(t.bool),
   /** For a workflow run that is being compensated, or has been: the state and the cause. */
   undo: t.optional(compensationType),
+  /** For a run that a durable run has created: that run, and its step. Since cluster version 12. */
+  parent: t.optional(t.object({ executionId: t.string, step: t.string })),
+  /** For a durable run: how many times it has continued as new. Since cluster version 12. */
+  continued: t.optional(t.int),
+  /** For a durable run: the approximate size of its journal when it last stopped. Since cluster version 12. */
+  journalBytes: t.optional(t.int),
 });
 export type Execution = Infer<typeof executionType>;
 

@@ -7,6 +7,7 @@ import type { HttpRequest } from './executor-fields.js';
 import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
 import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
+import { attemptTimeoutMs, durableWorkOf } from '../durable/durable-run.js';
 
 /**
  * The executor normally ends a timed-out attempt and reports its output. The worker actor waits this much longer for
@@ -75,10 +76,13 @@ export const workInputType = t.object({
 });
 export type WorkInput = Infer<typeof workInputType>;
 
-export function workInput(execution: Execution, fencingToken: number): WorkInput {
+/** `startedMs` is in cluster time. Only a durable run needs it. */
+export function workInput(execution: Execution, fencingToken: number, startedMs = 0): WorkInput {
   const { executionId, attempt, nominalMs, task } = execution;
-  const { id: taskId, timeoutMs, executor, simulate } = task;
+  const { id: taskId, executor, simulate } = task;
+  const timeoutMs = attemptTimeoutMs(execution);
   let input: WorkInput = { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate };
+  if (task.durable === true) input = { ...input, durable: durableWorkOf(execution, startedMs) };
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (execution.progress !== undefined) input = { ...input, checkpoint: execution.progress.value };
   if (execution.progress?.types !== undefined) input = { ...input, checkpointTypes: execution.progress.types };

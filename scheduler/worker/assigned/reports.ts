@@ -25,6 +25,7 @@ import {
 } from './state.js';
 import { listingEnd } from '../../upgrade/cluster-version.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
+import { operationsOnReport } from '../../durable/attempt-end.js';
 
 /** The state machine for assigned attempts. The store accepts a result unless the run was reclaimed or cancelled. */
 export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAttempt>({
@@ -42,7 +43,10 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     const move = listingEnd(state.store, after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
-    const report = fenced(state, { compare, then, else: otherwise });
+    const { execution, seenSequence = 0, token } = attempt;
+    const writes =
+      after.task.durable === true ? [...then, ...operationsOnReport(execution, after, seenSequence, token)] : then;
+    const report = fenced(state, { compare, then: writes, else: otherwise });
     transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
   },
   findRun,

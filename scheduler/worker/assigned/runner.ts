@@ -40,6 +40,8 @@ import {
   type RunnerMessage,
   type RunnerState,
 } from './state.js';
+import { followWakes, messagesArrived, pollInboxes, WAKES_MIRROR, wokenRunsIn } from './inbox-calls.js';
+import { journalSettled, takeCalls } from './journal-calls.js';
 
 const store = storeHandlers<RunnerState, RunnerContext>(onStore, wake);
 const leases = leaseHandlers(onLease, store.failed);
@@ -50,6 +52,7 @@ export type AttemptMessage = Extract<
     type:
       | keyof typeof store
       | 'end-overdue'
+      | 'poll-inboxes'
       | 'prefetched-due'
       | 'review-depth'
       | 'tell-ended'
@@ -71,6 +74,7 @@ export const attemptHandlers: {
     machine.endOverdue(context, state);
     startPrefetched(context, state);
   },
+  'poll-inboxes': pollInboxes,
   'prefetched-due': prefetchedDue,
   'review-depth': reviewDepth,
   'tell-ended'(context, state) {
@@ -106,6 +110,11 @@ export const runner: Actor<RunnerState, RunnerMessage, SchedulerOptions & Plain>
     ...leases,
     'cluster-time'(_context, state, { epochMs }) {
       state.epochMs = epochMs;
+    },
+    'journal-calls'(context, state, { calls }) {
+      state.journal.executor = context.sender;
+      followWakes(context, state.store);
+      takeCalls(context, state, calls);
     },
     'review-attempts': endExpiredAttempts,
     'peers-added'(context, state) {
@@ -177,6 +186,7 @@ function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent<R
   if (event.kind === 'settled') {
     const { continuation } = event.settled;
     if (continuation.kind === 'report') reportSettled(context, state, continuation, event.settled);
+    else if (continuation.kind === 'journal') journalSettled(context, state, continuation, event.settled);
     else if (continuation.kind === 'release') releaseSettled(context, state, continuation, event.settled);
     else if (continuation.kind === 'progress') progressSettled(context, state, continuation, event.settled);
     else if (continuation.kind === 'checkpoint') checkpointRead(context, state, continuation, event.settled);
@@ -185,6 +195,8 @@ function onStore(context: RunnerContext, state: RunnerState, event: StoreEvent<R
     applyAssignments(context, state, event.changes);
     // A newly assigned task may need a shorter lease.
     keepSession(context, state);
+  } else if (event.mirror === WAKES_MIRROR) {
+    messagesArrived(context, state, wokenRunsIn(event.changes));
   } else if (isAssigning(state.store) && !state.store.mirrors.has(WORK_MIRROR)) {
     openMirror(context, state.store, WORK_MIRROR, workPrefix(context.node));
     followDispatcher(context, state.store);

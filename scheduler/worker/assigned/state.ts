@@ -23,9 +23,12 @@ import {
   type BaseWorkerState,
   type MachineContext,
 } from '../attempt/state.js';
+import type { AnyAddress } from '../../../runtime/actor/address.js';
+import type { JournalCallOf, JournalReply } from '../../model/durable/protocol.js';
 
 const runnerTimers = messages('runner', {
   'end-overdue': {},
+  'poll-inboxes': {},
   'prefetched-due': {},
   'review-attempts': {},
   'review-depth': {},
@@ -55,7 +58,13 @@ export type AnnounceContinuation = {
   readonly prefetch: number;
   readonly offer: Offer;
 };
+export type JournalContinuation = { readonly kind: 'journal' } & (
+  | { readonly step: 'journal'; readonly call: JournalCallOf<'append' | 'read'> }
+  | { readonly step: 'probe'; readonly calls: readonly JournalCallOf<'inbox'>[] }
+  | { readonly step: 'inbox'; readonly call: JournalCallOf<'inbox'>; readonly upTo?: number }
+);
 export type RunnerContinuation =
+  | JournalContinuation
   | ReportContinuation
   | ReleaseContinuation
   | ProgressContinuation
@@ -71,6 +80,8 @@ export interface AssignedAttempt extends Attempt {
   isWritingProgress?: boolean;
   /** The store revision in the response to the last progress write. */
   progressRevision?: number;
+  /** For a durable run: the `inbox` call that has no reply yet. */
+  inboxCall?: JournalCallOf<'inbox'> | undefined;
 }
 
 interface Prefetch {
@@ -119,6 +130,8 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   readonly ended: EndedAttempt[];
   /** The duration of the longest attempt in `ended`. */
   endedWorkMs: number;
+  /** `replies` are not sent yet. `executor` is the sender of the last calls, and null for a remote worker. */
+  readonly journal: { readonly replies: JournalReply[]; executor: AnyAddress | null; isPollSet: boolean };
 }
 
 /**
@@ -148,6 +161,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     prefetch: { depthMax: options.prefetch ?? 0, depth: 0, queue: [], isTimerSet: false, shortAttempts: 0 },
     ended: [],
     endedWorkMs: 0,
+    journal: { replies: [], executor: null, isPollSet: false },
   };
 }
 

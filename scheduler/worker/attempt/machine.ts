@@ -31,6 +31,9 @@ import {
   type BaseWorkerState,
   type MachineContext,
 } from './state.js';
+import { afterDurableEnd, NEEDS_DISPATCHER, NEEDS_VERSION_12 } from '../../durable/attempt-end.js';
+import type { DurableEnd } from '../../model/durable/protocol.js';
+import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
 
 export type ReportContinuation = AttemptId & { readonly kind: 'report' };
 
@@ -70,8 +73,9 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
       context.observe(resumed);
     }
     const tag = workTag.make({ executionId, token });
-    attempt.workId = context.startWork(task.executor.kind, workInput(execution, token), tag);
     attempt.startedMs = context.nowMs();
+    const input = workInput(execution, token, task.durable === true ? attemptTimeMs(context, state, attempt) : 0);
+    attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
     context.observe(observed.attemptStarted(executionId, number, token));
   }
@@ -112,13 +116,29 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const atMs = attemptTimeMs(context, state, attempt);
     if (result.snoozeMs !== undefined) this.finish(context, state, attempt, snoozed(execution, atMs, result.snoozeMs));
     else if (result.ok) this.finish(context, state, attempt, succeeded(execution, atMs, result.value, result.types));
+    else if (result.durable !== undefined) this.#durableEnded(context, state, attempt, result.durable, result.error);
     else this.fail(context, state, attempt, withTimeoutDetected(attempt, result, context.nowMs()));
+  }
+
+  #durableEnded(context: MachineContext<M>, state: S, attempt: A, end: DurableEnd, reason: string): void {
+    const { execution } = attempt;
+    const refusal = { ok: false, mayHaveHappened: false } as const;
+    if (!state.options.assigns)
+      return this.fail(context, state, attempt, { ...refusal, error: NEEDS_DISPATCHER, classes: [PERMANENT_FAILURE] });
+    if (execution.task.durable !== true && !hasReached(state.store, VERSION_12))
+      return this.fail(context, state, attempt, { ...refusal, error: NEEDS_VERSION_12 });
+    if ('seen' in end) attempt.seenSequence = end.seen;
+    const atMs = attemptTimeMs(context, state, attempt);
+    this.finish(context, state, attempt, afterDurableEnd(execution, end, reason, atMs, context.random('retry-jitter')));
   }
 
   /** Reports a failed attempt. The retry policy decides whether the run is retried. */
   fail(context: MachineContext<M>, state: S, attempt: A, failure: AttemptFailure): void {
     const { outcome = 'failed', error, mayHaveHappened, isStillRunning } = failure;
     const atMs = attemptTimeMs(context, state, attempt);
+    // An endless run outlives any number of shutdowns, so they must not add to its history.
+    if (outcome === 'handed-over' && attempt.execution.task.durable === true)
+      return this.finish(context, state, attempt, snoozed(attempt.execution, atMs, 0));
     const after = attemptFailed(attempt.execution, outcome, atMs, error, context.random('retry-jitter'), failure);
     const isVersion12 = hasReached(state.store, VERSION_12);
     const marked = isVersion12 && isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;
@@ -130,7 +150,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     assert(after.state !== 'RUNNING', 'a report must end the attempt');
     setPhase(state, attempt, 'reporting');
     if (!isSnoozing(after)) reportOutcome(context, after, context.nowMs() - attempt.startedMs);
-    attempt.after = withProgress(after, attempt.progress);
+    attempt.after = withProgress(withJournalBytes(after, attempt), attempt.progress);
     this.report(context, state, attempt);
   }
 
@@ -208,6 +228,12 @@ export function attemptTimeMs(context: AttemptContext, state: BaseWorkerState, a
   const { claim } = attempt.execution;
   if (state.epochMs !== null || claim === null) return clusterMs(context, state);
   return claim.claimedMs + (attempt.phase === 'acquiring' ? 0 : Math.floor(context.nowMs() - attempt.startedMs));
+}
+
+/** Retention counts the journal towards its size limit. */
+function withJournalBytes(after: Execution, { execution, journalBytes = 0 }: Attempt): Execution {
+  const hasGrown = journalBytes > (after.journalBytes ?? 0) && after.continued === execution.continued;
+  return hasGrown ? { ...after, journalBytes } : after;
 }
 
 function overdueMsOf({ isSole, options }: BaseWorkerState, { startedMs, timeoutMs, abortedMs }: Attempt): number {

@@ -8,6 +8,7 @@ import type { Execution, Progress } from '../../model/execution/records.js';
 import type { Offer } from '../../model/routing/offer.js';
 import type { SchedulerOptions } from '../../options.js';
 import type { HoldsLeases } from './leases.js';
+import { attemptTimeoutMs } from '../../model/durable/durable-run.js';
 
 /** The part of the context that a worker uses. A remote worker's session provides its own implementation. */
 export type MachineContext<M extends Message> = Pick<
@@ -65,10 +66,14 @@ export interface Attempt {
   after: Execution | null;
   /** Progress that is newer than `execution.progress`. It comes from this attempt or from an earlier, lost attempt. */
   progress?: Progress;
+  /** For a durable run that has suspended: the sequence of the last message that its function was given. */
+  seenSequence?: number;
+  /** For a durable run: the size of the records that this attempt has read and appended. */
+  journalBytes?: number;
 }
 
 export function newAttempt(execution: Execution, token: number): Attempt {
-  const { timeoutMs } = execution.task;
+  const timeoutMs = attemptTimeoutMs(execution);
   return { phase: 'acquiring', execution, token, workId: 0, startedMs: 0, timeoutMs, after: null };
 }
 

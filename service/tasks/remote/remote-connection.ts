@@ -9,6 +9,8 @@ import type { RequestKind, RequestQueue } from './request-queue.js';
 const KINDS: Readonly<Record<SchedulerRequest['type'], RequestKind>> = Object.freeze({
   show: 'read',
   list: 'read',
+  'read-journal': 'read',
+  'read-inbox': 'read',
   schedules: 'read',
   ticks: 'read',
   quotas: 'read',
@@ -20,6 +22,7 @@ const KINDS: Readonly<Record<SchedulerRequest['type'], RequestKind>> = Object.fr
   'choose-instance': 'read',
   // These carry a submission id, which the cluster deduplicates.
   submit: 'idempotent',
+  signal: 'idempotent',
   'submit-row': 'idempotent',
   'retry-run': 'idempotent',
   'run-schedule': 'idempotent',

@@ -1,0 +1,73 @@
+import type { Operation } from '../../protocols/coordinator/index.js';
+import type { Random } from '../../runtime/ports.js';
+import { validateInput } from '../definitions/validate/validate-definition.js';
+import { paused, suspended, waitOf } from '../model/durable/durable-run.js';
+import type { DurableEnd } from '../model/durable/protocol.js';
+import { withEffect } from '../model/execution/attempt-effect.js';
+import { attemptFailed, cancelled } from '../model/execution/execution.js';
+import type { Execution } from '../model/execution/records.js';
+import { snoozed } from '../model/execution/snooze.js';
+import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
+import { functionCall } from '../model/values/input-types.js';
+import { storedValue } from '../model/values/value-types.js';
+import { shortened } from '../model/workflow/steps.js';
+import { wakeIfUnread } from '../store/inbox.js';
+import { deleteJournal } from '../store/journal.js';
+import { pausedRunKey } from '../store/keys.js';
+import { put } from '../store/operations.js';
+import { workTypeOf } from '../model/routing/offer.js';
+
+export const NEEDS_DISPATCHER =
+  'a durable function needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd';
+export const NEEDS_VERSION_12 =
+  'a durable function needs cluster version 12; upgrade all nodes, and run them without stayAtVersion';
+
+/** The run's next state after an attempt in which its durable function did not return. */
+export function afterDurableEnd(
+  before: Execution,
+  end: DurableEnd,
+  reason: string,
+  atMs: number,
+  random: Random,
+): Execution {
+  // A producer need not know that the function is durable. The first attempt then only marks the run.
+  const run = before.task.durable === true ? before : { ...before, task: { ...before.task, durable: true } };
+  const failed = (detail: string): Execution =>
+    withEffect(attemptFailed(run, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true, true);
+  switch (end.kind) {
+    case 'suspended':
+      return suspended(run, atMs, end.untilMs ?? Infinity, reason);
+    case 'paused':
+      return paused(run, atMs, reason);
+    case 'continued': {
+      const { executor } = run.task;
+      if (executor.kind !== 'function') return failed('only a task that calls a function can continue as new');
+      const task = { ...run.task, executor: functionCall(executor.name, storedValue(end.input, end.inputTypes)) };
+      const error = validateInput(task);
+      if (error !== undefined) return failed(`cannot continue as new: ${error}`);
+      return { ...snoozed(run, atMs, 0), task, continued: (run.continued ?? 0) + 1, journalBytes: 0 };
+    }
+    default: {
+      const after = end.kind === 'failed' ? failed(reason) : cancelled(run, atMs, reason);
+      if (end.undo === undefined) return after;
+      return { ...after, undo: { state: end.undo, outcome: end.kind, detail: shortened(reason) } };
+    }
+  }
+}
+
+/** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */
+export function operationsOnReport(
+  before: Execution,
+  after: Execution,
+  seen: number,
+  token: number,
+): readonly Operation[] {
+  const { executionId } = after;
+  const wait = waitOf(after);
+  const operations: Operation[] = [];
+  if (after.continued !== before.continued) operations.push(deleteJournal(executionId));
+  if (wait !== undefined) operations.push(wakeIfUnread(executionId, seen, token));
+  if (wait?.kind === 'paused') operations.push(put(pausedRunKey(executionId), workTypeOf(after.task.executor)));
+  else if (before.snooze?.pauses !== undefined) operations.push({ kind: 'delete', key: pausedRunKey(executionId) });
+  return operations;
+}

@@ -1,0 +1,179 @@
+import { expect, it } from 'vitest';
+import type { Plain } from '../../runtime/schema/data.js';
+import { MAIL } from '../api-actor/member.fixture.js';
+import { childRunId } from '../model/durable/child-ids.js';
+import { waitOf } from '../model/durable/durable-run.js';
+import type { JournalCursor } from '../model/durable/protocol.js';
+import { KEYS } from '../store/keys.js';
+import { DurableMember, ORDER } from './durable-member.fixture.js';
+
+it('an append is stored once, leaves the run unchanged, and is read back in pages', () => {
+  const member = new DurableMember();
+  const work = member.start('a');
+  const placed = member.read(KEYS.work);
+  const records = Array.from({ length: 70 }, (_, n) => (n === 3 ? new Uint8Array([n]) : { n }));
+  for (const at of [0, ...records.keys()])
+    expect(member.call(work, { kind: 'append', at, records: [records[at]!] })()?.kind).toBe('appended');
+  expect(member.read(KEYS.work)).toEqual(placed);
+  const pages: (readonly Plain[])[] = [];
+  let cursor: JournalCursor | undefined;
+  do {
+    const page = member.request({ type: 'read-journal', executionId: 'order=a', ...(cursor && { cursor }) });
+    if (page.type !== 'journal') throw new Error(page.type);
+    pages.push(page.records);
+    cursor = page.next;
+  } while (cursor !== undefined);
+  expect([pages.length, pages.flat()]).toEqual([2, records]);
+});
+
+it('an earlier attempt cannot append, and a later one cannot overwrite a record', () => {
+  const member = new DurableMember();
+  const first = member.start('a');
+  member.call(first, { kind: 'append', at: 0, records: ['first'] });
+  member.end(first, { kind: 'suspended', seen: 0, untilMs: 0 });
+  const second = member.attemptOf('order=a')!;
+  expect([first.durable?.isFirstStart, second.durable?.isFirstStart]).toEqual([true, false]);
+  expect(member.call(first, { kind: 'append', at: 1, records: ['late'] })()).toMatchObject({ code: 'lost' });
+  expect(member.call(second, { kind: 'append', at: 0, records: ['again'] })()).toMatchObject({ code: 'invalid' });
+  expect(member.call(second, { kind: 'read' })()).toMatchObject({ records: ['first'] });
+});
+
+it('an invalid append is refused with the reason, and has no effect', () => {
+  const member = new DurableMember();
+  const work = member.start('a');
+  const child = (task: object) => ({ children: [{ step: 's', task: { ...MAIL, ...task } }] });
+  const cases = [
+    [{ records: [] }, 'at least one record'],
+    [{ at: 100_000 }, 'continue the run as new'],
+    [{ records: ['x'.repeat(300_000)] }, 'the limit is 300000'],
+    [{ consume: Array.from({ length: 26 }, String) }, 'the limit is 25'],
+    [{ consume: ['../j/000000'] }, 'not a valid message id'],
+    [child({ executor: { kind: 'shell', command: 'true' } }), 'must call a function'],
+    [child({ dedupeKey: 'k' }), 'dedupe key'],
+    [child({ timeoutMs: 0 }), 'timeoutMs'],
+  ] as const;
+  for (const [fields, reason] of cases) {
+    const reply = member.call(work, { kind: 'append', at: 0, records: [1], ...fields })();
+    expect(reply).toMatchObject({ code: 'invalid', message: expect.stringContaining(reason) });
+  }
+  expect(member.read(KEYS.durable)).toEqual([]);
+});
+
+it("a child must be in its parent's namespace", () => {
+  const member = new DurableMember();
+  member.start('a', { ...ORDER, id: 'acme:order' });
+  const append = { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: MAIL }] } as const;
+  const reply = member.call(member.attemptOf('acme:order=a')!, append)();
+  expect(reply).toMatchObject({ message: expect.stringContaining('mail is not in namespace acme') });
+});
+
+it("a parent frees the only slot for its child, and is woken by the child's result", () => {
+  const member = new DurableMember(1);
+  const parent = member.start('a');
+  member.call(parent, { kind: 'append', at: 0, records: [1], children: [{ step: 'ship', task: MAIL }] });
+  member.end(parent, { kind: 'suspended', seen: 0 });
+  const executionId = childRunId(parent.durable!.scope, 'ship', 'mail');
+  member.finish(member.attemptOf(executionId)!, { ok: true, value: 7 });
+  const body = { kind: 'child-ended', executionId, step: 'ship', state: 'SUCCEEDED', value: 7, error: '' };
+  const reply = member.call(member.attemptOf('order=a')!, { kind: 'inbox', after: 0, wait: false })();
+  expect(reply).toMatchObject({ messages: [{ body }] });
+});
+
+it('a parent hears of a cancelled child only when its handler has stopped', () => {
+  const member = new DurableMember(2, undefined, { abortGraceMs: 10_000 });
+  const parent = member.start('a');
+  member.call(parent, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: MAIL }] });
+  member.call(parent, { kind: 'append', at: 1, records: [2], cancel: [{ step: 's', taskId: 'mail' }] });
+  const childId = childRunId(parent.durable!.scope, 's', 'mail');
+  expect([member.show(childId).state, member.inbox('order=a')]).toEqual(['CANCELLED', []]);
+  member.finish(member.attemptOf(childId)!, { ok: true, value: null });
+  expect(member.inbox('order=a')).toMatchObject([{ body: { state: 'CANCELLED' } }]);
+});
+
+it('the first attempt marks a run as durable if its producer did not', () => {
+  const member = new DurableMember();
+  const first = member.start('a', { ...MAIL, id: 'order' });
+  member.end(first, { kind: 'suspended', seen: 0, untilMs: 0 });
+  expect([first.durable, first.timeoutMs]).toEqual([undefined, 1_000]);
+  expect(member.attemptOf('order=a')).toMatchObject({ attempt: 1, durable: {}, timeoutMs: 7 * 86_400_000 });
+});
+
+it('a cluster below version 12 refuses durable runs and signals with the reason', () => {
+  const member = new DurableMember(2, 11);
+  member.passMs(16_000, 200);
+  const refusal = { type: 'rejected', reason: expect.stringContaining('needs cluster version 12') };
+  expect(member.request({ type: 'submit', submissionId: 'a', task: ORDER })).toMatchObject(refusal);
+  expect(member.signal('order=a', 's')).toMatchObject(refusal);
+  member.end(member.start('b', { ...MAIL, id: 'order' }), { kind: 'suspended', seen: 0, untilMs: 0 });
+  expect(member.show('order=b').history).toMatchObject([{ detail: expect.stringContaining('cluster version 12') }]);
+  expect(member.show('order=b').task.durable).toBeUndefined();
+});
+
+it('continuing as new empties the journal, changes the input and the scope, and keeps the inbox', () => {
+  const member = new DurableMember();
+  const first = member.start('a');
+  member.call(first, { kind: 'append', at: 0, records: [1] });
+  member.signal('order=a', 's');
+  member.end(first, { kind: 'continued', input: 2 });
+  const second = member.attemptOf('order=a')!;
+  expect(second.executor).toMatchObject({ input: 2 });
+  expect(second.durable?.scope).not.toBe(first.durable?.scope);
+  expect(member.call(second, { kind: 'read' })()).toMatchObject({ records: [] });
+  expect(member.inbox('order=a')).toHaveLength(1);
+});
+
+it('a paused run backs off, and resumes as soon as a worker offers its function', () => {
+  const member = new DurableMember();
+  const offer = (types: readonly string[]): void => {
+    member.ask('n1/runner', { type: 'offer-work', offer: { types } } as never);
+    member.passMs(60, 2);
+  };
+  member.start('a');
+  for (const delayMs of [1_000, 2_000, 0]) {
+    member.end(member.attemptOf('order=a')!, { kind: 'paused', seen: 0 }, 'step "pay" is missing');
+    member.passMs(delayMs, 20);
+  }
+  const run = member.show('order=a');
+  expect(waitOf(run)).toEqual({ kind: 'paused', reason: 'step "pay" is missing', untilMs: run.snooze!.atMs + 4_000 });
+  offer(['function other']);
+  expect(member.show('order=a')).toEqual(run);
+  offer(['function noop']);
+  expect([member.running, member.read(KEYS.durableEvents)]).toEqual([['order=a'], []]);
+});
+
+it('a failed function is not retried, and `retry-run` starts it again with an empty journal', () => {
+  const member = new DurableMember();
+  const work = member.start('a');
+  member.call(work, { kind: 'append', at: 0, records: [1] });
+  member.end(work, { kind: 'failed', undo: 'UNDO_FAILED' }, 'no stock');
+  expect(member.show('order=a')).toMatchObject({ state: 'FAILED', undo: { state: 'UNDO_FAILED', outcome: 'failed' } });
+  member.request({ type: 'retry-run', executionId: 'order=a', submissionId: 'b' });
+  expect(member.attemptOf('order=b')?.durable?.isFirstStart).toBe(true);
+});
+
+it('shutdowns and lost workers use up no attempts', () => {
+  const member = new DurableMember();
+  member.start('a', { ...ORDER, retry: { ...ORDER.retry, maxAttempts: 1, initialMs: 1, maxMs: 1 } });
+  for (const outcome of ['lost', 'handed-over', 'lost'] as const)
+    member.finish(member.attemptOf('order=a')!, { ok: false, error: '', mayHaveHappened: true, outcome });
+  expect(member.show('order=a')).toMatchObject({
+    state: 'RUNNING',
+    history: [{ outcome: 'lost' }, { outcome: 'lost' }],
+  });
+});
+
+it('retention deletes the journal and the inbox with the run, and the inbox of a run that was never durable', () => {
+  const member = new DurableMember(3, undefined, { retentionMs: 5_000, retentionLeastMs: 1_000 });
+  const ids = ['order=a', 'order~k', 'order=plain'];
+  member.start('a');
+  member.start('b', { ...ORDER, dedupeKey: 'k' });
+  member.start('plain', { ...MAIL, id: 'order' });
+  for (const id of ids) {
+    member.call(member.attemptOf(id)!, { kind: 'append', at: 0, records: [1] });
+    member.signal(id, 's');
+    member.finish(member.attemptOf(id)!, { ok: true, value: null });
+  }
+  expect(member.read(KEYS.durable)).toHaveLength(5);
+  member.skipMs(130_000);
+  expect(member.read(KEYS.durable)).toEqual([]);
+});

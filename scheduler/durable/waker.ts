@@ -1,0 +1,187 @@
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import {
+  readStore,
+  type Settled,
+  type StoreClient,
+  type StoreContext,
+  type Transaction,
+} from '../../protocols/recipes/client/client.js';
+import { transactTogether } from '../../protocols/recipes/client/lanes.js';
+import type { Context } from '../../runtime/actor/context.js';
+import { clusterMs, type KnowsTime } from '../clock/cluster-time-user.js';
+import { waitOf, woken } from '../model/durable/durable-run.js';
+import { cancelled } from '../model/execution/execution.js';
+import type { SchedulerOptions } from '../options.js';
+import { findExecution, lookupOperations, type Found } from '../store/find-execution.js';
+import { CANCEL_CHILD, deleteInbox } from '../store/inbox.js';
+import { KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
+import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
+import { decodePlaced, waitElsewhere } from '../store/places.js';
+import { cancelPlaced } from '../upgrade/cluster-version.js';
+import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
+import { announcementType, decode, type Announcement } from '../model/execution/records.js';
+
+/*
+ * The conductor's part in durable runs: it processes the wake markers (see `store/inbox.ts`). For each marked run it
+ * reads the run, makes it due if it is waiting, and deletes the markers. A run that is not waiting needs nothing,
+ * because it checks its inbox when it next suspends. The transactions compare all that they depend on, so a former
+ * leader can do no harm.
+ */
+
+export interface Wakes {
+  /** The revisions of the unprocessed markers, by run id and key. */
+  readonly markers: Map<string, Map<string, number>>;
+  /** The marked runs that have no request in flight, in order of arrival. */
+  readonly waiting: Set<string>;
+  readonly inFlight: Set<string>;
+  /** The markers of paused runs, by key. They are processed when a worker with the run's function appears. */
+  readonly paused: Map<string, KeyValue>;
+}
+
+export type WakeContinuation = {
+  readonly kind: 'wake';
+  readonly executionId: string;
+  readonly keys: readonly string[];
+  /** Absent while the run is being read. Otherwise the revision of that read. */
+  readonly readRevision?: number;
+};
+
+type WakerContext = StoreContext & Pick<Context, 'wallMs'>;
+
+interface WakerState extends KnowsTime {
+  readonly options: SchedulerOptions;
+  readonly store: StoreClient;
+  readonly wakes: Wakes;
+}
+
+/** The watch cache of workers, which exists only while a run is paused. */
+export const NEW_WORKERS_MIRROR = 'new-workers';
+const IN_FLIGHT_MAX = 256;
+/** Together with a move or a cancellation, this many markers fit into one transaction of a batch. */
+const MARKERS_MAX = 48;
+const NOTHING: Transaction = Object.freeze({ compare: [], then: [], else: [] });
+
+export function newWakes(): Wakes {
+  return { markers: new Map(), waiting: new Set(), inFlight: new Set(), paused: new Map() };
+}
+
+/** Call with the changes to the keys under `KEYS.durableEvents`. */
+export function markersChanged(context: WakerContext, state: WakerState, changes: readonly Change[]): void {
+  const { store, wakes } = state;
+  for (const { key, after } of changes) {
+    if (key.startsWith(KEYS.wakes)) {
+      if (after !== undefined) noteMarker(wakes, after);
+    } else if (after === undefined) wakes.paused.delete(key);
+    else wakes.paused.set(key, after);
+  }
+  if (wakes.paused.size === 0) closeMirror(context, store, NEW_WORKERS_MIRROR);
+  else if (!store.mirrors.has(NEW_WORKERS_MIRROR)) openMirror(context, store, NEW_WORKERS_MIRROR, KEYS.workers);
+  processMarkers(context, state);
+}
+
+/** Wakes the paused runs whose function a worker has started to offer since they paused. */
+export function workersChanged(context: WakerContext, state: WakerState, changes: readonly Change[]): void {
+  for (const { before, after } of changes) {
+    const [old, worker] = [before, after].map((entry) => entry && decode(announcementType, entry));
+    if (worker === undefined || worker.value.session === '') continue;
+    for (const marker of state.wakes.paused.values()) {
+      const wasOffered = old?.value.session === worker.value.session && offers(old.value, marker);
+      if (worker.revision > marker.modRevision && offers(worker.value, marker) && !wasOffered)
+        noteMarker(state.wakes, marker);
+    }
+  }
+  processMarkers(context, state);
+}
+
+function offers({ offer }: Announcement, { value: workType }: KeyValue): boolean {
+  return offer?.types?.includes(workType as string) !== false;
+}
+
+/** Call when the conductor steps down. Requests in flight may still finish. */
+export function forgetMarkers(wakes: Wakes): void {
+  for (const known of Object.values(wakes)) known.clear();
+}
+
+function noteMarker({ markers, waiting, inFlight }: Wakes, { key, modRevision }: KeyValue): void {
+  const executionId = lastPartOf(key);
+  markers.set(executionId, (markers.get(executionId) ?? new Map<string, number>()).set(key, modRevision));
+  if (!inFlight.has(executionId)) waiting.add(executionId);
+}
+
+/** Call when markers have been noted, and when the cluster time has become known. */
+export function processMarkers(context: WakerContext, state: WakerState): void {
+  const { markers, waiting, inFlight } = state.wakes;
+  if (state.epochMs === null) return;
+  for (const executionId of waiting) {
+    if (inFlight.size >= IN_FLIGHT_MAX) return;
+    waiting.delete(executionId);
+    inFlight.add(executionId);
+    const own = markers.get(executionId)!;
+    const cancelKey = wakeKey(CANCEL_CHILD, executionId);
+    // A cancellation may leave the run waiting, so it must not delete the other markers.
+    const keys = own.has(cancelKey) ? [cancelKey] : [...own.keys()].slice(0, MARKERS_MAX);
+    read(context, state, { kind: 'wake', executionId, keys });
+  }
+}
+
+function read(context: WakerContext, { store }: WakerState, wake: WakeContinuation, place?: string): void {
+  const markers = wake.keys.map((key): Operation => ({ kind: 'get', key }));
+  readStore(context, store, [...markers, ...lookupOperations(wake.executionId, place)], wake);
+}
+
+export function wakeSettled(context: WakerContext, state: WakerState, wake: WakeContinuation, settled: Settled): void {
+  const { executionId, keys, readRevision } = wake;
+  if (settled.kind !== 'done') return finish(context, state, wake, 0);
+  if (readRevision !== undefined) return finish(context, state, wake, readRevision);
+  const markers = settled.results.slice(0, keys.length).flatMap((result) => foundIn(result) ?? []);
+  if (markers.length === 0) return finish(context, state, wake, settled.revision);
+  const found = findExecution(settled.results.slice(keys.length));
+  if (found.movedTo !== undefined) return read(context, state, wake, found.movedTo);
+  const change = changeOf(context, state, wake, found);
+  if (change === undefined) return finish(context, state, wake, settled.revision);
+  const transaction: Transaction = {
+    compare: [...change.compare, ...markers.map(({ key, modRevision }) => isUnchanged(key, modRevision))],
+    then: [...change.then, ...markers.map(({ key }): Operation => ({ kind: 'delete', key }))],
+    else: [],
+  };
+  transactTogether(context, state.store, 'wakes', transaction, { ...wake, readRevision: settled.revision });
+}
+
+/** Returns undefined if this build cannot decode the run. The markers then stay for another conductor. */
+function changeOf(
+  context: WakerContext,
+  state: WakerState,
+  { executionId, keys }: WakeContinuation,
+  { open, placed, execution }: Found,
+): Transaction | undefined {
+  if (open === undefined) {
+    // Retention deletes the inbox of a finished durable run. Any other inbox has no owner.
+    if (execution?.task.durable === true) return NOTHING;
+    return { compare: [isAbsent(openKey(executionId))], then: [deleteInbox(executionId)], else: [] };
+  }
+  const before = placed && decodePlaced(placed);
+  if (before === undefined) return placed === undefined ? NOTHING : undefined;
+  const run = before.value.execution;
+  const nowMs = clusterMs(context, state);
+  if (keys[0] === wakeKey(CANCEL_CHILD, executionId)) {
+    const reason = 'cancelled by its parent';
+    return cancelPlaced(state, before, cancelled(run, nowMs, reason), { reason });
+  }
+  return waitOf(run) !== undefined && run.notBeforeMs > nowMs ? waitElsewhere(before, woken(run, nowMs)) : NOTHING;
+}
+
+/** Forgets the request's markers, unless they were written again after `revision`. The others are tried again. */
+function finish(
+  context: WakerContext,
+  state: WakerState,
+  { executionId, keys }: WakeContinuation,
+  revision: number,
+): void {
+  const { markers, waiting, inFlight } = state.wakes;
+  const own = markers.get(executionId);
+  if (!inFlight.delete(executionId)) return;
+  for (const key of keys) if ((own?.get(key) ?? Infinity) <= revision) own!.delete(key);
+  if (own?.size === 0) markers.delete(executionId);
+  else if (own !== undefined) waiting.add(executionId);
+  processMarkers(context, state);
+}

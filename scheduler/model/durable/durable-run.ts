@@ -1,0 +1,71 @@
+import type { Execution } from '../execution/records.js';
+import { isSnoozing, snoozed } from '../execution/snooze.js';
+import { LIMITS } from '../limits.js';
+import { shortened } from '../workflow/steps.js';
+import type { DurableWork } from './protocol.js';
+import { hasStarted } from '../execution/attempt-effect.js';
+
+/*
+ * A durable run is a run whose task has `durable`. Its waits are snoozes with a reason, so a waiting run is PENDING and
+ * has used no attempt.
+ */
+
+/** Why a durable run is waiting. A paused run is tried again at `untilMs`. */
+export interface Wait {
+  readonly kind: 'suspended' | 'paused';
+  readonly reason: string;
+  /** In cluster time. Absent if only a message ends the wait. */
+  readonly untilMs?: number;
+}
+
+const FIRST_PAUSE_MS = 1_000;
+const LONGEST_PAUSE_MS = 300_000;
+
+/** Returns undefined unless the run is durable and is waiting for a time, a message or matching code. */
+export function waitOf(execution: Execution): Wait | undefined {
+  const { snooze, notBeforeMs } = execution;
+  if (snooze?.reason === undefined || !isSnoozing(execution)) return undefined;
+  const kind = snooze.pauses === undefined ? 'suspended' : 'paused';
+  const isEndless = notBeforeMs >= snooze.atMs + LIMITS.delayMs;
+  return { kind, reason: snooze.reason, ...(!isEndless && { untilMs: notBeforeMs }) };
+}
+
+/** A wait beyond the longest delay ends after that delay, and the function then suspends again. */
+export function suspended(execution: Execution, atMs: number, untilMs: number, reason: string): Execution {
+  const after = snoozed(execution, atMs, untilMs - atMs);
+  return untilMs <= atMs ? after : { ...after, snooze: { ...after.snooze!, reason: shortened(reason) } };
+}
+
+/** The delay doubles with each consecutive pause. */
+export function paused(execution: Execution, atMs: number, reason: string): Execution {
+  const pauses = execution.snooze?.pauses ?? 0;
+  const delayMs = Math.min(FIRST_PAUSE_MS << Math.min(pauses, 16), LONGEST_PAUSE_MS);
+  const after = suspended(execution, atMs, atMs + delayMs, reason);
+  return { ...after, snooze: { ...after.snooze!, pauses: pauses + 1 } };
+}
+
+/** Makes a waiting run due. */
+export function woken(execution: Execution, atMs: number): Execution {
+  const { reason: _reason, ...snooze } = execution.snooze!;
+  return { ...execution, notBeforeMs: atMs, snooze };
+}
+
+/** Includes the creation time, because a run with a dedupe key can reuse the id of a deleted run. */
+export function scopeOf({ executionId, createdMs, continued = 0 }: Execution): string {
+  return `${executionId}.${createdMs.toString(36)}.${continued}`;
+}
+
+export function durableWorkOf(execution: Execution, startedMs: number): DurableWork {
+  const isFirstStart = execution.attempt === 1 && execution.snooze === undefined;
+  return { scope: scopeOf(execution), isFirstStart, startedMs };
+}
+
+/** The steps of a durable function have their own timeouts. Only the deadline of a workflow limits its attempt. */
+export function attemptTimeoutMs({ task, deadlineMs }: Execution): number {
+  return task.durable === true && deadlineMs === undefined ? LIMITS.timeoutMs : task.timeoutMs;
+}
+
+/** Whether cancelling the run sends it a message, so that it can compensate, instead of ending it. */
+export function cancelsItself(execution: Execution): boolean {
+  return execution.task.durable === true && (execution.state === 'RUNNING' || hasStarted(execution));
+}

@@ -1,0 +1,37 @@
+import { t, type Infer } from '../../runtime/schema/schema.js';
+import { inboxMessageType, journalCursorType } from '../model/durable/protocol.js';
+
+export const signalType = t.object({
+  /** Made by the client, in the form of a submission id. Resending a request with the same id adds no second signal. */
+  id: t.string,
+  name: t.string,
+  value: t.plain,
+  types: t.optional(t.plain),
+  /** A run gets one signal for each dedupe key within `DURABLE_LIMITS.signalKeyMs`. */
+  key: t.optional(t.string),
+});
+export type Signal = Infer<typeof signalType>;
+
+export const durableRequests = {
+  /**
+   * Adds a signal to a run's inbox. `task~key` also names the run that holds a reusable dedupe key. Response:
+   * `signalled`, `not-signalled`, `rejected` or `scheduler-failed`.
+   */
+  signal: { executionId: t.string, signal: signalType },
+  /** Reads a page of a run's journal, by default the first. Response: `journal`, `rejected` or `scheduler-failed`. */
+  'read-journal': { executionId: t.string, cursor: t.optional(journalCursorType) },
+  /**
+   * Reads a page of a run's unconsumed messages, starting after the sequence `after`. Response: `inbox` or
+   * `scheduler-failed`.
+   */
+  'read-inbox': { executionId: t.string, after: t.optional(t.int) },
+};
+
+export const durableAnswers = {
+  /** The signal is stored. `isDuplicate` is true if an earlier request had stored it. */
+  signalled: { executionId: t.string, isDuplicate: t.bool },
+  'not-signalled': { executionId: t.string, code: t.oneOf('unknown-run', 'ended', 'inbox-full'), reason: t.string },
+  /** If `next` is set, pass it as `cursor` to get the next page. A run that is not durable has no records. */
+  journal: { records: t.array(t.plain), next: t.optional(journalCursorType) },
+  inbox: { messages: t.array(inboxMessageType), hasMore: t.bool },
+};

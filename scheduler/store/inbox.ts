@@ -1,0 +1,109 @@
+import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
+import type { Transaction } from '../../protocols/recipes/client/client.js';
+import { DURABLE_LIMITS } from '../model/durable/limits.js';
+import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
+import { reasonOf } from '../model/execution/execution.js';
+import { decode, type Execution } from '../model/execution/records.js';
+import { hashOf } from '../model/user-key.js';
+import { jsonLength, storedValue } from '../model/values/value-types.js';
+import { inboxKey, inboxPrefix, inKey, lastPartOf, openKey, wakeKey } from './keys.js';
+import { isAbsent, isPresent, put } from './operations.js';
+
+/*
+ * A sender writes a message and a wake marker, without reading or changing the run. The conductor then makes the run
+ * due if it is waiting, and deletes the marker. A run that is about to wait checks its inbox in the same transaction.
+ * Whichever of the two transactions commits first, a marker exists after the later one, so no message is missed.
+ *
+ * A message's sequence is the revision that created it. Its id starts with the time, which orders the messages of
+ * one revision.
+ */
+
+export const CANCEL_MESSAGE = 'cancel';
+/** The name of the marker that asks the conductor to cancel a child. */
+export const CANCEL_CHILD = 'cancel-child';
+const PAGE = 32;
+
+/** `name` must be unique among the run's messages. */
+export function sendMessage(executionId: string, name: string, message: StoredMessage): readonly Operation[] {
+  return putMessage(executionId, `${inKey(message.atMs)}-${name}`, message);
+}
+
+function putMessage(executionId: string, id: string, message: StoredMessage): readonly Operation[] {
+  return [put(inboxKey(executionId, id), message), putMarker(executionId, id)];
+}
+
+export function putMarker(executionId: string, name: string): Operation {
+  return put(wakeKey(name, executionId), '');
+}
+
+/** Asks an open durable run to cancel itself. Repeating the request changes nothing. */
+export function requestCancellation(executionId: string, atMs: number, reason: string): Transaction {
+  const then = putMessage(executionId, CANCEL_MESSAGE, { atMs, body: { kind: 'cancel', reason } });
+  const once: Operation = { kind: 'txn', compare: [isAbsent(inboxKey(executionId, CANCEL_MESSAGE))], then, else: [] };
+  return { compare: [isPresent(openKey(executionId))], then: [once], else: [] };
+}
+
+/** The message that reports the end of a child to its parent. Undefined for other runs. */
+export function childEndOf(after: Execution): StoredMessage | undefined {
+  const { executionId, parent, state, history, result, resultTypes, finishedMs } = after;
+  if (parent === undefined || state === 'PENDING' || state === 'RUNNING') return undefined;
+  const last = history.at(-1);
+  const error = state === 'SUCCEEDED' ? '' : state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
+  const isTooLong = jsonLength(result) > DURABLE_LIMITS.signalLength;
+  const value = isTooLong
+    ? { value: { notKept: `the result has more than ${DURABLE_LIMITS.signalLength} characters of JSON` } }
+    : storedValue(result, resultTypes);
+  return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, state, error, ...value } };
+}
+
+export function sendChildEnd(parentId: string, childId: string, message: StoredMessage): readonly Operation[] {
+  return sendMessage(parentId, hashOf(childId), message);
+}
+
+/** Add this to the transaction that ends a run. */
+export function messagesOnEnd(after: Execution): readonly Operation[] {
+  const message = childEndOf(after);
+  return message === undefined ? [] : sendChildEnd(after.parent!.executionId, after.executionId, message);
+}
+
+/** Add this to the transaction that suspends a run. It wakes the run if the inbox has a message after `seen`. */
+export function wakeIfUnread(executionId: string, seen: number, token: number): Operation {
+  const key = inboxPrefix(executionId);
+  const isAllRead = { key, prefix: true, target: 'create', operator: '<', operand: seen + 1 } as const;
+  return { kind: 'txn', compare: [isAllRead], then: [], else: [putMarker(executionId, String(token))] };
+}
+
+export function deleteInbox(executionId: string): Operation {
+  return { kind: 'delete-prefix', prefix: inboxPrefix(executionId) };
+}
+
+/** Finds the key of one message after `after`, if there is any. */
+export function probeInbox(executionId: string, after: number): Operation {
+  return { kind: 'range', prefix: inboxPrefix(executionId), limit: 1, keysOnly: true, minCreateRevision: after + 1 };
+}
+
+/** Reads a page of the messages after `after`, or with `upTo`, all messages up to that sequence. */
+export function readInbox(executionId: string, after: number, upTo?: number): Operation {
+  const bounds = upTo === undefined ? { limit: PAGE } : { limit: 0, maxCreateRevision: upTo };
+  const sort = { by: 'create', order: 'ascending' } as const;
+  return { kind: 'range', prefix: inboxPrefix(executionId), minCreateRevision: after + 1, sort, ...bounds };
+}
+
+export type InboxPage = { readonly messages: readonly InboxMessage[]; readonly hasMore: boolean };
+
+/**
+ * Interprets the result of `readInbox`. A page must not end within a sequence. If the result holds only a part of one
+ * sequence, this returns that sequence, and the caller reads again with it as `upTo`.
+ */
+export function inboxPageIn([result]: readonly OperationResult[], upTo: number | undefined): InboxPage | number {
+  const { found, more } = result?.kind === 'range' ? result : { found: [], more: false };
+  const last = found.at(-1)?.createRevision;
+  const whole = more ? found.filter(({ createRevision }) => createRevision !== last) : found;
+  if (whole.length === 0 && last !== undefined) return last;
+  return { messages: whole.flatMap((entry) => messageIn(entry) ?? []), hasMore: more || upTo !== undefined };
+}
+
+function messageIn(entry: KeyValue): InboxMessage | undefined {
+  const stored = decode(storedMessageType, entry)?.value;
+  return stored && { id: lastPartOf(entry.key), sequence: entry.createRevision, ...stored };
+}

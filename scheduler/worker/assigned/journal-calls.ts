@@ -1,0 +1,111 @@
+import { MERGE, readStore, type Outcome, type Settled } from '../../../protocols/recipes/client/client.js';
+import { flushLane, transactTogether } from '../../../protocols/recipes/client/lanes.js';
+import { plainSizeBytes } from '../../../protocols/store/index.js';
+import { appendTransaction, whyNotAppended } from '../../durable/append.js';
+import type { JournalCall, JournalCallOf } from '../../model/durable/protocol.js';
+import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js';
+import { openKey } from '../../store/keys.js';
+import { foundIn } from '../../store/operations.js';
+import { attemptTimeMs } from '../attempt/machine.js';
+import { holdInboxCalls, inboxProbed, inboxRead } from './inbox-calls.js';
+import { attemptOfCall, idOf, refuse, refuseAsLost, sendReplies } from './journal-replies.js';
+import {
+  fenced,
+  type AssignedAttempt,
+  type JournalContinuation,
+  type RunnerContext,
+  type RunnerState,
+} from './state.js';
+
+const LANE = 'journal';
+
+/**
+ * Serves the calls of durable attempts. The worker keeps no copy of a journal, so another member can take over a
+ * remote worker's session, and the worker only has to repeat its calls.
+ */
+export function takeCalls(context: RunnerContext, state: RunnerState, calls: readonly JournalCall[]): void {
+  const inboxCalls: JournalCallOf<'inbox'>[] = [];
+  for (const call of calls) {
+    const attempt = attemptOfCall(state, call);
+    if (attempt === undefined) refuseAsLost(state, call);
+    else if (attempt.execution.task.durable !== true) refuse(state, call, 'the run is not durable');
+    else if (call.kind === 'append') append(context, state, attempt, call);
+    else if (call.kind === 'read') read(context, state, call);
+    else inboxCalls.push(call);
+  }
+  // The executor has already collected the calls of one tick.
+  flushLane(context, state.store, LANE);
+  if (inboxCalls.length > 0) holdInboxCalls(context, state, inboxCalls);
+  sendReplies(context, state);
+}
+
+export function journalSettled(
+  context: RunnerContext,
+  state: RunnerState,
+  continuation: JournalContinuation,
+  settled: Settled,
+): void {
+  if (continuation.step === 'probe') inboxProbed(context, state, continuation.calls, settled);
+  else if (continuation.step === 'inbox') inboxRead(context, state, continuation, settled);
+  else {
+    const { call } = continuation;
+    const attempt = attemptOfCall(state, call);
+    if (attempt === undefined) refuseAsLost(state, call);
+    else if (call.kind === 'append') appendSettled(context, state, attempt, call, settled);
+    else readSettled(context, state, attempt, call, settled);
+  }
+  if (settled.left === 0) sendReplies(context, state);
+}
+
+function append(
+  context: RunnerContext,
+  state: RunnerState,
+  attempt: AssignedAttempt,
+  call: JournalCallOf<'append'>,
+): void {
+  const transaction = appendTransaction(attempt.assignment, call, attemptTimeMs(context, state, attempt));
+  if (typeof transaction === 'string') return refuse(state, call, transaction);
+  const continuation = { kind: 'journal', step: 'journal', call } as const;
+  transactTogether(context, state.store, LANE, fenced(state, transaction), continuation, MERGE);
+}
+
+function appendSettled(
+  context: RunnerContext,
+  state: RunnerState,
+  attempt: AssignedAttempt,
+  call: JournalCallOf<'append'>,
+  outcome: Outcome,
+): void {
+  if (outcome.kind === 'failed') {
+    if (outcome.error !== 'invalid') return append(context, state, attempt, call);
+    return refuse(state, call, `the cluster's store refused the append: ${outcome.detail ?? outcome.error}`);
+  }
+  const result = outcome.kind === 'done' ? 'stored' : whyNotAppended(attempt.assignment, outcome.results);
+  if (result === 'lost') return refuseAsLost(state, call);
+  if (result === 'conflict')
+    return refuse(state, call, `the journal already has a record ${call.at}, or a child for one of these steps`);
+  attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(call.records);
+  state.journal.replies.push({ kind: 'appended', ...idOf(call) });
+}
+
+function read(context: RunnerContext, state: RunnerState, call: JournalCallOf<'read'>): void {
+  const { executionId, cursor = FIRST_CURSOR } = call;
+  const reads = [readJournal(executionId, cursor), { kind: 'get', key: openKey(executionId), keysOnly: true } as const];
+  readStore(context, state.store, reads, { kind: 'journal', step: 'journal', call });
+}
+
+function readSettled(
+  context: RunnerContext,
+  state: RunnerState,
+  attempt: AssignedAttempt,
+  call: JournalCallOf<'read'>,
+  outcome: Outcome,
+): void {
+  if (outcome.kind === 'failed') return read(context, state, call);
+  const { executionId, cursor = FIRST_CURSOR } = call;
+  if (outcome.results.map(foundIn)[1]?.modRevision !== attempt.assignment.revision) return refuseAsLost(state, call);
+  const page = journalPageIn(executionId, cursor, outcome.results);
+  if (page === undefined) return refuse(state, call, `the journal is damaged after record ${cursor.from}`);
+  attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(page.records);
+  state.journal.replies.push({ kind: 'records', ...idOf(call), ...page });
+}
