@@ -10,6 +10,7 @@ import type { ForecastObservation } from './scheduler/workloads/forecaster.js';
 import type { GuardObservation } from './scheduler/workloads/guarded-resource.js';
 import type { SessionDeleted } from './scheduler/remote/session-watcher.js';
 import type { IntruderObservation } from './scheduler/workloads/intruder.js';
+import type { ScriptObservation } from './scheduler/durable/scripted-executor.js';
 
 /**
  * Emitted when a node starts, if the scenario mixes different builds of the software. `newest` is the highest cluster
@@ -33,6 +34,7 @@ type Watched =
   | GuardObservation
   | IntruderObservation
   | SessionDeleted
+  | ScriptObservation
   | OperatorObservation;
 
 /** Observations that a correct run never emits. */

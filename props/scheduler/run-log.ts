@@ -161,7 +161,9 @@ export class RunLog implements Observer {
     if (work.abortedMs !== undefined) return;
     work.result = result;
     const { works, snoozes } = this.#runOf(work.input.executionId);
-    if (result.snoozeMs !== undefined) snoozes.push(...works.splice(works.indexOf(work), 1));
+    const waits =
+      result.durable !== undefined && result.durable.kind !== 'failed' && result.durable.kind !== 'cancelled';
+    if (result.snoozeMs !== undefined || waits) snoozes.push(...works.splice(works.indexOf(work), 1));
   }
 
   #end(key: string, atMs: number): Work | undefined {

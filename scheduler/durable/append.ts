@@ -107,8 +107,8 @@ function validateChanges(parent: Execution, { consume = [], children = [], cance
 /** A worker's token may not allow submissions, so a child can only call a function, within its parent's namespace. */
 function validateChild(parent: Execution, task: TaskDefinition): string | undefined {
   const namespace = namespaceOf(parent.executionId);
-  if (task.executor.kind !== 'function' || task.rollout?.versions.some(({ executor }) => executor.kind !== 'function'))
-    return 'a child must call a function';
+  const works = [task, task.onFailure ?? task, ...(task.rollout?.versions ?? [])];
+  if (works.some(({ executor }) => executor.kind !== 'function')) return 'a child must call a function';
   if (task.schedule.kind === 'cron' || task.dedupeKey !== '') return 'a child cannot have a schedule or a dedupe key';
   if (namespace !== '' && namespaceOf(task.id) !== namespace) return `${task.id} is not in namespace ${namespace}`;
   return findDefinitionFault(task, null);

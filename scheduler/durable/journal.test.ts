@@ -49,6 +49,18 @@ it('an invalid append is refused with the reason, and has no effect', () => {
     [{ consume: Array.from({ length: 26 }, String) }, 'the limit is 25'],
     [{ consume: ['../j/000000'] }, 'not a valid message id'],
     [child({ executor: { kind: 'shell', command: 'true' } }), 'must call a function'],
+    [
+      child({
+        onFailure: {
+          retry: MAIL.retry,
+          timeoutMs: 1,
+          leaseMs: 500,
+          simulate: MAIL.simulate,
+          executor: { kind: 'shell', command: 'true' },
+        },
+      }),
+      'must call a function',
+    ],
     [child({ dedupeKey: 'k' }), 'dedupe key'],
     [child({ timeoutMs: 0 }), 'timeoutMs'],
   ] as const;

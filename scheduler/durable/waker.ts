@@ -130,7 +130,7 @@ function read(context: WakerContext, { store }: WakerState, wake: WakeContinuati
 }
 
 export function wakeSettled(context: WakerContext, state: WakerState, wake: WakeContinuation, settled: Settled): void {
-  const { executionId, keys, readRevision } = wake;
+  const { keys, readRevision } = wake;
   if (settled.kind !== 'done') return finish(context, state, wake, 0);
   if (readRevision !== undefined) return finish(context, state, wake, readRevision);
   const markers = settled.results.slice(0, keys.length).flatMap((result) => foundIn(result) ?? []);

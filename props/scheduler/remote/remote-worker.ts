@@ -1,5 +1,5 @@
 import { actor, type ActorSpec } from '../../../runtime/actor/actor.js';
-import { addressOf } from '../../../runtime/actor/address.js';
+import { addressOf, type AnyAddress } from '../../../runtime/actor/address.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
 import type { Offer, WorkInput } from '../../../scheduler/index.js';
@@ -13,6 +13,7 @@ import {
 } from '../../../scheduler/remote/index.js';
 import { oneIn, pick } from '../workloads/draws.js';
 import { observingWork } from '../workloads/instrumented.js';
+import type { JournalCall } from '../../../scheduler/durable/index.js';
 
 export type RemoteWorkerParams = {
   readonly members: readonly string[];
@@ -30,6 +31,8 @@ const ownMessages = messages('remote-worker', {
   wake: {},
   repeat: { request: t.plain },
   close: {},
+  /** From the executor of durable runs, as for a member's runner. */
+  'journal-calls': { calls: t.plain },
   restart: {},
   'report-progress': { workId: t.int },
   'time-out': { workId: t.int },
@@ -43,6 +46,8 @@ interface State {
   machine: client.RemoteWorker | null;
   /** The simulated work of each running attempt, by the state machine's work id. */
   readonly running: Map<number, { readonly id: number; isAborted: boolean }>;
+  /** The sender of the last `journal-calls`. */
+  executor?: AnyAddress;
 }
 
 const PROGRESS_EVERY_MS = 400;
@@ -69,6 +74,7 @@ function portOf(context: WorkerContext, state: State): client.RemoteWorkerPort {
     startWork: (workId, work) => start(context, state, workId, work),
     abortWork: (workId) => abort(context, state, workId),
     cancelWork: (workId) => cancel(context, state, workId),
+    journalReplied: (_workId, reply) => context.send(state.executor!, { type: 'journal-replies', replies: [reply] }),
     emit({ type }) {
       if (type === 'drained') context.setTimer('close', 0, { type: 'close' });
       if (type === 'closed') context.setTimer('restart', 200, { type: 'restart' });
@@ -147,9 +153,18 @@ const remoteWorker = actor(understood, {
     renewed: receive,
     commands: receive,
     reported: receive,
+    called: receive,
     closed: receive,
     refused: receive,
     restart: connect,
+    'journal-calls'(context, state, { calls }) {
+      state.executor = context.sender;
+      const attempts = [...state.machine!.attempts.values()];
+      for (const call of calls as readonly JournalCall[]) {
+        const workId = attempts.find(({ id }) => id.fencingToken === call.fencingToken)?.workId;
+        if (workId !== undefined) client.callJournal(portOf(context, state), state.machine!, workId, call);
+      }
+    },
     repeat(context, state, { request }) {
       ask(context, state, pick(context.random('balancer'), state.params.members), request as client.WorkerRequest, 0);
     },

@@ -136,7 +136,8 @@ const outcomesMatchWork = ofEachWork((work, { works }) => {
       : `was reported as ${outcome}, which does not match the result of its work`;
   }
   const isOverdue = tookNodeMs >= input.timeoutMs;
-  const expected = result === undefined ? outcome : (result.outcome ?? (isOverdue ? 'timed-out' : 'failed'));
+  const failure = result?.durable?.kind === 'cancelled' ? 'cancelled' : isOverdue ? 'timed-out' : 'failed';
+  const expected = result === undefined ? outcome : (result.outcome ?? failure);
   if (outcome !== expected) return `was reported as ${outcome}, expected ${expected}`;
   const isCutShort = result === undefined && outcome === 'timed-out' && !isOverdue;
   return isCutShort ? `timed out after ${Math.round(tookNodeMs)} of ${input.timeoutMs} ms` : undefined;
