@@ -41,7 +41,7 @@ const election = leaderElection<DispatcherState, DispatcherContext>({
   active: observed.dispatcherActive,
   inactive: observed.dispatcherInactive,
   mirrors: [...Object.values(MIRRORS), QUOTAS_MIRROR, CLOCKS_MIRROR, RATES_MIRROR, SHORT_LEASES_MIRROR],
-  timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'place', 'whereabouts', 'queues'],
+  timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'place', 'leader-record', 'queues'],
   onElected,
   onStepDown(context, state, ended) {
     reservation.refuseAll(context, ended.reservations);
@@ -93,7 +93,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
         fillSlots(context, state);
       }),
       'answer-slot-questions': asLeader(reservation.serveRequests),
-      'tell-whereabouts': asLeader(writeLeaderRecord),
+      'write-leader-record': asLeader(writeLeaderRecord),
 
       // The queues have a dedicated store watch. All other watches are managed by the store client.
       'watch-queues': asLeader(queues.watchQueues),

@@ -15,7 +15,7 @@ const dispatcherTimers = messages('dispatcher', {
   'campaign-now': {},
   'place-next': {},
   'read-ahead': {},
-  'tell-whereabouts': {},
+  'write-leader-record': {},
   'store-breakers': {},
   'write-rate-baseline': {},
   'watch-queues': {},

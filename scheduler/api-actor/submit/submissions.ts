@@ -13,7 +13,7 @@ import {
   takeDuplicates,
   validateSubmissionId,
 } from './create.js';
-import { askForSlotsNow, countGiven } from '../../dispatcher/reservation/api-side.js';
+import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { isTaskBlocked, keepsBuffers, versionStatus } from '../version-gate.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
 import type { ApiContext, ApiState } from '../state.js';
@@ -87,7 +87,7 @@ export function submitMany(context: ApiContext, state: ApiState, request: Submit
     isAllowed ||= !isTaskBlocked(context, state, submitter, task) && !isStoreFull(context, state, submitter);
     if (isAllowed) submitRun(context, state, submitter, task, undefined);
   });
-  askForSlotsNow(context, state);
+  askForSlots(context, state);
 }
 
 function isReady({ epochMs, options, store }: ApiState): boolean {

@@ -119,14 +119,9 @@ function lineOf<S extends Submission>({ slotLines }: ApiState<S>, task: TaskDefi
 
 /** Requests slots for each priority that has waiting submissions and no request in flight, highest priority first. */
 export function askForSlots(context: ApiContext, state: ApiState): void {
+  context.cancelTimer('slots');
   const lines = [...state.slotLines.values()].sort((left, right) => right.priority - left.priority);
   for (const line of lines) askInLine(context, state, line);
-}
-
-/** Like `askForSlots`, without waiting for the timer that collects single submissions. */
-export function askForSlotsNow(context: ApiContext, state: ApiState): void {
-  context.cancelTimer('slots');
-  askForSlots(context, state);
 }
 
 function askInLine(context: ApiContext, { store }: ApiState, line: SlotLine): void {

@@ -62,10 +62,11 @@ function admit(context: DispatcherContext, state: LeaderState, pending: PendingR
   if (!isReady(state)) return refuse(context, pending, NOT_LEADER_PAUSE_MS);
   const { waiting } = state.leadership.reservations;
   const place = waiting.findLastIndex((other) => !isBefore(pending, other)) + 1;
-  // Waiting requests are served in order. A request that suits only some workers would block the rest, so it cannot
-  // wait.
-  const mayWait = pending.mayWait && state.leadership.roster.workers.every((worker) => takesAll(worker, pending));
-  if (mayWait && isSlotNear(context, state)) {
+  // Waiting requests are served in order, so a request that does not suit a busy worker would keep work from it.
+  const { workers, held } = state.leadership.roster;
+  const others = workers.filter((worker) => !takesAll(worker, pending));
+  const suitsBusyWorkers = others.length < workers.length && !others.some(({ name }) => held.has(name));
+  if (pending.mayWait && suitsBusyWorkers && isSlotNear(context, state)) {
     waiting.splice(place, 0, pending);
     return serveRequests(context, state);
   }

@@ -72,16 +72,12 @@ export function revokeOverdueStarts(context: DispatcherContext, state: LeaderSta
   for (const [executionId, { untilMs }] of state.leadership.reservations.limited) {
     if (untilMs <= nowMs) revokeIfLimited(context, state, executionId);
   }
-  if (isFenceOlder(state, PERIODIC_SHARE, nowMs)) moveFence(context, state);
+  if (nowMs >= nextRevocationMs(state)) moveFence(context, state);
 }
 
 /** When `revokeOverdueStarts` will next revoke all reservations (monotonic). Infinity if none has been made. */
-export function nextRevocationMs({ leadership, options }: LeaderState): number {
-  return leadership.reservations.fence.usedSinceMs + PERIODIC_SHARE * options.retentionLeastMs;
-}
-
-function isFenceOlder({ leadership, options }: LeaderState, share: number, nowMs: number): boolean {
-  return nowMs - leadership.reservations.fence.usedSinceMs >= share * options.retentionLeastMs;
+export function nextRevocationMs({ leadership, options }: LeaderState, share = PERIODIC_SHARE): number {
+  return leadership.reservations.fence.usedSinceMs + share * options.retentionLeastMs;
 }
 
 /**
@@ -92,7 +88,7 @@ function isFenceOlder({ leadership, options }: LeaderState, share: number, nowMs
 export function holdForRevocation(context: DispatcherContext, state: LeaderState): number {
   const { fence, limited } = state.leadership.reservations;
   const nowMs = context.nowMs();
-  const isDue = isFenceOlder(state, QUIET_SHARE, nowMs);
+  const isDue = nowMs >= nextRevocationMs(state, QUIET_SHARE);
   if (isDue) fence.quietUntilMs ??= nowMs + QUIET_MS;
   if (fence.quietUntilMs === null || fence.quietUntilMs <= nowMs) return 0;
   if (isDue && limited.size === 0) moveFence(context, state);
@@ -114,7 +110,7 @@ export function writeLeaderRecord(context: DispatcherContext, { store, leadershi
 }
 
 export function leaderRecordSettled(context: DispatcherContext, state: LeaderState, settled: Outcome): void {
-  if (settled.kind === 'failed') context.setTimer('whereabouts', RETRY_MS, { type: 'tell-whereabouts' });
+  if (settled.kind === 'failed') context.setTimer('leader-record', RETRY_MS, { type: 'write-leader-record' });
   if (settled.kind !== 'done') return;
   context.observe(observed.dispatcherAnnounced(state.leadership.token, settled.revision));
   const { fence, limited } = state.leadership.reservations;

@@ -10,11 +10,14 @@ import type { PendingRequest } from './state.js';
 const context = { node: 'n1', nowMs: () => 0 } as DispatcherContext;
 
 function workerOf(name: string, announcement: object): KnownWorker {
-  return { name, announcement, probed: { address: `${name}/runner`, session: '' } } as KnownWorker;
+  return { name, announcement, unroutedTypes: null, probed: { address: `${name}/runner`, session: '' } } as KnownWorker;
 }
 
 function requestFor(wanted: number): PendingRequest {
-  const question: Partial<PendingRequest> = { executionIds: Array.from({ length: wanted }, (_, n) => `mail=${n}`) };
+  const question: Partial<PendingRequest> = {
+    executionIds: Array.from({ length: wanted }, (_, n) => `mail=${n}`),
+    types: null,
+  };
   return question as PendingRequest;
 }
 

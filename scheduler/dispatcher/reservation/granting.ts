@@ -1,5 +1,4 @@
 import { nodeOf } from '../../../runtime/actor/address.js';
-import type { Leadership } from '../../election/leadership.js';
 import { KEYS } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import type { DispatcherContext } from '../messages.js';
@@ -29,7 +28,7 @@ export function evenSupply(context: DispatcherContext, state: LeaderState): Supp
 export function supplyForLine(context: DispatcherContext, state: LeaderState): Supply | undefined {
   const { waiting, wave } = state.leadership.reservations;
   const even = evenSupply(context, state);
-  const free = even.workers.reduce((sum, { slotsFree }) => sum + slotsFree, 0);
+  const free = even.workers.reduce((sum, worker) => sum + (takesAll(worker, waiting[0]!) ? worker.slotsFree : 0), 0);
   const wanted = waiting.reduce((sum, { executionIds }) => sum + executionIds.length, 0);
   if (free >= wanted) return even;
   return isGathering(wave, free, context.nowMs()) ? undefined : { workers: even.workers, take: takeFirstSlot };
@@ -67,7 +66,10 @@ export function grantSlots(
   for (const [{ name }, count] of counts) {
     for (const executionId of granted.splice(0, count)) slots.set(executionId, { worker: name, untilMs });
   }
-  const reserved = [...counts].map(([worker, count]) => slotsOf(leadership, worker, count));
+  const reserved = [...counts].map(([{ name, entry, announcement }, count]): Slots => {
+    const guards = [leadership.guard, isUnchanged(entry.key, entry.modRevision)];
+    return { count, worker: name, session: announcement.session, token: leadership.token, guards };
+  });
   const isLimited = request.limits.length > 0;
   context.answer(request.replyTo, {
     type: 'slots-reserved',
@@ -109,11 +111,6 @@ function takeSlots(
     counts.set(worker, (counts.get(worker) ?? 0) + 1);
   }
   return { counts, granted, heldBack };
-}
-
-function slotsOf({ guard, token }: Leadership, { name, entry, announcement }: KnownWorker, count: number): Slots {
-  const guards = [guard, isUnchanged(entry.key, entry.modRevision)];
-  return { count, worker: name, session: announcement.session, token, guards };
 }
 
 export function takesAll(worker: KnownWorker, { types }: PendingRequest): boolean {

@@ -4,6 +4,8 @@ import { sized } from '../../../checks/vitest/long-run.fixture.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
 import type { WorkInput } from '../../model/executors/work.js';
+import { workerKey } from '../../store/keys.js';
+import { put } from '../../store/operations.js';
 
 const SLOTS = 6;
 
@@ -15,8 +17,7 @@ function submit(member: Member, name: string, count: number, fields: object = {}
 }
 
 /** A member whose slots were all granted 10 ms ago, with `waiting` submissions waiting for a slot. */
-function busyMember(waiting = 2 * SLOTS): Member {
-  const member = new Member(SLOTS);
+function busyMember(waiting = 2 * SLOTS, member = new Member(SLOTS)): Member {
   member.send('ended');
   member.endOldestWork();
   submit(member, 'running', SLOTS);
@@ -49,6 +50,16 @@ describe('a slot that is freed while requests are waiting', () => {
   it('waits for most of the slots granted with it, if the tasks are short', () => {
     const member = busyMember();
     expect([[0], [1, 2, 3], [4]].map((places) => givenAfter(member, places, 1))).toEqual([0, 0, 5]);
+  });
+
+  it('is granted in the same way beside an idle worker that cannot run the task', () => {
+    const member = new Member(SLOTS);
+    const announcement = { session: 's', slots: 100, offer: { types: ['function other'] } };
+    const host = { node: 'n1', session: 'gone' };
+    member.write([put(workerKey('@idle'), { ...announcement, host })]);
+    busyMember(2 * SLOTS, member);
+    expect([[0], [1, 2, 3], [4]].map((places) => givenAfter(member, places, 1))).toEqual([0, 0, 5]);
+    expect(member.firstStates).not.toContain('PENDING');
   });
 
   it('waits no longer than its own round trip took', () => {
