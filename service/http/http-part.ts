@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { pipeline, Transform, type Readable } from 'node:stream';
+import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import type { Gate } from './access/gate.js';
 import { Listener, peerOf, REQUEST_MS, type Site } from './listener.js';
@@ -14,6 +15,8 @@ import { findEncodingError } from '../parsing/characters.js';
 const MAX_HEADER_BYTES = 16 * 1024;
 const POLL_MS = 2_000;
 const KEEP_ALIVE_MS = 60_000;
+/** The headers of a stream of lines wait this long for the first line, so that both share a write. */
+const FLUSH_HEADERS_MS = 50;
 /** The idle timeout of a connection. It does not apply while the node is preparing a response. */
 const SILENCE_MS = 70_000;
 
@@ -102,11 +105,21 @@ function sendStream(stream: Readable, type: string, { socket }: IncomingMessage,
   const abandon = (): void => void stream.destroy();
   socket.setMaxListeners(0).once('close', abandon);
   stream.once('close', () => socket.off('close', abandon));
-  // The first line may be a result that takes hours. Until the headers arrive, a client cannot tell that from an outage.
-  if (type === LINES_TYPE) response.flushHeaders();
-  // If the stream fails, the connection is closed. The headers have been sent, so there is no other way to signal the
-  // error.
+  // If the stream fails, the connection is closed. The headers may have been sent, so there is no other way to signal
+  // the error.
+  if (type === LINES_TYPE) return sendLines(stream, response);
   pipeline([stream, ...(type === EVENTS_TYPE ? [serverSentEvents()] : []), response], () => undefined);
+}
+
+/** Most of these responses are one short write. `pipeline` would cost more than that write. */
+function sendLines(lines: Readable, response: ServerResponse): void {
+  // The first line may be a result that takes hours. Until the headers arrive, a client cannot tell that from an outage.
+  const headers = setTimeout(() => response.flushHeaders(), FLUSH_HEADERS_MS);
+  lines.once('close', () => {
+    clearTimeout(headers);
+    if (!response.writableEnded) response.destroy();
+  });
+  lines.on('error', () => undefined).pipe(response);
 }
 
 function serverSentEvents(): Transform {

@@ -11,6 +11,7 @@ import { plainText, retryLater, type Reply, type RouteRequest } from '../route.j
 import type { LineConnection } from './line-connection.js';
 import { ConnectionPool } from './connection-pool.js';
 import { RequestConnection, type RequestServices } from './request-connection.js';
+import { SubmissionAudit } from './submission-audit.js';
 
 /** The most requests that may wait for a result. One token may have half of them. */
 const MAX_HELD = 200_000;
@@ -28,6 +29,7 @@ const responseLine = z.strictObject({
 /** Serves remote producers. The route streams JSON lines, so it is not part of the gRPC service. */
 export class ProducerPart implements NodePart, RequestServices {
   readonly pool: ConnectionPool;
+  readonly submissions: SubmissionAudit;
   readonly held = new ConcurrencyLimit('held requests', MAX_HELD, MAX_HELD / 2);
   readonly route: DescribedRoute = postRoute('requests', {
     name: 'sendRequests',
@@ -47,6 +49,7 @@ export class ProducerPart implements NodePart, RequestServices {
     rate: RateLimit,
   ) {
     this.pool = new ConnectionPool(rate);
+    this.submissions = new SubmissionAudit(log);
   }
 
   results(): RunResults {
@@ -64,6 +67,7 @@ export class ProducerPart implements NodePart, RequestServices {
     this.#isStopping = true;
     this.#results?.end(STOPPING);
     this.pool.hangUp(STOPPING);
+    this.submissions.flush();
   }
 
   #refusal(): Reply | undefined {

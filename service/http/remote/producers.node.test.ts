@@ -47,9 +47,11 @@ it('delivers every result when more requests are sent than may be in flight', as
   await post(ids.map((id) => submit(taskOf('many'), id)));
   const results = await post(ids.map((id) => result(`many=${id}`)));
   expect(results.map((line) => line['result'])).toEqual(ids.map(() => COUNTED));
-  const audited = node.logged.map(({ about }) => about as Record<string, string> | undefined);
-  const counts = audited.flatMap((about) => (about?.['task'] === 'many' ? Number(about['count']) : []));
-  expect(counts.reduce((sum, count) => sum + count, 0)).toBe(ids.length);
+  const audited = () =>
+    node.logged
+      .map(({ about }) => about as Record<string, string> | undefined)
+      .reduce((sum, about) => sum + (about?.['task'] === 'many' ? Number(about['count']) : 0), 0);
+  await expect.poll(audited, { timeout: 30_000 }).toBe(ids.length);
 });
 
 it('carries bytes in both directions', async () => {

@@ -17,11 +17,13 @@ import { confineReply } from '../access/namespace-scope.js';
 import { authorizeRequest, visibleReply } from '../access/verb-access.js';
 import { LineConnection } from './line-connection.js';
 import type { ConnectionPool } from './connection-pool.js';
+import type { SubmissionAudit } from './submission-audit.js';
 
 /** What the request connections of a node share. */
 export interface RequestServices {
   readonly pool: ConnectionPool;
   readonly log: Log;
+  readonly submissions: SubmissionAudit;
   /** Limits the requests that wait for an event: results, and changes of a service. */
   readonly held: ConcurrencyLimit;
   verbs(): ControlVerbs;
@@ -45,8 +47,6 @@ export class RequestConnection extends LineConnection {
   /** Each function stops waiting for one result. */
   readonly #awaited = new Set<() => void>();
   #unanswered = 0;
-  /** The submissions since the last entry in the audit log, by task. One entry each would slow the node down. */
-  readonly #submissions = new Map<string, number>();
 
   constructor(
     private readonly services: RequestServices,
@@ -56,17 +56,11 @@ export class RequestConnection extends LineConnection {
     super(services.pool, caller);
     this.once('close', () => {
       for (const stop of this.#awaited) stop();
-      this.#auditSubmissions();
     });
   }
 
   protected get owesResponses(): boolean {
     return this.#unanswered > 0 || this.#awaited.size > 0;
-  }
-
-  override sweep(): void {
-    super.sweep();
-    this.#auditSubmissions();
   }
 
   protected receive(line: string): void {
@@ -118,7 +112,7 @@ export class RequestConnection extends LineConnection {
   async #submit(request: RequestOf<'submit' | 'submit-row'>): Promise<ControlReply> {
     const { task, submissionId } = request;
     const isSchedule = task.schedule.kind === 'cron';
-    if (!isSchedule) this.#submissions.set(task.id, (this.#submissions.get(task.id) ?? 0) + 1);
+    if (!isSchedule) this.services.submissions.count(this.caller, this.source.from, task.id);
     const executionId = submittedExecutionId(task.id, submissionId);
     const run = this.services.lastResults()?.track(executionId);
     const reply = await this.services.verbs().ask(request);
@@ -173,18 +167,6 @@ export class RequestConnection extends LineConnection {
   #audit({ id: _id, ...request }: StreamRequest, status: number): void {
     if (!isForChanges(STREAM_ROLES[request.verb] ?? 'admin')) return;
     audit(this.services.log, this.caller, { ...this.source, status }, { verb: request.verb, ...namesIn(request) });
-  }
-
-  #auditSubmissions(): void {
-    for (const [task, count] of this.#submissions) {
-      audit(
-        this.services.log,
-        this.caller,
-        { ...this.source, status: 200 },
-        { verb: 'submit', task, count: `${count}` },
-      );
-    }
-    this.#submissions.clear();
   }
 }
 
