@@ -1,7 +1,6 @@
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
 import type { Random } from '../../../runtime/ports.js';
 import type { PlainObject } from '../../../runtime/schema/data.js';
-import type { Offer } from '../../../scheduler/index.js';
 import { SESSION_LIMITS } from '../../../scheduler/remote-client/index.js';
 import type { NodePlan, PlannedFault, Scenario, Setup, WorkItem } from '../../../sim/index.js';
 import { optionsOf } from '../../scheduler/drawn-options.js';
@@ -36,16 +35,19 @@ const MEMBERS = Object.freeze(['n1', 'n2', 'n3']);
 
 const properties = withSessionProperties(withLongWorkProperties(simulatedProperties(raftCoordinator.guarantees)));
 
-function workerNode(random: Random, setup: Setup, id: string, leaseMs: number, offer: Offer = {}): NodePlan {
+function workerNode(random: Random, setup: Setup, id: string, given: Partial<RemoteWorkerParams>): NodePlan {
   const { abortGraceMs = 0 } = optionsOf(setup);
   const worker = {
     members: MEMBERS,
     slots: random.between(3, 6),
-    offer,
-    leaseMs,
+    offer: {},
+    leaseMs: SESSION_LIMITS.leaseMsDefault,
     abortGraceMs,
     isBalanced: oneIn(random, 3),
+    hasHealthChecks: false,
+    ...given,
   };
+  const { offer } = worker;
   // The properties read a node's offer from its scheduler options.
   return { id, program: 'remote-worker', role: 'client', params: { worker, options: { scheduler: { offer } } } };
 }
@@ -110,7 +112,7 @@ function remoteOn(world: Scenario, coordinator: 'raft' | 'lease' | 'etcd'): Scen
       const cluster = withOptions(idle, oneIn(random, 4) ? {} : { slots: 0 });
       const leaseMs = pick(random, [2_000, 3_000, 5_000]);
       const workers = WORKERS.map((id) =>
-        workerNode(random, cluster, id, leaseMs, id === 'w3' ? { namespace: TENANT } : {}),
+        workerNode(random, cluster, id, { leaseMs, offer: id === 'w3' ? { namespace: TENANT } : {} }),
       );
       return { ...cluster, nodes: [...cluster.nodes, ...workers], workload: drawWork(random) };
     },
@@ -139,7 +141,10 @@ export const schedulerRemoteEtcdScenario: Scenario = remoteOn(schedulerEtcdScena
 
 const WORLDS = Object.freeze([schedulerRemoteRaftScenario, schedulerRemoteLeaseScenario, schedulerRemoteEtcdScenario]);
 
-/** Workers with the default lease run long attempts. The only fault is the permanent crash of a member. */
+/**
+ * Workers with the default lease run long attempts. The only fault is the permanent crash of a member. Attempts survive
+ * behind a load balancer only if it stops using that member, so these balancers have health checks.
+ */
 export const schedulerRemoteFailoverScenario: Scenario = Object.freeze<Scenario>({
   ...schedulerRemoteRaftScenario,
   name: 'scheduler-remote-failover',
@@ -153,7 +158,7 @@ export const schedulerRemoteFailoverScenario: Scenario = Object.freeze<Scenario>
     const drawn = world.setup(random, null);
     const members = { ...drawn, nodes: drawn.nodes.filter(({ id }) => !WORKERS.includes(id)) };
     const cluster = withParams(members, { options: { scheduler: { slots: 0 }, coordinator: null } });
-    const workers = WORKERS.map((id) => workerNode(random, cluster, id, SESSION_LIMITS.leaseMsDefault));
+    const workers = WORKERS.map((id) => workerNode(random, cluster, id, { hasHealthChecks: true }));
     const simulate = { minDurationMs: 1_000, maxDurationMs: 14_000 };
     const tasks = [task('once', { schedule: { kind: 'now' }, maxAttempts: 1, timeoutMs: 60_000, simulate })];
     const operations = { ...ALL_OPERATIONS, cancels: false };

@@ -23,6 +23,8 @@ export type RemoteWorkerParams = {
   readonly abortGraceMs: number;
   /** If true, each request goes to a random member, and some are repeated, as behind a load balancer. */
   readonly isBalanced: boolean;
+  /** If true, the load balancer uses only the members that responded to their last health check. */
+  readonly hasHealthChecks: boolean;
 };
 
 const ownMessages = messages('remote-worker', {
@@ -30,6 +32,7 @@ const ownMessages = messages('remote-worker', {
   redeploy: {},
   wake: {},
   repeat: { request: t.plain },
+  'check-health': {},
   close: {},
   /** From the executor of durable runs, as for a member's runner. */
   'journal-calls': { calls: t.plain },
@@ -48,9 +51,11 @@ interface State {
   readonly running: Map<number, { readonly id: number; isAborted: boolean }>;
   /** The sender of the last `journal-calls`. */
   executor?: AnyAddress;
+  readonly unhealthy: Set<string>;
 }
 
 const PROGRESS_EVERY_MS = 400;
+const HEALTH_CHECK_MS = 1_000;
 const TIMED_OUT: AttemptResult = Object.freeze({
   ok: false,
   error: 'aborted',
@@ -64,8 +69,8 @@ function portOf(context: WorkerContext, state: State): client.RemoteWorkerPort {
     nowMs: () => context.nowMs(),
     random: () => context.random('worker').between(0, 999) / 1000,
     send(requestId, address, request) {
+      ask(context, state, isBalanced ? balance(context, state) : members[address]!, request, requestId);
       const random = context.random('balancer');
-      ask(context, state, isBalanced ? pick(random, members) : members[address]!, request, requestId);
       if (!isBalanced || !oneIn(random, request.type === 'resume' ? 2 : 20)) return;
       context.setTimer(`repeat/${requestId}`, random.between(0, 300), { type: 'repeat', request });
     },
@@ -80,6 +85,24 @@ function portOf(context: WorkerContext, state: State): client.RemoteWorkerPort {
       if (type === 'closed') context.setTimer('restart', 200, { type: 'restart' });
     },
   };
+}
+
+function balance(context: WorkerContext, { params: { members }, unhealthy }: State): string {
+  const healthy = members.filter((member) => !unhealthy.has(member));
+  return pick(context.random('balancer'), healthy.length > 0 ? healthy : members);
+}
+
+/** A live member refuses this request immediately. The tag is the member, whereas the worker's requests have numbers. */
+function checkHealth(context: WorkerContext, { params }: State): void {
+  const request = { type: 'heartbeat', session: '', epoch: 0, member: '' } as const;
+  for (const member of params.members) {
+    const message = { type: 'worker-request', owner: context.node, request } as const;
+    context.ask(addressOf<SessionRequest>(member, SESSIONS_ACTOR), message, {
+      timeoutMs: HEALTH_CHECK_MS,
+      tag: member,
+    });
+  }
+  context.setTimer('health', HEALTH_CHECK_MS, { type: 'check-health' });
 }
 
 function ask(
@@ -142,12 +165,17 @@ function connect(context: WorkerContext, state: State): void {
 }
 
 function receive(context: WorkerContext, state: State, response: client.WorkerResponse): void {
-  client.receiveResponse(portOf(context, state), state.machine!, context.answerTag as number, response);
+  const tag = context.answerTag;
+  if (typeof tag === 'string') state.unhealthy.delete(tag);
+  else client.receiveResponse(portOf(context, state), state.machine!, tag as number, response);
 }
 
 const remoteWorker = actor(understood, {
-  init: (params: RemoteWorkerParams): State => ({ params, machine: null, running: new Map() }),
-  start: connect,
+  init: (params: RemoteWorkerParams): State => ({ params, machine: null, running: new Map(), unhealthy: new Set() }),
+  start(context, state) {
+    connect(context, state);
+    if (state.params.isBalanced && state.params.hasHealthChecks) checkHealth(context, state);
+  },
   on: {
     session: receive,
     renewed: receive,
@@ -165,8 +193,9 @@ const remoteWorker = actor(understood, {
         if (workId !== undefined) client.callJournal(portOf(context, state), state.machine!, workId, call);
       }
     },
+    'check-health': checkHealth,
     repeat(context, state, { request }) {
-      ask(context, state, pick(context.random('balancer'), state.params.members), request as client.WorkerRequest, 0);
+      ask(context, state, balance(context, state), request as client.WorkerRequest, 0);
     },
     wake: (context, state) => client.wakeWorker(portOf(context, state), state.machine!),
     redeploy: (context, state) =>
@@ -184,7 +213,9 @@ const remoteWorker = actor(understood, {
     },
   },
   signals: {
-    askTimedOut: () => undefined,
+    askTimedOut(_context, { unhealthy }, { tag }) {
+      if (typeof tag === 'string') unhealthy.add(tag);
+    },
     workDone(context, state, { tag }, result) {
       const workId = tag as number;
       const isAborted = state.running.get(workId)?.isAborted === true;
