@@ -28,8 +28,9 @@ const STEADY_SHARE = 1 / 20;
 /** Measures a system that has just started, with `tasks` tasks for each throughput figure. */
 export async function measureRound(place: Place, roles: readonly Role[], tasks: number): Promise<Figures> {
   const { driver, startUp } = await Driver.open(place, roles);
-  // Warm up the JIT on both paths.
+  // Warm up the JIT on each path. V8 recompiles much of the code when batches give way to single tasks.
   for (const mode of [IN_BULK, SINGLY]) await driver.tasksPerSecond(Math.ceil(tasks / 4), mode);
+  await driver.latenciesMs(Math.ceil(3 * tasks * STEADY_SHARE));
   const latenciesMs = await driver.latenciesMs(Math.ceil(tasks * STEADY_SHARE));
   const busyBeforeMs = busyMs();
   const single = await driver.tasksPerSecond(tasks, SINGLY);
