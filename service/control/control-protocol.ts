@@ -29,6 +29,8 @@ import {
   type TraceHeaders,
 } from '../../scheduler/model/index.js';
 import { issueMessage } from '../parsing/issue-message.js';
+import { isCursor } from '../run-logs/cursor.js';
+import { LOG_LIMITS, type LogPage } from '../run-logs/lines.js';
 import { ANY_ROLE, FOLLOWS_RUNS, SUBMITS_RUNS, type NeededRole } from './roles.js';
 import { decodeLine } from './wire.js';
 import type { Diagnosis } from '../status/diagnosis.js';
@@ -73,6 +75,17 @@ export const CHOICE_FIELDS = {
   hashKey: z.string().max(HASH_KEY_LENGTH).optional(),
 };
 
+export const LOG_FIELDS = {
+  after: z
+    .string()
+    .refine(isCursor, 'pass the "next" of an earlier page')
+    .optional()
+    .describe('The `next` of an earlier page.'),
+  attempt: z.int().min(1).optional(),
+  limit: z.int().min(1).max(LOG_LIMITS.pageLines).optional(),
+  tail: z.int().min(1).max(LOG_LIMITS.pageLines).optional(),
+};
+
 /** Wraps one of the actor runtime's type validators in a zod schema. */
 function checkedBy<T>(type: { check(value: unknown, name: string): string | undefined }, name: string): z.ZodType<T> {
   return z.custom<T>((value) => type.check(value, name) === undefined, {
@@ -100,6 +113,7 @@ const controlRequest = z.discriminatedUnion('verb', [
   request('forget-rows', { outbox: shortText, rows: z.array(shortText) }),
   request('cancel', { executionId: shortText }),
   request('show', { executionId: shortText }),
+  request('logs', { executionId: shortText, ...LOG_FIELDS }),
   request('list', {
     limit: z.int().min(1).max(1000),
     state: z.enum(EXECUTION_STATES).optional(),
@@ -171,6 +185,7 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], NeededRole | 
   status: 'monitor',
   diagnose: 'monitor',
   show: FOLLOWS_RUNS,
+  logs: FOLLOWS_RUNS,
   list: 'reader',
   workers: 'reader',
   quotas: 'reader',
@@ -215,6 +230,8 @@ export type ControlResult =
   | SchedulerAnswer
   | ({ readonly type: 'status'; readonly confinedTo?: string } & NodeStatus)
   | ({ readonly type: 'diagnosis' } & Diagnosis)
+  /** `page` is null if there is no such run. */
+  | { readonly type: 'logs'; readonly page: LogPage | null }
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
   | { readonly type: 'handed-over'; readonly leader: string }
   | { readonly type: 'backed-up'; readonly file: string };

@@ -6,8 +6,10 @@ import { takeBackup } from '../backup/take-backup.js';
 import { diagnose } from '../status/diagnosis.js';
 import { changeMembers, handOverLeadership, UnsettledChange } from '../membership/member-changes.js';
 import type { NodeStatus } from '../status/node-status.js';
-import { SchedulerClient } from '../client/scheduler-client.js';
-import type { ControlRequestBody, ControlReply, ControlResult } from './control-protocol.js';
+import type { LogQuery } from '../run-logs/lines.js';
+import { logsOf } from '../run-logs/node-logs.js';
+import { SchedulerClient, type RequestFailure } from '../client/scheduler-client.js';
+import type { ControlRequestBody, ControlReply, ControlResult, Result } from './control-protocol.js';
 
 type Operation = Extract<ControlRequestBody, { verb: 'backup' | 'change-members' | 'hand-over' }>;
 
@@ -26,10 +28,20 @@ export class ControlVerbs {
   /** Executes a request, ignoring its `id`. Never rejects. */
   ask(request: ControlRequestBody & { readonly id?: unknown }): Promise<ControlReply> {
     if (request.verb === 'submit') return this.#submit(request);
+    if (request.verb === 'logs') return this.readLogs(request);
     const { verb: type, id: _id, ...fields } = request;
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
     if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(request);
     return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
+  }
+
+  async readLogs(query: LogQuery): Promise<{ readonly ok: true; readonly result: Result<'logs'> } | RequestFailure> {
+    const reply = await this.scheduler.ask({ type: 'show', executionId: query.executionId });
+    if (!reply.ok) return reply;
+    const run = reply.result.type === 'shown' ? reply.result.execution : null;
+    const [logs, { readLogPage }] = await Promise.all([logsOf(this.node), import('../run-logs/read-page.js')]);
+    const page = run === null ? null : await readLogPage(logs, run, query);
+    return { ok: true, result: { type: 'logs', page } };
   }
 
   close(): void {

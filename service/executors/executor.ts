@@ -1,11 +1,12 @@
 import { setImmediate } from '../../runtime/node/real-time.js';
 import { PERMANENT_FAILURE, type AttemptResult, type WorkInput } from '../../scheduler/model/index.js';
 import type { Beat } from './progress.js';
+import type { AttemptOutput } from './run-logger.js';
 
 /** Runs attempts of one kind of task, such as shell commands or functions. */
 export interface Executor {
   /** Starts an attempt. Calls `done` once, asynchronously, unless the attempt is cancelled first. */
-  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork;
+  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat, output?: AttemptOutput): RunningWork;
 }
 
 export interface RunningWork {

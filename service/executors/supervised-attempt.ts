@@ -12,12 +12,17 @@ import { leaveUserCode } from '../process/user-code.js';
 import { AttemptTimer, type StallTotal } from './attempt-timer.js';
 import { overdueReason, type Executor, type RunningWork } from './executor.js';
 import { DEFAULT_ABORT_GRACE_MS } from '../config/executor-defaults.js';
+import type { LogStream } from '../run-logs/lines.js';
+import type { AttemptLog, LogBuffer } from '../run-logs/log-buffer.js';
+import type { AttemptOutput } from './run-logger.js';
 
 /** The cluster operations that running attempts depend on. */
 export interface ClusterLink {
   /** Whether all nodes are new enough to support progress values and handing attempts over at shutdown. */
   isUpgraded(): boolean;
   sendProgress(work: WorkInput, value: Plain, types?: ValueTypes): void;
+  /** Receives the output of the attempts. Without it, the output is discarded. */
+  readonly logs?: LogBuffer | undefined;
 }
 
 export interface AttemptTiming {
@@ -31,7 +36,7 @@ const ABORTED: AttemptFailure = Object.freeze({ ok: false, error: 'was cancelled
 const PROGRESS_EVERY_MS = 1_000;
 
 /** Supervises one attempt of any executor: its timeouts, its progress, and its release when the node shuts down. */
-export class SupervisedAttempt {
+export class SupervisedAttempt implements AttemptOutput {
   readonly #work: RunningWork;
   readonly #timeout: AttemptTimer;
   readonly #heartbeatTimeout: AttemptTimer | undefined;
@@ -45,6 +50,7 @@ export class SupervisedAttempt {
   #failure: AttemptFailure = ABORTED;
   #grace: AttemptTimer | undefined;
   #wasAborted = false;
+  #log: AttemptLog | undefined;
 
   /** Starts the work, and rethrows any error from the executor. Calls `done` once, unless `release` is called first. */
   constructor(
@@ -60,6 +66,7 @@ export class SupervisedAttempt {
       input,
       (result) => this.#workEnded(result),
       (progress, types) => this.#beat(progress, types),
+      this,
     );
     this.#timeout = new AttemptTimer(input.timeoutMs, stalledMs, () => this.#expire(overdueReason(input)));
     const { heartbeatMs } = input;
@@ -72,6 +79,11 @@ export class SupervisedAttempt {
   /** Whether the work was stopped by `abort` rather than by a timeout. */
   get wasAborted(): boolean {
     return this.#wasAborted;
+  }
+
+  /** Output is also kept after the attempt has ended, because aborted work may still be running. */
+  write(stream: LogStream, text: string): void {
+    (this.#log ??= this.cluster.logs?.open(this.input))?.write(stream, text);
   }
 
   /** Signals the work to stop. Calls `done` when the work has stopped or the grace period has expired. */

@@ -5,8 +5,8 @@ import type { Executor } from './executor.js';
 /** Wraps each attempt in a span if tracing is enabled. The span omits the output, which may contain secrets. */
 export function traced(executor: Executor, node: string): Executor {
   return {
-    run(input, done, beat) {
-      if (!isTracing()) return executor.run(input, done, beat);
+    run(input, done, beat, output) {
+      if (!isTracing()) return executor.run(input, done, beat, output);
       const span = startSpan('process', input.taskId, input.trace, {
         'messaging.message.id': input.executionId,
         'orrery.node': node,
@@ -19,7 +19,7 @@ export function traced(executor: Executor, node: string): Executor {
         else span.end('the attempt failed', { 'error.type': result.classes?.[0] ?? '_OTHER' });
         done(result);
       };
-      const work = span.within(() => executor.run({ ...input, ...span.headers }, ended, beat));
+      const work = span.within(() => executor.run({ ...input, ...span.headers }, ended, beat, output));
       const ending = (how: 'cancel' | 'kill', reason: string) => (): void => {
         span.end(reason);
         work[how]();

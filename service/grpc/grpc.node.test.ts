@@ -70,7 +70,7 @@ describe.skipIf(!hasPrograms('the API by gRPC', 'openssl'))('a client generated 
   const stream = (...args: Parameters<typeof argumentsOf>) => client.makeServerStreamRequest(...argumentsOf(...args));
 
   it('has a method for each OpenAPI operation except those of remote clients, and stable field numbers', async () => {
-    const remote = ['sendrequests', 'sendworkerrequest'];
+    const remote = ['sendrequests', 'sendworkerrequest', 'sendworkerlogs'];
     const operations = (await download('openapi.json')).toLowerCase().match(/(?<="operationid":")\w+/g);
     expect(
       Object.keys(service)

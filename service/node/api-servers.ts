@@ -16,6 +16,7 @@ import { writeRoutes } from '../http/api/write-routes.js';
 import { backupRoute, memberRoutes } from '../http/api/cluster-routes.js';
 import type { DescribedRoute } from '../http/api/described-route.js';
 import { heldBackRoute } from '../http/api/held-back-route.js';
+import { logRoutes, workerLogsRoute } from '../http/api/log-routes.js';
 import { nodeOverview } from '../http/api/node-overview.js';
 import { openApiRoute } from '../http/api/openapi.js';
 import { readRoutes } from '../http/api/read-routes.js';
@@ -62,7 +63,7 @@ export function apiServerParts(
   const changes = changesPart(verbs);
   const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
   const workers = new WorkerPart(tokens, findOutage, log);
-  const remote = [producers.route, workers.route];
+  const remote = [producers.route, workers.route, workerLogsRoute(verbs)];
   const definitions = new DefinitionsReader();
   const depth = new QueueDepthPart();
   const api = [...apiRoutes(config, verbs, definitions), changes.route, depth.route];
@@ -92,6 +93,7 @@ function apiRoutes(
   return [
     ...readRoutes(client, () => nodeOverview(config, verbs().node, verbs().status())),
     heldBackRoute(verbs),
+    ...logRoutes(verbs),
     ...scheduleReadRoutes(verbs, definitions),
     ...writeRoutes(client, definitions),
     ...bulkRoutes(client),

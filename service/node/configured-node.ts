@@ -6,6 +6,7 @@ import { HealingPart } from '../self-healing/healing-part.js';
 import type { ControlRequestBody, ControlReply } from '../control/control-protocol.js';
 import { ControlVerbs } from '../control/control-verbs.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
+import { NodeLogs } from '../run-logs/node-logs.js';
 import { schedulerPart } from './scheduler-part.js';
 import type { NodeConfig } from '../config/config.js';
 import { isMember } from '../config/topology.js';
@@ -210,9 +211,10 @@ async function clusterPartsOf(
     const definitions = readsTasks
       ? [(await import('../definitions/submit-definitions.js')).definitionsPart(config, log)]
       : [];
-    const scheduler = await schedulerPart(config, functions, log);
+    const logs = new NodeLogs(config);
+    const scheduler = await schedulerPart(config, functions, log, logs.buffer);
     // Components start in order, so a node without peers raises the cluster version before it submits or accepts work.
-    parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler);
+    parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler, logs);
     if (etcd !== undefined) parts.push(etcd.rangeWarmUpPart());
   } else if (config.tasks !== undefined) {
     const reason = `${config.node} only holds the store; move "tasks" to a member, or list this node under "members"`;

@@ -14,6 +14,7 @@ import {
 import { drainRunner, stopAcceptingWork } from '../lifecycle/shutdown.js';
 import type { WorkRouter } from '../executors/work-router.js';
 import type { ClusterLink } from '../executors/supervised-attempt.js';
+import type { LogBuffer } from '../run-logs/log-buffer.js';
 
 /** At shutdown, how long to wait until attempt outcomes are stored. After that, the attempts count as lost. */
 const REPORT_MS = 2_000;
@@ -24,7 +25,10 @@ export class RunnerLink implements ClusterLink {
   #client: ReturnType<RunningNode['connect']> | undefined;
   #version = 0;
 
-  constructor(private readonly hasRunner: boolean) {}
+  constructor(
+    private readonly hasRunner: boolean,
+    readonly logs?: LogBuffer,
+  ) {}
 
   started(node: RunningNode): void {
     this.#node = node;

@@ -13,8 +13,9 @@ import { warnOfIgnoredHttpSettings } from '../executors/http/http-settings.js';
 import { FailureLog } from '../log/failure-log.js';
 import { instanceFinder } from '../executors/http/service-executor.js';
 import { WorkerOffer } from './worker-offer.js';
-import { withThreadFunctions } from '../executors/threads/thread-functions.js';
+import { withThreadFunctions, type ThreadFunctions } from '../executors/threads/thread-functions.js';
 import { loadCoordinator } from './coordination-parts.js';
+import type { LogBuffer } from '../run-logs/log-buffer.js';
 import { RunnerLink } from './runner-link.js';
 import { sleepsWhenIdle, SoleNode } from './sole-node.js';
 
@@ -23,15 +24,14 @@ export async function schedulerPart(
   config: NodeConfig,
   given: ReadonlyMap<string, TaskFunction>,
   log: Log,
+  logs?: LogBuffer,
 ): Promise<NodePart> {
   const { guarantees } = await loadCoordinator(config);
   const instances = instanceFinder();
   const externalOf = await loadExternalExecutors(config, instances.find);
-  const { functions: module } = config.executors;
-  const unthreaded = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
-  const { functions: loaded, close: closeThreads } = await withThreadFunctions(unthreaded, config.executors.threads);
+  const { functions: loaded, close: closeThreads } = await withConfiguredFunctions(given, config.executors);
   const functions = new Map(loaded);
-  const link = new RunnerLink(hasRunner(config));
+  const link = new RunnerLink(hasRunner(config), logs);
   // Set up trace export only after loading the user's module of task functions, which may set up tracing itself.
   const flushSpans = await exportTraces(config, log);
   const failures = new FailureLog(log);
@@ -89,6 +89,14 @@ export async function schedulerPart(
     },
     stopped: flushSpans,
   };
+}
+
+async function withConfiguredFunctions(
+  given: ReadonlyMap<string, TaskFunction>,
+  { functions: module, threads }: NodeConfig['executors'],
+): Promise<ThreadFunctions> {
+  const unthreaded = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
+  return withThreadFunctions(unthreaded, threads);
 }
 
 /** Warns if commands would run in the data directory. It is not an error, because 0.1.0 configurations rely on it. */

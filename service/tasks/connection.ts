@@ -1,4 +1,5 @@
 import type { Execution, TypedResult } from '../../scheduler/model/index.js';
+import type { LogPage, LogQuery } from '../run-logs/lines.js';
 import { SchedulerUnavailable } from './errors.js';
 import type { SubmittingClient } from './requests.js';
 
@@ -14,6 +15,8 @@ export interface Connection extends SubmittingClient {
   ended(runId: string): Promise<EndedRun | null>;
   /** See `Run.heldBack`. */
   heldBack(executionId: string): Promise<string | undefined>;
+  /** Resolves with null if there is no such run. */
+  readLogs(query: LogQuery): Promise<LogPage | null>;
 }
 
 export const CLOSED = 'the scheduler is closed';

@@ -33,6 +33,7 @@ export async function declaredTasks(declare: (scheduler: Scheduler) => unknown):
     nextSubmissionId: randomSubmissionIds(),
     ended: refuse,
     heldBack: refuse,
+    readLogs: refuse,
     functionsAdded: () => undefined,
     close: () => Promise.resolve(),
   };

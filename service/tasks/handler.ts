@@ -3,6 +3,7 @@ import type { Shard } from '../../scheduler/model/index.js';
 import type { FunctionContext, TaskFunction } from '../executors/function/function-executor.js';
 import { withSignal } from '../executors/function/lazy-signal.js';
 import type { ProgressContext } from '../executors/progress.js';
+import type { RunLogger } from '../executors/run-logger.js';
 
 /** The second argument of a handler. `Checkpoint` is the type of the values that the handler passes to `progress`. */
 export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpoint> {
@@ -22,6 +23,8 @@ export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpo
   readonly attempt: number;
   /** For a run started by a schedule, the time when it was due. Otherwise undefined. */
   readonly dueAt: Date | undefined;
+  /** Writes to the log of the run. */
+  readonly log: RunLogger;
   /** For a sharded task: this shard's index, starting at 0, and the number of shards. */
   readonly shard?: Shard | undefined;
 }
@@ -56,6 +59,7 @@ export function taskContextOf(context: FunctionContext): TaskContext {
     progress: context.progress,
     heartbeat: context.heartbeat,
     checkpoint: context.checkpoint,
+    log: context.log,
     dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
     shard: context.shard,
   };

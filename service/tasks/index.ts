@@ -23,6 +23,9 @@ export type { StepComparison, StepCondition } from './workflows/step-conditions.
 export type { BroadcastOptions, Shards } from './workflows/fan-out.js';
 export type { Shard } from '../../scheduler/model/index.js';
 export type { Run, RunProgress, RunState } from './runs.js';
+export type { LogOptions, RunLogLine } from './run-logs.js';
+export type { LogStream } from '../run-logs/lines.js';
+export type { RunLogger } from '../executors/run-logger.js';
 export type { ListedRun, RunFilter } from './listed-runs.js';
 export { Schedules, type ScheduleResult, type ScheduleStanding, type TickStanding } from './schedules.js';
 export type { DeclaredChange } from '../definitions/declared-schedules.js';

@@ -1,9 +1,11 @@
 import type { Execution, ExecutionState } from '../../scheduler/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { fannedStepOf, reasonOf, stepExecutionId } from '../../scheduler/model/index.js';
+import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
 import { TaskFailed } from './errors.js';
 import { retryRun, unwrapReply, type Accepted } from './requests.js';
+import type { LogOptions, RunLogLine } from './run-logs.js';
 import { requireKnown } from './task-options.js';
 import { decodedResult, decodeValue } from '../values/decode.js';
 
@@ -52,6 +54,11 @@ export interface Run<Result> {
    */
   heldBack(step?: string): Promise<string | undefined>;
   /**
+   * Yields the lines that the run has logged or printed, attempt by attempt. A workflow's log includes its steps.
+   * Rejects with `TaskRejected` if there is no such run, and with `SchedulerUnavailable`.
+   */
+  logs(options?: LogOptions): AsyncGenerator<RunLogLine, void>;
+  /**
    * Cancels the run. The signal of a running attempt is aborted, but its side effects may already have happened.
    * Resolves with false if the run had already finished. Rejects with `SchedulerUnavailable`.
    */
@@ -68,6 +75,7 @@ export class Runs {
   /** @param created Called with the id of a run that is certainly new. */
   constructor(
     private readonly client: () => Connection,
+    private readonly clock: Clock,
     private readonly created: (runId: string) => void = () => undefined,
   ) {}
 
@@ -85,6 +93,7 @@ export class Runs {
       state: async () => (await this.#find(id))?.state,
       progress: (step) => this.#progress(executionIdOf(id, step)),
       heldBack: async (step) => this.client().heldBack(executionIdOf(id, step)),
+      logs: (options = {}) => this.#logs(id, options),
       cancel: async () =>
         unwrapReply(await this.client().ask({ type: 'cancel', executionId: id })).type === 'cancelled',
       retry: async (changes = {}) => {
@@ -104,6 +113,10 @@ export class Runs {
     const ended = await this.client().ended(id);
     if (ended !== null) return 'type' in ended ? decodedResult(ended) : resultOf(ended);
     throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
+  }
+
+  async *#logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {
+    yield* (await import('./run-logs.js')).readRunLogs(this.client, this.clock, id, options);
   }
 
   async #progress<Value>(executionId: string): Promise<RunProgress<Value> | undefined> {

@@ -65,7 +65,8 @@ function record(scheduler: Scheduler, method: string, recorder: Recorder): void 
 /** A task behaves like a durable function with one step: it has the same retries, timeout and cancellation. */
 function asDurable(name: string, handler: Handler<unknown, unknown>, options: AttemptOptions): Definition['durable'] {
   const ignore = (): void => undefined;
-  const unused = { progress: ignore, heartbeat: ignore, checkpoint: undefined, dueAt: undefined };
+  const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+  const unused = { log, progress: ignore, heartbeat: ignore, checkpoint: undefined, dueAt: undefined };
   return (input, run) =>
     run.step(name, (step) => handler(input, { ...step, ...unused } satisfies TaskContext), options);
 }

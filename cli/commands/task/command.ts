@@ -11,6 +11,7 @@ import {
 } from '../../client/flags.js';
 import type { PauseFlags } from './pause-task.js';
 import type { RetryFlags } from './retry-execution.js';
+import type { LogsFlags } from './show-logs.js';
 import { addAttribute } from './attributes.js';
 
 const EXAMPLES = `
@@ -23,6 +24,7 @@ Examples:
   orrery task list --state failed --task report --config n1.yaml     newest first; the last line shows the next page
   orrery task list --state failed --before 24h --config n1.yaml      runs that failed more than a day ago
   orrery task show report@1768471200000.1 --config n1.yaml           show one run with all its attempts
+  orrery task logs report --follow --config n1.yaml                  print the output of its latest run
   orrery task cancel report=nightly --config n1.yaml
   orrery task pause report --config n1.yaml                          hold its runs until "task resume report"
   orrery task list --json --config n1.yaml | jq '.open[].executionId'
@@ -69,6 +71,7 @@ export function registerTaskCommands(program: Command): void {
     .action(async (executionId: string, flags: TaskFlags) => {
       process.exitCode = await (await import('./show-task.js')).showTask(executionId, flags);
     });
+  registerLogsCommand(task);
   addNodeOptions(task.command('retry'))
     .summary('rerun a finished run')
     .description('Creates a new run from a finished one, with a new idempotency key, and prints its id.')
@@ -92,6 +95,22 @@ export function registerTaskCommands(program: Command): void {
       process.exitCode = await (await import('./cancel-task.js')).cancelTask(executionId, flags);
     });
   registerPauseCommands(task);
+}
+
+function registerLogsCommand(task: Command): void {
+  addNodeOptions(task.command('logs'))
+    .summary('print the output of a run')
+    .description(
+      'Prints the output of each attempt of a run, and of its steps. With --json, prints one object per line.',
+    )
+    .argument('<execution>', 'a run id, or a task id for its latest run')
+    .option('-f, --follow', 'keep printing until the run has finished')
+    .option('--attempt <n>', 'print only this attempt', wholeNumber(1, 1_000_000))
+    .option('--tail <n>', 'start with the last n lines', wholeNumber(1, 10_000))
+    .option('--timestamps', 'start each line with its time')
+    .action(async (id: string, flags: LogsFlags) => {
+      process.exitCode = await (await import('./show-logs.js')).showLogs(id, flags);
+    });
 }
 
 function registerPauseCommands(task: Command): void {

@@ -16,6 +16,7 @@ import { failure, resultOfReturnValue, resultOfError, withoutTypes } from './fun
 import { withSignal } from './lazy-signal.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
 import { rejectWork, type Executor, type RunningWork } from '../executor.js';
+import { AttemptLogger, type AttemptOutput, type RunLogger } from '../run-logger.js';
 import { withoutSnooze } from './snooze.js';
 import { decodeValue } from '../../values/decode.js';
 import { NEEDS_VERSION_12 } from '../../values/encode.js';
@@ -41,6 +42,8 @@ export interface FunctionContext extends ProgressContext {
   readonly clock: number;
   /** Aborted when the attempt times out, is cancelled, or no longer belongs to this worker. */
   readonly signal: AbortSignal;
+  /** Writes to the log of the run. */
+  readonly log: RunLogger;
 }
 
 /**
@@ -73,7 +76,7 @@ export class FunctionExecutor implements Executor {
     private readonly host: FunctionHost = { keepsTypes: () => true, resultNotKept: () => undefined },
   ) {}
 
-  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat, output?: AttemptOutput): RunningWork {
     const { executor } = input;
     const name = executor.kind === 'function' ? executor.name : '';
     const given = executor.kind === 'function' ? (decodeValue(executor.input, executor.inputTypes) as Plain) : null;
@@ -84,7 +87,7 @@ export class FunctionExecutor implements Executor {
       return rejectWork(error, done);
     }
     const attempt = new FunctionAttempt(name, input, (result) => done(this.#storable(input, result)));
-    attempt.call(() => found(given, withSignal(this.#contextOf(input, beat), attempt)));
+    attempt.call(() => found(given, withSignal(this.#contextOf(input, beat, output), attempt)));
     return attempt;
   }
 
@@ -102,7 +105,7 @@ export class FunctionExecutor implements Executor {
     else throw new TypeError(`progress ${NEEDS_VERSION_12}`);
   }
 
-  #contextOf(input: WorkInput, beat: Beat): Omit<FunctionContext, 'signal'> {
+  #contextOf(input: WorkInput, beat: Beat, output: AttemptOutput | undefined): Omit<FunctionContext, 'signal'> {
     const { taskId, executionId, attempt, fencingToken, nominalMs } = input;
     return {
       taskId,
@@ -116,6 +119,7 @@ export class FunctionExecutor implements Executor {
       clock: this.lamport(),
       progress: (value) => this.#reportProgress(value, beat),
       heartbeat: () => beat(),
+      log: new AttemptLogger(output),
       checkpoint:
         input.checkpoint === undefined ? undefined : (decodeValue(input.checkpoint, input.checkpointTypes) as Plain),
       ...(input.element !== undefined && { element: decodeValue(input.element, input.elementTypes) as Plain }),

@@ -5,6 +5,7 @@ import { thrownText } from '../../process/user-code.js';
 import type { Interpreters } from '../../config/executors-config.js';
 import type { Beat } from '../progress.js';
 import { rejectWorkPermanently, rejectWork, type Executor, type RunningWork } from '../executor.js';
+import type { AttemptOutput } from '../run-logger.js';
 import type { ShellExecutor } from './shell-executor.js';
 import { findMissingResult } from './step-variables.js';
 
@@ -19,7 +20,7 @@ export class ScriptExecutor implements Executor {
     private readonly shell: ShellExecutor,
   ) {}
 
-  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat, output?: AttemptOutput): RunningWork {
     const { executor } = input;
     if (executor.kind !== 'script') throw new TypeError(`expected a script task, got ${executor.kind}`);
     const { interpreter: name, source, args } = executor;
@@ -39,7 +40,7 @@ export class ScriptExecutor implements Executor {
     } catch (error) {
       return rejectWork(`cannot start: ${thrownText(error)}`, done);
     }
-    const work = this.shell.runProcess([...interpreter.command, file, ...args], input, done, beat);
+    const work = this.shell.runProcess([...interpreter.command, file, ...args], input, done, beat, output);
     void work.stopped().then(() => rm(file, () => undefined));
     return work;
   }

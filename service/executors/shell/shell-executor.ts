@@ -2,6 +2,8 @@ import type { AttemptResult, CommandOptions, WorkInput } from '../../../schedule
 import { traceVariables } from '../../tracing/variables.js';
 import { formatFailure, rejectWorkPermanently, type Executor, type RunningWork } from '../executor.js';
 import { failure } from '../function/function-result.js';
+import type { AttemptOutput } from '../run-logger.js';
+import { LoggedOutput } from './logged-output.js';
 import { lineOf, ProgressLines } from './progress-lines.js';
 import type { Beat } from '../progress.js';
 import { ShellProcess, type ShellCommand, type ShellOutcome } from './shell-process.js';
@@ -29,12 +31,12 @@ export interface ShellOptions {
 export class ShellExecutor implements Executor {
   constructor(private readonly options: ShellOptions) {}
 
-  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat): RunningWork {
+  run(input: WorkInput, done: (result: AttemptResult) => void, beat: Beat, output?: AttemptOutput): RunningWork {
     const command = input.executor.kind === 'shell' ? input.executor.command : '';
     const missing = findMissingResult(input, command);
     if (missing !== undefined) return rejectWorkPermanently(missing, done);
     const shell = optionsOf(input).shell?.trim().split(/\s+/);
-    return this.runProcess(shell === undefined ? command : [...shell, '-c', command], input, done, beat);
+    return this.runProcess(shell === undefined ? command : [...shell, '-c', command], input, done, beat, output);
   }
 
   /** Runs an attempt as a process: either a shell command line or a program with its arguments. */
@@ -43,6 +45,7 @@ export class ShellExecutor implements Executor {
     input: WorkInput,
     done: (result: AttemptResult) => void,
     beat: Beat,
+    output: AttemptOutput | undefined,
   ): Required<Omit<RunningWork, 'settled'>> {
     const { maxOutputBytes, killGraceMs } = this.options;
     const { cwd = '.', stdin } = optionsOf(input);
@@ -57,11 +60,15 @@ export class ShellExecutor implements Executor {
       shell.terminate();
     });
     const onProgress = (text: string): void => (refusal === undefined ? lines.push(text) : undefined);
+    const logged = { stdout: new LoggedOutput('stdout', output), stderr: new LoggedOutput('stderr', output) };
+    const onOutput: ShellCommand['onOutput'] = (stream, chunk) => logged[stream].push(chunk);
     let markEnded = (): void => undefined;
     const ended = new Promise<void>((resolve) => (markEnded = resolve));
     const shell = new ShellProcess(
-      { command, directory, environment, stdin, maxOutputBytes, killGraceMs, onProgress },
+      { command, directory, environment, stdin, maxOutputBytes, killGraceMs, onProgress, onOutput },
       (outcome) => {
+        logged.stdout.end();
+        logged.stderr.end();
         markEnded();
         // A retry resumes from the last progress line of a failed command, so accept that line even without a newline.
         // If a signal killed the command, ignore the line, because it may be cut off.

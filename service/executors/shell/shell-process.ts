@@ -19,6 +19,7 @@ export interface ShellCommand {
   readonly killGraceMs: number;
   /** Called with the data that the command writes to file descriptor 3. */
   readonly onProgress?: (text: string) => void;
+  readonly onOutput?: (stream: 'stdout' | 'stderr', chunk: Buffer) => void;
 }
 
 /** How a command ended. `exitCode` is null if a signal killed the command or if it never started. */
@@ -118,8 +119,11 @@ export class ShellProcess {
     });
     child.once('error', (error) => this.#finish(null, null, this.#startErrorOf(error)));
     child.once('exit', (code, signal) => this.#exited(child, code, signal));
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.on('data', (chunk: Buffer) => this.#output.push(chunk));
+    for (const stream of ['stdout', 'stderr'] as const) {
+      child[stream]?.on('data', (chunk: Buffer) => {
+        this.#output.push(chunk);
+        this.command.onOutput?.(stream, chunk);
+      });
     }
     child.stdout?.on('data', (chunk: Buffer) => this.#standardOutput.push(chunk));
     for (const stream of pipesOf(child)) stream.on('error', () => undefined);

@@ -7,12 +7,14 @@ import { leaveUserCode, thrownText } from '../../process/user-code.js';
 import { FUNCTION_GRACE_MS } from '../function/function-executor.js';
 import { ThreadFailure, resultOfCrash } from '../function/function-result.js';
 import type { ProgressContext } from '../progress.js';
+import type { LogLevel } from '../../run-logs/lines.js';
+import type { RunLogger } from '../run-logger.js';
 import { adviceOfError } from '../retry-advice.js';
 import { decodeValue } from '../../values/decode.js';
 import { encodeValue } from '../../values/encode.js';
 
 /** The part of the attempt's context that is passed to a worker thread. */
-export type CallContext = ProgressContext & { readonly signal: AbortSignal };
+export type CallContext = ProgressContext & { readonly signal: AbortSignal; readonly log?: RunLogger };
 
 const IDLE_MS = 30_000;
 const PROGRAM = 'dist/service/executors/threads/worker.js';
@@ -40,7 +42,9 @@ export class ThreadPool {
   /** Calls the export `name` with `args`, followed by a copy of `context`. */
   async call(name: string, args: readonly unknown[], context: CallContext): Promise<unknown> {
     context.signal.throwIfAborted();
-    const data = Object.entries(context).filter(([key, value]) => key !== 'signal' && typeof value !== 'function');
+    const data = Object.entries(context).filter(
+      ([key, value]) => key !== 'signal' && key !== 'log' && typeof value !== 'function',
+    );
     return this.#request(
       {
         type: 'call',
@@ -135,6 +139,8 @@ class Thread {
     } else if (message?.type === 'beat') {
       if (message.progress === undefined) this.#call?.context?.heartbeat();
       else this.#forwardProgress(message.progress);
+    } else if (message?.type === 'log') {
+      this.#call?.context?.log?.[message.level]?.(message.text);
     }
   }
 
@@ -169,5 +175,6 @@ export type ToThread = Call | { readonly type: 'list' } | { readonly type: 'abor
 
 export type FromThread =
   | { readonly type: 'beat'; readonly progress: StoredValue | undefined }
+  | { readonly type: 'log'; readonly level: LogLevel; readonly text: string }
   /** `isTainted` means that the thread cannot be reused: code may still be running, or its module failed to load. */
   | { readonly type: 'ended'; readonly result: AttemptResult; readonly isTainted: boolean };

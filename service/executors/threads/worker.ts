@@ -4,6 +4,8 @@ import { ownerOfRunningCode, runUserCode, thrownDetail, thrownText, type CodeOwn
 import { resultOfReturnValue, resultOfCrash, resultOfError } from '../function/function-result.js';
 import { encodeProgress } from '../progress.js';
 import type { Call, FromThread, ThreadValue, ToThread } from './thread-pool.js';
+import { AttemptLogger } from '../run-logger.js';
+import { ThreadLog } from './thread-log.js';
 import { decodeValue } from '../../values/decode.js';
 
 /* The entry point of each pool thread. It runs one call at a time, using the functions of one module. */
@@ -27,6 +29,7 @@ function post(message: FromThread): void {
 
 class RunningCall implements CodeOwner {
   readonly #abort = new AbortController();
+  readonly #log = new ThreadLog(post);
   #windowEndMs = 0;
   #beatsLeft = 0;
   #unsent: StoredValue | undefined;
@@ -44,7 +47,13 @@ class RunningCall implements CodeOwner {
       signal.throwIfAborted();
       const fields = Object.fromEntries(Object.entries(context).map(([key, value]) => [key, fromThreadValue(value)]));
       const returned = await runUserCode(this, () =>
-        found(...args.map(fromThreadValue), { ...fields, signal, progress, heartbeat }),
+        found(...args.map(fromThreadValue), {
+          ...fields,
+          signal,
+          progress,
+          heartbeat,
+          log: new AttemptLogger(this.#log),
+        }),
       );
       this.#end(resultOfReturnValue(returned), false);
     } catch (error) {
@@ -85,6 +94,7 @@ class RunningCall implements CodeOwner {
     if (current !== this) return;
     current = undefined;
     if (this.#sendTimer !== undefined) this.#send();
+    this.#log.close();
     post({ type: 'ended', result, isTainted });
   }
 }

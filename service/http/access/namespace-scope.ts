@@ -52,7 +52,7 @@ export function confineControlRequest(request: StreamRequestBody, namespace: str
   if (isOneOf(request, 'list', 'schedules', 'quotas', 'paused-tasks')) {
     return (request.namespace ?? namespace) === namespace ? { ...request, namespace } : undefined;
   }
-  if (isOneOf(request, 'show', 'result', 'held-back', 'cancel', 'retry-run')) {
+  if (isOneOf(request, 'show', 'logs', 'result', 'held-back', 'cancel', 'retry-run')) {
     return namespaceOf(request.executionId) === namespace ? request : undefined;
   }
   if (isOneOf(request, 'rollouts', 'change-version', 'change-task')) {

@@ -48,6 +48,8 @@ const TASKS = `tasks:
     steps: [{ id: only, retry: { maxAttempts: 1 }, run: { function: sometimes } }]
 `;
 const DAY_MS = 86_400_000;
+const LINE = { atMs: 1, stream: 'info', text: 'started' };
+const CHUNK = { executionId: 'later=s', attempt: 1, fencingToken: 1, firstLine: 2, lines: [LINE] };
 
 /** A sample request for each operation. They are ordered so that all succeed. */
 const ASKED: readonly (readonly [operation: string, path: string, body?: string])[] = [
@@ -56,6 +58,8 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['get /api/v1/tasks', 'tasks?state=pending&limit=5'],
   ['get /api/v1/tasks/{id}', 'tasks/later=s'],
   ['get /api/v1/tasks/{id}/held-back', 'tasks/later=s/held-back'],
+  ['post /api/v1/worker/logs', 'worker/logs', JSON.stringify({ chunks: [CHUNK] })],
+  ['get /api/v1/tasks/{id}/logs', 'tasks/later=s/logs?tail=5'],
   ['post /api/v1/tasks/{id}/cancel', 'tasks/later=s/cancel'],
   ['post /api/v1/tasks/{name}/pause', 'tasks/later/pause'],
   ['get /api/v1/paused-tasks', 'paused-tasks?name=later'],
@@ -96,6 +100,7 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
 /** Operations that have their own tests, because they do not return JSON, or need several nodes or the admin role. */
 const TRIED_ELSEWHERE = [
   'get /api/v1/changes',
+  'get /api/v1/tasks/{id}/log-stream',
   'post /api/v1/requests',
   'post /api/v1/worker',
   'post /api/v1/backup',

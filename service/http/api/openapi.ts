@@ -55,8 +55,8 @@ function operationOf(route: DescribedRoute): Plain {
     description: `Needs the role ${describeRole(roleFor(route))}.`,
     parameters: [...inPath, ...inQuery(description)],
     ...(definitions === undefined ? {} : { requestBody: bodyOf(definitions === 'needed') }),
-    ...(json !== undefined && { requestBody: jsonBodyOf(json) }),
     ...(remote !== undefined && { requestBody: REMOTE_BODIES[remote] }),
+    ...(json !== undefined && { requestBody: jsonBodyOf(json) }),
     responses: {
       200: { description: 'done', content: contentOf(description) },
       default: {

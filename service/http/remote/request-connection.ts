@@ -38,7 +38,7 @@ type RequestOf<Verb> = Extract<StreamRequest, { verb: Verb }>;
 /** A response can hold one record of up to 1 MB, or a page of them. Fewer such requests may be in flight. */
 const RECORD_WEIGHT = 16;
 const PAGE_WEIGHT = 256;
-const PAGED: ReadonlySet<StreamRequest['verb']> = new Set(['list', 'schedules', 'held-back']);
+const PAGED: ReadonlySet<StreamRequest['verb']> = new Set(['list', 'logs', 'schedules', 'held-back']);
 /** A request also weighs 1 for each of these many characters. */
 const LENGTH_PER_WEIGHT = 16 * 1024;
 

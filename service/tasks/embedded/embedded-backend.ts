@@ -12,6 +12,7 @@ import { drainRunner } from '../../lifecycle/shutdown.js';
 import { attemptEndIn } from '../../log/failure-log.js';
 import type { Log } from '../../log/log.js';
 import type { ConfiguredNode } from '../../node/configured-node.js';
+import type { LogPage, LogQuery } from '../../run-logs/lines.js';
 import { decodedResult, decodeValue } from '../../values/decode.js';
 import type { Backend, BackendOwner } from '../backend/backend.js';
 import type { AttemptDetails, AttemptEnd } from '../events.js';
@@ -77,6 +78,11 @@ export class EmbeddedBackend implements Backend {
       this.host.time?.wallMs() ?? Date.now(),
     );
     return reasons.get(executionId);
+  }
+
+  async readLogs(query: LogQuery): Promise<LogPage | null> {
+    const response = unwrapReply(await this.#node.ask({ verb: 'logs', ...query }));
+    return response.type === 'logs' ? response.page : null;
   }
 
   functionsAdded(): void {

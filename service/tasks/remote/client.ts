@@ -53,7 +53,7 @@ export class Client {
     this.#queue = new RequestQueue(clusterOf(settings), transport, WEB_CLOCK);
     const connection = new RemoteConnection(this.#queue);
     const client = (): Connection => connection;
-    const runs = new Runs(client);
+    const runs = new Runs(client, WEB_CLOCK);
     this.#submitter = { client, runs, clock: WEB_CLOCK, inspect: () => undefined };
     this.schedules = new Schedules(client, runs, () =>
       Promise.reject(new TypeError('diff: a Client cannot read files; use a Scheduler from orrery/tasks')),

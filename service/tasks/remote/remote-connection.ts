@@ -1,6 +1,7 @@
 import type { Execution, TypedResult } from '../../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import type { SchedulerReply } from '../../client/scheduler-client.js';
+import type { LogPage, LogQuery } from '../../run-logs/lines.js';
 import { closedBefore, type Connection, type EndedRun } from '../connection.js';
 import { randomSubmissionIds, unwrapReply } from '../requests.js';
 import type { RequestKind, RequestQueue } from './request-queue.js';
@@ -66,6 +67,11 @@ export class RemoteConnection implements Connection {
   async heldBack(executionId: string): Promise<string | undefined> {
     const response = unwrapReply(await this.queue.call({ verb: 'held-back', executionId }, 'read'));
     return (response as { readonly reason: string | null }).reason ?? undefined;
+  }
+
+  async readLogs(query: LogQuery): Promise<LogPage | null> {
+    const response = unwrapReply(await this.queue.call({ verb: 'logs', ...query }, 'read'));
+    return (response as { readonly page: LogPage | null }).page;
   }
 
   /** Checks that the cluster responds and accepts the token. Resolves with the name of its coordinator. */

@@ -29,10 +29,14 @@ import { traced } from '../../executors/traced-executor.js';
 import { WorkRouter } from '../../executors/work-router.js';
 import type { FailureLog } from '../../log/failure-log.js';
 import type { Log } from '../../log/log.js';
+import type { LogChunk } from '../../run-logs/lines.js';
+import { LogBuffer } from '../../run-logs/log-buffer.js';
 import { SchedulerUnavailable, TaskRejected } from '../errors.js';
 import { MemberRequest, type Failure } from './member-request.js';
+import { sendLogs } from './send-logs.js';
 import type { Cluster } from './settings.js';
 import type { Transport } from './transport.js';
+import { settledWithin } from '../../client/settled-within.js';
 import { waitUntil } from './wait-until.js';
 import type { WorkerSettings } from './worker-settings.js';
 
@@ -60,6 +64,9 @@ const REPORT_MS = 2_000;
 /** At shutdown, an idle worker waits this long for the cluster to respond. */
 const UNRESPONSIVE_MS = 500;
 
+/** A result, or the end of the session, waits at most this long for lines to be sent. */
+const LOGS_MS = 1_000;
+
 /** Runs the session state machine on real timers and HTTP, and passes its attempts to the executors. */
 export class WorkerSession implements RemoteWorkerPort {
   readonly #worker: RemoteWorker;
@@ -67,6 +74,9 @@ export class WorkerSession implements RemoteWorkerPort {
   readonly #requests = new Map<number, MemberRequest>();
   readonly #attempts = new Map<number, RemoteAttempt>();
   readonly #workIds = new WeakMap<WorkInput, number>();
+  readonly #logs = new LogBuffer((chunks) => this.#sendLogs(chunks));
+  /** The address of the latest request. */
+  #address = 0;
   #timeout: NodeJS.Timeout | undefined;
   #immediate: NodeJS.Immediate | undefined;
   #offeredTypes: readonly string[];
@@ -83,6 +93,7 @@ export class WorkerSession implements RemoteWorkerPort {
     const { name, slots, labels, queues, leaseMs, abortGraceMs } = settings;
     const link: ClusterLink = {
       isUpgraded: () => true,
+      logs: this.#logs,
       sendProgress: (work, value, types) => reportProgress(this, this.#worker, this.#workIds.get(work)!, value, types),
     };
     this.#router = new WorkRouter(
@@ -130,6 +141,7 @@ export class WorkerSession implements RemoteWorkerPort {
       await this.#router.handOver();
       await waitUntil(isDrained, REPORT_MS);
     }
+    await settledWithin(this.#logs.close(), LOGS_MS);
     closeWorker(this, worker);
     await waitUntil(() => worker.phase === 'closed', REPORT_MS);
     this.#router.stop();
@@ -147,6 +159,7 @@ export class WorkerSession implements RemoteWorkerPort {
 
   send(requestId: number, address: number, request: WorkerRequest): void {
     const { transport, cluster } = this.options;
+    this.#address = address;
     const target = { transport, cluster, address, path: WORKER_PATH, contentType: 'application/json' };
     let response: object | undefined;
     const sent = new MemberRequest(target, encodeLine(request), {
@@ -219,7 +232,17 @@ export class WorkerSession implements RemoteWorkerPort {
   #finish(workId: number, result: AttemptResult): void {
     const attempt = this.#attempts.get(workId);
     if (attempt !== undefined) attempt.result ??= result;
-    finishWork(this, this.#worker, workId, result);
+    const report = (): void => finishWork(this, this.#worker, workId, result);
+    // The lines go first, so that the log is complete when the run has finished.
+    if (attempt === undefined || !this.#logs.hasUnsent(attempt.work)) report();
+    else void settledWithin(this.#logs.flush(), LOGS_MS).then(report);
+  }
+
+  async #sendLogs(chunks: readonly LogChunk[]): Promise<boolean> {
+    const { transport, cluster, log } = this.options;
+    const failure = await sendLogs({ transport, cluster, address: this.#address }, chunks);
+    if (failure?.refusal !== undefined) log('warn', 'logs-refused', { reason: failure.error });
+    return failure === undefined || failure.refusal !== undefined;
   }
 
   #stored(results: readonly StoredResult[]): void {
