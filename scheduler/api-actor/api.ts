@@ -20,6 +20,7 @@ import { forwardTo, noteVersion } from './version-gate.js';
 import { backfill, backfillSettled } from './schedules/backfill.js';
 import { cancel, NO_SUCH_RUN, runSettled, show } from './executions.js';
 import { noSchedule, unlessIdIsOverlong } from './overlong-ids.js';
+import { debounceSettled } from './submit/debounce.js';
 import { keySettled } from './submit/reusable-keys.js';
 import { listSchedules, listTicks, schedulesSettled, ticksSettled } from './schedules/list-schedules.js';
 import { list, listingSettled } from './lists/listing.js';
@@ -52,6 +53,8 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     slotLines: new Map(),
     duplicates: new Map(),
     admissions: new Map(),
+    orderLines: new Map(),
+    debounceLines: new Map(),
     position: 0,
     given: { count: 0, token: 0 },
   }),
@@ -143,6 +146,7 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   },
   outbox: unlessFailed(outboxSettled),
   dedupe: unlessFailed(keySettled),
+  debounce: debounceSettled,
   signal: unlessFailed(signalSettled),
   journal: unlessFailed(journalListed),
   inbox: unlessFailed(inboxListed),

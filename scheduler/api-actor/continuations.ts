@@ -8,6 +8,7 @@ import type { PartialList } from './lists/partial-list.js';
 import type { Moved } from './lists/moved.js';
 import type { Quota } from '../model/namespaces/quota.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
+import type { Transaction } from '../../protocols/recipes/client/client.js';
 import type { TaskDefinition } from '../model/task.js';
 import type { StoppedGenerations } from '../store/schedule.js';
 import type { NodeId } from '../../runtime/actor/address.js';
@@ -163,6 +164,9 @@ export type SweepContinuation = {
   readonly reply: Reply | null;
 };
 
+/** Conditions and operations to add to the transaction that creates a run. */
+export type FurtherWrites = Pick<Transaction, 'compare' | 'then'>;
+
 /** A submission whose run is being written to the store. */
 export type CreateContinuation = Submitter & {
   readonly kind: 'create';
@@ -174,6 +178,15 @@ export type CreateContinuation = Submitter & {
   readonly row?: OutboxEpoch;
   /** Set if the transaction in flight also removes the task's schedule. */
   readonly stopped?: StoppedGenerations;
+  /**
+   * Set while a run with an order key is in its line or being written. The key's queue must end before `fromMs`.
+   * `isAlone` is false if other runs with the same key are written with it.
+   */
+  readonly inOrder?: { readonly fromMs: number; readonly isAlone: boolean; readonly further?: FurtherWrites };
+  /** Set if the other submissions with the same debounce key wait for this write. */
+  readonly isDebounced?: true;
+  /** Set if the namespace's quota had no room for the run. */
+  readonly refusal?: string;
   /** Identifies the dispatcher that reserved a worker slot for this run. Null if no slot was reserved. */
   readonly slotFrom: { readonly node: NodeId; readonly token: number } | null;
 };
@@ -185,6 +198,7 @@ export type ApiContinuation =
   | JournalContinuation
   | InboxContinuation
   | KeyContinuation
+  | DebounceContinuation
   | OutboxContinuation
   | RegisterContinuation
   | ExecutionContinuation
@@ -237,6 +251,17 @@ export type KeyContinuation = Caller & {
    * the owner is still open.
    */
   readonly holderId?: string;
+};
+
+/** A group of debounced submissions. `key` is the store key of the record that names the run with their key. */
+export type DebounceContinuation = {
+  readonly kind: 'debounce';
+  readonly step: 'read' | 'replace';
+  readonly key: string;
+  readonly group: readonly CreateContinuation[];
+  /** The run that held the key at the last read. */
+  readonly holderId?: string;
+  readonly lookupsLeft: number;
 };
 
 export type WorkersContinuation = Caller & { readonly kind: 'workers' };

@@ -3,6 +3,7 @@ import { clusterMs } from '../clock/cluster-time-user.js';
 import { cancelPlaced } from '../upgrade/cluster-version.js';
 import { cancelled } from '../model/execution/execution.js';
 import { findExecution, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-execution.js';
+import { isOrderQueue, orderLockOf, queueOf } from '../store/keys.js';
 import { cancelExecution, foundIn } from '../store/operations.js';
 import { decodePlaced } from '../store/places.js';
 import type { Execution } from '../model/execution/records.js';
@@ -26,8 +27,12 @@ export function cancel(context: ApiContext, state: ApiState, { executionId, forc
 }
 
 function readRun(context: ApiContext, state: ApiState, request: ExecutionContinuation, at?: string): void {
-  const progress = request.kind === 'show' && at !== undefined ? [readProgress(request.executionId)] : [];
-  readStore(context, state.store, [...lookupOperations(request.executionId, at), ...progress], request);
+  const reads = [...lookupOperations(request.executionId, at)];
+  if (request.kind === 'show' && at !== undefined) {
+    reads.push(readProgress(request.executionId));
+    if (isOrderQueue(at)) reads.push({ kind: 'get', key: orderLockOf(queueOf(at)) });
+  }
+  readStore(context, state.store, reads, request);
 }
 
 export function runSettled(context: ApiContext, state: ApiState, settled: Completed<ExecutionContinuation>): void {
@@ -49,9 +54,10 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
   if (request.kind === 'cancel') return cancelFound(context, state, request, found);
   const keepsMoving = found.execution === undefined && found.movedTo !== undefined;
   if (keepsMoving) return askToRetry(context, request);
-  const [, , , progress] = results.map(foundIn);
+  const [, , , progress, lock] = results.map(foundIn);
   const execution = found.execution && withProgress(found.execution, progressIn(progress));
-  respond(context, request, { type: 'shown', execution: execution ?? null });
+  const waitsFor = found.placed && typeof lock?.value === 'string' && { waitsFor: lock.value };
+  respond(context, request, { type: 'shown', execution: execution ?? null, ...waitsFor });
 }
 
 /** Cancels the `found` run, or responds with the reason why it cannot be cancelled. */

@@ -38,6 +38,17 @@ export interface AdmissionQueue {
   losses: number;
 }
 
+/** The submissions with one order key that are waiting or being written. See `submit/order-lines.ts`. */
+export interface OrderLine {
+  readonly queue: string;
+  readonly waiting: CreateContinuation[];
+  /** The members of the group in flight that must be written again. */
+  readonly conflicted: CreateContinuation[];
+  inFlight: number;
+  /** The lowest position that may be free in the queue. */
+  nextMs: number;
+}
+
 export interface ApiState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient<ApiContinuation>;
@@ -49,6 +60,10 @@ export interface ApiState extends KnowsTime {
   readonly slotLines: Map<number, SlotLine<CreateContinuation>>;
   /** The submissions that are waiting for a quota check, by namespace. */
   readonly admissions: Map<string, AdmissionQueue>;
+  /** The submissions with an order key, by queue. */
+  readonly orderLines: Map<string, OrderLine>;
+  /** The debounced submissions that wait for earlier ones, by key. A key is present while a group is in flight. */
+  readonly debounceLines: Map<string, CreateContinuation[]>;
   /** Duplicate requests, grouped by submission. They wait until the original request has been written to the store. */
   readonly duplicates: Map<string, CreateContinuation[]>;
   /**

@@ -18,6 +18,7 @@ import { MIRRORS } from './base-state.js';
 import { outcomeRead, readOutcomes } from './breakers/outcomes.js';
 import { breakersRead, breakersStored, storeBreakers } from './breakers/stored-breakers.js';
 import { countShown } from './limits/limits.js';
+import { ORDER_MIRROR, orderKeysChanged, orderQueueRead } from './limits/order-keys.js';
 import { QUOTAS_MIRROR, quotasChanged } from './limits/quotas.js';
 import { baselineSettled, followRates, RATES_MIRROR, retryBaseline } from './limits/stored-rates.js';
 import { dispatcherMessages, type Continuation, type DispatcherContext, type DispatcherMessage } from './messages.js';
@@ -40,7 +41,7 @@ const election = leaderElection<DispatcherState, DispatcherContext>({
   key: KEYS.dispatcherElection,
   active: observed.dispatcherActive,
   inactive: observed.dispatcherInactive,
-  mirrors: [...Object.values(MIRRORS), QUOTAS_MIRROR, CLOCKS_MIRROR, RATES_MIRROR, SHORT_LEASES_MIRROR],
+  mirrors: [...Object.values(MIRRORS), QUOTAS_MIRROR, ORDER_MIRROR, CLOCKS_MIRROR, RATES_MIRROR, SHORT_LEASES_MIRROR],
   timers: ['dispatch', CHECK_TIMER, LATE_CHECK_TIMER, 'place', 'leader-record', 'queues'],
   onElected,
   onStepDown(context, state, ended) {
@@ -198,6 +199,7 @@ function onChanged(context: DispatcherContext, state: LeaderState, mirror: strin
   if ((mirror === MIRRORS.workers || mirror === VERSION_MIRROR) && changes.length > 0) updateRoster(state);
   if (mirror === MIRRORS.pausedTasks) pausesChanged(leadership.queues, changes);
   if (mirror === QUOTAS_MIRROR) quotasChanged(leadership.queues, changes);
+  if (mirror === ORDER_MIRROR) orderKeysChanged(state, changes);
   if (mirror === RATES_MIRROR || mirror === VERSION_MIRROR) followRates(context, state);
   if (mirror === CLOCKS_MIRROR) clocksChanged(context, state, changes);
   if (mirror === MIRRORS.work) {
@@ -223,6 +225,7 @@ function onSettled(context: DispatcherContext, state: LeaderState, settled: Sett
     case 'read-queues':
     case 'read-queue':
       queues.queuesRead(context, state, continuation, settled);
+      if (settled.kind !== 'failed') orderQueueRead(state, continuation.from);
       return dispatch(context, state);
     case 'read-outcome':
       outcomeRead(context, state, continuation, settled);

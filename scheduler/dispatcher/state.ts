@@ -8,6 +8,7 @@ import type { BaseState } from './base-state.js';
 import { newBudgets, type Budgets } from './breakers/budgets.js';
 import { newBreakers, type Breakers } from './breakers/circuits.js';
 import { newCounts, type Counts } from './limits/counts.js';
+import type { OrderKeys } from './limits/order-keys.js';
 import { newRates, type Rates } from './limits/pace.js';
 import { newMigration, type Migration } from './migrate-claims.js';
 import type { ClockCheck, ClockCorrection } from './queues/clock-correction.js';
@@ -31,6 +32,7 @@ export interface DispatcherLeadership extends Leadership {
   readonly roster: Roster;
   readonly liveness: Liveness;
   readonly counts: Counts;
+  readonly orderKeys: OrderKeys;
   readonly rates: Rates;
   readonly breakers: Breakers;
   readonly budgets: Budgets;
@@ -87,6 +89,7 @@ export function startLeadership(state: DispatcherState, elected: Leadership, now
     roster: newRoster(),
     liveness: newLiveness(),
     counts: newCounts(),
+    orderKeys: new Map(),
     rates: newRates(),
     breakers: newBreakers(),
     budgets: newBudgets(nowMs),

@@ -17,6 +17,7 @@ import { CANCEL_CHILD, CANCEL_MESSAGE, putMarker } from '../store/inbox.js';
 import { idKeys, inboxKey, journalKey, openKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
 import { putInPlace, type StoredPlaced } from '../store/places.js';
+import { orderQueueOf } from '../store/order-keys.js';
 
 type Append = JournalCallOf<'append'>;
 
@@ -110,6 +111,9 @@ function validateChild(parent: Execution, task: TaskDefinition): string | undefi
   const works = [task, task.onFailure ?? task, ...(task.rollout?.versions ?? [])];
   if (works.some(({ executor }) => executor.kind !== 'function')) return 'a child must call a function';
   if (task.schedule.kind === 'cron' || task.dedupeKey !== '') return 'a child cannot have a schedule or a dedupe key';
+  if (task.debounceMs !== undefined) return 'a child cannot be debounced; submit the task from a step instead';
+  if (task.orderKey !== undefined && orderQueueOf(task) === orderQueueOf(parent.task))
+    return `a child with its parent's order key, ${task.orderKey}, could never start; give it another key or none`;
   if (namespace !== '' && namespaceOf(task.id) !== namespace) return `${task.id} is not in namespace ${namespace}`;
   return findDefinitionFault(task, null);
 }

@@ -16,7 +16,7 @@ import { findExecution, lookupOperations, type Found } from '../store/find-execu
 import { CANCEL_CHILD, deleteInbox } from '../store/inbox.js';
 import { KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
-import { decodePlaced, waitElsewhere } from '../store/places.js';
+import { decodePlaced, rewriteWaiting } from '../store/places.js';
 import { cancelPlaced } from '../upgrade/cluster-version.js';
 import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import { announcementType, decode, type Announcement } from '../model/execution/records.js';
@@ -167,7 +167,7 @@ function changeOf(
     const reason = 'cancelled by its parent';
     return cancelPlaced(state, before, cancelled(run, nowMs, reason), { reason });
   }
-  return waitOf(run) !== undefined && run.notBeforeMs > nowMs ? waitElsewhere(before, woken(run, nowMs)) : NOTHING;
+  return waitOf(run) !== undefined && run.notBeforeMs > nowMs ? rewriteWaiting(before, woken(run, nowMs)) : NOTHING;
 }
 
 /** Forgets the request's markers, unless they were written again after `revision`. The others are tried again. */

@@ -52,6 +52,26 @@ export const FIELDS = {
     priority: integer('Due runs with a higher priority start first.', 1, LIMITS.priority, {
       implied: DEFAULT_PRIORITY,
     }),
+    fairnessWeight: integer('Fairness keys get starts in proportion to their weights.', 1, LIMITS.weight, {
+      implied: 1,
+      since: VERSION_12,
+    }),
+    debounceMs: duration(
+      'Runs the last submission with a key once none has followed for this long.',
+      1,
+      LIMITS.delayMs,
+      {
+        since: VERSION_12,
+      },
+    ),
+    debounceMaxWaitMs: duration(
+      'A debounced run is due at most this long after its first submission.',
+      1,
+      LIMITS.delayMs,
+      {
+        atLeast: 'debounceMs',
+      },
+    ),
   },
   /** Shared by tasks, steps and compensations. */
   work: {

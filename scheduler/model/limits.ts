@@ -41,6 +41,8 @@ export const LIMITS = Object.freeze({
   storedDepth: 44,
   /** The highest priority. The lowest is 1. */
   priority: 9,
+  /** The highest weight of a namespace or a fairness key. The lowest is 1. */
+  weight: 1_000,
   atOnce: 100_000,
   starts: 100_000,
   perMsMin: 1_000,

@@ -174,6 +174,10 @@ export const taskDefinitionType = t.object({
   /** Values that a rollout uses to choose a version. */
   attributes: t.optional(t.record(t.string)),
   rollout: t.optional(rolloutType),
+  /** While runs wait for slots, the fairness keys of a namespace take turns. Since cluster version 12. */
+  fairnessKey: t.optional(t.string),
+  /** The runs of a namespace with the same order key run one at a time, in order. Since cluster version 12. */
+  orderKey: t.optional(t.string),
   limit: t.optional(startLimitType),
   route: t.optional(routeType),
   /** Since cluster version 12. */
@@ -195,8 +199,8 @@ export const NOTIFICATION_RETRY: Retry = Object.freeze({
 });
 
 /** Whether successive runs can reuse the task's dedupe key. If not, the key is part of the run id. */
-export function hasReusableKey({ dedupeForMs, dedupeWhileOpen }: TaskDefinition): boolean {
-  return dedupeForMs !== undefined || dedupeWhileOpen === true;
+export function hasReusableKey({ dedupeForMs, dedupeWhileOpen, debounceMs }: TaskDefinition): boolean {
+  return dedupeForMs !== undefined || debounceMs !== undefined || dedupeWhileOpen === true;
 }
 
 /** Returns `{ heartbeatMs }`, or `{}` if it is undefined, because stored data cannot contain undefined fields. */

@@ -6,19 +6,26 @@ import { taskDefinitionType, type TaskDefinition } from '../model/task.js';
 import type { SchedulerAnswer, SchedulerRequest } from './messages.js';
 
 /*
- * A client on the API actor's node can send submissions that differ only in their input as one request. The definition
- * is then copied and validated once. Each submission still has its own id and its own response.
+ * A client on the API actor's node can send submissions that differ only in their input, fairness key and order key as
+ * one request. The definition is then copied and validated once. Each submission still has its own id and response.
  */
 
 /** The maximum number of submissions in a batch. */
 export const BATCH_MAX = 1_000;
 
 export const batchRequests = messages('batch-request', {
-  /** Stands for one `submit` per run, of `task` with the run's input. Response: `submitted-many`. */
+  /** Stands for one `submit` per run, of `task` with the run's input. If `task` has keys, the run's keys replace them. Response: `submitted-many`. */
   'submit-many': {
     task: taskDefinitionType,
     keepsSchedule: t.bool,
-    runs: t.array(t.object({ submissionId: t.string, input: t.plain })),
+    runs: t.array(
+      t.object({
+        submissionId: t.string,
+        input: t.plain,
+        fairnessKey: t.optional(t.string),
+        orderKey: t.optional(t.string),
+      }),
+    ),
   },
 });
 export type SubmitMany = MessageOf<typeof batchRequests>;
@@ -51,27 +58,33 @@ export function isBatchable(request: SchedulerRequest): request is Submit {
   );
 }
 
-/** Whether two batchable submissions differ only in their id and input. */
+const OWN_FIELDS: readonly string[] = Object.freeze(['executor', 'fairnessKey', 'orderKey']);
+
+/** Whether two batchable submissions differ only in their id, their input and the values of their keys. */
 export function isOfSameBatch(left: Submit, right: Submit): boolean {
   if (left.keepsSchedule !== right.keepsSchedule || callOf(left).name !== callOf(right).name) return false;
   const [first, second]: readonly PlainObject[] = [left.task, right.task];
   const names = Object.keys(first!);
-  const isSame = (name: string): boolean => name === 'executor' || plainEqual(first![name]!, second![name]!);
+  const isSame = (name: string): boolean =>
+    OWN_FIELDS.includes(name) ? name in second! : plainEqual(first![name]!, second![name]!);
   return names.length === Object.keys(second!).length && names.every(isSame);
 }
 
 export function batchOf(submissions: readonly Submit[]): SubmitMany {
   const { task, keepsSchedule = false } = submissions[0]!;
-  const runs = submissions.map((one) => ({ submissionId: one.submissionId, input: callOf(one).input }));
+  const runs = submissions.map((one) =>
+    withKeysOf(one.task, { submissionId: one.submissionId, input: callOf(one).input }),
+  );
   return { type: 'submit-many', task: withInput(task, null), keepsSchedule, runs };
 }
 
 /** The submissions that a batch stands for. */
 export function submissionsIn({ task, keepsSchedule, runs }: SubmitMany): readonly Submit[] {
-  return runs.map(({ submissionId, input }) => ({
+  const hasKeys = (task.fairnessKey ?? task.orderKey) !== undefined;
+  return runs.map((run) => ({
     type: 'submit',
-    submissionId,
-    task: withInput(task, input),
+    submissionId: run.submissionId,
+    task: hasKeys ? withKeysOf(run, withInput(task, run.input)) : withInput(task, run.input),
     keepsSchedule,
   }));
 }
@@ -80,6 +93,15 @@ export function submissionsIn({ task, keepsSchedule, runs }: SubmitMany): readon
 export function createdAnswer({ submissionId, task: { id: taskId } }: Submit): SchedulerAnswer {
   const executionId = submittedExecutionId(taskId, submissionId);
   return { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate: false };
+}
+
+type Keys = { fairnessKey?: string; orderKey?: string };
+
+/** Copies the fairness key and the order key, if any, into a new object. */
+function withKeysOf<Target extends object>({ fairnessKey, orderKey }: Keys, target: Target & Keys): Target & Keys {
+  if (fairnessKey !== undefined) target.fairnessKey = fairnessKey;
+  if (orderKey !== undefined) target.orderKey = orderKey;
+  return target;
 }
 
 function withInput(task: TaskDefinition, input: Plain): TaskDefinition {

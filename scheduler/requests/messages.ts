@@ -201,7 +201,8 @@ export const schedulerAnswers = messages('scheduler-answer', {
    * because it kept changing or is being compensated.
    */
   'not-cancelled': { executionId: t.string, reason: t.string, isOpen: t.optional(t.bool) },
-  shown: { execution: t.nullable(executionType) },
+  /** For a run in the queue of an order key, `waitsFor` is the run that holds the key. Since cluster version 12. */
+  shown: { execution: t.nullable(executionType), waitsFor: t.optional(t.string) },
   /** If `next` is set, pass it as `before` to get the next page. */
   listed: {
     open: t.array(executionType),

@@ -6,6 +6,7 @@ import { endOf, stepEndedEvent } from './workflow-events.js';
 import { stepEndType } from '../model/workflow/steps.js';
 import { lastPartOf, workflowEventKey } from './keys.js';
 import { isUnchanged, put } from './operations.js';
+import { unlockOrderKey } from './order-keys.js';
 import { moveOn, placeOf, tokenOf, type StoredPlaced } from './places.js';
 import { claimType, decode, type Execution } from '../model/execution/records.js';
 import { storedMessageType } from '../model/durable/protocol.js';
@@ -14,7 +15,8 @@ import { childEndOf, messagesOnEnd, sendChildEnd } from './inbox.js';
 /*
  * Cancelling a run takes effect in the store immediately, but its handler may take a while to stop. Meanwhile a
  * placeholder (a "hold") stays under the worker's key prefix. The attempt therefore keeps its slot and still counts
- * against limits. A workflow step ends only when its hold is deleted, so compensation never overlaps the handler
+ * against limits, and the run keeps its order key.
+ * A workflow step ends only when its hold is deleted, so compensation never overlaps the handler
  * (decision 0029).
  */
 
@@ -44,7 +46,11 @@ export function cancelInPlace(before: StoredPlaced, after: Execution, mayHold: b
     ...(stepsBefore !== undefined && { step: { end: endOf(after), endedMs: after.finishedMs } }),
     ...(parent !== undefined && { child: { parentId: parent.executionId, message: childEndOf(after)! } }),
   };
-  const postponed = [key, workflowEventKey(executionId), ...messagesOnEnd(after).map(keyOf)];
+  const postponed = [
+    key,
+    workflowEventKey(executionId),
+    ...[...messagesOnEnd(after), ...unlockOrderKey(task)].map(keyOf),
+  ];
   return { ...move, then: [...move.then.filter((operation) => !postponed.includes(keyOf(operation))), put(key, hold)] };
 }
 
@@ -66,9 +72,16 @@ export function holdIn(entry: KeyValue): StoredHold | undefined {
 }
 
 /** Deletes a cancelled attempt's placeholder. Set `isStillRunning` if the handler outlasted the grace period. */
-export function releaseHold({ key, revision, step, child }: StoredHold, isStillRunning: boolean): Transaction {
+export function releaseHold(
+  { key, revision, execution, step, child }: StoredHold,
+  isStillRunning: boolean,
+): Transaction {
   const end = step && (isStillRunning ? { ...step.end, isStillRunning } : step.end);
   const events = step && end ? [stepEndedEvent(lastPartOf(key), end, step.endedMs)] : [];
   const messages = child ? sendChildEnd(child.parentId, lastPartOf(key), child.message) : [];
-  return { compare: [isUnchanged(key, revision)], then: [{ kind: 'delete', key }, ...events, ...messages], else: [] };
+  return {
+    compare: [isUnchanged(key, revision)],
+    then: [{ kind: 'delete', key }, ...events, ...messages, ...unlockOrderKey(execution.task)],
+    else: [],
+  };
 }

@@ -15,6 +15,7 @@ export {
   workPrefix,
 } from './keys.js';
 export { foundIn, isUnchanged, put } from './operations.js';
+export { awaitsOrderKey, orderQueueOf } from './order-keys.js';
 export { pauseNamesOf } from './paused-tasks.js';
 export { decodePlaced, placeIn, POSITIONS, revisionOfToken, tokenOf } from './places.js';
 export { isPaused, pausedInBackup, NEVER_MS, nextTickOf } from './schedule.js';

@@ -24,6 +24,8 @@ export const KEYS = Object.freeze({
   due: 'scheduler/due/',
   /** Waiting runs that have a priority, limit or route. Each queue is ordered by due time. */
   queued: 'scheduler/queued/',
+  /** For each order key, the id of the run that has started and not yet ended. */
+  orderLocks: 'scheduler/order/',
   /** Assigned runs, by worker. */
   work: 'scheduler/work/',
   /** The progress of running attempts, by run id. */
@@ -175,7 +177,24 @@ export function queuePrefix(limitKey: string, priority: number, routeClass = '')
   return `${KEYS.queued}${limitKey === '' ? '-' : limitKey}${routeClass === '' ? '' : '|'}${routeClass}/${priority}/`;
 }
 
-/** Whether a queue is reserved for runs that have the same namespace and eligible workers. */
+const ORDER_QUEUES = `${KEYS.queued}-|^`;
+/** An order queue holds runs of all priorities, so its prefix always ends with the default priority. */
+const ORDER_QUEUE_END = '/5/';
+
+export function orderQueuePrefix(namespace: string, orderKey: string): string {
+  return `${ORDER_QUEUES}${namespace}^${orderKey}${ORDER_QUEUE_END}`;
+}
+
+/** Whether a queue prefix or a run's key belongs to an order key. */
+export function isOrderQueue(queue: string): boolean {
+  return queue.startsWith(ORDER_QUEUES);
+}
+
+export function orderLockOf(queue: string): string {
+  return KEYS.orderLocks + queue.slice(ORDER_QUEUES.length, -ORDER_QUEUE_END.length);
+}
+
+/** Whether a queue is reserved for runs that have the same namespace, and the same eligible workers or order key. */
 export function isQueueOfClass(queue: string): boolean {
   return queue.includes('|');
 }

@@ -24,6 +24,7 @@ import {
 } from './keys.js';
 import { runIdOf } from '../model/execution/ids.js';
 import { createExecution, isAbsent, isUnchanged, put, readAt } from './operations.js';
+import { awaitsOrderKey, holdingOrderKey, orderQueueOf, takingOrderKey, unlockOrderKey } from './order-keys.js';
 import { packExecution, unpackExecution } from './packed-execution.js';
 import { decode, executionType, type Claim, type Execution, type Stored } from '../model/execution/records.js';
 import { isProcessable } from './stored-execution.js';
@@ -91,6 +92,7 @@ export function claimOf(
 export function placeOf(execution: Execution): string {
   const { executionId, task, state, claim, notBeforeMs } = execution;
   assert(!isTerminal(state), `${executionId} has ended and has no place`);
+  if (awaitsOrderKey(execution)) return queuedKey(orderQueueOf(task)!, notBeforeMs, executionId);
   if (task.executor.kind === 'workflow') {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
   }
@@ -104,8 +106,9 @@ export function placeOf(execution: Execution): string {
 }
 
 function queueClassOf({ task, isSetAside, hasOwnQueue }: Execution): string {
-  if (hasOwnQueue === true) return `${routeClassOf(task)}.${runIdOf(task.id)}`;
-  return isSetAside === true || isRouted(task) ? routeClassOf(task) : '';
+  const flow = task.fairnessKey === undefined ? '' : `*${task.fairnessKey}`;
+  if (hasOwnQueue === true) return `${routeClassOf(task)}.${runIdOf(task.id)}${flow}`;
+  return isSetAside === true || isRouted(task) || flow !== '' ? routeClassOf(task) + flow : '';
 }
 
 /** Creates a run unless an open or finished run has the same id. */
@@ -152,23 +155,30 @@ export function moveOn(
 
 /** Moves a waiting run to a queue whose runs all need the same workers. The run's state does not change. */
 export function setAside(before: StoredPlaced, guard: Compare): Transaction {
-  return waitElsewhere(before, { ...before.value.execution, isSetAside: true }, guard);
+  return rewriteWaiting(before, { ...before.value.execution, isSetAside: true }, guard);
 }
 
 /** Moves a paused run into a queue that holds only runs of its task. */
 export function moveToOwnQueue(before: StoredPlaced, guard: Compare): Transaction {
-  return waitElsewhere(before, { ...before.value.execution, isSetAside: true, hasOwnQueue: true }, guard);
+  return rewriteWaiting(before, { ...before.value.execution, isSetAside: true, hasOwnQueue: true }, guard);
 }
 
 /** Moves a waiting run to another due time. */
 export function refile(before: StoredPlaced, notBeforeMs: number, guard: Compare): Transaction {
-  return waitElsewhere(before, { ...before.value.execution, notBeforeMs }, guard);
+  return rewriteWaiting(before, { ...before.value.execution, notBeforeMs }, guard);
 }
 
-/** Moves a waiting run to the different key at which `after` belongs. */
-export function waitElsewhere(before: StoredPlaced, after: Execution, ...guards: readonly Compare[]): Transaction {
+/** Moves a workflow run from the queue of its order key to the place where the conductor finds it. */
+export function leaveOrderQueue(before: StoredPlaced, guard: Compare, nowMs: number): Transaction {
+  const { execution } = before.value;
+  return takingOrderKey(execution, rewriteWaiting(before, holdingOrderKey(execution, nowMs), guard));
+}
+
+/** Replaces a waiting run with `after`, which also waits, under the same key or another. */
+export function rewriteWaiting(before: StoredPlaced, after: Execution, ...guards: readonly Compare[]): Transaction {
   const move = moveOn(before, after, 0, guards);
-  return { ...move, then: [{ kind: 'delete', key: placeOf(before.value.execution) }, ...move.then] };
+  const key = placeOf(before.value.execution);
+  return key === placeOf(after) ? move : { ...move, then: [{ kind: 'delete', key }, ...move.then] };
 }
 
 /**
@@ -212,6 +222,7 @@ function end(after: Execution, form: RecordForm, { open, done } = idKeys(after.e
     { kind: 'delete', key: open },
     put(done, packed ?? after),
     ...eventsOnEnd(after),
+    ...(after.holdsOrderKey === true ? unlockOrderKey(after.task) : []),
     ...messagesOnEnd(after),
     ...dropLeftProgress(after),
     ...(notification === undefined ? [] : putInPlace(notification, 1, 0, form)),

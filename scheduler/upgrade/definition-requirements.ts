@@ -58,6 +58,7 @@ function setsUpProcess(executor: WorkExecutor): boolean {
 export function neededVersion(task: TaskDefinition): number {
   const expression = task.schedule.kind === 'cron' ? task.schedule.expression : undefined;
   if (versionForFields(FIELDS.task, task) === VERSION_12 || hasInputTypes(task)) return VERSION_12;
+  if ((task.fairnessKey ?? task.orderKey) !== undefined) return VERSION_12;
   if (task.onFailure !== undefined) return VERSION_12;
   if (task.durable !== undefined) return VERSION_12;
   if (someExecutor(task, setsUpProcess) || idleReasonOf(task.schedule) !== undefined) return VERSION_12;
@@ -79,6 +80,9 @@ export function findFieldNeedingOrder(task: TaskDefinition): string | undefined 
   if (task.durable === true) return 'durable';
   if (task.limit !== undefined) return 'limit';
   if (task.dedupeWhileOpen === true) return 'dedupeWhileOpen';
+  if (task.fairnessKey !== undefined) return 'fairnessKey';
+  if (task.orderKey !== undefined) return 'orderKey';
+  if (task.debounceMs !== undefined) return 'debounce';
   if (task.priority !== undefined) return 'priority';
   if (task.rollout !== undefined) return 'rollout';
   if (task.attributes !== undefined) return 'attributes';

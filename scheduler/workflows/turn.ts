@@ -123,6 +123,8 @@ export function executionOf(
       simulate,
       // Steps inherit these settings from the workflow.
       ...(task.priority === undefined ? {} : { priority: task.priority }),
+      ...(task.fairnessKey === undefined ? {} : { fairnessKey: task.fairnessKey }),
+      ...(task.fairnessWeight === undefined ? {} : { fairnessWeight: task.fairnessWeight }),
       ...(task.limit === undefined ? {} : { limit: task.limit }),
       ...(route === undefined ? {} : { route }),
     },

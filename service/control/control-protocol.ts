@@ -59,7 +59,7 @@ export const taskId = z.string().refine(isFullTaskId, FULL_ID_FORM);
 export const namespaceName = z.string().refine(isNamespace, `use ${NAMESPACE_FORM}`);
 const quota = z.custom<Quota>(
   (value) => quotaType.check(value, 'quota') === undefined,
-  'atOnce, starts, perMs and open must be whole numbers',
+  'atOnce, starts, perMs, open and weight must be whole numbers',
 );
 
 export const LISTING_FIELDS = {

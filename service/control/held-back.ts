@@ -1,15 +1,16 @@
 import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
 import { isRouted, namespaceOf, releaseVersionOf, VERSION_11, VERSION_12 } from '../../scheduler/model/index.js';
+import { awaitsOrderKey, orderQueueOf } from '../../scheduler/store/index.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
-import { pauseReason, reasonToWait, type ClusterState } from './wait-reasons.js';
+import { debounceReason, orderReason, pauseReason, reasonToWait, type ClusterState } from './wait-reasons.js';
 
 /** Sends a request to a local or remote node. Rejects if the node does not respond. */
 export type Ask = (request: ControlRequestBody) => Promise<ControlResult>;
 
 const PAGE = 1_000;
 
-/** Explains, by run id, why due runs have not started: a pause, a limit, a quota, or no matching worker. */
+/** Explains, by run id, why runs have not started: a pause, a limit, a quota, flow control or no matching worker. */
 export async function readHeldBack(
   ask: Ask,
   executions: readonly Execution[],
@@ -18,16 +19,24 @@ export async function readHeldBack(
   const due = executions.filter((execution) => {
     const { state, notBeforeMs } = execution;
     // A workflow is in the RUNNING state even while it is paused and its steps cannot start.
-    return (state === 'PENDING' && notBeforeMs <= nowMs) || (state === 'RUNNING' && !isForWorker(execution));
+    const isDue = notBeforeMs <= nowMs || awaitsOrderKey(execution);
+    return (state === 'PENDING' && isDue) || (state === 'RUNNING' && !isForWorker(execution));
   });
   const held = new Map<string, string>();
+  for (const execution of executions) {
+    const reason = debounceReason(execution, nowMs);
+    if (reason !== undefined) held.set(execution.executionId, reason);
+  }
   if (due.length === 0) return held;
+  const holders = await readOrderHolders(ask, due.filter(awaitsOrderKey));
   const cluster = await readClusterState(
     ask,
     due.filter(isForWorker).map(({ task }) => task),
   );
   for (const execution of due) {
-    const reason = isForWorker(execution) ? reasonToWait(execution, cluster) : pauseReason(execution.task, cluster);
+    const reason =
+      orderReason(execution, holders) ??
+      (isForWorker(execution) ? reasonToWait(execution, cluster) : pauseReason(execution.task, cluster));
     if (reason !== undefined) held.set(execution.executionId, reason);
   }
   return held;
@@ -75,6 +84,16 @@ async function readClusterState(ask: Ask, tasks: readonly TaskDefinition[]): Pro
     runningByNamespace: countEach(running.map(({ task }) => namespaceOf(task.id))),
     runningShards: running.filter(({ task }) => task.route?.shard !== undefined),
   };
+}
+
+/** Reads which run holds each order key, by queue. It takes one request per key. */
+async function readOrderHolders(ask: Ask, waiting: readonly Execution[]): Promise<ReadonlyMap<string, string>> {
+  const holders = new Map<string, string>();
+  for (const [queue, executionId] of new Map(waiting.map((run) => [orderQueueOf(run.task)!, run.executionId]))) {
+    const { waitsFor } = (await ask({ verb: 'show', executionId })) as Result<'shown'>;
+    if (waitsFor !== undefined) holders.set(queue, waitsFor);
+  }
+  return holders;
 }
 
 async function readQuotas(ask: Ask, tasks: readonly TaskDefinition[]): Promise<ReadonlyMap<string, Quota>> {

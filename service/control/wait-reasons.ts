@@ -9,7 +9,7 @@ import {
   whyIneligible,
 } from '../../scheduler/model/index.js';
 import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
-import { pauseNamesOf } from '../../scheduler/store/index.js';
+import { awaitsOrderKey, orderQueueOf, pauseNamesOf } from '../../scheduler/store/index.js';
 import type { Result } from './control-protocol.js';
 
 type Workers = Result<'workers'>['workers'];
@@ -60,7 +60,26 @@ function possibleReasons(execution: Execution, { workers, quotas }: ClusterState
     limit && describeRate(`limit ${limit.key}`, limit),
     describeRate(`the quota of ${namespace}`, quotas.get(namespace) ?? {}),
     workers && (describeMismatch(task, workers) ?? describeSlotWait(task, workers)),
+    awaitsOrderKey(execution) ? `waits for a slot or for earlier runs with order key ${task.orderKey}` : undefined,
+    task.fairnessKey &&
+      `takes turns with other runs as fairness key ${task.fairnessKey} (weight ${task.fairnessWeight ?? 1})`,
   ].filter((reason) => reason !== undefined);
+}
+
+/** If another run holds the run's order key, names that run. `holders` has the id of each holder, by queue. */
+export function orderReason(execution: Execution, holders: ReadonlyMap<string, string>): string | undefined {
+  const holder = awaitsOrderKey(execution) ? holders.get(orderQueueOf(execution.task)!) : undefined;
+  return holder && `held back by order key ${execution.task.orderKey}: the earlier run ${holder} has not ended`;
+}
+
+/** If a debounced run is waiting for more submissions, says how long. */
+export function debounceReason(execution: Execution, nowMs: number): string | undefined {
+  const { task, state, attempt, snooze, createdMs, notBeforeMs } = execution;
+  const isFirstWait = state === 'PENDING' && attempt === 0 && snooze === undefined && notBeforeMs > nowMs;
+  if (task.debounceMs === undefined || !isFirstWait) return undefined;
+  const isAtMaximum = notBeforeMs >= createdMs + (task.debounceMaxWaitMs ?? Infinity);
+  const condition = isAtMaximum ? 'at the end of its maximum wait' : 'unless another submission postpones it';
+  return `debounced: due at ${new Date(notBeforeMs).toISOString()}, ${condition}`;
 }
 
 /** If a task or a workflow's steps are paused, describes the pause. Otherwise returns undefined. */

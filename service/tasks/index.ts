@@ -29,6 +29,7 @@ export type { RunLogger } from '../executors/run-logger.js';
 export type { ListedRun, RunFilter } from './listed-runs.js';
 export { Schedules, type ScheduleResult, type ScheduleStanding, type TickStanding } from './schedules.js';
 export type { DeclaredChange } from '../definitions/declared-schedules.js';
+export { batched, type BatchContext, type BatchHandler, type BatchOptions } from './batched.js';
 export { inThread, type ThreadOptions } from './in-thread.js';
 export type { ProgressContext } from '../executors/progress.js';
 export type { ScalingSettings } from '../config/scaling-config.js';

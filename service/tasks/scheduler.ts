@@ -197,7 +197,15 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   ): Workflow<Input, Record<never, never>, never, Stored<Input>>;
   workflow(name: string, given: WorkflowOptions = {}): Workflow<unknown, Record<never, never>> {
     const [schema, options] = splitSchema(given);
-    const known = { ...FIELDS.workflow, ...FIELDS.task, limit: true, route: true, onFailure: true };
+    const known = {
+      ...FIELDS.workflow,
+      ...FIELDS.task,
+      fairnessKey: true,
+      orderKey: true,
+      limit: true,
+      route: true,
+      onFailure: true,
+    };
     const register = (step: string, work: TaskFunction): void => this.#register(step, work);
     return new Workflow(name, checkedOptions(options, known), register, this.#submitter, schema);
   }

@@ -68,6 +68,25 @@ export interface TaskOptions {
    * If a worker does not renew its lease for this many milliseconds, its attempt is lost and retried. Default 3,000.
    */
   readonly leaseMs?: number;
+  /**
+   * Debounces the submissions with the same `key`, or all submissions without one. The run is due once none has arrived
+   * for this many milliseconds, and gets the last input. 1 ms to 366 days. Default: no debounce.
+   */
+  readonly debounceMs?: number;
+  /** A debounced run is due at most this many milliseconds after its first submission. Default: no maximum. */
+  readonly debounceMaxWaitMs?: number;
+  /**
+   * While runs wait for slots or for a limit, the fairness keys of a namespace take turns. Any string of up to 1 KiB.
+   * The runs without a key count as one more key.
+   */
+  readonly fairnessKey?: string;
+  /** Fairness keys get starts in proportion to their weights. 1 to 1,000, default 1. */
+  readonly fairnessWeight?: number;
+  /**
+   * Runs with the same order key run one at a time, in the order of submission. A run that waits for a retry holds back
+   * the later runs. Any string of up to 1 KiB, shared by all tasks of a namespace.
+   */
+  readonly orderKey?: string;
   /** Among due runs, a higher priority starts first. 1 to 9, default 5. */
   readonly priority?: number;
   /**
@@ -100,6 +119,12 @@ export interface SubmitOptions {
   readonly attributes?: Readonly<Record<string, string>>;
   /** Overrides the task's priority for this run. */
   readonly priority?: number;
+  /** Overrides the task's fairness key for this run, for example with the id of a customer. */
+  readonly fairnessKey?: string;
+  /** Overrides the task's fairness weight for this run. */
+  readonly fairnessWeight?: number;
+  /** Overrides the task's order key for this run, for example with the id of an account. Excludes `delayMs` and `at`. */
+  readonly orderKey?: string;
   /** Overrides the task's limit for this run. */
   readonly limit?: LimitOptions;
   /**
@@ -166,6 +191,9 @@ const SUBMIT_OPTIONS = {
   key: true,
   attributes: true,
   priority: true,
+  fairnessKey: true,
+  fairnessWeight: true,
+  orderKey: true,
   limit: true,
   route: true,
   namespace: true,
@@ -175,6 +203,8 @@ const TASK_OPTIONS = {
   retry: true,
   ...FIELDS.work,
   ...FIELDS.task,
+  fairnessKey: true,
+  orderKey: true,
   limit: true,
   rollout: true,
   attributes: true,
@@ -260,7 +290,7 @@ export function definitionOf(
   options: TaskOptions,
   dedupeKey = '',
 ): TaskDefinition {
-  const { retry, rollout, attributes, limit, route, onFailure } = options;
+  const { retry, rollout, attributes, fairnessKey, orderKey, limit, route, onFailure } = options;
   const { dedupeForMs, dedupeWhileOpen, ...others } = fieldValues(FIELDS.task, options);
   // Do not reorder the fields: their order affects the stored bytes. The dedupe options apply only to a submission with
   // a key.
@@ -278,6 +308,8 @@ export function definitionOf(
     ...(rollout && { rollout: rolloutOf(handler, rollout) }),
     ...(attributes && { attributes }),
     ...others,
+    ...(fairnessKey !== undefined && { fairnessKey: flowKeyOf('fairnessKey', fairnessKey) }),
+    ...(orderKey !== undefined && { orderKey: flowKeyOf('orderKey', orderKey) }),
     ...(limit !== undefined && { limit: limitOf(handler, limit) }),
     ...(route !== undefined && { route }),
     ...(onFailure !== undefined && { onFailure: notificationOf(onFailure) }),
@@ -297,6 +329,11 @@ function limitOf(name: string, limit: LimitOptions): StartLimit {
   return { ...withConcurrency(limit, FIELDS.limit.atOnce, 'limit.'), key: keyOf('limit.key', limit.key ?? name) };
 }
 
+function flowKeyOf(option: string, key: unknown): string {
+  if (key === '') throw new TaskRejected(`${option}: is empty; give a key, or omit the option`);
+  return keyOf(option, key);
+}
+
 function keyOf(option: string, key: unknown): string {
   if (typeof key !== 'string')
     throw new TaskRejected(`${option}: expected a string, got ${key === null ? 'null' : typeof key}`);
@@ -307,11 +344,21 @@ function keyOf(option: string, key: unknown): string {
 
 /** The task's options, overridden by those of one submission. */
 export function optionsOfSubmission(ofTask: TaskOptions, submission: SubmitOptions): TaskOptions {
-  const { attributes, priority = ofTask.priority, limit = ofTask.limit } = submission;
+  const {
+    attributes,
+    fairnessKey,
+    fairnessWeight,
+    orderKey,
+    priority = ofTask.priority,
+    limit = ofTask.limit,
+  } = submission;
   return {
     ...ofTask,
     ...(attributes && { attributes: { ...ofTask.attributes, ...withoutUndefined(attributes) } }),
     ...(priority === undefined ? {} : { priority }),
+    ...(fairnessKey !== undefined && { fairnessKey }),
+    ...(fairnessWeight !== undefined && { fairnessWeight }),
+    ...(orderKey !== undefined && { orderKey }),
     ...(limit === undefined ? {} : { limit: withoutUndefined(limit) }),
   };
 }

@@ -87,16 +87,28 @@ export class Task<Input, Result> extends Submittable {
     const defined = this.#define(input, options);
     const task = 'then' in defined ? await defined : defined;
     if (transaction !== undefined) return (await submitInTransaction<Result>(this.submitter, transaction, [task]))[0]!;
-    return this.submitter.runs.submitted(await submitTask(this.submitter.client, task), key !== '');
+    return this.submitter.runs.submitted(
+      await submitTask(this.submitter.client, task),
+      key !== '' || task.debounceMs !== undefined,
+    );
   }
 
-  /** Submits one run per input, and resolves with the runs in order. If it rejects, some may have been submitted. */
+  /**
+   * Submits one run per input, and resolves with the runs in order. If it rejects, some may have been submitted. With an
+   * order key or a debounce period, the inputs are submitted one at a time, which keeps their order even in a failover.
+   */
   async submitMany(inputs: Iterable<Input>, options: Omit<SubmitOptions, 'key'> = {}): Promise<readonly Run<Result>[]> {
     if ((options as SubmitOptions).key !== undefined)
       throw new TaskRejected(
         'key: would deduplicate all inputs into one run; call submit() with a separate key for each',
       );
     const { clock } = this.submitter;
+    const dependsOnOrder = (options.orderKey ?? this.options.orderKey ?? this.options.debounceMs) !== undefined;
+    if (options.transaction === undefined && dependsOnOrder) {
+      const runs: Run<Result>[] = [];
+      for (const input of inputs) runs.push(await this.submit(input, options));
+      return runs;
+    }
     if (options.transaction === undefined) return submitAll(inputs, (input) => this.submit(input, options), clock);
     const tasks = await submitAll(inputs, async (input) => this.#define(input, options), clock);
     return submitInTransaction(this.submitter, options.transaction, tasks);

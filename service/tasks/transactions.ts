@@ -52,7 +52,7 @@ function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
   if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
   if (hasReusableKey(task)) {
     throw new TaskRejected(
-      `${task.id}: with dedupeForMs or dedupeWhileOpen, the id of a run with a key is unknown until the cluster has ` +
+      `${task.id}: with dedupeForMs, dedupeWhileOpen or debounceMs, the id of a run is unknown until the cluster has ` +
         'seen it; leave out the key, that option or the transaction',
     );
   }

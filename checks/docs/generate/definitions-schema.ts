@@ -301,6 +301,8 @@ const task = object(
     ...workOrSteps,
     dedupeKey: key.describe('Submissions of this task with the same key share one run.'),
     ...scalars(FIELDS.task),
+    fairnessKey: key.min(1).describe('While runs wait, the fairness keys of a namespace take turns.'),
+    orderKey: key.min(1).describe('Runs with the same order key run one at a time, in the order of submission.'),
     attributes: z.record(z.string(), attribute).describe('Values that a rollout uses to choose a version.'),
     rollout,
     limit,

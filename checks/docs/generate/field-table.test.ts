@@ -65,7 +65,12 @@ const under = (wrap: (values: Values) => Values, path: string): Usage => ({
 
 const USAGES: Record<keyof typeof FIELDS, Usage> = {
   about: { file: (values) => values, path: '' },
-  task: { file: (values) => ({ dedupeKey: 'key', ...values }), path: '', library: define },
+  task: {
+    file: (values) => ({ dedupeKey: 'key', ...values }),
+    path: '',
+    library: define,
+    others: (name) => ({ fairnessWeight: { fairnessKey: 'key' }, debounceMaxWaitMs: { debounceMs: 1 } })[name] ?? {},
+  },
   work: under((values) => values, ''),
   workflow: { file: (values) => ({ ...inStep({}), ...values }), path: '' },
   retry: { ...under((retry) => ({ retry }), 'retry'), others: (name) => (name === 'maxMs' ? { initialMs: 1 } : {}) },
@@ -152,7 +157,7 @@ function probesOf(
 function documentOf(usage: Usage, group: FieldGroup, values: Values): object {
   const written = Object.entries(values).map(([name, value]): [string, unknown] => [
     fileNameOf(group, name),
-    group[name]!.kind === 'duration' ? `${Number(value)}ms` : value,
+    group[name]?.kind === 'duration' ? `${Number(value)}ms` : value,
   ]);
   const task = { id: 'a', schedule: 'now', run, ...usage.file(Object.fromEntries(written)) };
   return JSON.parse(JSON.stringify({ tasks: [task] })) as object;

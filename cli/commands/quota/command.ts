@@ -18,7 +18,7 @@ export function registerQuotaCommands(program: Command): void {
     .command('quota')
     .description('Limits the combined usage of all tasks in a namespace, across the whole cluster.')
     .addHelpText('after', EXAMPLES);
-  const { atOnce, starts, open } = QUOTA_RANGES;
+  const { atOnce, starts, open, weight } = QUOTA_RANGES;
   addNodeOptions(quota.command('set'))
     .description("Replaces a namespace's quota. Any limit that you omit is removed.")
     .argument('<namespace>', 'the namespace', namespaceValue)
@@ -29,6 +29,11 @@ export function registerQuotaCommands(program: Command): void {
       '--open <n>',
       'reject submissions while this many runs are pending or running',
       wholeNumber(open.min, open.max),
+    )
+    .option(
+      '--weight <n>',
+      'share of the starts while several namespaces wait for slots (default: 1)',
+      wholeNumber(weight.min, weight.max),
     )
     .action(async (namespace: string, flags: QuotaFlags) => {
       const { quotaOf, setQuota } = await import('./run-quota.js');

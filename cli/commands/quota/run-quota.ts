@@ -12,16 +12,19 @@ export interface QuotaFlags extends TaskFlags {
   /** The period of the rate limit, in milliseconds. */
   readonly per?: number;
   readonly open?: number;
+  readonly weight?: number;
 }
 
 const HEADS = Object.freeze(['NAMESPACE', 'CONCURRENCY', 'STARTS', 'MAX OPEN']);
 
-export function quotaOf({ atOnce, starts, per: perMs, open }: QuotaFlags): Quota {
+export function quotaOf({ atOnce, starts, per: perMs, open, weight }: QuotaFlags): Quota {
   if ((starts === undefined) !== (perMs === undefined))
     throw new UsageError('--starts and --per must be used together');
-  const given = Object.entries({ atOnce, starts, perMs, open }).filter(([, value]) => value !== undefined);
+  const given = Object.entries({ atOnce, starts, perMs, open, weight }).filter(([, value]) => value !== undefined);
   if (given.length === 0)
-    throw new UsageError('specify --at-once, --starts or --open. To remove a quota, use "orrery quota remove".');
+    throw new UsageError(
+      'specify --at-once, --starts, --open or --weight. To remove a quota, use "orrery quota remove".',
+    );
   return Object.fromEntries(given);
 }
 
@@ -64,9 +67,13 @@ export function listQuotas(flags: TaskFlags): Promise<number> {
       all.push(...quotas);
       after = next;
     } while (after !== undefined);
-    const rows = all.map(({ namespace, quota, openNow }) => [...rowOf(namespace, quota), String(openNow)]);
+    const rows = all.map(({ namespace, quota, openNow }) => [
+      ...rowOf(namespace, quota),
+      String(openNow),
+      String(quota.weight ?? 1),
+    ]);
     output.print(
-      flags.json === true ? JSON.stringify(all, null, 2) : renderTable(output, [...HEADS, 'OPEN NOW'], rows),
+      flags.json === true ? JSON.stringify(all, null, 2) : renderTable(output, [...HEADS, 'OPEN NOW', 'WEIGHT'], rows),
     );
     return EXIT.fine;
   });

@@ -1,6 +1,6 @@
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { DEFAULT_PRIORITY } from '../../../scheduler/model/index.js';
+import { DEFAULT_PRIORITY, namespaceOf, type TaskDefinition } from '../../../scheduler/model/index.js';
 import { isOldestFirstPosition } from '../../../scheduler/dispatcher/index.js';
 import { POSITIONS } from '../../../scheduler/store/index.js';
 import { watching } from '../../watching.js';
@@ -11,12 +11,15 @@ interface Given {
   readonly position: number;
   readonly priority: number;
   readonly dueMs: number;
+  readonly tenant: string;
+  /** Whether other tenants have tasks of the same priority. It may then be their turn. */
+  readonly takesTurns: boolean;
 }
 
 /**
- * Checks that the dispatcher orders the runs within one transaction by priority, then by due time. Order across
- * transactions is not checked, because the dispatcher learns of new runs with a delay. A run is exempt if it was
- * assigned at creation, because it never waited in a queue.
+ * Checks that the dispatcher orders the runs within one transaction by priority, and the runs of one tenant (a
+ * namespace and fairness key) by due time. Order across transactions is not checked, because the dispatcher learns of new
+ * runs with a delay. A run is exempt if it was assigned at creation, because it never waited in a queue.
  */
 export function moreUrgentFirst(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
@@ -30,10 +33,14 @@ export function moreUrgentFirst(setup: Setup): Monitor {
     // Skip a run if a worker claimed it directly, because its fencing token does not encode an order of assignment.
     // Also skip workflow steps, which are not in `tasks`.
     if (state !== 'RUNNING' || position < 0 || task === undefined) return undefined;
-    // A run that had to wait for its concurrency or rate limit may be overtaken by less urgent runs.
-    if (task.limit !== undefined || task.executor.kind === 'workflow') return undefined;
+    // A run that had to wait for its limit or its order key may be overtaken by less urgent runs.
+    if ((task.limit ?? task.orderKey) !== undefined || task.executor.kind === 'workflow') return undefined;
     if (!waited.has(`${executionId}/${attempt}`)) return undefined;
-    const given = { executionId, position, priority: task.priority ?? DEFAULT_PRIORITY, dueMs };
+    const tenant = tenantOf(task);
+    const takesTurns = [...tasks.values()].some(
+      (one) => priorityOf(one) === priorityOf(task) && tenantOf(one) !== tenant,
+    );
+    const given = { executionId, position, priority: priorityOf(task), dueMs, tenant, takesTurns };
     const others = together.get(revision) ?? new Map<string, Given>();
     together.set(revision, others.set(executionId, given));
     for (const other of others.values()) {
@@ -56,8 +63,17 @@ function isBefore(left: Given, right: Given): boolean {
 }
 
 function isPassedOver(second: Given, first: Given): boolean {
-  if (second.priority === first.priority || isOldestFirstPosition(first.position)) return second.dueMs < first.dueMs;
+  if (second.priority === first.priority) return second.tenant === first.tenant && second.dueMs < first.dueMs;
+  if (isOldestFirstPosition(first.position)) return !second.takesTurns && second.dueMs < first.dueMs;
   return second.priority > first.priority;
+}
+
+function priorityOf({ priority = DEFAULT_PRIORITY }: TaskDefinition): number {
+  return priority;
+}
+
+function tenantOf({ id, fairnessKey = '' }: TaskDefinition): string {
+  return `${namespaceOf(id)} ${fairnessKey}`;
 }
 
 function describe({ priority, dueMs }: Given): string {

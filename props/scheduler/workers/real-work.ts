@@ -159,9 +159,13 @@ function versionsFor(task: TaskDefinition | undefined): readonly Definition['exe
 }
 
 /** An attempt receives the executor, input, heartbeat interval and timeout from its definition. */
-const workGetsItsDefinition = ofEachWork(({ input }, { executionId }, { tasks, definition }) => {
+const workGetsItsDefinition = ofEachWork(({ input }, { executionId }, { tasks, definition, end }) => {
   if (definition === undefined) return undefined;
-  const executors = [definition.executor, ...versionsFor(tasks.get(input.taskId))];
+  const task = tasks.get(input.taskId);
+  // A debounced run gets the input of one of its task's submissions. `last-input-runs` checks which one.
+  const debounced =
+    task?.debounceMs === undefined ? [] : submissionsOf(end.setup).filter((one) => one.task.id === task.id);
+  const executors = [definition.executor, ...versionsFor(task), ...debounced.map((one) => one.task.executor)];
   if (!executors.some((one) => plainEqual(input.executor, one)))
     return 'got a different executor or input than was submitted';
   if (input.heartbeatMs !== definition.heartbeatMs) return `got the heartbeat interval ${input.heartbeatMs}`;

@@ -9,7 +9,6 @@ import { foundIn, isUnchanged, put } from '../../store/operations.js';
 import type { AdmissionQueue, ApiContext, ApiState, QueuedSubmission } from '../state.js';
 import type { AdmissionContinuation, CreateContinuation } from '../continuations.js';
 import { assert } from '../../../runtime/assert.js';
-import { rejectSubmission } from '../../requests/responses.js';
 
 /** Maximum batch size. It must be the same on all nodes of a cluster. */
 const BATCH_MAX = 60;
@@ -50,7 +49,7 @@ export function admissionSettled(
   }
   const batch = continuation.step === 'admit' ? continuation : { size: queue.waiting.length, refusal: null };
   assert(batch.size <= queue.waiting.length, 'a batch stays in its admission queue until it is settled');
-  const ends = endBatch(context, queue, batch, settled);
+  const ends = endBatch(queue, batch, settled);
   if (queue.waiting.length > 0) count(context, state, queue);
   else state.admissions.delete(namespace);
   return ends;
@@ -109,7 +108,6 @@ function firstBatch(waiting: readonly QueuedSubmission[], most: number): readonl
 }
 
 function endBatch(
-  context: ApiContext,
   queue: AdmissionQueue,
   { size, refusal }: { readonly size: number; readonly refusal: string | null },
   settled: Settled,
@@ -127,7 +125,6 @@ function endBatch(
     const end = { continuation, revision: settled.revision, results: result.results, left: 0 };
     if (!result.succeeded) return [{ kind: 'lost', ...end }];
     if (refusal === null) return [{ kind: 'done', position, ...end }];
-    rejectSubmission(context, continuation, refusal, { isOverQuota: true });
-    return [];
+    return [{ kind: 'lost', ...end, continuation: { ...continuation, refusal } }];
   });
 }

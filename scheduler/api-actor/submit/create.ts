@@ -4,13 +4,15 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import { idKeys, scheduleKey, type IdKeys } from '../../store/keys.js';
 import { createExecution, isAbsent, isUnchanged, put, readExecution } from '../../store/operations.js';
+import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey } from '../../store/order-keys.js';
 import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type Execution } from '../../model/execution/records.js';
 import { endedSchedule, isEnded, stoppedGenerations } from '../../store/schedule.js';
 import { isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
 import { queueForAdmission } from './admission.js';
 import type { ApiContext, ApiState } from '../state.js';
-import type { CreateContinuation } from '../continuations.js';
+import { goFirst, joinLine } from './order-lines.js';
+import type { CreateContinuation, FurtherWrites } from '../continuations.js';
 import { observed } from '../../observations.js';
 import { isSubmissionKey, KEY_FORM } from '../../model/limits.js';
 import { rejectSubmission, respond, type Submitter } from '../../requests/responses.js';
@@ -41,8 +43,9 @@ export function createWithSlotIfFree(context: ApiContext, state: ApiState, submi
   if (task.executor.kind !== 'workflow' && knownPausesOf(state.store, task).length > 0) {
     return createQueued(context, state, { ...submission, execution: { ...submission.execution, hasOwnQueue: true } });
   }
-  if (submission.signal !== undefined || !awaitSlot(context, state, submission))
-    createQueued(context, state, submission);
+  const first = task.orderKey === undefined ? submission : goFirst(state, submission);
+  if (first === undefined || first.signal !== undefined || !awaitSlot(context, state, first))
+    createQueued(context, state, first ?? submission);
 }
 
 /**
@@ -57,7 +60,7 @@ export function runCreator(context: ApiContext, state: ApiState): Create<CreateC
 function createAssigned(context: ApiContext, state: ApiState, submission: CreateContinuation, slot: Slot): void {
   const { execution } = submission;
   const keys = idKeys(execution.executionId);
-  const { compare, then } = claimSlot(context, state, execution, slot, keys);
+  const { compare, then } = claimSlot(context, state, holdingOrderKey(execution, execution.notBeforeMs), slot, keys);
   const transaction = {
     compare: [...compare, ...scheduleGuards(submission)],
     then,
@@ -68,15 +71,18 @@ function createAssigned(context: ApiContext, state: ApiState, submission: Create
     context,
     state.store,
     'submissions',
-    transaction,
+    takingOrderKey(execution, transaction, true),
     { ...submission, slotFrom },
     mergingOf(submission),
   );
 }
 
-/** A submission with a dedupe key is often a duplicate, which would fail the runs that it is merged with. */
-function mergingOf({ execution }: CreateContinuation): Merging | undefined {
-  return execution.task.dedupeKey === '' ? MERGE : undefined;
+/**
+ * A submission with a dedupe key is often a duplicate, which would fail the runs that it is merged with. A failed merge
+ * also delays its runs, which would let later runs with the same order key overtake them.
+ */
+function mergingOf({ execution, inOrder }: CreateContinuation): Merging | undefined {
+  return execution.task.dedupeKey === '' && inOrder?.isAlone !== false ? MERGE : undefined;
 }
 
 /** The task must have no schedule, unless the submission leaves the schedule alone. */
@@ -92,23 +98,32 @@ export function createQueued(
   context: ApiContext,
   state: ApiState,
   submission: CreateContinuation,
-  schedule: Pick<Transaction, 'compare' | 'then'> = { compare: scheduleGuards(submission), then: [] },
+  schedule: FurtherWrites = { compare: scheduleGuards(submission), then: [] },
 ): void {
   const { options, store } = state;
+  const { inOrder } = submission;
+  const queue = orderQueueOf(submission.execution.task);
+  if (queue !== undefined && inOrder === undefined)
+    return createInOrder(context, state, joinLine(state, submission, schedule));
   const continuation = withStopped(submission, schedule.then);
   const { execution, signal } = submission;
   const isPlaced = options.assigns && isAssigning(store);
   const { compare, then } = isPlaced ? placeNew(execution, recordFormOf(store)) : createExecution(execution);
   const guards = options.assigns && !isPlaced ? [isVersionUnchanged(store)] : [];
   const transaction: Transaction = {
-    compare: [...compare, ...schedule.compare, ...guards],
+    compare: [...compare, ...schedule.compare, ...guards, ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : [])],
     then: [...then, ...schedule.then, ...(signal ? signalWrites(execution, signal, execution.createdMs) : [])],
-    else: conflictReads(execution, isPlaced),
+    else: [...conflictReads(execution, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
   };
   if (namespaceOf(execution.task.id) !== '') queueForAdmission(context, state, { transaction, continuation });
   else if (isPlaced) transactTogether(context, store, 'submissions', transaction, continuation, mergingOf(submission));
   else if (!options.assigns || !joinWriteInFlight(state, continuation))
     transact(context, store, transaction, continuation);
+}
+
+/** Writes a group of submissions from the line of an order key. */
+export function createInOrder(context: ApiContext, state: ApiState, group: readonly CreateContinuation[]): void {
+  for (const submission of group) createQueued(context, state, submission, submission.inOrder?.further);
 }
 
 /** Creates the run for a `retry-run` or `run-schedule` request, without checking or changing the task's schedule. */
@@ -172,7 +187,7 @@ export function scheduleRemoval(
   { execution, keepsSchedule }: CreateContinuation,
   schedule: KeyValue | undefined,
   nowMs: number,
-): Pick<Transaction, 'compare' | 'then'> | undefined {
+): FurtherWrites | undefined {
   if (keepsSchedule === true) return { compare: [], then: [] };
   const key = scheduleKey(execution.task.id);
   const compare = [schedule === undefined ? isAbsent(key) : isUnchanged(key, schedule.modRevision)];

@@ -16,7 +16,7 @@ import { askToRetry } from '../../requests/responses.js';
  * A client may resend a submission that was a duplicate. Within this time it stays one, even if the dedupe key has
  * expired.
  */
-const RETRY_WINDOW_MS = 120_000;
+export const RETRY_WINDOW_MS = 120_000;
 
 /** Creates the run of a submission, unless another run still holds its dedupe key. */
 export function createUnlessKeyIsHeld(
@@ -35,7 +35,7 @@ export function createUnlessKeyIsHeld(
   readStore(context, store, reads, { ...lookup, holderId });
 }
 
-function keysOf({ executionId, task }: Execution): readonly [ofKey: string, ofSubmission: string] {
+export function keysOf({ executionId, task }: Execution): readonly [ofKey: string, ofSubmission: string] {
   return [expiringKey(dedupedExecutionId(task.id, task.dedupeKey)), expiringKey(executionId)];
 }
 

@@ -6,6 +6,7 @@ import { foundIn } from '../../store/operations.js';
 import { traceIn, versionForTrace, type TraceHeaders } from '../../model/execution/trace.js';
 import {
   accept,
+  createInOrder,
   createQueued,
   createWithSlotIfFree,
   scheduleRemoval,
@@ -15,6 +16,8 @@ import {
 } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { isTaskBlocked, keepsBuffers, versionStatus } from '../version-gate.js';
+import { debounce, debouncedRunSettled } from './debounce.js';
+import { orderedWriteSettled } from './order-lines.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { createFromRow, isRowRefused, rowConflicted } from './outbox.js';
@@ -107,12 +110,13 @@ function submitRun(
 ): void {
   const executionId = executionIdOf(task, submitter.submissionId);
   const createdMs = clusterMs(context, state);
-  const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : 0;
+  const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : (task.debounceMs ?? 0);
   const notBeforeMs = createdMs + delayMs;
   const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
   const execution = trace === undefined ? created : { ...created, trace };
   const submission: CreateContinuation = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...submitter };
   if (submission.row) createFromRow(context, state, submission, submission.row);
+  else if (task.debounceMs !== undefined) debounce(context, state, submission);
   else if (hasReusableKey(task)) createUnlessKeyIsHeld(context, state, submission);
   else if (delayMs === 0) createWithSlotIfFree(context, state, submission);
   else createQueued(context, state, submission);
@@ -123,6 +127,13 @@ export function submissionSettled(context: ApiContext, state: ApiState, settled:
   const { continuation: submission } = settled;
   if (settled.kind === 'done' && submission.stopped) cancelUnstartedRuns(context, state, submission.stopped, null);
   countGiven(context, state, submission, settled);
+  if (submission.isDebounced && !debouncedRunSettled(context, state, settled)) return;
+  if (submission.inOrder) {
+    const { isSettled, next } = orderedWriteSettled(state, settled);
+    const { inOrder: _left, ...outOfLine } = submission;
+    if (isSettled) finishSubmission(context, state, outOfLine, settled);
+    return createInOrder(context, state, next);
+  }
   const duplicates = takeDuplicates(state, submission);
   finishSubmission(context, state, submission, settled);
   for (const duplicate of duplicates) {
@@ -142,6 +153,8 @@ function finishSubmission(
   settled: Settled,
 ): void {
   if (settled.kind === 'failed') return fail(context, submission, settled);
+  if (submission.refusal !== undefined)
+    return rejectSubmission(context, submission, submission.refusal, { isOverQuota: true });
   const isDone = settled.kind === 'done';
   const { execution, triesLeft } = submission;
   const [open, done, schedule] = settled.results.map(foundIn);

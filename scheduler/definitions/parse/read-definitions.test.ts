@@ -117,7 +117,17 @@ const invalidFiles: readonly (readonly [what: string, text: string, expected: st
   [
     'an unknown field',
     taskWith('    zzz: 5s\n'),
-    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, enabled, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, env, cwd, shell, stdin, dedupeKey, dedupeFor, dedupeWhileOpen, priority, attributes, rollout, limit, route, onFailure',
+    'tasks.yaml:5:5: tasks[0].zzz: unknown field "zzz"; use one of id, description, schedule, enabled, steps, shards, broadcast, run, retry, timeout, heartbeat, lease, simulate, env, cwd, shell, stdin, dedupeKey, dedupeFor, dedupeWhileOpen, priority, fairnessWeight, debounce, debounceMaxWait, attributes, rollout, fairnessKey, orderKey, limit, route, onFailure',
+  ],
+  [
+    'an empty order key',
+    taskWith('    orderKey: ""\n'),
+    'tasks.yaml:5:15: tasks[0].orderKey: is empty; give a key, or remove the field',
+  ],
+  [
+    'a maximum wait without a debounce period',
+    taskWith('    debounceMaxWait: 5s\n'),
+    'tasks.yaml:5:22: tasks[0].debounceMaxWait: caps the wait of a debounced task; add a debounce period or remove it',
   ],
   [
     'a wrong unit',

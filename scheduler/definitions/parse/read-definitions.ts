@@ -1,16 +1,17 @@
 import type { Calendar } from '../../../runtime/ports.js';
-import { fieldValues, fileNames } from '../../model/field-spec.js';
+import { fieldValues, fileNameOf, fileNames } from '../../model/field-spec.js';
 import { FIELDS } from '../../model/fields.js';
 import { ID_FORM, isTaskId, LIMITS } from '../../model/limits.js';
 import { inNamespace, isFullTaskId, isNamespace, NAMESPACE_FORM, namespaceOf } from '../../model/namespaces/names.js';
 import type { Schedule, TaskDefinition } from '../../model/task.js';
 import { TTL_NEEDS_KEY, WHILE_OPEN_EXCLUDES_TTL, WHILE_OPEN_NEEDS_KEY } from '../validate/validate-definition.js';
+import { validateFlow } from '../validate/validate-flow.js';
 import { validateOverlap } from '../validate/validate-steps.js';
 import { describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
 import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
 import { readNotification, WORK_FIELDS } from './read-work.js';
 import { readVersioning } from './read-rollout.js';
-import { readLimit, readRoute, readUserKey } from './read-routing.js';
+import { readFlowKey, readLimit, readRoute, readUserKey } from './read-routing.js';
 import {
   readDayList,
   readSchedule,
@@ -42,6 +43,8 @@ export const TASK_FIELDS = [
   ...fileNames(FIELDS.task),
   'attributes',
   'rollout',
+  'fairnessKey',
+  'orderKey',
   'limit',
   'route',
   'onFailure',
@@ -140,7 +143,7 @@ function readTasks(context: ScheduleContext, list: Field, namespace: string | un
 function readTask(context: ScheduleContext, task: Field): TaskDefinition {
   const { reader } = context;
   const fields = reader.map(task, TASK_FIELDS);
-  const { dedupeKey, limit, route, onFailure } = Object.fromEntries(fields);
+  const { dedupeKey, fairnessKey, orderKey, limit, route, onFailure } = Object.fromEntries(fields);
   const when = reader.required(task, fields, 'schedule', `write ${SCHEDULE_FORM}`);
   const work = readTaskWork(reader, task, fields);
   const { executor, retry, simulate } = work;
@@ -152,7 +155,7 @@ function readTask(context: ScheduleContext, task: Field): TaskDefinition {
   const { priority, ...options } = reader.scalars(FIELDS.task, fields);
   checkDedupe(reader, fields, schedule);
   // Do not reorder these fields: the order affects the stored bytes and the definition's hash.
-  return withCommandOptions(reader, fields, {
+  const definition = withCommandOptions(reader, fields, {
     id,
     ...reader.scalars(FIELDS.about, fields),
     schedule,
@@ -164,10 +167,15 @@ function readTask(context: ScheduleContext, task: Field): TaskDefinition {
     ...options,
     ...readVersioning(reader, fields, { id, executor }),
     ...(priority !== undefined && { priority }),
+    ...(fairnessKey && { fairnessKey: readFlowKey(reader, fairnessKey) }),
+    ...(orderKey && { orderKey: readFlowKey(reader, orderKey) }),
     ...(limit && { limit: readLimit(reader, limit, id) }),
     ...(route && { route: readRoute(reader, route) }),
     ...(onFailure && { onFailure: readNotification(reader, onFailure) }),
   });
+  const error = validateFlow(definition);
+  if (error) reader.report(fields.get(fileNameOf(FIELDS.task, error.field)) ?? task, error.reason);
+  return definition;
 }
 
 /** Returns '' if the id is missing or invalid. */

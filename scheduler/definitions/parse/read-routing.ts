@@ -17,6 +17,13 @@ export function readUserKey(reader: FieldReader, field: Field | undefined, fallb
   return storedKey(key);
 }
 
+/** Reads a fairness key or an order key. An invalid key is reported and replaced, so that it gets only one error. */
+export function readFlowKey(reader: FieldReader, field: Field): string {
+  const key = readUserKey(reader, field, 'unread');
+  if (key === '') reader.report(field, 'is empty; give a key, or remove the field');
+  return key || 'unread';
+}
+
 /** Reads a concurrency or rate limit. Its key defaults to the task id. */
 export function readLimit(reader: FieldReader, field: Field, taskId: string): StartLimit {
   const fields = reader.map(field, LIMIT_FIELDS);

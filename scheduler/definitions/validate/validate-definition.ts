@@ -8,6 +8,7 @@ import { taskDefinitionType, type Notification, type Step, type TaskDefinition, 
 import { validateBounds } from '../../model/work-bounds.js';
 import { enclosingOf, type Enclosing } from '../../model/workflow/sub-workflows.js';
 import { validateExecutor } from './validate-executor.js';
+import { validateFlow } from './validate-flow.js';
 import { validateRollout } from './validate-rollout.js';
 import { validateLimitNamespace, validateLimit, validateRoute } from './validate-routing.js';
 import { validateOverlap, validateStepsSize, validateSteps } from './validate-steps.js';
@@ -34,6 +35,7 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | n
   if (routingError !== undefined) return routingError;
   if (task.dedupeKey !== '' && !isSubmissionKey(task.dedupeKey)) return `dedupeKey: use ${KEY_FORM}`;
   const { executor, limit } = task;
+  const flowError = validateFlow(task);
   if (task.durable === true && executor.kind !== 'function')
     return 'durable: only a function can be durable; remove the field';
   return (
@@ -43,13 +45,17 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | n
     (limit && validateLimit(limit)) ??
     (task.onFailure && validateNotification(task.onFailure)) ??
     validateDedupe(task) ??
+    (flowError && `${flowError.field}: ${flowError.reason}`) ??
     validateBounds(task) ??
     validateSchedule(task, calendar)
   );
 }
 
-/** Validates a function's input, for a definition that is known to be valid with another input. */
-export function validateInput({ executor }: TaskDefinition): string | undefined {
+/** Validates a function's input and the flow keys, for a definition that is known to be valid with other values. */
+export function validateInput(task: TaskDefinition): string | undefined {
+  const { executor } = task;
+  const flowError = validateFlow(task);
+  if (flowError !== undefined) return `${flowError.field}: ${flowError.reason}`;
   if (executor.kind !== 'function') return undefined;
   const notPlain = findNotPlain(executor, 'task.executor', LIMITS.storedDepth - 1);
   return notPlain === undefined ? validateExecutor(executor) : `${notPlain}; ${DATA_FORM}`;

@@ -1,4 +1,3 @@
-import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { MERGE, type Part, type Settled } from '../../../protocols/recipes/client/client.js';
 import { isLaneFree, transactAll, TRANSACTIONS_MAX } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
@@ -9,10 +8,11 @@ import { observed } from '../../observations.js';
 import { learnRollbacks, withVersion } from '../../rollouts/choice.js';
 import { isQueueOfClass } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
+import { holdingOrderKey, takingOrderKey } from '../../store/order-keys.js';
 import { isNotPaused, knownPausesOf } from '../../store/paused-tasks.js';
 import {
   claimOf,
-  decodePlaced,
+  leaveOrderQueue,
   moveOn,
   moveToOwnQueue,
   POSITIONS,
@@ -21,9 +21,10 @@ import {
 } from '../../store/places.js';
 import { isReady, mirrorRevision, MIRRORS } from '../base-state.js';
 import { countStart, startSettled, unsettledStart } from '../limits/limits.js';
+import { noteTaken, takingSettled } from '../limits/order-keys.js';
 import { withRateRecords } from '../limits/stored-rates.js';
 import type { AssignContinuation, Continuation, DispatcherContext } from '../messages.js';
-import { placedAt, readQueue } from '../queues/queues.js';
+import { readQueue } from '../queues/queues.js';
 import type { LeaderState } from '../state.js';
 import { isLive, probeWorkers } from '../workers/liveness.js';
 import {
@@ -68,8 +69,8 @@ export function dispatch(context: DispatcherContext, state: LeaderState): void {
     // A rate-limited run must not be prefetched. If disabling prefetch leaves fewer slots, pick the next run again.
     const hasFewerSlots = suspendPrefetch(state, workers, candidate.queue);
     isPrefetchSuspended ||= hasFewerSlots;
-    const entry = hasFewerSlots ? undefined : takeCandidate(context, state, round, candidate.queue);
-    const part = entry && assignOrQueue(context, state, entry, candidate.queue, workers);
+    const run = hasFewerSlots ? undefined : takeCandidate(context, state, round, candidate.queue);
+    const part = run && assignOrQueue(context, state, run, candidate.queue, workers);
     if (part !== undefined) parts.push(part);
     candidate = nextCandidate(context, state, round);
   }
@@ -99,33 +100,33 @@ function workerFilter(roster: Roster, task: TaskDefinition, queue: string): (wor
 function assignOrQueue(
   context: DispatcherContext,
   state: LeaderState,
-  entry: KeyValue,
+  before: StoredPlaced,
   queue: string,
   workers: readonly FreeWorker[],
 ): Part<Continuation> | undefined {
-  const { queues, assignments, roster, guard } = state.leadership;
-  const waitedIn = queues.byPrefix.get(queue);
-  const before = waitedIn === undefined ? decodePlaced(entry) : placedAt(waitedIn, entry);
-  // This build cannot decode the run, so leave it to another dispatcher.
-  if (before === undefined) return undefined;
+  const { assignments, roster, guard, orderKeys } = state.leadership;
   const { executionId, task } = before.value.execution;
+  noteTaken(orderKeys, queue);
   const earlier = assignmentOf(assignments, executionId);
   // A run that moved to another queue may briefly appear in the caches of both the old and the new queue.
-  if (earlier !== undefined && (earlier.revision === 0 || earlier.fromRevision > entry.modRevision)) {
+  if (earlier !== undefined && (earlier.revision === 0 || earlier.fromRevision > before.revision)) {
     scheduleReread(context, queue);
     return undefined;
   }
+  // A workflow comes here only to take its order key. The conductor then starts it.
+  const isWorkflow = task.executor.kind === 'workflow';
   const isPaused = knownPausesOf(state.store, task).length > 0;
-  const worker = isPaused ? undefined : takeSlot(workers, workerFilter(roster, task, queue));
+  const worker = isPaused || isWorkflow ? undefined : takeSlot(workers, workerFilter(roster, task, queue));
   noteAssignment(assignments, executionId, {
     worker: worker?.name ?? '',
     queue,
-    fromRevision: entry.modRevision,
+    fromRevision: before.revision,
     revision: 0,
     untilMs: Infinity,
     hasReturned: false,
   });
   const continuation: AssignContinuation = { kind: worker === undefined ? 'set-aside' : 'assign', executionId, queue };
+  if (isWorkflow) return { transaction: leaveOrderQueue(before, guard, clusterMs(context, state)), continuation };
   if (isPaused) return { transaction: moveToOwnQueue(before, guard), continuation };
   if (worker === undefined) return { transaction: setAside(before, guard), continuation };
   return assignmentPart(context, state, before, worker, continuation);
@@ -152,8 +153,12 @@ function assignmentPart(
   // Assignments in one batch share a revision, so consecutive positions keep their fencing tokens distinct.
   state.position = (state.position + 1) % POSITIONS;
   const part: Part<Continuation> = {
-    transaction: withVersion(state.rollbacks, claimed(execution, claim), announcement, (after) =>
-      withRateRecords(state, task, timeMs, moveOn(before, after, state.position, guards)),
+    transaction: withVersion(
+      state.rollbacks,
+      claimed(holdingOrderKey(execution, timeMs), claim),
+      announcement,
+      (after) =>
+        withRateRecords(state, task, timeMs, takingOrderKey(execution, moveOn(before, after, state.position, guards))),
     ),
     continuation,
     // A failed merge delays its runs, which would let later runs of the same limit overtake them.
@@ -187,6 +192,7 @@ export function assignmentSettled(
   const unsettled = isStart ? unsettledStart(leadership.counts, executionId, settled) : undefined;
   if (unsettled !== undefined) return transactAll(context, state.store, LANE, [unsettled]);
   if (isStart) releaseGates(leadership, startSettled(state, executionId, settled, context.nowMs()));
+  if (settled.kind === 'done') takingSettled(state, queue, settled.revision);
   const assignment = assignmentOf(assignments, executionId);
   if (assignment !== undefined && settled.kind === 'done') {
     assignment.revision = settled.revision;

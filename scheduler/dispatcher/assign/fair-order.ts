@@ -2,10 +2,19 @@ import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { firstEntries } from '../../../protocols/recipes/client/first-keys.js';
 import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { dueMsOf, lastPartOf } from '../../store/keys.js';
-import { POSITIONS } from '../../store/places.js';
+import { decodePlaced, POSITIONS, type StoredPlaced } from '../../store/places.js';
 import { MIRRORS } from '../base-state.js';
 import type { DispatcherContext } from '../messages.js';
-import { firstQueue, holdBack, type QueueHead, type Queues } from '../queues/heads.js';
+import {
+  countTurn,
+  firstQueue,
+  holdBack,
+  queueInTurn,
+  setTime,
+  setUnqueued,
+  type QueueHead,
+  type Queues,
+} from '../queues/heads.js';
 import { takeFirst } from '../queues/queues.js';
 import type { LeaderState } from '../state.js';
 import type { FreeWorker } from '../workers/roster.js';
@@ -13,9 +22,9 @@ import { assignmentOf, type Assignments } from './assignments.js';
 import { findGate } from './gates.js';
 
 /*
- * Chooses the next due run to assign: the highest priority first and, within a priority, the oldest due time. Every
- * eighth assignment ignores priority and takes the oldest run. Urgent runs therefore start immediately even behind a
- * backlog, and no run starves.
+ * Chooses the next due run to assign. Each priority proposes the run whose turn it is (`queues/shares.ts`), and the
+ * highest priority wins. Every eighth assignment ignores priority and takes the oldest proposed run. Urgent runs
+ * therefore start immediately even behind a backlog, and no run starves.
  */
 
 const OLDEST_FIRST_EVERY = 8;
@@ -52,6 +61,7 @@ export function hasDueWork({ store, leadership: { queues } }: LeaderState, timeM
 /** Starts a round of at most `most` assignments. */
 export function startRound(state: LeaderState, timeMs: number, workers: readonly FreeWorker[], most: number): Round {
   const unqueued = firstEntries(state.store, MIRRORS.due, state.leadership.assignments.inFlight.size + most + 1);
+  setTime(state.leadership.queues, timeMs);
   const wakeInMs = state.store.maySleep === true ? Infinity : state.options.planEveryMs;
   return { timeMs, unqueued, workers, taken: 0, wakeInMs };
 }
@@ -71,8 +81,10 @@ export function isOldestFirstPosition(position: number): boolean {
 /** Returns the next run to assign, or undefined if no other run is due. */
 export function nextCandidate(context: DispatcherContext, state: LeaderState, round: Round): Candidate | undefined {
   const { queues } = state.leadership;
-  let next = nextUnqueued(context, state, round);
-  if (queues.heads.blocks.length === 0) return next;
+  const unqueued = nextUnqueued(context, state, round);
+  if (queues.dueCount === 0) return unqueued;
+  setUnqueued(queues, unqueued?.dueMs);
+  let next: Candidate | undefined;
   const isOldestFirst = isOldestFirstPosition((state.position + 1) % POSITIONS);
   for (const priority of PRIORITIES) {
     const head = firstUnblocked(context, state, priority, round);
@@ -83,10 +95,7 @@ export function nextCandidate(context: DispatcherContext, state: LeaderState, ro
   return next;
 }
 
-/**
- * Checks this priority's queues in order of due time. Returns the first that can start a run, and blocks those it
- * skips.
- */
+/** Checks this priority's due queues in turn. Returns the first that can start a run, and blocks those it skips. */
 function firstUnblocked(
   context: DispatcherContext,
   state: LeaderState,
@@ -95,8 +104,8 @@ function firstUnblocked(
 ): QueueHead | undefined {
   const { queues } = state.leadership;
   for (;;) {
-    const head = firstQueue(queues, priority);
-    if (head === undefined || head.dueMs > round.timeMs) return undefined;
+    const head = queueInTurn(queues, priority);
+    if (head === undefined) return undefined;
     const gate = findGate(context, state, head.prefix, round.workers);
     if (gate === undefined) return head;
     holdBack(queues, head.prefix, gate);
@@ -104,8 +113,7 @@ function firstUnblocked(
 }
 
 function isBefore(left: Candidate, right: Candidate, isOldestFirst: boolean): boolean {
-  if (left.priority === right.priority || isOldestFirst) return left.dueMs < right.dueMs;
-  return left.priority > right.priority;
+  return isOldestFirst ? left.dueMs < right.dueMs : left.priority > right.priority;
 }
 
 function nextUnqueued(context: DispatcherContext, state: LeaderState, round: Round): Candidate | undefined {
@@ -131,14 +139,18 @@ function pauseOf(assignments: Assignments, { key, modRevision }: KeyValue, nowMs
   return isOutOfDate ? Math.max(0, assignment.untilMs - nowMs) : 0;
 }
 
-/** Removes and returns the first run of a queue, or the next unqueued run if `queue` is ''. */
+/**
+ * Removes and returns the first run of a queue, or the next unqueued run if `queue` is ''. Returns undefined if this
+ * build cannot decode the run, which leaves it to another dispatcher.
+ */
 export function takeCandidate(
   context: DispatcherContext,
   state: LeaderState,
   round: Round,
   queue: string,
-): KeyValue | undefined {
-  return queue === '' ? round.unqueued[round.taken++] : takeFirst(context, state, queue);
+): StoredPlaced | undefined {
+  countTurn(state.leadership.queues, queue);
+  return queue === '' ? decodePlaced(round.unqueued[round.taken++]!) : takeFirst(context, state, queue);
 }
 
 /** An upper bound on the time until the next run becomes due. */

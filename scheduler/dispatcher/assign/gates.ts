@@ -3,11 +3,12 @@ import type { Execution } from '../../model/execution/records.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
 import type { StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
-import { isQueueOfClass, isQueueOfRetries, pausedTaskKey, retriesOfLimit } from '../../store/keys.js';
+import { isOrderQueue, isQueueOfClass, isQueueOfRetries, pausedTaskKey, retriesOfLimit } from '../../store/keys.js';
 import { functionNamesOf, knownPausesOf } from '../../store/paused-tasks.js';
 import { budgetWaitMs } from '../breakers/budgets.js';
 import { findShardGate } from '../limits/counts.js';
 import { breakerWaitMs, limitWaitMs } from '../limits/limits.js';
+import { findOrderGate } from '../limits/order-keys.js';
 import { knowsQuotas, quotaAsLimit, QUOTAS_UNREAD } from '../limits/quotas.js';
 import type { DispatcherContext } from '../messages.js';
 import { releaseQueues, type Queues } from '../queues/heads.js';
@@ -29,6 +30,8 @@ export function findGate(
   const execution = firstRun(state.leadership.queues, prefix);
   if (execution === undefined) return undefined;
   const { task } = execution;
+  const orderGate = findOrderGate(context, state, prefix);
+  if (orderGate !== undefined || task.executor.kind === 'workflow') return orderGate;
   const pauses = knownPausesOf(state.store, task);
   // A paused run must leave a shared queue promptly, so do not make it wait for its limits first.
   if (pauses.length > 0) return findPauseGate(pauses, execution, prefix);
@@ -101,7 +104,7 @@ function findWorkerGate(
  */
 function findPauseGate(pauses: readonly string[], execution: Execution, queue: string): string | undefined {
   if (!isQueueOfClass(queue)) return undefined;
-  const shared = execution.hasOwnQueue === true ? pauses : functionNamesOf(execution.task);
+  const shared = execution.hasOwnQueue === true || isOrderQueue(queue) ? pauses : functionNamesOf(execution.task);
   const name = pauses.find((paused) => shared.includes(paused));
   return name === undefined ? undefined : pausedTaskKey(name);
 }

@@ -39,5 +39,10 @@ export function limitsOf(store: StoreClient, { id, limit }: TaskDefinition): rea
 }
 
 export function quotasChanged(queues: Queues, changes: readonly Change[]): void {
+  for (const { key, after } of changes) {
+    const { weight } = quotaIn(after);
+    if (weight === undefined) queues.weights.delete(lastPartOf(key));
+    else queues.weights.set(lastPartOf(key), weight);
+  }
   releaseQueues(queues, [QUOTAS_UNREAD, ...changes.map(({ key }) => namespaceGate(lastPartOf(key)))]);
 }

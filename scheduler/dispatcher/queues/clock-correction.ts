@@ -7,7 +7,7 @@ import { clusterMs, isSurelyAfter } from '../../clock/cluster-time-user.js';
 import type { Leadership } from '../../election/leadership.js';
 import type { Execution } from '../../model/execution/records.js';
 import { isSnoozing } from '../../model/execution/snooze.js';
-import { dueMsOf, endOfQueue, inKey, KEYS, queueOf } from '../../store/keys.js';
+import { dueMsOf, endOfQueue, inKey, isOrderQueue, KEYS, queueOf } from '../../store/keys.js';
 import { startScan, nextPage, consumePage, type Reading } from '../../store/pages.js';
 import { decodePlaced, refile } from '../../store/places.js';
 import { isReady, MIRRORS, type BaseState, type LeaderWith } from '../base-state.js';
@@ -158,7 +158,8 @@ function storedMsOf(execution: Execution): number {
 }
 
 function isAhead({ key }: KeyValue, nowMs: number): boolean {
-  return isSurelyAfter(dueMsOf(key), nowMs);
+  // The runs in an order queue are due whatever their times say, and moving them could reorder them.
+  return isSurelyAfter(dueMsOf(key), nowMs) && !isOrderQueue(key);
 }
 
 function continueIn(context: DispatcherContext, delayMs: number): void {

@@ -1,15 +1,32 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { addKey, emptyKeys, keysWithin, removeKey, type SortedKeys } from '../../../protocols/store/index.js';
 import { assert } from '../../../runtime/assert.js';
+import type { Execution } from '../../model/execution/records.js';
+import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { LIMITS } from '../../model/limits.js';
-import { inKey, TIME_DIGITS } from '../../store/keys.js';
-import type { StoredPlaced } from '../../store/places.js';
+import { namespaceOf } from '../../model/namespaces/names.js';
+import { inKey, isOrderQueue, isQueueOfClass, TIME_DIGITS } from '../../store/keys.js';
+import { decodePlaced, type StoredPlaced } from '../../store/places.js';
+import {
+  charge,
+  flowOf,
+  headInTurn,
+  isSameFlow,
+  join,
+  leave,
+  offer,
+  withdraw,
+  type Flow,
+  type Shares,
+} from './shares.js';
 
 /*
- * Keeps the queues of waiting runs sorted by their first entries. A queue whose first run cannot start is blocked on a
- * "gate", a string that names the cause: a limit, a namespace, a shard or a set of workers. When the cause clears, only
- * the first blocked queue of each priority is unblocked. The next follows once that queue has advanced or is blocked by
- * something else. Freeing a slot therefore takes constant time, however many queues are blocked.
+ * Keeps the queues of waiting runs sorted by their first entries. Queues that are due take turns (`shares.ts`).
+ *
+ * A queue whose first run cannot start is blocked on a "gate", a string that names the cause: a limit, a namespace, a
+ * shard, an order key or a set of workers. The queues at a gate take turns too. When the cause clears, only one queue
+ * of each priority is unblocked. The next follows once that queue has advanced or is blocked by something else. Freeing
+ * a slot therefore takes about the same time, however many queues are blocked.
  */
 
 /** The cached start of a queue. A queue holds the waiting runs with the same priority, limit and matching workers. */
@@ -25,15 +42,14 @@ export interface Queue {
   firstKey: string;
   /** The decoded first entry, cached because every assignment round checks whether that run is blocked. */
   known: { readonly entry: KeyValue; readonly placed: StoredPlaced | undefined } | null;
-  /** The queue's sort key in `heads` (unblocked) or `held` (blocked), or '' if it is in neither. */
+  /** The queue's sort key, or '' if it has no cached entry. */
   head: string;
-  /** The name of the condition that blocks this queue, or '' if it is not blocked. */
-  heldBy: string;
-  /**
-   * The condition that last blocked this queue, or ''. Queues are unblocked one at a time. When this queue advances,
-   * the next queue with the same condition is unblocked.
-   */
-  releasedBy: string;
+  /** The flow of the first run. It stays while the next page is read. Null before the queue's first entry. */
+  flow: Flow | null;
+  /** The gate that last blocked this queue, or ''. The queue's starts count against its share of that gate. */
+  gate: string;
+  /** `released`: the gate has just unblocked this queue. When the queue advances, the gate unblocks the next one. */
+  atGate: 'held' | 'released' | 'passed';
 }
 
 export interface Queues {
@@ -44,57 +60,171 @@ export interface Queues {
   readonly byPrefix: Map<string, Queue>;
   /** The unblocked queues, sorted by priority and then by the due time of their first entry. */
   readonly heads: SortedKeys;
-  /** The blocked queues, sorted by the condition that blocks them (the gate) and then like `heads`. */
-  readonly held: SortedKeys;
+  /** The unblocked queues that are due at `timeMs`, and `unqueued`. */
+  readonly due: Shares;
+  /** The number of queues in `due`. */
+  dueCount: number;
+  /** The cluster time of the last round of assignments. */
+  timeMs: number;
+  /** The head that stands for the due runs that are in no queue, or ''. */
+  unqueued: string;
+  /** The blocked queues, by gate. */
+  readonly held: Map<string, Shares>;
+  /** The weights that quotas give to namespaces. */
+  readonly weights: Map<string, number>;
 }
 
 export function newQueues(): Queues {
-  return { watchId: '', areKnown: false, byPrefix: new Map(), heads: emptyKeys(), held: emptyKeys() };
-}
-
-/** Repositions a queue after its first entry has changed. Removes the queue if it is empty. */
-export function moveHead(queues: Queues, prefix: string, queue: Queue): void {
-  const [first] = queue.entries;
-  const firstKey = first?.key ?? '';
-  if (firstKey !== queue.firstKey) {
-    queue.firstKey = firstKey;
-    // The queue has a new first run, which may be able to start. So unblock the queue.
-    reposition(queues, queue, first === undefined ? '' : headOf(prefix, first), '');
-  }
-  if (first === undefined && queue.endKey === '' && queue.readsInFlight === 0) queues.byPrefix.delete(prefix);
-}
-
-/** Builds the sort key: the priority (the last digit of the prefix), then the due time. */
-function headOf(prefix: string, { key }: KeyValue): string {
-  return `${prefix.at(-2) ?? ''}/${key.slice(prefix.length, prefix.length + TIME_DIGITS)}/${prefix}`;
+  return {
+    watchId: '',
+    areKnown: false,
+    byPrefix: new Map(),
+    heads: emptyKeys(),
+    due: new Map(),
+    dueCount: 0,
+    timeMs: 0,
+    unqueued: '',
+    held: new Map(),
+    weights: new Map(),
+  };
 }
 
 const TIME_START = '5/'.length;
 const PREFIX_START = TIME_START + TIME_DIGITS + 1;
+const PRIORITIES = Object.freeze(Array.from({ length: LIMITS.priority }, (_, index) => String(index + 1)));
+const UNQUEUED_FLOW: Flow = Object.freeze(flowOf(String(DEFAULT_PRIORITY)));
 
-/** Builds the sort key of a blocked queue. A newline is a safe separator, because gate names never contain one. */
-function atGate(gate: string, head: string): string {
-  return `${gate}\n${head}`;
+/** Decodes a queue's first entry. The result is cached, so each entry is decoded only once. */
+export function firstPlaced(queue: Queue): StoredPlaced | undefined {
+  const [entry] = queue.entries;
+  if (entry === undefined) return undefined;
+  if (queue.known?.entry !== entry) queue.known = { entry, placed: decodePlaced(entry) };
+  return queue.known.placed;
 }
 
-function reposition(queues: Queues, queue: Queue, head: string, gate: string): void {
-  const { head: before, heldBy, releasedBy } = queue;
-  if (heldBy !== '') removeKey(queues.held, atGate(heldBy, before));
-  else if (before !== '') removeKey(queues.heads, before);
-  if (gate !== '') addKey(queues.held, atGate(gate, head));
-  else if (head !== '') addKey(queues.heads, head);
-  queue.head = head;
-  queue.heldBy = gate;
-  queue.releasedBy = '';
-  if (releasedBy !== '' && releasedBy !== gate) releaseFirst(queues, releasedBy, before.charAt(0));
+/** Repositions a queue after its first entry has changed. Removes the queue if it is empty. */
+export function moveHead(queues: Queues, prefix: string, queue: Queue): void {
+  const firstKey = queue.entries[0]?.key ?? '';
+  if (firstKey !== queue.firstKey) {
+    queue.firstKey = firstKey;
+    // The queue has a new first run, which may be able to start. So unblock the queue.
+    reposition(queues, prefix, queue, '');
+  }
+  if (firstKey !== '' || queue.endKey !== '' || queue.readsInFlight > 0) return;
+  setFlow(queues, queue, null, '');
+  queues.byPrefix.delete(prefix);
+}
+
+/** Blocks a queue on `gate`, or unblocks the queue if `gate` is ''. */
+function reposition(queues: Queues, prefix: string, queue: Queue, gate: string): void {
+  const { head: before, gate: gateBefore, atGate } = queue;
+  if (atGate === 'held') withdraw(queues.held.get(gateBefore)!, queue.flow!, before);
+  else if (before !== '') {
+    removeKey(queues.heads, before);
+    if (dueMsIn(before) <= queues.timeMs) withdrawDue(queues, queue);
+  }
+  queue.head = '';
+  queue.atGate = gate === '' ? 'passed' : 'held';
+  if (queue.firstKey !== '') {
+    const run = isQueueOfClass(prefix) ? firstPlaced(queue)?.value.execution : undefined;
+    const flow = run === undefined ? flowOf(prefix.at(-2)!) : flowOfRun(queues, run);
+    setFlow(queues, queue, flow, gate || gateBefore);
+    // A malformed time counts as due, so that it cannot block the queue.
+    const keyMs = Number(queue.firstKey.slice(prefix.length, prefix.length + TIME_DIGITS)) || 0;
+    // In an order queue, the time is only a position. It can be in the future, although the run has no delay.
+    const dueMs = isOrderQueue(prefix) ? Math.min(keyMs, queues.timeMs) : keyMs;
+    queue.head = `${flow.path[0]}/${inKey(dueMs)}/${prefix}`;
+    if (gate !== '') offer(queues.held.get(gate)!, flow, queue.head);
+    else {
+      addKey(queues.heads, queue.head);
+      if (dueMs <= queues.timeMs) offerDue(queues, queue);
+    }
+  }
+  if (atGate === 'released' && gateBefore !== gate) releaseFirst(queues, gateBefore, before.charAt(0));
+}
+
+function flowOfRun({ weights }: Queues, { task }: Execution): Flow {
+  const { id, priority = DEFAULT_PRIORITY, fairnessKey, fairnessWeight } = task;
+  const namespace = namespaceOf(id);
+  return flowOf(String(priority), namespace, fairnessKey, weights.get(namespace), fairnessWeight);
+}
+
+/** Makes a queue a member of `flow`, both among the due queues and at `gate`. */
+function setFlow({ due, held }: Queues, queue: Queue, flow: Flow | null, gate: string): void {
+  const { flow: before, gate: gateBefore } = queue;
+  queue.flow = flow;
+  queue.gate = gate;
+  const isSame = flow !== null && before !== null && isSameFlow(flow, before);
+  if (!isSame && flow !== null) join(due, flow);
+  if (!isSame && before !== null) leave(due, before);
+  if (isSame && gate === gateBefore) return;
+  if (flow !== null && gate !== '') {
+    if (!held.has(gate)) held.set(gate, new Map());
+    join(held.get(gate)!, flow);
+  }
+  const left = held.get(gateBefore);
+  if (left === undefined || before === null) return;
+  leave(left, before);
+  if (left.size === 0) held.delete(gateBefore);
+}
+
+function offerDue(queues: Queues, { flow, head }: Queue): void {
+  queues.dueCount++;
+  offer(queues.due, flow!, head);
+}
+
+function withdrawDue(queues: Queues, { flow, head }: Queue): void {
+  queues.dueCount--;
+  withdraw(queues.due, flow!, head);
 }
 
 function releaseFirst(queues: Queues, gate: string, priority: string): void {
-  const [first] = keysWithin(queues.held, { prefix: atGate(gate, priority) }, 1);
-  const queue = first === undefined ? undefined : queues.byPrefix.get(first.slice(gate.length + 1 + PREFIX_START));
-  if (queue === undefined) return;
-  reposition(queues, queue, queue.head, '');
-  queue.releasedBy = gate;
+  const shares = queues.held.get(gate);
+  const prefix = shares && headInTurn(shares, priority)?.slice(PREFIX_START);
+  if (prefix === undefined) return;
+  const queue = queues.byPrefix.get(prefix)!;
+  reposition(queues, prefix, queue, '');
+  queue.atGate = 'released';
+}
+
+function dueMsIn(head: string): number {
+  return Number(head.slice(TIME_START, TIME_START + TIME_DIGITS));
+}
+
+/** Call before each round of assignments. Updates which queues are due. The cluster time can also go back. */
+export function setTime(queues: Queues, clusterMs: number): void {
+  // A negative time would not sort correctly in a key.
+  const timeMs = Math.max(0, clusterMs);
+  const { heads, byPrefix, timeMs: beforeMs } = queues;
+  queues.timeMs = timeMs;
+  if (heads.blocks.length === 0 || timeMs === beforeMs) return;
+  const [from, end] = [inKey(Math.min(timeMs, beforeMs) + 1), inKey(Math.max(timeMs, beforeMs) + 1)];
+  const changed = PRIORITIES.flatMap((priority) =>
+    keysWithin(heads, { prefix: priority, from: `${priority}/${from}`, end: `${priority}/${end}` }),
+  ).map((head) => head.slice(PREFIX_START));
+  for (const prefix of changed) (timeMs > beforeMs ? offerDue : withdrawDue)(queues, byPrefix.get(prefix)!);
+  if (timeMs > beforeMs) return;
+  for (const prefix of changed.filter(isOrderQueue)) reposition(queues, prefix, byPrefix.get(prefix)!, '');
+}
+
+/** Lets the runs that are in no queue take turns with the queues. `dueMs` is undefined if no such run is due. */
+export function setUnqueued(queues: Queues, dueMs: number | undefined): void {
+  const { due, unqueued: before } = queues;
+  queues.unqueued = dueMs === undefined ? '' : `${DEFAULT_PRIORITY}/${inKey(dueMs)}/`;
+  if (queues.unqueued === before) return;
+  if (before === '') join(due, UNQUEUED_FLOW);
+  else withdraw(due, UNQUEUED_FLOW, before);
+  if (dueMs === undefined) leave(due, UNQUEUED_FLOW);
+  else offer(due, UNQUEUED_FLOW, queues.unqueued);
+}
+
+/** Call before a run is taken from a queue, or from the unqueued runs if `prefix` is ''. */
+export function countTurn({ byPrefix, due, dueCount, held }: Queues, prefix: string): void {
+  if (dueCount === 0) return;
+  const queue = byPrefix.get(prefix);
+  const flow = queue?.flow ?? UNQUEUED_FLOW;
+  charge(due, flow);
+  if (queue !== undefined && queue.gate !== '') charge(held.get(queue.gate)!, flow);
 }
 
 /** A non-empty queue and the due time of its first entry. */
@@ -108,8 +238,16 @@ export function firstQueue({ heads }: Queues, priority: number, afterMs = -1): Q
   const ofPriority = `${priority}/`;
   const from = afterMs < 0 ? ofPriority : ofPriority + inKey(afterMs + 1);
   const [head] = keysWithin(heads, { prefix: ofPriority, from }, 1);
-  if (head === undefined) return undefined;
-  return { prefix: head.slice(PREFIX_START), dueMs: Number(head.slice(TIME_START, TIME_START + TIME_DIGITS)) };
+  return parseHead(head);
+}
+
+/** Returns the due queue of this priority whose turn it is. The prefix '' stands for the unqueued runs. */
+export function queueInTurn({ due }: Queues, priority: number): QueueHead | undefined {
+  return parseHead(headInTurn(due, PRIORITIES[priority - 1]!));
+}
+
+function parseHead(head: string | undefined): QueueHead | undefined {
+  return head === undefined ? undefined : { prefix: head.slice(PREFIX_START), dueMs: dueMsIn(head) };
 }
 
 /** Counts the due runs in unblocked queues. Stops counting at `most`. */
@@ -133,18 +271,18 @@ export function countDueInQueues({ heads, byPrefix }: Queues, timeMs: number, mo
 export function holdBack(queues: Queues, prefix: string, gate: string): void {
   const queue = queues.byPrefix.get(prefix);
   assert(queue !== undefined, 'a queue that is held back has an entry');
-  reposition(queues, queue, queue.head, gate);
+  reposition(queues, prefix, queue, gate);
 }
 
 /** Whether any queue is blocked on the condition named `gate`. */
 export function isAwaited({ held }: Queues, gate: string): boolean {
-  return held.blocks.length > 0 && keysWithin(held, { prefix: atGate(gate, '') }, 1).length > 0;
+  const shares = held.get(gate);
+  return shares !== undefined && PRIORITIES.some((priority) => headInTurn(shares, priority) !== undefined);
 }
 
 /** Unblocks the queues that wait on these conditions, so that they are checked again. */
 export function releaseQueues(queues: Queues, gates: readonly string[]): void {
   for (const gate of gates) {
-    if (!isAwaited(queues, gate)) continue;
-    for (let priority = 1; priority <= LIMITS.priority; priority++) releaseFirst(queues, gate, String(priority));
+    if (queues.held.has(gate)) for (const priority of PRIORITIES) releaseFirst(queues, gate, priority);
   }
 }

@@ -8,16 +8,16 @@ import {
 import { FIRST_PAGE, nextPageSize, totalSizeBytes } from '../../../protocols/recipes/client/page-size.js';
 import type { Execution } from '../../model/execution/records.js';
 import { endOfQueue, KEYS, queueOf } from '../../store/keys.js';
-import { decodePlaced, type StoredPlaced } from '../../store/places.js';
+import type { StoredPlaced } from '../../store/places.js';
 import { isLeaving } from '../assign/assignments.js';
 import type { DispatcherContext, QueueContinuation } from '../messages.js';
 import type { LeaderState } from '../state.js';
-import { moveHead, type Queue, type Queues } from './heads.js';
+import { firstPlaced, moveHead, type Queue, type Queues } from './heads.js';
 
 /*
- * Runs with a priority, a limit or a route wait in queues. The dispatcher caches only the first entries of each queue,
- * and a single watch reports changes to all queues. The cache may be stale, so when an assignment is rejected, the
- * dispatcher reads that queue again.
+ * Runs with a priority, a limit, a route, a fairness key or an order key wait in queues. The dispatcher caches only the
+ * first entries of each queue, and a single watch reports changes to all queues. The cache may be stale, so when an
+ * assignment is rejected, the dispatcher reads that queue again.
  */
 
 const ALL_IN_MEMORY = 65_536;
@@ -189,8 +189,9 @@ function queueAt(state: LeaderState, prefix: string): Queue {
     firstKey: '',
     known: null,
     head: '',
-    heldBy: '',
-    releasedBy: '',
+    flow: null,
+    gate: '',
+    atGate: 'passed',
   };
   byPrefix.set(prefix, queue);
   return queue;
@@ -223,24 +224,18 @@ function removeEntry(context: DispatcherContext, state: LeaderState, prefix: str
   maintain(context, state, prefix, queue);
 }
 
-/** Decodes a queue entry. The last result is cached, so the first entry is decoded only once. */
-export function placedAt(queue: Queue, entry: KeyValue): StoredPlaced | undefined {
-  if (queue.known?.entry !== entry) queue.known = { entry, placed: decodePlaced(entry) };
-  return queue.known.placed;
-}
-
 /** The run at the head of a queue, unless the queue is empty or the record cannot be decoded. */
 export function firstRun({ byPrefix }: Queues, prefix: string): Execution | undefined {
   const queue = byPrefix.get(prefix);
-  const entry = queue?.entries[0];
-  return queue && entry && placedAt(queue, entry)?.value.execution;
+  return queue && firstPlaced(queue)?.value.execution;
 }
 
-/** Removes and returns the first entry of a queue. */
-export function takeFirst(context: DispatcherContext, state: LeaderState, prefix: string): KeyValue | undefined {
+/** Removes a queue's first entry and returns its run. Undefined if there is none or this build cannot decode it. */
+export function takeFirst(context: DispatcherContext, state: LeaderState, prefix: string): StoredPlaced | undefined {
   const queue = state.leadership.queues.byPrefix.get(prefix);
-  const entry = queue?.entries.shift();
-  if (queue === undefined || entry === undefined) return undefined;
+  if (queue === undefined) return undefined;
+  const placed = firstPlaced(queue);
+  queue.entries.shift();
   maintain(context, state, prefix, queue);
-  return entry;
+  return placed;
 }

@@ -134,6 +134,8 @@ export const executionType = t.object({
   ),
   /** Set if the run was moved to a per-task queue because its task was paused. Since cluster version 12. */
   hasOwnQueue: t.optional(t.bool),
+  /** Set once the run has left the queue of its order key and taken the key's lock. Since cluster version 12. */
+  holdsOrderKey: t.optional(t.bool),
   /** The last reported progress, which is the next attempt's checkpoint. */
   progress: t.optional(progressType),
   /** For a started workflow run: the state of each step, in definition order. */

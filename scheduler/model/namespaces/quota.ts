@@ -13,6 +13,8 @@ export const quotaType = t.object({
   perMs: t.optional(t.int),
   /** Submissions are rejected while this many runs are waiting or running. */
   open: t.optional(t.int),
+  /** While runs wait for slots, namespaces get starts in proportion to their weights. 1 to 1,000, default 1. */
+  weight: t.optional(t.int),
 });
 export type Quota = Infer<typeof quotaType>;
 
@@ -21,6 +23,7 @@ export const QUOTA_RANGES = Object.freeze({
   starts: { min: 1, max: LIMITS.starts },
   perMs: { min: LIMITS.perMsMin, max: LIMITS.perMs },
   open: { min: 0, max: 1_000_000 },
+  weight: { min: 1, max: LIMITS.weight },
 });
 
 export function validateQuota(quota: Quota): string | undefined {

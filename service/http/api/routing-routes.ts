@@ -12,6 +12,7 @@ const quota = z.strictObject({
   starts: count('The maximum number of attempts that start within perMs.'),
   perMs: count('milliseconds'),
   open: count('The maximum number of pending and running runs. Further submissions are rejected.'),
+  weight: count('The share of the starts while several namespaces wait for slots. 1 to 1,000, default 1.'),
 });
 const quotasQuery = z.strictObject({ namespace: namespaceName.exactOptional(), after: namespaceName.exactOptional() });
 const quotasResponse = z.strictObject({

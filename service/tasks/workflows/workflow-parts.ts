@@ -37,6 +37,11 @@ const RUN_LEVEL_OPTION = 'applies to the whole run, not to a step; pass it to Sc
 const MISPLACED_OPTIONS = {
   priority: RUN_LEVEL_OPTION,
   limit: RUN_LEVEL_OPTION,
+  fairnessKey: RUN_LEVEL_OPTION,
+  fairnessWeight: RUN_LEVEL_OPTION,
+  orderKey: RUN_LEVEL_OPTION,
+  debounceMs: 'a step has no key of its own',
+  debounceMaxWaitMs: 'a step has no key of its own',
   onFailure: 'applies to the whole run, not to a step; pass it to Scheduler.workflow',
   dedupeForMs: 'a step has no key of its own',
   dedupeWhileOpen: 'a step has no key of its own',

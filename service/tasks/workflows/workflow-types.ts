@@ -3,7 +3,10 @@ import type { TaskOptions } from '../task-options.js';
 import type { FIELDS } from '../../../scheduler/model/index.js';
 
 /** A workflow's options. Priority, limit and route apply to all steps, unless a submission overrides them. */
-export interface WorkflowOptions extends Pick<TaskOptions, keyof typeof FIELDS.task | 'limit' | 'route' | 'onFailure'> {
+export interface WorkflowOptions extends Pick<
+  TaskOptions,
+  keyof typeof FIELDS.task | 'fairnessKey' | 'orderKey' | 'limit' | 'route' | 'onFailure'
+> {
   /** The timeout of a whole run, in milliseconds. Default 24 hours. */
   readonly timeoutMs?: number;
 }
@@ -29,7 +32,14 @@ export type ListsIn<StepResults> = {
 export type ElementOf<List> = List extends readonly (infer Element)[] ? Element : never;
 
 /** The task options that do not apply to a step. */
-export type RunLevelOption = keyof typeof FIELDS.task | 'limit' | 'attributes' | 'rollout' | 'onFailure';
+export type RunLevelOption =
+  | keyof typeof FIELDS.task
+  | 'fairnessKey'
+  | 'orderKey'
+  | 'limit'
+  | 'attributes'
+  | 'rollout'
+  | 'onFailure';
 
 /** Options of a step that runs once per array element. */
 export interface EachOptions extends Omit<TaskOptions, RunLevelOption> {

@@ -1,0 +1,105 @@
+import type { TaskDefinition } from '../../../scheduler/index.js';
+import { namespaceOf } from '../../../scheduler/model/index.js';
+import type { Monitor } from '../../../sim/properties/property.js';
+import type { Setup } from '../../../sim/setup.js';
+import { watching } from '../../watching.js';
+import { tasksOf } from '../workloads/workload.js';
+
+/** The dispatcher of a healthy cluster knows of a waiting run after this long. */
+const NOTICE_MS = 100;
+/** A new dispatcher has read the queues after this long. */
+const LOAD_MS = 1_000;
+
+/** A fairness key of the default namespace, or a namespace. Only tenants of the same kind are compared. */
+interface Tenant {
+  readonly name: string;
+  readonly kind: 'fairness key' | 'namespace';
+  weight: number;
+  /** The simulated time at which each run was first seen waiting for its first attempt. */
+  readonly waitingSinceMs: Map<string, number>;
+  /** The revision of each run's first start. */
+  readonly startedAt: Map<string, number>;
+  /** The fencing tokens of the attempts that started, by revision. */
+  readonly starts: Map<number, Set<number>>;
+}
+
+/**
+ * Checks the bound of weighted fair queuing. Over any period in which two tenants both have waiting runs, their numbers
+ * of starts `a` and `b` satisfy |a / weightA - b / weightB| <= 1 / weightA + 1 / weightB. The check covers the time from
+ * `fromMs` on, when the cluster is healthy. Under faults, the dispatcher may not know of a run, or may spend a turn on
+ * an assignment that the store rejects.
+ */
+export function sharesFair(setup: Setup, fromMs: number): Monitor {
+  const tasks = tasksOf(setup);
+  const tenants = new Map<string, Tenant>();
+  const seenMs = new Map<number, number>();
+  const tenantOf = (task: TaskDefinition | undefined): Tenant | undefined => {
+    const namespace = namespaceOf(task?.id ?? '');
+    const name = namespace || task?.fairnessKey;
+    if (name === undefined) return undefined;
+    const kind = namespace === '' ? 'fairness key' : 'namespace';
+    const weight = task?.fairnessWeight ?? 1;
+    const fresh: Tenant = { name, kind, weight, waitingSinceMs: new Map(), startedAt: new Map(), starts: new Map() };
+    return tenants.get(`${kind} ${name}`) ?? tenants.set(`${kind} ${name}`, fresh).get(`${kind} ${name}`);
+  };
+  const weights = new Map<string, number>();
+  return {
+    ...watching(['execution-changed', 'dispatcher-active', 'operator-answered'], (fact, { atUs }) => {
+      if (fact.type === 'dispatcher-active') fromMs = Math.max(fromMs, atUs / 1000 + LOAD_MS);
+      else if (fact.type === 'operator-answered') {
+        if (fact.answer.type === 'quota-set') weights.set(fact.answer.namespace, fact.answer.quota.weight ?? 1);
+      } else {
+        const { executionId, state, revision, version } = fact;
+        const task = tasks.get(fact.taskId);
+        const tenant = tenantOf(task);
+        if (tenant === undefined) return undefined;
+        // Ordered and debounced runs wait for other reasons. Their starts still count against their tenant.
+        const isReady = state === 'PENDING' && version === 1 && (task?.orderKey ?? task?.debounceMs) === undefined;
+        if (isReady && !tenant.waitingSinceMs.has(executionId)) tenant.waitingSinceMs.set(executionId, atUs / 1000);
+        if (state !== 'RUNNING') return undefined;
+        if (!seenMs.has(revision)) seenMs.set(revision, atUs / 1000);
+        tenant.startedAt.set(executionId, Math.min(revision, tenant.startedAt.get(executionId) ?? Infinity));
+        tenant.starts.set(revision, (tenant.starts.get(revision) ?? new Set<number>()).add(fact.token));
+      }
+      return undefined;
+    }),
+    end() {
+      const all = [...tenants.values()];
+      for (const tenant of all) if (tenant.kind === 'namespace') tenant.weight = weights.get(tenant.name) ?? 1;
+      const revisions = [...seenMs].filter(([, atMs]) => atMs >= fromMs).sort(([left], [right]) => left - right);
+      const pairs = all.flatMap((ahead) => all.filter(({ kind }) => kind === ahead.kind).map((one) => [ahead, one]));
+      return pairs.map(([ahead, behind]) => findLead(ahead!, behind!, revisions)).find((lead) => lead !== undefined);
+    },
+  };
+}
+
+/** Finds a period in which `behind` always had a waiting run, and `ahead` got more starts than the bound allows. */
+function findLead(
+  ahead: Tenant,
+  behind: Tenant,
+  revisions: readonly (readonly [number, number])[],
+): string | undefined {
+  const bound = 1 / ahead.weight + 1 / behind.weight;
+  let period = { from: 0, ahead: 0, behind: 0 };
+  for (const [revision, atMs] of revisions) {
+    period.from ||= revision;
+    period.ahead += ahead.starts.get(revision)?.size ?? 0;
+    period.behind += behind.starts.get(revision)?.size ?? 0;
+    const lead = period.ahead / ahead.weight - period.behind / behind.weight;
+    if (lead <= 0 || !isWaiting(behind, revision, atMs)) period = { from: 0, ahead: 0, behind: 0 };
+    else if (lead > bound + 1e-9) {
+      return (
+        `from revision ${period.from} to ${revision}, the ${ahead.kind} ${ahead.name} (weight ${ahead.weight}) got ` +
+        `${period.ahead} starts, and ${behind.name} (weight ${behind.weight}) got ${period.behind} although it had waiting runs`
+      );
+    }
+  }
+  return undefined;
+}
+
+/** Whether the tenant has a run that the dispatcher knew of at this revision, and that started only later. */
+function isWaiting({ waitingSinceMs, startedAt }: Tenant, revision: number, atMs: number): boolean {
+  return [...waitingSinceMs].some(
+    ([id, sinceMs]) => sinceMs + NOTICE_MS <= atMs && (startedAt.get(id) ?? 0) > revision,
+  );
+}

@@ -1,0 +1,171 @@
+import type { KeyValue, Operation } from '../../../protocols/coordinator/index.js';
+import { readStore, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
+import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
+import { clusterMs } from '../../clock/cluster-time-user.js';
+import type { Execution } from '../../model/execution/records.js';
+import { askToRetry, fail } from '../../requests/responses.js';
+import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
+import { findExecution, LOOKUPS_MAX, lookupOperations } from '../../store/find-execution.js';
+import { doneKey, openKey, scheduleKey } from '../../store/keys.js';
+import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
+import { decodePlaced, rewriteWaiting, type StoredPlaced } from '../../store/places.js';
+import type { CreateContinuation, DebounceContinuation } from '../continuations.js';
+import type { ApiContext, ApiState } from '../state.js';
+import { accept, createQueued, scheduleRemoval } from './create.js';
+import { keysOf, RETRY_WINDOW_MS } from './reusable-keys.js';
+
+/*
+ * A debounced submission replaces the definition of the waiting run that holds its key, and postpones that run. If there
+ * is no such run, it creates one. As for other reusable keys, a record per submission makes a resent request harmless:
+ * it cannot bring back an older input.
+ *
+ * The submissions with one key wait in a line and are handled a group at a time. This keeps their order, and a group
+ * writes only its last input.
+ */
+
+/** Each submission takes three reads, and a request allows 128 operations. */
+const GROUP_MAX = 40;
+const READS_EACH = 3;
+
+type Group = readonly CreateContinuation[];
+
+export function debounce(context: ApiContext, state: ApiState, submission: CreateContinuation): void {
+  const [key] = keysOf(submission.execution);
+  const line = state.debounceLines.get(key);
+  if (line !== undefined) return void line.push(submission);
+  state.debounceLines.set(key, [submission]);
+  nextGroup(context, state, key);
+}
+
+/** Starts on the next submissions in a line. Those in `conflicted` go first, unless they have conflicted too often. */
+function nextGroup(context: ApiContext, state: ApiState, key: string, conflicted: Group = []): void {
+  const line = state.debounceLines.get(key)!;
+  for (const submission of conflicted.toReversed()) {
+    if (submission.triesLeft === 0) askToRetry(context, submission);
+    else line.unshift({ ...submission, triesLeft: submission.triesLeft - 1 });
+  }
+  if (line.length === 0) return void state.debounceLines.delete(key);
+  // A resent request waits for the next group, because a transaction cannot write its record twice.
+  const ids = line.slice(0, GROUP_MAX).map(({ submissionId }) => submissionId);
+  const repeatedAt = ids.findIndex((id, index) => ids.indexOf(id) < index);
+  const group = line.splice(0, repeatedAt < 0 ? GROUP_MAX : repeatedAt);
+  read(context, state, { kind: 'debounce', step: 'read', key, group, lookupsLeft: LOOKUPS_MAX });
+}
+
+function read(context: ApiContext, { store }: ApiState, request: DebounceContinuation, place?: string): void {
+  const { key, group, holderId } = request;
+  const reads: Operation[] = [
+    ...group.flatMap(({ execution }): Operation[] => [
+      { kind: 'get', key: keysOf(execution)[1] },
+      { kind: 'get', key: openKey(execution.executionId), keysOnly: true },
+      { kind: 'get', key: doneKey(execution.executionId), keysOnly: true },
+    ]),
+    { kind: 'get', key },
+    { kind: 'get', key: scheduleKey(group[0]!.execution.task.id) },
+    ...(holderId === undefined ? [] : lookupOperations(holderId, place)),
+  ];
+  readStore(context, store, reads, request);
+}
+
+export function debounceSettled(context: ApiContext, state: ApiState, settled: Settled<DebounceContinuation>): void {
+  const { step, key, group, holderId } = settled.continuation;
+  if (settled.kind === 'lost') return nextGroup(context, state, key, group);
+  if (settled.kind === 'done' && step === 'read') return groupRead(context, state, settled);
+  for (const submission of group) {
+    if (settled.kind === 'failed') fail(context, submission, settled);
+    else accept(context, state, submission, holderId!, true);
+  }
+  nextGroup(context, state, key);
+}
+
+function groupRead(context: ApiContext, state: ApiState, settled: Completed<DebounceContinuation>): void {
+  const { continuation: request, results } = settled;
+  const { key, group, lookupsLeft } = request;
+  const ofKey = results.slice(READS_EACH * group.length);
+  const [record, schedule] = ofKey.map(foundIn);
+  const holderId = expiringKeyIn(record)?.executionId;
+  const { placed, movedTo } = findExecution(ofKey.slice(2));
+  if (holderId !== undefined && (holderId !== request.holderId || movedTo !== undefined)) {
+    if (lookupsLeft === 0) return nextGroup(context, state, key, group);
+    const place = holderId === request.holderId ? movedTo : undefined;
+    return read(context, state, { ...request, holderId, lookupsLeft: lookupsLeft - 1 }, place);
+  }
+  const fresh = group.filter((submission, index) => {
+    const [noted, open, done] = results.slice(READS_EACH * index, READS_EACH * (index + 1)).map(foundIn);
+    const known = (open ?? done) ? submission.execution.executionId : expiringKeyIn(noted)?.executionId;
+    if (known !== undefined) accept(context, state, submission, known, true);
+    return known === undefined;
+  });
+  const [first, ...others] = fresh;
+  if (first === undefined) return nextGroup(context, state, key);
+  const holder = holderId === undefined ? undefined : placed && decodePlaced(placed);
+  const after = holder && postponed(holder, fresh.at(-1)!.execution, clusterMs(context, state));
+  if (holder && after) return replace(context, state, { ...request, group: fresh }, record!, holder, after);
+  state.debounceLines.get(key)!.unshift(...others);
+  create(context, state, first, record, schedule);
+}
+
+/** The waiting run with the definition of `latest`. Undefined if the run has started or reached its maximum wait. */
+function postponed({ value }: StoredPlaced, { task, trace }: Execution, nowMs: number): Execution | undefined {
+  const { trace: _replaced, ...run } = value.execution;
+  // Replacing stops at the maximum wait. Otherwise a stream of submissions could fail every assignment of the run.
+  const latestMs = run.createdMs + (task.debounceMaxWaitMs ?? Infinity);
+  if (value.writes > 1 || run.task.debounceMs === undefined || nowMs >= latestMs) return undefined;
+  return { ...run, task, notBeforeMs: Math.min(nowMs + task.debounceMs!, latestMs), ...(trace && { trace }) };
+}
+
+function replace(
+  context: ApiContext,
+  state: ApiState,
+  request: DebounceContinuation,
+  record: KeyValue,
+  holder: StoredPlaced,
+  after: Execution,
+): void {
+  const note: ExpiringKey = { executionId: after.executionId, untilMs: clusterMs(context, state) + RETRY_WINDOW_MS };
+  const noteKeys = request.group.map(({ execution }) => keysOf(execution)[1]);
+  const { compare, then } = rewriteWaiting(holder, after, isUnchanged(record.key, record.modRevision));
+  const transaction = {
+    compare: [...compare, ...noteKeys.map(isAbsent)],
+    then: [...then, ...noteKeys.map((key) => put(key, note))],
+    else: [],
+  };
+  transactTogether(context, state.store, 'duplicates', transaction, { ...request, step: 'replace' });
+}
+
+function create(
+  context: ApiContext,
+  state: ApiState,
+  submission: CreateContinuation,
+  record: KeyValue | undefined,
+  schedule: KeyValue | undefined,
+): void {
+  const { executionId, notBeforeMs } = submission.execution;
+  const [key, noteKey] = keysOf(submission.execution);
+  const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
+  if (ending === undefined) {
+    askToRetry(context, submission);
+    return nextGroup(context, state, key);
+  }
+  const taken: ExpiringKey = { executionId, untilMs: notBeforeMs, whileOpen: true };
+  createQueued(
+    context,
+    state,
+    { ...submission, isDebounced: true },
+    {
+      compare: [...ending.compare, isUnchanged(key, record?.modRevision ?? 0), isAbsent(noteKey)],
+      then: [...ending.then, put(key, taken)],
+    },
+  );
+}
+
+/** Call with the result of creating a debounced run. Returns false if the submission went back into its line. */
+export function debouncedRunSettled(
+  context: ApiContext,
+  state: ApiState,
+  { kind, continuation: submission }: Settled<CreateContinuation>,
+): boolean {
+  const hasConflict = kind === 'lost' && submission.refusal === undefined;
+  nextGroup(context, state, keysOf(submission.execution)[0], hasConflict ? [submission] : []);
+  return !hasConflict;
+}

@@ -1,0 +1,110 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { KeyValue } from '../../../protocols/coordinator/index.js';
+import type { TaskDefinition } from '../../model/task.js';
+import { execution } from '../../single-node.fixture.js';
+import { queueOf } from '../../store/keys.js';
+import { putInPlace } from '../../store/places.js';
+import { countTurn, holdBack, moveHead, newQueues, queueInTurn, releaseQueues, setTime, type Queue } from './heads.js';
+
+/** Queues that hold all their runs in memory. */
+class Backlog {
+  readonly queues = newQueues();
+  #dueMs = 0;
+
+  add(taskId: string, fields: Partial<TaskDefinition>, count: number): void {
+    for (let left = count; left > 0; left--) {
+      const run = execution(`${taskId}=${++this.#dueMs}`, 'PENDING', this.#dueMs);
+      const entry = putInPlace({ ...run, task: { ...run.task, ...fields } }, 1, 0, 'packed')[0] as unknown as KeyValue;
+      const prefix = queueOf(entry.key);
+      const empty = { endKey: '', readsInFlight: 0, pageSize: 0, firstKey: '', known: null, head: '', flow: null };
+      const queue: Queue = this.queues.byPrefix.get(prefix) ?? { ...empty, entries: [], gate: '', atGate: 'passed' };
+      this.queues.byPrefix.set(prefix, queue);
+      queue.entries.push(entry);
+      moveHead(this.queues, prefix, queue);
+    }
+    setTime(this.queues, this.#dueMs);
+  }
+
+  /** Starts the next run, and returns its task id. */
+  start(): string | undefined {
+    const prefix = queueInTurn(this.queues, 5)?.prefix;
+    if (prefix === undefined) return undefined;
+    const queue = this.queues.byPrefix.get(prefix)!;
+    countTurn(this.queues, prefix);
+    const { key } = queue.entries.shift()!;
+    moveHead(this.queues, prefix, queue);
+    return /([^/]*)=\d+$/.exec(key)![1];
+  }
+
+  /** Like `start`, for runs under a limit of one. */
+  startThroughGate(): string | undefined {
+    for (let head; (head = queueInTurn(this.queues, 5));) holdBack(this.queues, head.prefix, 'limit');
+    releaseQueues(this.queues, ['limit']);
+    return this.start();
+  }
+}
+
+const tenants = fc.array(
+  fc.record({ weight: fc.integer({ min: 1, max: 7 }), queues: fc.integer({ min: 1, max: 3 }) }),
+  {
+    minLength: 2,
+    maxLength: 4,
+  },
+);
+
+test('tenants that have waiting runs get starts by weight, whatever their numbers of queues', () => {
+  fc.assert(
+    fc.property(tenants, fc.boolean(), fc.boolean(), (all, areNamespaces, isLimited) => {
+      const backlog = new Backlog();
+      const start = (): number => Number.parseInt((isLimited ? backlog.startThroughGate() : backlog.start())!);
+      for (const [tenant, { weight, queues }] of all.entries()) {
+        if (areNamespaces) backlog.queues.weights.set(String(tenant), weight);
+        for (let queue = 0; queue < queues; queue++) {
+          if (areNamespaces) backlog.add(`${tenant}:a`, { fairnessKey: `k${queue}` }, 40);
+          else
+            backlog.add(
+              `${tenant}`,
+              { fairnessKey: `k${tenant}`, fairnessWeight: weight, limit: { key: `l${queue}` } },
+              40,
+            );
+        }
+        // Tenants that come later must neither catch up on these starts nor wait for the rest of the backlog.
+        for (let early = 0; early < 3; early++) start();
+      }
+      const turns = all.map(() => 0);
+      for (let step = 0; step < 25; step++) {
+        const tenant = start();
+        turns[tenant]! += 1 / all[tenant]!.weight;
+        for (const [other, { weight }] of all.entries())
+          expect(turns[tenant]! - turns[other]!).toBeLessThan(1 / all[tenant]!.weight + 1 / weight + 1e-9);
+      }
+    }),
+    { numRuns: 25 },
+  );
+});
+
+test('a stream of new fairness keys does not starve an old one, and leaves nothing behind', () => {
+  const backlog = new Backlog();
+  backlog.add('old', { fairnessKey: 'old' }, 10);
+  const started = Array.from({ length: 20 }, (_, index) => {
+    backlog.add('new', { fairnessKey: `new-${index}` }, 1);
+    return backlog.start();
+  });
+  expect(started.slice(10)).toContain('old');
+  while (backlog.startThroughGate() !== undefined);
+  const { byPrefix, due, held, dueCount } = backlog.queues;
+  expect([byPrefix.size, due.size, held.size, dueCount]).toEqual([0, 0, 0, 0]);
+});
+
+test('when the clock goes back, only the runs with an order key stay due', () => {
+  const backlog = new Backlog();
+  backlog.add('fair', { fairnessKey: 'k' }, 1);
+  backlog.add('ordered', { orderKey: 'k' }, 2);
+  const first = backlog.start();
+  backlog.add('fair', { fairnessKey: 'k' }, 1);
+  setTime(backlog.queues, 0);
+  const early = [backlog.start(), backlog.start(), backlog.start()].filter((id) => id !== undefined);
+  expect([first, ...early].filter((id) => id === 'ordered')).toHaveLength(2);
+  expect(early).not.toContain('fair');
+});

@@ -1,0 +1,118 @@
+import { addKey, emptyKeys, removeKey, type SortedKeys } from '../../../protocols/store/index.js';
+
+/*
+ * Weighted fair queuing. Within a priority, namespaces take turns. Within a namespace, fairness keys take turns. Within
+ * a fairness key, the queue with the oldest run goes first.
+ *
+ * Each namespace and key has a virtual time for its next turn. The lowest time goes first, and a start adds 1 / weight
+ * to it. A newcomer starts one turn after the last start, so it can neither save up turns nor starve the others. Every
+ * operation takes logarithmic time.
+ */
+
+/** The priority, namespace and fairness key of a run, with their weights. */
+export interface Flow {
+  /** The names of the three nodes in `Shares`, from the priority down to the fairness key. */
+  readonly path: readonly [priority: string, namespace: string, key: string];
+  readonly weights: readonly [priority: 1, namespace: number, key: number];
+}
+
+/** A priority, a namespace or a fairness key. */
+interface Share {
+  /** The number of queues below this node. A blocked queue counts too, so that it does not lose its turn. */
+  members: number;
+  /** The virtual time of this node's next turn. */
+  nextTurn: number;
+  /** The virtual time of the last turn that one of this node's children took. */
+  lastTurn: number;
+  /** This node's entry in its parent's `waiting`, or '' if no queue below it waits for a turn. */
+  rank: string;
+  /** The ranks of the children that wait for a turn. For a fairness key, the heads of its queues. */
+  readonly waiting: SortedKeys;
+}
+
+/** The nodes of the tree, by name. */
+export type Shares = Map<string, Share>;
+
+const KEY_LEVEL = 2;
+const TURN_LENGTH = 20;
+/** A head starts with its priority and due time. The older head wins if two nodes have the same virtual time. */
+const TIE_LENGTH = 17;
+
+export function flowOf(priority: string, namespace = '', key = '', namespaceWeight = 1, keyWeight = 1): Flow {
+  const ofNamespace = `${priority}/${namespace}`;
+  return { path: [priority, ofNamespace, `${ofNamespace}/${key}`], weights: [1, namespaceWeight, keyWeight] };
+}
+
+export function isSameFlow(left: Flow, right: Flow): boolean {
+  return left.path[KEY_LEVEL] === right.path[KEY_LEVEL];
+}
+
+/** Adds a queue to a flow. The queue gets no turns until `offer` is called. */
+export function join(shares: Shares, { path, weights }: Flow): void {
+  let lastTurn = 0;
+  path.forEach((name, level) => {
+    let share = shares.get(name);
+    if (share === undefined) {
+      share = { members: 0, nextTurn: lastTurn + 1 / weights[level]!, lastTurn: 0, rank: '', waiting: emptyKeys() };
+      shares.set(name, share);
+    }
+    share.members++;
+    ({ lastTurn } = share);
+  });
+}
+
+export function leave(shares: Shares, { path }: Flow): void {
+  for (const name of path) if (--shares.get(name)!.members === 0) shares.delete(name);
+}
+
+/** Lets a queue wait for its flow's turn. `head` is the queue's sort key. */
+export function offer(shares: Shares, { path }: Flow, head: string): void {
+  let share = shares.get(path[KEY_LEVEL])!;
+  addKey(share.waiting, head);
+  for (let level = KEY_LEVEL; level > 0 && share.rank === ''; level--) {
+    const parent = shares.get(path[level - 1]!)!;
+    share.nextTurn = Math.max(share.nextTurn, parent.lastTurn);
+    rank(parent, share, head.slice(0, TIE_LENGTH) + path[level]!);
+    share = parent;
+  }
+}
+
+export function withdraw(shares: Shares, { path }: Flow, head: string): void {
+  let share = shares.get(path[KEY_LEVEL])!;
+  removeKey(share.waiting, head);
+  for (let level = KEY_LEVEL; level > 0 && share.waiting.blocks.length === 0; level--) {
+    const parent = shares.get(path[level - 1]!)!;
+    removeKey(parent.waiting, share.rank);
+    share.rank = '';
+    share = parent;
+  }
+}
+
+/** Counts one start against a flow. */
+export function charge(shares: Shares, { path, weights }: Flow): void {
+  let parent = shares.get(path[0])!;
+  for (let level = 1; level <= KEY_LEVEL; level++) {
+    const share = shares.get(path[level]!)!;
+    parent.lastTurn = Math.max(parent.lastTurn, share.nextTurn);
+    share.nextTurn = parent.lastTurn + 1 / weights[level]!;
+    if (share.rank !== '') {
+      removeKey(parent.waiting, share.rank);
+      rank(parent, share, share.rank.slice(TURN_LENGTH));
+    }
+    parent = share;
+  }
+}
+
+function rank(parent: Share, share: Share, suffix: string): void {
+  share.rank = share.nextTurn.toFixed(6).padStart(TURN_LENGTH, '0') + suffix;
+  addKey(parent.waiting, share.rank);
+}
+
+/** The head of the queue whose turn it is in this priority. */
+export function headInTurn(shares: Shares, priority: string): string | undefined {
+  let first = shares.get(priority)?.waiting.blocks[0]?.[0];
+  for (let level = 0; level < KEY_LEVEL && first !== undefined; level++) {
+    first = shares.get(first.slice(TURN_LENGTH + TIE_LENGTH))!.waiting.blocks[0]![0];
+  }
+  return first;
+}

@@ -1,0 +1,126 @@
+import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import type { TaskContext } from './handler.js';
+
+/** When a batch is complete. */
+export interface BatchOptions {
+  /**
+   * The maximum number of inputs in a batch, 1 to 1,024. Each input occupies a slot, so the scheduler's `concurrency`
+   * must be at least this high for a batch to fill.
+   */
+  readonly maxSize: number;
+  /** A batch that is not full starts this many milliseconds after its first input arrived. 0 to 3,600,000. */
+  readonly maxWaitMs: number;
+}
+
+/** The second argument of a batch handler. */
+export interface BatchContext<Checkpoint = Plain> {
+  /** The context of each run, in the order of the inputs. It has the run's idempotency key, token and signal. */
+  readonly runs: readonly TaskContext<Checkpoint>[];
+  /** Aborted once every attempt in the batch has been aborted. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Handles several inputs in one call. It returns one element per input, in the same order. An element is a result, an
+ * `Error` that fails only that run's attempt, or a promise of either. If the handler throws, every attempt fails.
+ */
+export type BatchHandler<Input, Element, Checkpoint = Plain> = (
+  inputs: Input[],
+  context: BatchContext<Checkpoint>,
+) => readonly Element[] | Promise<readonly Element[]>;
+
+interface Item<Input, Checkpoint> {
+  readonly input: Input;
+  readonly context: TaskContext<Checkpoint>;
+  readonly resolve: (element: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+const RANGES = { maxSize: [1, 1_024], maxWaitMs: [0, 3_600_000] } as const;
+
+/**
+ * Creates a handler that collects the inputs that arrive in this process, and passes them to `handler` in batches. Each
+ * input remains a run of its own, with its own result, retries and timeout. The timeout includes the wait for the batch.
+ *
+ * @throws TypeError if `handler` is not a function.
+ * @throws RangeError if an option is missing or out of range.
+ * @example
+ * ```ts
+ * const double = batched((numbers: number[]) => numbers.map((n) => 2 * n), { maxSize: 20, maxWaitMs: 100 });
+ * scheduler.handle('double', double);
+ * ```
+ */
+export function batched<Input, Element, Checkpoint = Plain>(
+  handler: BatchHandler<Input, Element, Checkpoint>,
+  options: BatchOptions,
+): (input: Input, context: TaskContext<Checkpoint>) => Promise<Exclude<Awaited<Element>, Error>> {
+  if (typeof handler !== 'function') throw new TypeError('batched: the first argument must be the handler function');
+  requireOptions(options);
+  const { maxSize, maxWaitMs } = options;
+  const waiting = new Set<Item<Input, Checkpoint>>();
+  let timer: NodeJS.Timeout | undefined;
+  const start = (): void => {
+    clearTimeout(timer);
+    const items = [...waiting];
+    waiting.clear();
+    void runBatch(handler, items);
+  };
+  const collect = (item: Item<Input, Checkpoint>): void => {
+    const { signal } = item.context;
+    signal.throwIfAborted();
+    signal.addEventListener('abort', () => {
+      if (!waiting.delete(item)) return;
+      if (waiting.size === 0) clearTimeout(timer);
+      item.reject(signal.reason);
+    });
+    waiting.add(item);
+    if (waiting.size === maxSize) start();
+    else if (waiting.size === 1) timer = setTimeout(start, maxWaitMs);
+  };
+  return async (input, context) => {
+    const element = await new Promise((resolve, reject) => collect({ input, context, resolve, reject }));
+    if (isError(element)) throw element;
+    return element as Exclude<Awaited<Element>, Error>;
+  };
+}
+
+function requireOptions(options: BatchOptions | undefined): void {
+  for (const [name, [min, max]] of Object.entries(RANGES)) {
+    const value = options?.[name as keyof BatchOptions];
+    if (value === undefined || !Number.isInteger(value) || value < min || value > max)
+      throw new RangeError(`batched: ${name} is ${String(value)}; give a whole number from ${min} to ${max}`);
+  }
+}
+
+/** Also recognises an error from another realm, such as one that Node's own modules throw under jest. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
+}
+
+async function runBatch<Input, Checkpoint>(
+  handler: BatchHandler<Input, unknown, Checkpoint>,
+  items: readonly Item<Input, Checkpoint>[],
+): Promise<void> {
+  const runs = items.map(({ context }) => context);
+  const all = new AbortController();
+  let left = runs.length;
+  for (const { signal } of runs) {
+    signal.addEventListener('abort', () => {
+      if (--left === 0) all.abort(signal.reason);
+    });
+  }
+  try {
+    const inputs = items.map(({ input }) => input);
+    const elements: unknown = await handler(inputs, { runs, signal: all.signal });
+    if (!Array.isArray(elements) || elements.length !== items.length) {
+      const found = Array.isArray(elements) ? `an array of length ${elements.length}` : 'no array';
+      throw new TypeError(
+        `the batch handler returned ${found} for a batch of ${items.length}; return one result or Error for each input`,
+      );
+    }
+    items.forEach(({ resolve }, index) => resolve(elements[index]));
+  } catch (error) {
+    for (const { reject } of items) reject(error);
+  }
+}
