@@ -56,6 +56,24 @@ test('a workflow can be added after the start, and submitted by a process withou
   expect(await run.result()).toEqual({ first: [1, 2], second: ['worker 2', 'worker 4'] });
 });
 
+test('labels, queues, shards and broadcasts choose among remote workers', async () => {
+  const offers = { plain: {}, gpu: { labels: ['gpu'] }, video: { queues: ['video'] } };
+  for (const [name, offer] of Object.entries(offers)) {
+    const worker = connect({ name, ...offer });
+    worker.handle('where', (_: null, { shard }) => shard?.index ?? name);
+    await worker.start();
+  }
+  const where = (await started()).task<null, string | number>('where');
+  const runs = await Promise.all([
+    where.submit(null, { route: { labels: ['gpu'] } }),
+    where.submit(null, { route: { queue: 'video' } }),
+    where.sharded(3).submit(null),
+  ]);
+  expect(await Promise.all(runs.map((run) => run.result()))).toEqual(['gpu', 'video', [0, 1, 2]]);
+  const everywhere = await (await where.broadcast().submit(null)).result();
+  expect(Object.values(everywhere).sort()).toEqual(['gpu', 'plain']);
+});
+
 test('progress, cancellation and timeouts reach across the connection', async () => {
   const worker = connect();
   const aborted = vi.fn();
