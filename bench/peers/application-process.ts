@@ -4,6 +4,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { nowMs } from './clock.js';
+import { openDurable, STEPS_PER_RUN, type RunFunction } from './durable-libraries.js';
 import { importLibrary, type Input, type Queue, type Role } from './libraries.js';
 
 const UNTIMED: Input = { submittedMs: 0 };
@@ -17,6 +18,18 @@ function handle({ submittedMs }: Input): void {
   started++;
   lastStartMs = nowMs();
   if (submittedMs > 0) latenciesMs.push(lastStartMs - submittedMs);
+}
+
+let runFunction: RunFunction;
+let lastStepMs = 0;
+let isTimingSteps = false;
+
+function step(index: number): number {
+  if (!isTimingSteps) return index;
+  const stepMs = nowMs();
+  if (index > 0) latenciesMs.push(stepMs - lastStepMs);
+  lastStepMs = stepMs;
+  return index;
 }
 
 const commands = {
@@ -51,6 +64,22 @@ const commands = {
       submissions.push(queue.submit({ submittedMs: nowMs() }));
     }
     await Promise.all(submissions);
+  },
+
+  async openDurable(role: Role): Promise<void> {
+    runFunction = await openDurable(role, step);
+  },
+
+  /** Keeps `inFlight` runs going for `forMs`, and resolves to the number of their steps. Times the steps of a lone run. */
+  async runFunctions({ inFlight, forMs }: { readonly inFlight: number; readonly forMs: number }): Promise<number> {
+    const untilMs = nowMs() + forMs;
+    let runs = 0;
+    isTimingSteps = inFlight === 1;
+    const runUntilDeadline = async (): Promise<void> => {
+      for (; nowMs() < untilMs; runs++) await runFunction();
+    };
+    await Promise.all(Array.from({ length: inFlight }, runUntilDeadline));
+    return runs * STEPS_PER_RUN;
   },
 
   progress: (): { readonly started: number; readonly lastStartMs: number } => ({ started, lastStartMs }),

@@ -13,7 +13,7 @@ export interface Queue {
 /** What one application process does. It is a worker if `slots` is above 0. */
 export type Role = { readonly slots: number } & (
   | { readonly library: 'orrery'; readonly settings: SchedulerSettings }
-  | { readonly library: 'bullmq' | 'graphile-worker'; readonly port: number }
+  | { readonly library: 'bullmq' | 'graphile-worker' | 'dbos'; readonly port: number }
 );
 
 /** Connects to the queue, and calls `handle` for every task that this process runs. */

@@ -4,20 +4,22 @@ import { parseArgs } from 'node:util';
 import { wholeNumbers } from '../flags.js';
 import { watchStealTime } from '../steal-time.js';
 import type { Role } from './libraries.js';
-import { measureRound, measureSustained, type Figures } from './measure.js';
+import { measureRound, measureSteps, measureSustained, type Figures } from './measure.js';
 import { Place } from './place.js';
 import { plotResults } from './plot.js';
 import { formatResults } from './results.js';
 import { SYSTEMS, type System } from './systems.js';
 
+const STEPS_FOR_MS = 3500;
 const IDS = SYSTEMS.map(({ id }) => id);
 
-const HELP = `Compares Orrery with BullMQ and graphile-worker. bench/peers/README.md describes the method.
+const HELP = `Compares Orrery with BullMQ, graphile-worker and DBOS. bench/peers/README.md describes the method.
 
   --rounds N     rounds per system; the tables show medians (3)
   --tasks N      tasks per throughput figure (20000)
   --sustain N    seconds of sustained load; 0 skips that measurement (120)
   --only ID,...  some of ${IDS.join(', ')}
+  --durable      only the systems that run durable functions
   --json FILE    write the figures of every round
   --svg FILE     write a plot of the medians`;
 
@@ -27,6 +29,7 @@ const { values } = parseArgs({
     tasks: { type: 'string', default: '20000' },
     sustain: { type: 'string', default: '120' },
     only: { type: 'string', default: IDS.join() },
+    durable: { type: 'boolean', default: false },
     json: { type: 'string' },
     svg: { type: 'string' },
     help: { type: 'boolean', short: 'h', default: false },
@@ -37,7 +40,7 @@ function chosenSystems(): readonly System[] {
   const ids = values.only.split(',');
   const unknown = ids.find((id) => !IDS.includes(id));
   if (unknown !== undefined) throw new RangeError(`--only: "${unknown}" is not a system; use ${IDS.join(', ')}`);
-  return SYSTEMS.filter(({ id }) => ids.includes(id)).filter((system) => {
+  return SYSTEMS.filter(({ id, isDurable }) => ids.includes(id) && (isDurable ?? !values.durable)).filter((system) => {
     const missing = system.findMissing?.();
     if (missing !== undefined) console.error(`skipped ${system.title}: ${missing}`);
     return missing === undefined;
@@ -84,7 +87,9 @@ async function main(): Promise<void> {
   save();
   for (let round = 1; round <= rounds; round++) {
     for (const result of results) {
-      result.rounds.push(await measure(result, `round ${round}`, (...started) => measureRound(...started, tasks)));
+      const figuresOf = (place: Place, roles: readonly Role[]): Promise<Figures> =>
+        result.isDurable ? measureSteps(place, roles, STEPS_FOR_MS) : measureRound(place, roles, tasks);
+      result.rounds.push(await measure(result, `round ${round}`, figuresOf));
       save();
     }
   }

@@ -15,12 +15,17 @@ export const FIGURES = {
   p99AfterLoadMs: 'ms from submit to start after full load, p99',
   importMs: 'ms to import the library',
   firstTaskMs: 'ms from the import to the first task',
+  steps: 'steps/s, 100 runs in flight',
+  stepCpuUs: 'CPU µs per step',
+  stepMedianMs: 'ms from step to step, median',
+  stepP99Ms: 'ms from step to step, p99',
 } as const;
 export type Figure = keyof typeof FIGURES;
 export type Figures = Partial<Record<Figure, number>>;
 
 const SINGLY = { perCall: 1, inFlight: 200 };
 const IN_BULK = { perCall: 1000, inFlight: 1 };
+const RUNS_IN_FLIGHT = 100;
 const STEADY_PER_SECOND = 300;
 /** A latency figure takes this share of a throughput figure's tasks. For 20,000 tasks it takes 3.3 s. */
 const STEADY_SHARE = 1 / 20;
@@ -55,6 +60,19 @@ export async function measureSustained(
   const sustained = (1000 * done) / (nowMs() - fromMs);
   const latenciesMs = await driver.latenciesMs(Math.ceil((STEADY_PER_SECOND * seconds) / 12));
   return { sustained, p99AfterLoadMs: quantile(latenciesMs, 0.99) };
+}
+
+/** Measures durable functions. The warm-up and the throughput figure take `forMs` each, and the latency a third of it. */
+export async function measureSteps(place: Place, [role]: readonly Role[], forMs: number): Promise<Figures> {
+  const application = place.startApplication();
+  await application('openDurable', role!);
+  await application('runFunctions', { inFlight: RUNS_IN_FLIGHT, forMs });
+  const [fromMs, busyBeforeMs] = [nowMs(), busyMs()];
+  const count = await application('runFunctions', { inFlight: RUNS_IN_FLIGHT, forMs });
+  const [steps, stepCpuUs] = [(1000 * count) / (nowMs() - fromMs), (1000 * (busyMs() - busyBeforeMs)) / count];
+  await application('runFunctions', { inFlight: 1, forMs: forMs / 3 });
+  const latenciesMs = await application('takeLatenciesMs');
+  return { steps, stepCpuUs, stepMedianMs: quantile(latenciesMs, 0.5), stepP99Ms: quantile(latenciesMs, 0.99) };
 }
 
 /** The CPU time of the whole machine, which includes the processes that a server forks. */

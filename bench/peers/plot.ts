@@ -3,10 +3,11 @@ import { FIGURES, type Figure } from './measure.js';
 import { formatValue, medianOf, type Result } from './results.js';
 
 /** The panels, in rows of two. */
-const PANELS: readonly (readonly [Figure, Figure, better: string])[] = [
-  ['single', 'bulk', 'higher'],
-  ['medianMs', 'p99AfterLoadMs', 'lower'],
-  ['importMs', 'firstTaskMs', 'lower'],
+const PANELS: readonly (readonly [Figure, Figure])[] = [
+  ['single', 'bulk'],
+  ['medianMs', 'p99AfterLoadMs'],
+  ['importMs', 'firstTaskMs'],
+  ['steps', 'stepMedianMs'],
 ];
 const [PANEL_WIDTH, NAME_WIDTH, BAR_WIDTH, ROW, MARGIN] = [440, 165, 210, 22, 14];
 const [OWN_COLOUR, PEER_COLOUR] = ['#2563eb', '#9ca3af'];
@@ -14,8 +15,8 @@ const [OWN_COLOUR, PEER_COLOUR] = ['#2563eb', '#9ca3af'];
 /** Draws the medians as a standalone SVG document. Every panel has its own linear scale from zero. */
 export function plotResults(results: readonly Result[]): string {
   let y = MARGIN;
-  const panels = PANELS.flatMap(([left, right, better]) => {
-    const row = [left, right].map((figure) => panel(results, figure, better));
+  const panels = PANELS.flatMap((figures) => {
+    const row = figures.map((figure) => panel(results, figure));
     const placed = row.map((lines, column) =>
       element('g', { transform: `translate(${MARGIN + column * PANEL_WIDTH} ${y})` }, ...lines),
     );
@@ -28,7 +29,7 @@ export function plotResults(results: readonly Result[]): string {
 }
 
 /** A title and one bar per system, or nothing if the figure was not measured. */
-function panel(results: readonly Result[], figure: Figure, better: string): readonly string[] {
+function panel(results: readonly Result[], figure: Figure): readonly string[] {
   const bars = results.flatMap((result) => {
     const value = medianOf(result, figure);
     return value === undefined ? [] : [{ ...result, value }];
@@ -44,5 +45,6 @@ function panel(results: readonly Result[], figure: Figure, better: string): read
       textElement(NAME_WIDTH + width + 6, y + 12, formatValue(value)),
     ].join('');
   });
+  const better = figure.endsWith('Ms') ? 'lower' : 'higher';
   return [textElement(0, 12, `${FIGURES[figure]} (${better} is better)`, { 'font-weight': 'bold' }), ...lines];
 }

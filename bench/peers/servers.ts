@@ -9,6 +9,7 @@ import { freePort } from '../../testing/cluster/free-port.js';
 import type { Place } from './place.js';
 
 const HOST = '127.0.0.1';
+const ROLES = ['producer', 'worker', 'worker+producer'] as const;
 const ORRERY = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
 
 /** Starts a Redis server that syncs every write to disk before it responds. Resolves to its port. */
@@ -32,14 +33,14 @@ export async function startPostgresql(place: Place): Promise<number> {
   return port;
 }
 
-/** Starts `orrery node` as a cluster of one, with a token for a producer and a token for a worker. */
+/** Starts `orrery node` as a cluster of one, with a token for each role that an application can have. */
 export async function startOrreryServer(
   place: Place,
-): Promise<{ readonly url: string; readonly tokens: Readonly<Record<'producer' | 'worker', string>> }> {
-  const tokens = { producer: generateToken(), worker: generateToken() };
+): Promise<{ readonly url: string; readonly tokens: Readonly<Record<(typeof ROLES)[number], string>> }> {
+  const tokens = { producer: generateToken(), worker: generateToken(), 'worker+producer': generateToken() };
   const created = new Date().toISOString();
-  const listed = (['producer', 'worker'] as const).map((role) => ({
-    name: role,
+  const listed = ROLES.map((role) => ({
+    name: role.replace('+', '-'),
     role,
     sha256: hashOf(tokens[role]),
     created,

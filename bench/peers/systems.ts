@@ -14,6 +14,8 @@ export interface System {
   readonly peers: readonly string[];
   /** Whether the latency after sustained load is measured too. */
   readonly isSustained?: true;
+  /** Whether the system runs durable functions instead of tasks. */
+  readonly isDurable?: true;
   /** Names a missing prerequisite and how to install it. */
   findMissing?(): string | undefined;
   /** Starts the servers, and returns a role for each application process. */
@@ -28,8 +30,7 @@ export const SYSTEMS: readonly System[] = [
     id: 'graphile',
     title: 'graphile-worker',
     peers: [],
-    findMissing: () =>
-      findPostgresql() === undefined ? 'install the package postgresql' : findMissingLibrary('graphile-worker'),
+    findMissing: () => findMissingOnPostgresql('graphile-worker'),
     start: async (place) => [{ library: 'graphile-worker', port: await startPostgresql(place), slots: SLOTS }],
   },
   {
@@ -37,7 +38,7 @@ export const SYSTEMS: readonly System[] = [
     title: 'Orrery, one node',
     peers: ['bullmq', 'graphile'],
     isSustained: true,
-    start: async ({ folder }) => [{ library: 'orrery', settings: { folder: join(folder, 'data') }, slots: SLOTS }],
+    start: startEmbedded,
   },
   {
     id: 'bullmq',
@@ -78,7 +79,36 @@ export const SYSTEMS: readonly System[] = [
       ];
     },
   },
+  {
+    id: 'orrery-steps',
+    title: 'Orrery, durable functions',
+    peers: ['dbos'],
+    isDurable: true,
+    start: startEmbedded,
+  },
+  {
+    id: 'dbos',
+    title: 'DBOS',
+    peers: [],
+    isDurable: true,
+    findMissing: () => findMissingOnPostgresql('@dbos-inc/dbos-sdk'),
+    start: async (place) => [{ library: 'dbos', port: await startPostgresql(place), slots: SLOTS }],
+  },
+  {
+    id: 'orrery-remote-steps',
+    title: 'Orrery, remote functions',
+    peers: ['dbos'],
+    isDurable: true,
+    async start(place) {
+      const { url, tokens } = await startOrreryServer(place);
+      return [{ library: 'orrery', settings: { url, token: tokens['worker+producer'] }, slots: SLOTS }];
+    },
+  },
 ];
+
+async function startEmbedded({ folder }: Place): Promise<readonly Role[]> {
+  return [{ library: 'orrery', settings: { folder: join(folder, 'data') }, slots: SLOTS }];
+}
 
 /** Splits `total` into `parts` whole numbers, and returns the one at `index`. */
 export function shareOf(total: number, parts: number, index: number): number {
@@ -88,6 +118,10 @@ export function shareOf(total: number, parts: number, index: number): number {
 function findMissingForBullMq(): string | undefined {
   const hasRedis = spawnSync('redis-server', ['--version']).status === 0;
   return hasRedis ? findMissingLibrary('bullmq') : 'install the package redis-server';
+}
+
+function findMissingOnPostgresql(library: string): string | undefined {
+  return findPostgresql() === undefined ? 'install the package postgresql' : findMissingLibrary(library);
 }
 
 function findMissingLibrary(name: string): string | undefined {
