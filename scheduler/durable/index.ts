@@ -10,5 +10,5 @@ export type {
   JournalReply,
 } from '../model/durable/protocol.js';
 export { untilRetryMs } from '../model/retry/backoff.js';
-export { waitOf, type Wait } from '../model/durable/durable-run.js';
 export { journalReplies, type JournalReplies } from '../model/worker-messages.js';
+export { validateChild } from './append.js';

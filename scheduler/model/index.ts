@@ -6,6 +6,7 @@ export {
   declaredId,
   isDeclared,
   isUndoId,
+  dedupedExecutionId,
   notificationTaskId,
   runIdOf,
   stepExecutionId,
@@ -108,6 +109,7 @@ export {
   executionIdOf,
   hasReusableKey,
 } from './task.js';
+export { waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export { functionCall } from './values/input-types.js';
 export { findNotKept, whyNotKept } from './values/not-kept.js';

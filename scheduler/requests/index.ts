@@ -38,4 +38,4 @@ export {
   type Registration,
   type ServiceInstance,
 } from './services.js';
-export type { Signal } from './durable.js';
+export { signalType, type Signal } from './durable.js';

@@ -29,6 +29,8 @@ const OUTAGE_POLL_MS = 500;
 const READ_ONLY: ReadonlySet<Waiting['request']['type']> = new Set([
   'show',
   'list',
+  'read-journal',
+  'read-inbox',
   'schedules',
   'ticks',
   'quotas',

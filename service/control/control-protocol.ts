@@ -6,10 +6,12 @@ import {
   LAST_TICKS_MAX,
   registrationType,
   SCHEDULE_CHANGES,
+  signalType,
   TASK_CHANGES,
   VERSION_CHANGES,
   type Registration,
   type SchedulerAnswer,
+  type Signal,
 } from '../../scheduler/requests/index.js';
 import {
   BALANCINGS,
@@ -51,6 +53,7 @@ export const MAX_REQUESTS_IN_FLIGHT = 64;
 const shortText = z.string().min(1).max(300);
 const task = checkedBy<TaskDefinition>(taskDefinitionType, 'task');
 const registration = checkedBy<Registration>(registrationType, 'registration');
+const signal = checkedBy<Signal>(signalType, 'signal');
 const plain = z.custom<Plain>((value) => findNotPlain(value, 'input') === undefined, 'must be plain JSON data');
 const simpleId = z.string().refine(isTaskId, ID_FORM);
 
@@ -107,11 +110,18 @@ const controlRequest = z.discriminatedUnion('verb', [
       .pipe(z.custom<TraceHeaders>(Boolean, 'has no well-formed traceparent or baggage'))
       .optional(),
     keepsSchedule: z.boolean().optional(),
+    signal: signal.optional(),
   }),
   request('submit-row', { submissionId: shortText, task, outbox: shortText, epoch: z.int().min(0) }),
   request('outbox-rows', { outbox: shortText, after: shortText.optional() }),
   request('forget-rows', { outbox: shortText, rows: z.array(shortText) }),
-  request('cancel', { executionId: shortText }),
+  request('cancel', { executionId: shortText, force: z.boolean().optional() }),
+  request('signal', { executionId: shortText, signal }),
+  request('read-journal', {
+    executionId: shortText,
+    cursor: z.strictObject({ from: z.int().min(0), size: z.int().min(1) }).optional(),
+  }),
+  request('read-inbox', { executionId: shortText, after: z.int().min(0).optional() }),
   request('show', { executionId: shortText }),
   request('logs', { executionId: shortText, ...LOG_FIELDS }),
   request('list', {
@@ -186,6 +196,8 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], NeededRole | 
   diagnose: 'monitor',
   show: FOLLOWS_RUNS,
   logs: FOLLOWS_RUNS,
+  'read-journal': FOLLOWS_RUNS,
+  'read-inbox': FOLLOWS_RUNS,
   list: 'reader',
   workers: 'reader',
   quotas: 'reader',
@@ -193,6 +205,7 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], NeededRole | 
   schedules: 'reader',
   ticks: 'reader',
   submit: SUBMITS_RUNS,
+  signal: SUBMITS_RUNS,
   'submit-row': SUBMITS_RUNS,
   'outbox-rows': SUBMITS_RUNS,
   'forget-rows': SUBMITS_RUNS,

@@ -53,8 +53,15 @@ export class ControlVerbs {
     task,
     trace,
     keepsSchedule,
+    signal,
   }: Extract<ControlRequestBody, { verb: 'submit' }>): Promise<ControlReply> {
-    const plain = { type: 'submit', submissionId, task, keepsSchedule: keepsSchedule === true } as const;
+    const plain = {
+      type: 'submit',
+      submissionId,
+      task,
+      keepsSchedule: keepsSchedule === true,
+      ...(signal && { signal }),
+    } as const;
     const submission = trace === undefined ? plain : { ...plain, trace };
     const wouldBePruned = task.schedule.kind === 'cron' && isDeclared(submissionId);
     return wouldBePruned ? this.#submitUndeclared(submission) : this.scheduler.ask(submission);

@@ -1,5 +1,12 @@
 import type { Execution, Quota, TaskDefinition } from '../../scheduler/index.js';
-import { isRouted, namespaceOf, releaseVersionOf, VERSION_11, VERSION_12 } from '../../scheduler/model/index.js';
+import {
+  isRouted,
+  namespaceOf,
+  releaseVersionOf,
+  VERSION_11,
+  VERSION_12,
+  waitOf,
+} from '../../scheduler/model/index.js';
 import { awaitsOrderKey, orderQueueOf } from '../../scheduler/store/index.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
@@ -10,7 +17,10 @@ export type Ask = (request: ControlRequestBody) => Promise<ControlResult>;
 
 const PAGE = 1_000;
 
-/** Explains, by run id, why runs have not started: a pause, a limit, a quota, flow control or no matching worker. */
+/**
+ * Explains, by run id, why runs are waiting: for a pause, a limit, a quota, flow control or a matching worker, or because
+ * a durable function waits.
+ */
 export async function readHeldBack(
   ask: Ask,
   executions: readonly Execution[],
@@ -24,7 +34,7 @@ export async function readHeldBack(
   });
   const held = new Map<string, string>();
   for (const execution of executions) {
-    const reason = debounceReason(execution, nowMs);
+    const reason = debounceReason(execution, nowMs) ?? durableReason(execution);
     if (reason !== undefined) held.set(execution.executionId, reason);
   }
   if (due.length === 0) return held;
@@ -40,6 +50,11 @@ export async function readHeldBack(
     if (reason !== undefined) held.set(execution.executionId, reason);
   }
   return held;
+}
+
+function durableReason(execution: Execution): string | undefined {
+  const wait = waitOf(execution);
+  return wait?.kind === 'paused' ? `paused: ${wait.reason}` : wait?.reason;
 }
 
 /** Explains why one run has not started. `reason` is null if nothing holds it back, and undefined if it is unknown. */

@@ -51,7 +51,7 @@ export interface UndoOptions<Result> {
 /** The options of `run.step`. */
 export interface DurableStepOptions<Result = unknown> extends AttemptOptions, UndoOptions<Result> {}
 
-/** A task, workflow or durable function that `run.call` can start, or a task from `defineTask`. */
+/** A task or durable function that `run.call` can start, or a task from `defineTask`. */
 export type Callable<Input, Result> =
   | { readonly name: string; submit(input: Input): Promise<{ result(): Promise<Result> }> }
   | { readonly name: string; readonly types?: { readonly input: Input; readonly result: Result } };

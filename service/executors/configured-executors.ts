@@ -4,7 +4,12 @@ import type { FailureLog } from '../log/failure-log.js';
 import type { InstanceFinder } from './http/service-executor.js';
 import type { StallTotal } from './attempt-timer.js';
 import { WorkRouter } from './work-router.js';
-import { FunctionExecutor, type FunctionHost, type TaskFunction } from './function/function-executor.js';
+import {
+  FunctionExecutor,
+  type DurableHost,
+  type FunctionHost,
+  type TaskFunction,
+} from './function/function-executor.js';
 import { traced } from './traced-executor.js';
 import type { Executor } from './executor.js';
 import type { ClusterLink } from './supervised-attempt.js';
@@ -30,7 +35,7 @@ export function routerOf(
   functions: ReadonlyMap<string, TaskFunction>,
   host: WorkHost,
   failures: FailureLog,
-  cluster: ClusterLink & Pick<FunctionHost, 'keepsTypes'>,
+  cluster: ClusterLink & Pick<FunctionHost, 'keepsTypes'> & Pick<DurableHost, 'journal'>,
   external: ReadonlyMap<string, Executor>,
   stalledMs: StallTotal,
 ): WorkRouter {
@@ -42,7 +47,8 @@ export function routerOf(
   const sinkUrl = config.sink ?? '';
   const functionHost: FunctionHost = {
     keepsTypes: () => cluster.keepsTypes(),
-    resultNotKept: (work, reason) => failures.resultNotKept(work, reason),
+    resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
+    durable: { journal: cluster.journal, abortGraceMs: config.abortGraceMs, warn: failures.warn.bind(failures) },
   };
   register('function', new FunctionExecutor(functions, sinkUrl, host.lamport, functionHost));
   for (const [kind, executor] of external) register(kind, executor);

@@ -70,7 +70,7 @@ export class SupervisedAttempt implements AttemptOutput {
     );
     this.#timeout = new AttemptTimer(input.timeoutMs, stalledMs, () => this.#expire(overdueReason(input)));
     const { heartbeatMs } = input;
-    if (heartbeatMs === undefined) return;
+    if (heartbeatMs === undefined || input.durable !== undefined) return;
     this.#heartbeatTimeout = new AttemptTimer(heartbeatMs, stalledMs, () =>
       this.#expire(`sent no heartbeat for ${heartbeatMs} ms`),
     );

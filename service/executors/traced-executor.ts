@@ -16,6 +16,8 @@ export function traced(executor: Executor, node: string): Executor {
       const ended = (result: AttemptResult): void => {
         if (result.ok) span.end(undefined);
         else if (result.snoozeMs !== undefined) span.end(undefined, { 'orrery.snooze_ms': result.snoozeMs });
+        else if (result.durable !== undefined && result.durable.kind !== 'failed')
+          span.end(undefined, { 'orrery.durable_end': result.durable.kind });
         else span.end('the attempt failed', { 'error.type': result.classes?.[0] ?? '_OTHER' });
         done(result);
       };

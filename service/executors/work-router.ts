@@ -110,7 +110,8 @@ export class WorkRouter implements WorkPort {
   }
 
   #end(workId: number, work: WorkInput, result: AttemptResult): void {
-    if (!result.ok && result.snoozeMs === undefined && !this.#isLeaving) this.failed(work, result.error);
+    const isFailure = result.snoozeMs === undefined && (result.durable?.kind ?? 'failed') === 'failed';
+    if (!result.ok && isFailure && !this.#isLeaving) this.failed(work, result.error);
     // Otherwise the node's timers would inherit the handler's async context.
     inNodeContext(virtualTime(), () => this.done(workId, result));
   }

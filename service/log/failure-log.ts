@@ -14,7 +14,7 @@ export class FailureLog {
     this.log('warn', 'more-attempts-failed', { count, remedy: 'orrery task list --state failed' }),
   );
 
-  readonly #notKeptSampler = new LogSampler(LINES_IN_10_S, (warning, count) =>
+  readonly #warningSampler = new LogSampler(LINES_IN_10_S, (warning, count) =>
     this.log('warn', 'warnings-left-out', { warning, count }),
   );
 
@@ -30,9 +30,10 @@ export class FailureLog {
     });
   }
 
-  resultNotKept({ taskId, executionId }: WorkInput, reason: string): void {
-    if (!this.#notKeptSampler.passes('result-not-kept')) return;
-    this.log('warn', 'result-not-kept', { task: taskId, execution: executionId, reason: withinLength(reason) });
+  /** Logs a problem that does not fail the attempt. */
+  warn(event: string, { taskId, executionId }: WorkInput, reason: string): void {
+    if (!this.#warningSampler.passes(event)) return;
+    this.log('warn', event, { task: taskId, execution: executionId, reason: withinLength(reason) });
   }
 
   observed(record: ObservedRecord): void {
@@ -53,7 +54,7 @@ export class FailureLog {
   /** Logs the counts of suppressed lines. */
   close(): void {
     this.#sampler.flush();
-    this.#notKeptSampler.flush();
+    this.#warningSampler.flush();
   }
 }
 

@@ -15,6 +15,7 @@ import { Tokens } from '../http/access/tokens.js';
 import { writeRoutes } from '../http/api/write-routes.js';
 import { backupRoute, memberRoutes } from '../http/api/cluster-routes.js';
 import type { DescribedRoute } from '../http/api/described-route.js';
+import { durableRoutes } from '../http/api/durable-routes.js';
 import { heldBackRoute } from '../http/api/held-back-route.js';
 import { logRoutes, workerLogsRoute } from '../http/api/log-routes.js';
 import { nodeOverview } from '../http/api/node-overview.js';
@@ -94,6 +95,7 @@ function apiRoutes(
     ...readRoutes(client, () => nodeOverview(config, verbs().node, verbs().status())),
     heldBackRoute(verbs),
     ...logRoutes(verbs),
+    ...durableRoutes(client, definitions),
     ...scheduleReadRoutes(verbs, definitions),
     ...writeRoutes(client, definitions),
     ...bulkRoutes(client),

@@ -1,5 +1,5 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import type { RunningNode } from '../../runtime/node/index.js';
+import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
 import type { WorkInput } from '../../scheduler/index.js';
@@ -11,6 +11,10 @@ import {
   VERSION_12,
   type ValueTypes,
 } from '../../scheduler/model/index.js';
+import { nextTick, queueMicrotask, virtualTime } from '../../runtime/node/real-time.js';
+import type { JournalCall, JournalReplies } from '../../scheduler/durable/index.js';
+import { JournalLink } from '../executors/function/journal-link.js';
+import { inNodeContext } from '../process/async-context.js';
 import { drainRunner, stopAcceptingWork } from '../lifecycle/shutdown.js';
 import type { WorkRouter } from '../executors/work-router.js';
 import type { ClusterLink } from '../executors/supervised-attempt.js';
@@ -19,10 +23,12 @@ import type { LogBuffer } from '../run-logs/log-buffer.js';
 /** At shutdown, how long to wait until attempt outcomes are stored. After that, the attempts count as lost. */
 const REPORT_MS = 2_000;
 
-/** Connects executors to the node's worker actor, to store progress and to hand attempts over at shutdown. */
+/** Connects executors to the node's worker actor, to store progress and journals, and to hand attempts over at shutdown. */
 export class RunnerLink implements ClusterLink {
+  readonly journal = new JournalLink((call) => this.#addCall(call));
+  readonly #calls: JournalCall[] = [];
   #node: RunningNode | undefined;
-  #client: ReturnType<RunningNode['connect']> | undefined;
+  #client: LocalClient | undefined;
   #version = 0;
 
   constructor(
@@ -32,6 +38,7 @@ export class RunnerLink implements ClusterLink {
 
   started(node: RunningNode): void {
     this.#node = node;
+    this.#sendCalls();
   }
 
   observed(record: ObservedRecord): void {
@@ -49,8 +56,7 @@ export class RunnerLink implements ClusterLink {
 
   sendProgress({ executionId, fencingToken: token }: WorkInput, value: Plain, types?: ValueTypes): void {
     if (!this.hasRunner) return;
-    this.#client ??= this.#node?.connect(() => undefined);
-    this.#client?.ask(RUNNER_ACTOR, { type: 'progress', executionId, token, ...storedValue(value, types) });
+    this.#connected()?.ask(RUNNER_ACTOR, { type: 'progress', executionId, token, ...storedValue(value, types) });
   }
 
   /** Aborts the running attempts, and waits until the store has released them to other workers. */
@@ -59,5 +65,24 @@ export class RunnerLink implements ClusterLink {
     await stopAcceptingWork(this.#node);
     await router.handOver();
     await drainRunner(this.#node, REPORT_MS);
+  }
+
+  #connected(): LocalClient | undefined {
+    return (this.#client ??= this.#node?.connect((_questionId, message) => {
+      if (message.type !== 'journal-replies') return;
+      for (const reply of (message as JournalReplies).replies) this.journal.replied(reply);
+    }));
+  }
+
+  /** The calls that all attempts make before the microtask queue is empty share one message. */
+  #addCall(call: JournalCall): void {
+    if (this.#calls.push(call) > 1) return;
+    inNodeContext(virtualTime(), () => queueMicrotask(() => nextTick(() => this.#sendCalls())));
+  }
+
+  /** An attempt that resumes after a restart can make calls before `started`. */
+  #sendCalls(): void {
+    if (this.#calls.length > 0)
+      this.#connected()?.ask(RUNNER_ACTOR, { type: 'journal-calls', calls: this.#calls.splice(0) });
   }
 }

@@ -21,6 +21,19 @@ export type {
 } from './workflows/workflow-types.js';
 export type { StepComparison, StepCondition } from './workflows/step-conditions.js';
 export type { BroadcastOptions, Shards } from './workflows/fan-out.js';
+export type {
+  AttemptOptions,
+  Callable,
+  CallOptions,
+  DurableContext,
+  DurableFunction,
+  DurableStepOptions,
+  StepContext,
+  UndoOptions,
+} from '../durable/context.js';
+export { StepFailed } from '../durable/step-failed.js';
+export type { DurableOptions } from './durable/register.js';
+export type { InitialSignal, SignalOptions } from './durable/signals.js';
 export type { Shard } from '../../scheduler/model/index.js';
 export type { Run, RunProgress, RunState } from './runs.js';
 export type { LogOptions, RunLogLine } from './run-logs.js';

@@ -1,4 +1,9 @@
-import { schedulerRequests, type SchedulerAnswer, type SchedulerRequest } from '../../scheduler/requests/index.js';
+import {
+  schedulerRequests,
+  type SchedulerAnswer,
+  type SchedulerRequest,
+  type Signal,
+} from '../../scheduler/requests/index.js';
 import { submittedExecutionId, type TaskDefinition } from '../../scheduler/model/index.js';
 import type { RequestFailure, SchedulerReply } from '../client/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
@@ -38,9 +43,14 @@ export interface Accepted {
   readonly isDuplicate: boolean;
 }
 
-export async function submitTask(client: () => SubmittingClient, task: TaskDefinition): Promise<Accepted> {
+export async function submitTask(
+  client: () => SubmittingClient,
+  task: TaskDefinition,
+  signal?: Signal,
+): Promise<Accepted> {
   const submissionId = client().nextSubmissionId();
-  const answer = await sendSubmission(client, task.id, { type: 'submit', submissionId, task, keepsSchedule: true });
+  const request = { type: 'submit', submissionId, task, keepsSchedule: true } as const;
+  const answer = await sendSubmission(client, task.id, signal === undefined ? request : { ...request, signal });
   // A request is resent after a timeout. It may then find the run from its own first try, which is not a duplicate.
   // A member puts the token's namespace in front of the id.
   const isDuplicate = answer.isDuplicate && !answer.executionId.endsWith(submittedExecutionId(task.id, submissionId));
@@ -61,7 +71,8 @@ export async function runSchedule(client: () => SubmittingClient, taskId: string
   return (await sendSubmission(client, taskId, request)).executionId;
 }
 
-async function sendSubmission(
+/** Sends a request that the cluster deduplicates, and repeats it while its outcome is unknown. */
+export async function sendSubmission(
   client: () => SubmittingClient,
   name: string,
   request: SchedulerRequest,
@@ -71,7 +82,7 @@ async function sendSubmission(
       const reply = await client().ask(request);
       if (!reply.ok) requireWellFormed(name, request);
       const answer = unwrapReply(reply);
-      if (answer.type === 'accepted') return answer;
+      if (answer.type === 'accepted' || answer.type === 'signalled') return answer;
       throw new TaskRejected(`${name}: ${rejectionReason(answer)}`);
     } catch (error) {
       if (!(error instanceof SchedulerUnavailable)) throw error;

@@ -3,6 +3,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { fannedStepOf, reasonOf, stepExecutionId } from '../../scheduler/model/index.js';
 import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
+import { sendSignal, type SignalOptions } from './durable/signals.js';
 import { TaskFailed } from './errors.js';
 import { retryRun, unwrapReply, type Accepted } from './requests.js';
 import type { LogOptions, RunLogLine } from './run-logs.js';
@@ -48,9 +49,9 @@ export interface Run<Result> {
    */
   progress<Value = Plain>(step?: string): Promise<RunProgress<Value> | undefined>;
   /**
-   * Explains in one sentence why a due run, or one `step` of a workflow, has not started. Undefined if it is not
-   * waiting, or is only waiting for a free worker slot. This call may read every run in progress, so do not poll it.
-   * Rejects with `SchedulerUnavailable`.
+   * Explains in one sentence why a due run, or one `step` of a workflow, has not started, or what a durable run is
+   * waiting for. Undefined if it is not waiting, or is only waiting for a free worker slot. This call may read every
+   * run in progress, so do not poll it. Rejects with `SchedulerUnavailable`.
    */
   heldBack(step?: string): Promise<string | undefined>;
   /**
@@ -61,8 +62,19 @@ export interface Run<Result> {
   /**
    * Cancels the run. The signal of a running attempt is aborted, but its side effects may already have happened.
    * Resolves with false if the run had already finished. Rejects with `SchedulerUnavailable`.
+   *
+   * A durable run that has started first runs its compensations, so it ends later, and may still succeed. With `force`,
+   * it ends immediately, without compensating or cancelling its children.
    */
-  cancel(): Promise<boolean>;
+  cancel(options?: { readonly force?: boolean }): Promise<boolean>;
+  /**
+   * Sends a signal to a durable run. The signal is buffered until the function calls `waitFor` with this name. Resolves
+   * once the signal is stored.
+   * @param payload Up to 65,536 characters of JSON. See `Stored`.
+   * @throws TaskRejected if the run has ended or does not exist, or has 1,000 buffered signals.
+   * @throws SchedulerUnavailable if the scheduler is not running or does not respond.
+   */
+  signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void>;
   /**
    * Repeats a finished run as a new run with a new idempotency key. Pass `input` to replace the input. A workflow
    * continues from the step that failed. Rejects with `TaskRejected` if the run is unfinished or no longer stored.
@@ -94,8 +106,11 @@ export class Runs {
       progress: (step) => this.#progress(executionIdOf(id, step)),
       heldBack: async (step) => this.client().heldBack(executionIdOf(id, step)),
       logs: (options = {}) => this.#logs(id, options),
-      cancel: async () =>
-        unwrapReply(await this.client().ask({ type: 'cancel', executionId: id })).type === 'cancelled',
+      cancel: async (options) => {
+        const request = { type: 'cancel', executionId: id, ...(options?.force === true && { force: true }) } as const;
+        return unwrapReply(await this.client().ask(request)).type === 'cancelled';
+      },
+      signal: (...signal) => sendSignal(this.client, id, signal),
       retry: async (changes = {}) => {
         requireKnown(changes, { input: true });
         return this.of(await retryRun(this.client, id, changes.input));

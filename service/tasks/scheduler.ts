@@ -7,6 +7,8 @@ import { withoutUndefined } from '../client/without-undefined.js';
 import type { Backend } from './backend/backend.js';
 import { backendOf, type BackendFactory } from './backend/choose-backend.js';
 import { CLOSED } from './connection.js';
+import type { DurableFunction } from '../durable/context.js';
+import { durableFunctionOf, type DurableOptions } from './durable/register.js';
 import { sendRequest, pagesOf } from './requests.js';
 import { AttemptEvents, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
@@ -137,6 +139,45 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     requireHandler(name, handler);
     this.#register(name, parsingInput(schema, taskFunctionOf(handler)));
     return new Task(name, options, this.#submitter, schema);
+  }
+
+  /** Registers the durable function of a task from `defineTask`, which provides the name, the types and the options. */
+  durable<Input, Result, Parsed>(
+    spec: TaskSpec<Input, Result, Parsed>,
+    durable: DurableFunction<NoInfer<Parsed>, NoInfer<Result>>,
+  ): Task<Input, Stored<Result>>;
+  /** Registers a durable function whose input is validated by `schema`. */
+  durable<Schema extends StandardSchemaV1, Result>(
+    name: string,
+    durable: DurableFunction<StandardSchemaV1.InferOutput<Schema>, Result>,
+    options: DurableOptions & SchemaOption<Schema>,
+  ): Task<StandardSchemaV1.InferInput<Schema>, Stored<Awaited<Result>>>;
+  /**
+   * Registers a function whose progress survives crashes and deploys, and returns its task. See {@link DurableContext}.
+   * It needs cluster version 12, and a coordinator other than gossip. Throws like `handle`.
+   * @example
+   * ```ts
+   * const trial = scheduler.durable('trial', async (to: string, run) => {
+   *   await run.sleep('trial', { ms: 14 * 86_400_000 });
+   *   await run.step('remind', () => sendMail(to));
+   * });
+   * ```
+   */
+  durable<Input, Result>(
+    name: string,
+    durable: DurableFunction<Input, Result> & SurvivesStorage<Input>,
+    options?: DurableOptions,
+  ): Task<Input, Stored<Awaited<Result>>>;
+  durable(
+    task: string | AnySpec,
+    durable: DurableFunction<never, unknown>,
+    given?: TaskOptions,
+  ): Task<unknown, unknown> {
+    const { name, options, schema } = readTask(task, given);
+    requireHandler(name, durable);
+    const isClosing = (): boolean => this.#closing !== undefined;
+    this.#register(name, durableFunctionOf(options, this.#submitter, { durable, schema, isClosing }));
+    return new Task(name, options, this.#submitter, schema, undefined, true);
   }
 
   /** Returns a task from `defineTask` whose handler is in another process, for submitting only. */

@@ -334,7 +334,7 @@ function flowKeyOf(option: string, key: unknown): string {
   return keyOf(option, key);
 }
 
-function keyOf(option: string, key: unknown): string {
+export function keyOf(option: string, key: unknown): string {
   if (typeof key !== 'string')
     throw new TaskRejected(`${option}: expected a string, got ${key === null ? 'null' : typeof key}`);
   const error = validateUserKey(key);

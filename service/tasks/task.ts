@@ -1,6 +1,15 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { fannedOut, inNamespace, type FanOut, type StoredValue } from '../../scheduler/model/index.js';
+import {
+  dedupedExecutionId,
+  fannedOut,
+  inNamespace,
+  namespaceOf,
+  qualified,
+  type FanOut,
+  type StoredValue,
+} from '../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
+import { sendSignal, signalOf, type InitialSignal, type SignalOptions } from './durable/signals.js';
 import { TaskRejected } from './errors.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './workflows/fan-out.js';
 import { submitTask } from './requests.js';
@@ -10,6 +19,7 @@ import { Submittable, type Submitter } from './submittable.js';
 import {
   cronOf,
   definitionOf,
+  keyOf,
   optionsOfSubmission,
   requireKnown,
   routedAs,
@@ -22,7 +32,7 @@ import { Versions } from './versions.js';
 import { storedInput, validInput } from './input.js';
 import { submitInTransaction } from './transactions.js';
 
-/** A named kind of work that can be submitted and scheduled. Created by `Scheduler.handle` or `Scheduler.task`. */
+/** A named kind of work that can be submitted and scheduled. Created by `Scheduler.handle`, `durable` or `task`. */
 export class Task<Input, Result> extends Submittable {
   /** @internal */
   constructor(
@@ -31,6 +41,7 @@ export class Task<Input, Result> extends Submittable {
     submitter: Submitter,
     schema?: StandardSchemaV1,
     private readonly fanOut?: FanOut,
+    private readonly isDurable = false,
   ) {
     super(name, submitter, schema);
   }
@@ -51,8 +62,8 @@ export class Task<Input, Result> extends Submittable {
     return new Task(this.name, this.options, this.submitter, this.schema, broadcastOf(options)[0]);
   }
 
-  #withFanOut(task: TaskDefinition): TaskDefinition {
-    if (this.fanOut === undefined) return task;
+  #withKind(task: TaskDefinition): TaskDefinition {
+    if (this.fanOut === undefined) return this.isDurable ? { ...task, durable: true } : task;
     // For a sharded or broadcast task, `heartbeatMs` applies to each child run. The parent sends no heartbeats.
     const { heartbeatMs: _heartbeatMs, ...whole } = task;
     return { ...whole, ...fannedOut(task, this.fanOut) };
@@ -65,7 +76,7 @@ export class Task<Input, Result> extends Submittable {
     const define = (stored: StoredValue): TaskDefinition => {
       this.submitter.inspect(this.name, ownOptions);
       const task = definitionOf(this.name, this.name, stored, schedule, ownOptions, options.key);
-      return this.#withFanOut(routedAs(task, options));
+      return this.#withKind(routedAs(task, options));
     };
     return this.schema === undefined
       ? define(storedInput(input))
@@ -91,6 +102,56 @@ export class Task<Input, Result> extends Submittable {
       await submitTask(this.submitter.client, task),
       key !== '' || task.debounceMs !== undefined,
     );
+  }
+
+  /**
+   * Submits a durable run and sends it a signal, atomically. If a run with the same `key` exists, that run gets the
+   * signal. Rejects like `submit` and `Run.signal`.
+   * @example
+   * ```ts
+   * await cart.submitWithSignal(null, { name: 'add', payload: item }, { key: customerId });
+   * ```
+   */
+  async submitWithSignal(
+    input: Input,
+    signal: InitialSignal,
+    options: Omit<SubmitOptions, 'transaction'> = {},
+  ): Promise<Run<Result>> {
+    const { client, runs } = this.submitter;
+    const stored = signalOf(client(), signal);
+    const task = await this.#define(input, options);
+    if ((options as SubmitOptions).transaction !== undefined)
+      throw new TaskRejected('transaction: the outbox cannot hold a signal; submit the run, and signal it later');
+    return runs.submitted(
+      await submitTask(client, task, stored),
+      task.dedupeKey !== '' || task.debounceMs !== undefined,
+    );
+  }
+
+  /**
+   * Sends a signal to the durable run that was submitted with `runKey` as its `key`, in `namespace` if it had one.
+   * Otherwise like `Run.signal`.
+   * @example
+   * ```ts
+   * await order.signal(orderId, 'review', { approved: true });
+   * ```
+   */
+  async signal(
+    runKey: string,
+    name: string,
+    payload?: unknown,
+    options: SignalOptions & Pick<SubmitOptions, 'namespace'> = {},
+  ): Promise<void> {
+    requireKnown(options, { key: true, namespace: true });
+    const { namespace = '', ...own } = options;
+    const runId = dedupedExecutionId(qualified(namespace, this.name), keyOf('runKey', runKey));
+    await sendSignal(this.submitter.client, runId, [name, payload, own]);
+  }
+
+  /** @internal A child of a durable run is in its parent's namespace. */
+  async defineChild(input: Input, options: SubmitOptions, parentId: string): Promise<TaskDefinition> {
+    const namespace = namespaceOf(parentId);
+    return this.#define(input, namespace === '' ? options : { ...options, namespace });
   }
 
   /**
@@ -127,6 +188,6 @@ export class Task<Input, Result> extends Submittable {
   async schedule(id: string, when: ScheduleOptions, input: Input): Promise<void> {
     const stored = await validInput(this.name, this.schema, input);
     const task = inNamespace(definitionOf(id, this.name, stored, cronOf(when), this.options));
-    await submitTask(this.submitter.client, this.#withFanOut(task));
+    await submitTask(this.submitter.client, this.#withKind(task));
   }
 }

@@ -60,13 +60,15 @@ function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
   return { id, runId: executionIdOf(task, id), task };
 }
 
-/** A handle whose `result` and `cancel` wait until the cluster knows the run. */
+/** A handle whose `result`, `cancel` and `signal` wait until the cluster knows the run. */
 function relayedRun<Result>({ client, runs, clock }: Submitter, id: string): Run<Result> {
   const run = runs.of<Result>(id);
+  const arrival = (): Promise<void> => awaitArrival(id, clock, async () => (await run.state()) !== undefined);
   return {
     ...run,
     result: () => awaitArrival(id, clock, async () => (await client().ended(id)) !== null).then(run.result),
-    cancel: () => awaitArrival(id, clock, async () => (await run.state()) !== undefined).then(run.cancel),
+    cancel: (options) => arrival().then(() => run.cancel(options)),
+    signal: (...signal) => arrival().then(() => run.signal(...signal)),
   };
 }
 

@@ -9,9 +9,12 @@ import {
   type SubmitFlags,
   type TaskFlags,
 } from '../../client/flags.js';
+import type { CancelFlags } from './cancel-task.js';
 import type { PauseFlags } from './pause-task.js';
 import type { RetryFlags } from './retry-execution.js';
 import type { LogsFlags } from './show-logs.js';
+import type { ShowFlags } from './show-task.js';
+import type { SignalFlags } from './signal-run.js';
 import { addAttribute } from './attributes.js';
 
 const EXAMPLES = `
@@ -25,6 +28,7 @@ Examples:
   orrery task list --state failed --before 24h --config n1.yaml      runs that failed more than a day ago
   orrery task show report@1768471200000.1 --config n1.yaml           show one run with all its attempts
   orrery task logs report --follow --config n1.yaml                  print the output of its latest run
+  orrery task signal order~o17 review --payload true --config n1.yaml   send a signal to a durable run
   orrery task cancel report=nightly --config n1.yaml
   orrery task pause report --config n1.yaml                          hold its runs until "task resume report"
   orrery task list --json --config n1.yaml | jq '.open[].executionId'
@@ -68,7 +72,8 @@ export function registerTaskCommands(program: Command): void {
     .summary('show a run and its attempts')
     .description("Shows a run's task and state, and the outcome of each attempt.")
     .argument('<execution>', 'the run id, as printed by `list`')
-    .action(async (executionId: string, flags: TaskFlags) => {
+    .option('--steps <n>', 'how many of the last steps of a durable run to list', wholeNumber(1, 100_000), 50)
+    .action(async (executionId: string, flags: ShowFlags) => {
       process.exitCode = await (await import('./show-task.js')).showTask(executionId, flags);
     });
   registerLogsCommand(task);
@@ -87,14 +92,31 @@ export function registerTaskCommands(program: Command): void {
     .action(async (flags: TaskFlags) => {
       process.exitCode = await (await import('./list-workers.js')).listWorkers(flags);
     });
+  registerRunControls(task);
+  registerPauseCommands(task);
+}
+
+function registerRunControls(task: Command): void {
+  addNodeOptions(task.command('signal'))
+    .summary('send a signal to a durable run')
+    .description('Sends a signal to a durable run. The signal is buffered until the run waits for it.')
+    .argument('<execution>', 'the run id; with --run-key or --submit, the task id')
+    .argument('<name>', "the signal's name")
+    .option('--payload <json>', "the signal's payload")
+    .option('--key <key>', 'dedupe key: for 24 hours, the run ignores further signals with this key')
+    .option('--run-key <key>', 'the dedupe key that the run was submitted with')
+    .option('--submit <file>', "start the run from the task's definition in this file, unless its key exists")
+    .action(async (id: string, name: string, flags: SignalFlags) => {
+      process.exitCode = await (await import('./signal-run.js')).signalRun(id, name, flags);
+    });
   addNodeOptions(task.command('cancel'))
     .summary('cancel a run')
     .description('Cancels a run. A running attempt is aborted, but may already have had its effect.')
     .argument('<execution>', 'the run id, as printed by `list`')
-    .action(async (executionId: string, flags: TaskFlags) => {
+    .option('--force', 'end a durable run immediately, without compensating or cancelling its children')
+    .action(async (executionId: string, flags: CancelFlags) => {
       process.exitCode = await (await import('./cancel-task.js')).cancelTask(executionId, flags);
     });
-  registerPauseCommands(task);
 }
 
 function registerLogsCommand(task: Command): void {

@@ -1,15 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import type { Plain } from '../../../runtime/schema/data.js';
-import { readJson } from '../../../scheduler/definitions/index.js';
-import { createCalendar } from '../../../runtime/node/index.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
-import { inNamespace, namespaceOf, taskIdOf } from '../../../scheduler/model/index.js';
-import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
 import { keptDespiteChanges } from '../workflow/kept-steps.js';
-import { UsageError } from '../../../terminal/usage-error.js';
+import { jsonOption, taskInFile } from './task-arguments.js';
 
 export interface RetryFlags extends TaskFlags {
   readonly with?: string;
@@ -19,8 +14,8 @@ export interface RetryFlags extends TaskFlags {
 
 /** Returns the exit code. */
 export async function retryExecution(runId: string, { with: file, input, ...flags }: RetryFlags): Promise<number> {
-  const corrected = file === undefined ? {} : { task: correctedTask(runId, file) };
-  const changed = input === undefined ? {} : { input: inputOf(input) };
+  const corrected = file === undefined ? {} : { task: taskInFile('--with', file, runId) };
+  const changed = input === undefined ? {} : { input: jsonOption('--input', input) };
   return withNode(flags, async (client, output) => {
     const kept = corrected.task === undefined ? [] : await fetchKeptSteps(client, runId, corrected.task);
     const result = await client.ask({
@@ -59,24 +54,4 @@ async function fetchKeptSteps(
   // Retrying a workflow whose compensation failed only resumes the compensation. No step is rerun in that case, so
   // there is no need to warn about changed steps.
   return execution === null || execution.undo?.state === 'UNDO_FAILED' ? [] : keptDespiteChanges(execution, corrected);
-}
-
-function inputOf(text: string): Plain {
-  // Trimming also removes the byte order mark of a pasted file.
-  const json = text.trim();
-  const read = readJson('--input', json);
-  if (read.ok) return JSON.parse(json) as Plain;
-  throw new UsageError(
-    `--input: ${json === '' ? 'is empty' : read.fault.message}; expected JSON, such as '{"order": 18}' or '"text"'`,
-  );
-}
-
-/** Finds the run's task in the file and returns its definition. */
-function correctedTask(runId: string, file: string): TaskDefinition {
-  const taskId = taskIdOf(runId);
-  const task = readDefinitionsFile(file, createCalendar())
-    .map((read) => inNamespace(read, namespaceOf(runId)))
-    .find(({ id }) => id === taskId);
-  if (task !== undefined) return task;
-  throw new UsageError(`--with: ${file} does not define ${JSON.stringify(taskId)}, the task of the run ${runId}`);
 }

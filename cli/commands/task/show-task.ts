@@ -1,4 +1,4 @@
-import { isFullTaskId, reasonOf } from '../../../scheduler/model/index.js';
+import { isFullTaskId, reasonOf, waitOf } from '../../../scheduler/model/index.js';
 import type { Attempt, Execution } from '../../../scheduler/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
@@ -6,18 +6,29 @@ import { EXIT } from '../../../terminal/exit-code.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
+import { fetchSteps, printSteps } from './durable-steps.js';
 import { colouredState, dueOf } from './list-tasks.js';
 import { formatProgress, stripControls, formatWork } from '../../client/format.js';
 import { REFUSED, withNode, type Result } from '../../client/with-node.js';
 
+export interface ShowFlags extends TaskFlags {
+  readonly steps: number;
+}
+
 /** Returns the exit code. */
-export async function showTask(executionId: string, flags: TaskFlags): Promise<number> {
+export async function showTask(executionId: string, flags: ShowFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
     const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
-    if (flags.json === true) output.print(JSON.stringify(execution, null, 2));
-    else if (execution !== null) {
+    const read = execution?.task.durable === true ? await fetchSteps(client, executionId) : undefined;
+    if (typeof read === 'string') output.note(stripControls(read));
+    const steps = typeof read === 'string' ? undefined : read;
+    if (flags.json === true) {
+      const durable = execution && steps && { wait: waitOf(execution) ?? null, ...steps };
+      output.print(JSON.stringify(durable ? { ...execution, durable } : execution, null, 2));
+    } else if (execution !== null) {
       const heldBack = await heldBackReasons(client, [execution]);
       printExecution(output, execution, heldBack.get(executionId) ?? dueOf(execution));
+      if (steps !== undefined) printSteps(output, steps, flags.steps);
     }
     if (execution !== null) return EXIT.fine;
     // If the argument looks like a task id instead of a run id, suggest listing that task's runs.
@@ -37,7 +48,10 @@ function printExecution(output: Output, execution: Execution, heldBack: string |
   }
   output.print(`  task ${task.id}: ${formatWork(inItsVersion(execution).task.executor)}`);
   if (execution.versions !== undefined) output.print(`  version of each attempt: ${execution.versions.join(', ')}`);
-  if (execution.snooze !== undefined)
+  if (execution.parent !== undefined)
+    output.print(`  started by step ${stripControls(execution.parent.step)} of ${execution.parent.executionId}`);
+  if (task.durable === true && execution.undo !== undefined) output.print(`  compensation: ${execution.undo.state}`);
+  if (execution.snooze !== undefined && task.durable !== true)
     output.print(`  snoozes: ${execution.snooze.count}, the last at ${new Date(execution.snooze.atMs).toISOString()}`);
   if (task.priority !== undefined) output.print(`  priority ${task.priority}`);
   if (task.route !== undefined) output.print(`  route ${stripControls(JSON.stringify(task.route))}`);

@@ -11,8 +11,10 @@ import {
   type StepEnd,
   type WorkInput,
 } from '../../../scheduler/model/index.js';
+import type { DurableWork } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
 import { failure, resultOfReturnValue, resultOfError, withoutTypes } from './function-result.js';
+import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
 import { rejectWork, type Executor, type RunningWork } from '../executor.js';
@@ -20,6 +22,21 @@ import { AttemptLogger, type AttemptOutput, type RunLogger } from '../run-logger
 import { withoutSnooze } from './snooze.js';
 import { decodeValue } from '../../values/decode.js';
 import { NEEDS_VERSION_12 } from '../../values/encode.js';
+
+/** The key of a durable run's `DurableAttempt` in its context. A symbol is not copied to worker threads. */
+export const DURABLE = Symbol('durable attempt');
+
+export interface DurableAttempt {
+  readonly work: WorkInput & { readonly durable: DurableWork };
+  readonly host: DurableHost;
+}
+
+/** The worker operations that durable functions depend on. */
+export interface DurableHost {
+  readonly journal: JournalLink;
+  readonly abortGraceMs: number;
+  warn(event: 'run-paused' | 'durable-function-misused', work: WorkInput, reason: string): void;
+}
 
 /** The context passed to a task function as its second argument. */
 export interface FunctionContext extends ProgressContext {
@@ -44,6 +61,8 @@ export interface FunctionContext extends ProgressContext {
   readonly signal: AbortSignal;
   /** Writes to the log of the run. */
   readonly log: RunLogger;
+  /** @internal */
+  readonly [DURABLE]?: DurableAttempt;
 }
 
 /**
@@ -61,6 +80,7 @@ export interface FunctionHost {
   /** Whether the cluster version supports storing values such as Date and Map without losing their types. */
   keepsTypes(): boolean;
   resultNotKept(work: WorkInput, reason: string): void;
+  readonly durable?: DurableHost;
 }
 
 /**
@@ -124,6 +144,7 @@ export class FunctionExecutor implements Executor {
         input.checkpoint === undefined ? undefined : (decodeValue(input.checkpoint, input.checkpointTypes) as Plain),
       ...(input.element !== undefined && { element: decodeValue(input.element, input.elementTypes) as Plain }),
       ...(input.shard !== undefined && { shard: { ...input.shard } }),
+      ...(input.durable !== undefined && { [DURABLE]: { work: input, host: this.host.durable } as DurableAttempt }),
     };
   }
 }

@@ -9,8 +9,8 @@ const MAX_RESULT_LENGTH = 65_536;
 
 type Failure = Extract<AttemptResult, { ok: false }>;
 
-/** A failure that was classified inside the worker thread, because errors lose their class between threads. */
-export class ThreadFailure extends Error {
+/** Thrown by a function that decides its own result: a durable function, or a function in a worker thread. */
+export class ClassifiedFailure extends Error {
   readonly #result: Failure;
 
   constructor(result: Failure) {
@@ -18,7 +18,7 @@ export class ThreadFailure extends Error {
     this.#result = result;
   }
 
-  /** Returns the failure if `thrown` is a ThreadFailure. Unlike `instanceof`, this cannot trigger a proxy trap. */
+  /** Returns the failure if `thrown` is a ClassifiedFailure. Unlike `instanceof`, this cannot trigger a proxy trap. */
   static resultIn(thrown: unknown): Failure | undefined {
     return typeof thrown === 'object' && thrown !== null && #result in thrown ? thrown.#result : undefined;
   }
@@ -30,7 +30,7 @@ export function failure(reason: string, detail = ''): Failure {
 
 export function resultOfError(thrown: unknown): AttemptResult {
   return (
-    ThreadFailure.resultIn(thrown) ??
+    ClassifiedFailure.resultIn(thrown) ??
     resultOfSnooze(thrown) ?? {
       ...failure(thrownText(thrown), thrownDetail(thrown)),
       // A function that throws is assumed to have had no effect, so a workflow does not compensate the step.

@@ -5,7 +5,7 @@ import type { AttemptResult, StoredValue } from '../../../scheduler/model/index.
 import { packageFile } from '../../packaging/package-files.js';
 import { leaveUserCode, thrownText } from '../../process/user-code.js';
 import { FUNCTION_GRACE_MS } from '../function/function-executor.js';
-import { ThreadFailure, resultOfCrash } from '../function/function-result.js';
+import { ClassifiedFailure, resultOfCrash } from '../function/function-result.js';
 import type { ProgressContext } from '../progress.js';
 import type { LogLevel } from '../../run-logs/lines.js';
 import type { RunLogger } from '../run-logger.js';
@@ -69,7 +69,7 @@ export class ThreadPool {
     const result = await thread.send(request, context);
     if (thread.isUsable) this.#idle.push(thread);
     if (result.ok) return decodeValue(result.value, result.types);
-    throw new ThreadFailure(result);
+    throw new ClassifiedFailure(result);
   }
 }
 

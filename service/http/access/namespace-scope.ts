@@ -52,8 +52,13 @@ export function confineControlRequest(request: StreamRequestBody, namespace: str
   if (isOneOf(request, 'list', 'schedules', 'quotas', 'paused-tasks')) {
     return (request.namespace ?? namespace) === namespace ? { ...request, namespace } : undefined;
   }
-  if (isOneOf(request, 'show', 'logs', 'result', 'held-back', 'cancel', 'retry-run')) {
+  if (isOneOf(request, 'show', 'logs', 'read-journal', 'read-inbox', 'result', 'held-back', 'cancel', 'retry-run')) {
     return namespaceOf(request.executionId) === namespace ? request : undefined;
+  }
+  if (isOneOf(request, 'signal')) {
+    // A client derives the run id from a task's name and a key, and need not know the namespace of its token.
+    const isOwn = ['', namespace].includes(namespaceOf(request.executionId));
+    return isOwn ? { ...request, executionId: qualified(namespace, request.executionId) } : undefined;
   }
   if (isOneOf(request, 'rollouts', 'change-version', 'change-task')) {
     return namespaceOf(request.name ?? '') === namespace ? request : undefined;

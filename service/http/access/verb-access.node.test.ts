@@ -51,6 +51,13 @@ const VERBS: Readonly<Record<string, Row>> = {
   'outbox-rows': [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ outbox: `${namespace}:o` })],
   'forget-rows': [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ outbox: `${namespace}:o`, rows: ['s'] })],
   show: [[...READERS, ...PRODUCERS], 'own', run],
+  'read-journal': [[...READERS, ...PRODUCERS], 'own', run],
+  'read-inbox': [[...READERS, ...PRODUCERS], 'own', run],
+  signal: [
+    [...OPERATORS, ...PRODUCERS],
+    'own',
+    (namespace) => ({ ...run(namespace), signal: { id: 's', name: 'go', value: null } }),
+  ],
   result: [[...READERS, ...PRODUCERS], 'own', run],
   'held-back': [[...READERS, ...PRODUCERS], 'own', run],
   cancel: [OPERATORS, 'own', run],
@@ -134,10 +141,12 @@ it('a producer or worker is refused on every other route of the API', async () =
   expect(open.sort()).toEqual([
     'get tasks/{id}',
     'get tasks/{id}/held-back',
+    'get tasks/{id}/steps',
     'get workflows/{id}',
     'post requests',
     'post tasks',
     'post tasks/{id}/retry',
+    'post tasks/{id}/signal',
     'post worker',
     'post workflows/{id}/retry',
   ]);

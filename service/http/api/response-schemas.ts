@@ -164,7 +164,11 @@ export const acceptedResponse = z.strictObject({
   isDuplicate: z.boolean(),
 });
 export const submittedResponse = z.strictObject({ accepted: z.array(acceptedResponse) });
-export const cancelledResponse = z.strictObject({ type: z.literal('cancelled'), executionId: z.string() });
+export const cancelledResponse = z.strictObject({
+  type: z.literal('cancelled'),
+  executionId: z.string(),
+  isRequested: z.boolean().exactOptional().describe('Set for a durable run, which ends after its compensations.'),
+});
 export const scheduleChangedResponse = z.strictObject({
   type: z.literal('schedule-changed'),
   taskId: z.string(),

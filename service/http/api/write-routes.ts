@@ -43,6 +43,10 @@ const submitQuery = onceQuery.extend({
   namespace: namespaceName.optional().describe('The namespace for all the submitted tasks.'),
 });
 
+const cancelQuery = z.strictObject({
+  force: z.stringbool().default(false).describe('Ends a durable run immediately, without compensating.'),
+});
+
 const pastMs = queryCount.describe('Milliseconds since the epoch.');
 const spanQuery = z.strictObject({ fromMs: pastMs, toMs: pastMs });
 
@@ -61,8 +65,9 @@ export function writeRoutes(client: () => SchedulerClient, definitions: Definiti
       name: 'cancelTask',
       summary: 'Cancel a run, or a workflow run with its steps',
       response: cancelledResponse,
-      handle: ({ named: { id = '' } }) =>
-        schedulerReply(client(), { type: 'cancel', executionId: id }, (response) =>
+      query: cancelQuery,
+      handle: ({ named: { id = '' } }, { force }) =>
+        schedulerReply(client(), { type: 'cancel', executionId: id, ...(force && { force }) }, (response) =>
           response.type === 'not-cancelled'
             ? refusalReply(client(), id, `${id} was not cancelled: ${response.reason}`)
             : jsonReply(response),

@@ -5,6 +5,7 @@ import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import type { SchedulerReply } from '../../client/scheduler-client.js';
 import { askTraced } from '../../client/traced-request.js';
 import { FunctionExecutor } from '../../executors/function/function-executor.js';
+import { JournalLink } from '../../executors/function/journal-link.js';
 import { FailureLog } from '../../log/failure-log.js';
 import type { Log } from '../../log/log.js';
 import { decodeValue } from '../../values/decode.js';
@@ -95,9 +96,11 @@ export class RemoteBackend extends RemoteConnection implements Backend {
     if (this.#isClosing || owner.functions.size === 0 || settings.slots === 0) return;
     if (this.#session !== undefined) return this.#session.typesAdded();
     const failures = this.#failures;
+    const journal = new JournalLink((call, work) => this.#session?.callJournal(call, work));
     const executor = new FunctionExecutor(owner.functions, '', () => 0, {
       keepsTypes: () => true,
-      resultNotKept: (work, reason) => failures.resultNotKept(work, reason),
+      resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
+      durable: { journal, abortGraceMs: settings.abortGraceMs, warn: failures.warn.bind(failures) },
     });
     this.#session = new WorkerSession({
       cluster,
@@ -107,6 +110,7 @@ export class RemoteBackend extends RemoteConnection implements Backend {
       failures,
       executors: new Map([['function', executor]]),
       types: () => [...owner.functions.keys()].map(functionType),
+      journalReplied: (reply) => journal.replied(reply),
       stored: (result, attempt) => this.#emit(result, attempt),
     });
   }

@@ -5,8 +5,10 @@ import {
   setImmediate,
   setTimeout,
 } from '../../../runtime/node/real-time.js';
+import type { DurableWork, JournalCall, JournalReply } from '../../../scheduler/durable/index.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/model/index.js';
 import {
+  callJournal,
   closeWorker,
   configureWorker,
   finishWork,
@@ -31,6 +33,7 @@ import type { FailureLog } from '../../log/failure-log.js';
 import type { Log } from '../../log/log.js';
 import type { LogChunk } from '../../run-logs/lines.js';
 import { LogBuffer } from '../../run-logs/log-buffer.js';
+import { inNodeContext } from '../../process/async-context.js';
 import { SchedulerUnavailable, TaskRejected } from '../errors.js';
 import { MemberRequest, type Failure } from './member-request.js';
 import { sendLogs } from './send-logs.js';
@@ -57,6 +60,7 @@ export interface SessionOptions {
   readonly failures: FailureLog;
   /** Called when the outcome of an attempt is durable. */
   stored?(result: StoredResult, attempt: RemoteAttempt): void;
+  journalReplied?(reply: JournalReply): void;
 }
 
 /** At shutdown, how long to wait until the outcomes of aborted attempts are stored. After that, they count as lost. */
@@ -73,7 +77,8 @@ export class WorkerSession implements RemoteWorkerPort {
   readonly #router: WorkRouter;
   readonly #requests = new Map<number, MemberRequest>();
   readonly #attempts = new Map<number, RemoteAttempt>();
-  readonly #workIds = new WeakMap<WorkInput, number>();
+  /** An executor may get a copy of its input, so a durable attempt is also listed under `work.durable`. */
+  readonly #workIds = new WeakMap<WorkInput | DurableWork, number>();
   readonly #logs = new LogBuffer((chunks) => this.#sendLogs(chunks));
   /** The address of the latest request. */
   #address = 0;
@@ -149,6 +154,14 @@ export class WorkerSession implements RemoteWorkerPort {
     this.#clearTimer();
   }
 
+  callJournal(call: JournalCall, work: WorkInput): void {
+    inNodeContext(undefined, () => callJournal(this, this.#worker, this.#workIds.get(work.durable!)!, call));
+  }
+
+  journalReplied(_workId: number, reply: JournalReply): void {
+    this.options.journalReplied?.(reply);
+  }
+
   nowMs(): number {
     return performance.now();
   }
@@ -193,6 +206,7 @@ export class WorkerSession implements RemoteWorkerPort {
   startWork(workId: number, work: WorkInput): void {
     this.#attempts.set(workId, { work });
     this.#workIds.set(work, workId);
+    if (work.durable !== undefined) this.#workIds.set(work.durable, workId);
     this.#router.start(workId, work.executor.kind, work);
   }
 

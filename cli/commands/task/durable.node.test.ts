@@ -1,0 +1,42 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { runHere } from '../../../dist/cli/command-line.fixture.js';
+import { temporaryFolder, testScheduler } from '../../../service/tasks/open-schedulers.fixture.js';
+
+const WAIT = { timeout: 30_000, interval: 20 };
+
+test('task signal, show and cancel work on a durable run', async () => {
+  const folder = temporaryFolder();
+  const config = join(folder, 'orrery.yaml');
+  writeFileSync(config, `{ node: n1, cluster: c, listen: '127.0.0.1:0', coordinator: raft, dataDirectory: data }`);
+  writeFileSync(join(folder, 'tasks.yaml'), 'tasks: [{ id: order, schedule: now, run: { function: order } }]');
+  const { scheduler } = testScheduler({ config });
+  scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', () => '\u009b31mred');
+    await run.waitFor('review');
+    await run.waitFor('never');
+  });
+  await scheduler.start();
+  const task = (...args: readonly string[]) => runHere(folder, 'task', ...args, '--config', config);
+
+  const review = ['signal', 'order', 'review', '--run-key', 'o1', '--payload', '{"ok":true}', '--key', 'e1'];
+  expect(await task(...review)).toMatchObject({ code: 1, stderr: expect.stringContaining('no such run') });
+  expect(await task(...review, '--submit', 'tasks.yaml')).toMatchObject({ code: 0, stdout: 'signalled order~o1\n' });
+  expect((await task(...review)).stdout).toBe('order~o1 already has a signal with this key\n');
+  expect(await task('signal', 'order~o1', 'note', '--payload', '{')).toMatchObject({ code: 2 });
+  await task('signal', 'order~o1', 'note', '--payload', '7');
+
+  await expect.poll(async () => (await task('show', 'order~o1')).stdout, WAIT).toContain('waiting for signal "never"');
+  const { stdout } = await task('show', 'order~o1');
+  expect(stdout).toMatch(/charge\s+step\s+SUCCEEDED.*red"\nreview\s+signal\s+SUCCEEDED.*\{"ok":true\}\nnever\s+signal/);
+  expect(stdout).toMatch(/buffered signal note, sent at .*: 7\n/);
+  expect(stdout).not.toContain('\u009b');
+  expect((await task('show', 'order~o1', '--steps', '1')).stdout).toMatch(/the last 1 of 3 steps.*\nSTEP.*\nnever/);
+  expect(JSON.parse((await task('show', 'order~o1', '--json')).stdout)).toMatchObject({
+    durable: { steps: { length: 3 }, signals: [{ name: 'note' }] },
+  });
+
+  expect((await task('cancel', 'order~o1')).stdout).toMatch(/^cancelling order~o1/);
+  await expect(scheduler.run('order~o1').result()).rejects.toMatchObject({ state: 'CANCELLED' });
+});

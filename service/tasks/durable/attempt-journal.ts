@@ -1,0 +1,122 @@
+import type { Plain } from '../../../runtime/schema/data.js';
+import type { InboxMessage, JournalCursor, JournalReply } from '../../../scheduler/durable/index.js';
+import type { TaskDefinition, WorkInput } from '../../../scheduler/model/index.js';
+import type { Append, PreparedChild } from '../../durable/port.js';
+import type { JournalRecord } from '../../durable/records.js';
+import type { JournalLink, JournalRequest } from '../../executors/function/journal-link.js';
+
+export interface Child extends PreparedChild {
+  readonly step: string;
+  readonly task: TaskDefinition;
+}
+
+/** The worker has refused a call, or the attempt has ended before the reply. */
+export class CallRefused extends Error {
+  constructor(
+    message: string,
+    readonly code: 'lost' | 'invalid',
+  ) {
+    super(message);
+  }
+}
+
+type ReplyOf<Kind> = Extract<JournalReply, { readonly kind: Kind }>;
+
+/** One attempt's access to the journal and the inbox of its run. The promises reject with `CallRefused`. */
+export class AttemptJournal {
+  records: readonly JournalRecord[] = [];
+  /** The highest sequence of the messages that have been read. */
+  seen = 0;
+  #recordCount = 0;
+  readonly #loadedMessages: InboxMessage[] = [];
+  /** The `reject` functions of the calls in flight, by call id. */
+  readonly #calls = new Map<number, (error: CallRefused) => void>();
+  #inboxCallId = 0;
+  #isClosed = false;
+
+  constructor(
+    private readonly link: JournalLink,
+    private readonly work: WorkInput,
+  ) {}
+
+  /** Reads the whole journal and all pending messages. */
+  async load(): Promise<void> {
+    await Promise.all([this.#loadRecords(), this.#loadMessages()]);
+  }
+
+  subscribe(listener: (message: InboxMessage) => void): void {
+    for (const message of this.#loadedMessages.splice(0)) listener(message);
+    if (this.#isClosed) return;
+    this.#inboxCallId = this.link.call(this.work, { kind: 'inbox', after: this.seen, wait: true }, (reply) => {
+      // A refusal means that the attempt has lost the run, and the worker aborts it.
+      if (reply.kind !== 'messages') return;
+      this.#keep(reply.messages);
+      this.subscribe(listener);
+    });
+  }
+
+  async append({ records, consume, children, cancel }: Append<Child>): Promise<void> {
+    await this.#call({
+      kind: 'append',
+      at: this.#recordCount,
+      records: records as readonly Plain[],
+      ...(consume.length > 0 && { consume }),
+      ...(children.length > 0 && { children: children.map(({ step, task }) => ({ step, task })) }),
+      ...(cancel.length > 0 && { cancel }),
+    });
+    this.#recordCount += records.length;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.link.forget(this.#inboxCallId);
+    for (const [callId, reject] of this.#calls) {
+      this.link.forget(callId);
+      reject(attemptEnded());
+    }
+    this.#calls.clear();
+  }
+
+  async #loadRecords(): Promise<void> {
+    const pages: (readonly Plain[])[] = [];
+    let cursor: JournalCursor | undefined;
+    do {
+      const page: ReplyOf<'records'> = await this.#call<'records'>({ kind: 'read', ...(cursor && { cursor }) });
+      pages.push(page.records);
+      cursor = page.next;
+    } while (cursor !== undefined);
+    this.records = pages.flat() as unknown as readonly JournalRecord[];
+    this.#recordCount = this.records.length;
+  }
+
+  async #loadMessages(): Promise<void> {
+    for (let hasMore = true; hasMore;) {
+      const page = await this.#call<'messages'>({ kind: 'inbox', after: this.seen, wait: false });
+      this.#keep(page.messages);
+      hasMore = page.hasMore;
+    }
+  }
+
+  #keep(messages: readonly InboxMessage[]): void {
+    for (const message of messages) {
+      this.#loadedMessages.push(message);
+      this.seen = Math.max(this.seen, message.sequence);
+    }
+  }
+
+  #call<Kind extends JournalReply['kind']>(request: JournalRequest): Promise<ReplyOf<Kind>> {
+    if (this.#isClosed) return Promise.reject(attemptEnded());
+    return new Promise((resolve, reject) => {
+      const callId = this.link.call(this.work, request, (reply) => {
+        this.#calls.delete(callId);
+        if (reply.kind === 'refused') reject(new CallRefused(reply.message, reply.code));
+        else resolve(reply as ReplyOf<Kind>);
+      });
+      this.#calls.set(callId, reject);
+    });
+  }
+}
+
+function attemptEnded(): CallRefused {
+  return new CallRefused('the attempt has ended', 'lost');
+}
