@@ -1,6 +1,6 @@
 export { changedFields } from './changed-fields.js';
 export { readJson } from './parse/json.js';
-export { FILE_FIELDS, readDefinitions, TASK_FIELDS } from './parse/read-definitions.js';
+export { FILE_FIELDS, readDefinitions, TASK_FIELDS, type ReadOptions } from './parse/read-definitions.js';
 export { GRPC_FIELDS, HTTP_FIELDS, RUN_FIELDS, SCRIPT_FIELDS } from './parse/read-executor.js';
 export { NOTIFICATION_FIELDS } from './parse/read-work.js';
 export { HASH_FIELDS, ROLLOUT_FIELDS, VERSION_FIELDS } from './parse/read-rollout.js';

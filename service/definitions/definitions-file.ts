@@ -1,6 +1,6 @@
 import type { Calendar } from '../../runtime/ports.js';
 import { LIMITS, type TaskDefinition } from '../../scheduler/model/index.js';
-import { readDefinitions } from '../../scheduler/definitions/index.js';
+import { readDefinitions, type ReadOptions } from '../../scheduler/definitions/index.js';
 import { interpretFile } from '../parsing/source-text.js';
 import { FileFaultsError } from '../parsing/yaml-text.js';
 
@@ -8,7 +8,7 @@ import { FileFaultsError } from '../parsing/yaml-text.js';
 export function readDefinitionsFile(
   file: string,
   calendar: Calendar,
-  options: { readonly mayBeEmpty?: boolean } = {},
+  options: ReadOptions = {},
 ): readonly TaskDefinition[] {
   return interpretFile(file, LIMITS.fileBytes, (root) => {
     const { tasks, faults } = readDefinitions(file, root, calendar, options);

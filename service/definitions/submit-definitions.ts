@@ -1,6 +1,7 @@
 import { sleep as wait } from '../../runtime/node/real-time.js';
 import { isDeclared } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
+import type { ReadOptions } from '../../scheduler/definitions/index.js';
 import type { Log } from '../log/log.js';
 import { allSchedules, orphans, resultOf, submissionIdOf } from './declared-schedules.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
@@ -119,7 +120,7 @@ interface Declared {
 
 /** Applies the `tasks` definitions file at startup, and on reload if it has changed. Throws FileFaultsError. */
 export function definitionsPart(config: NodeConfig, log: Log): NodePart {
-  let read = declaredBy(config);
+  let read = declaredBy(config, (task, reason) => log('warn', 'task-in-doubt', { task, reason }));
   const accepted: AcceptedSubmissions = new Map();
   let applied: string | undefined;
   let node: RunningNode | undefined;
@@ -150,8 +151,11 @@ export function definitionsPart(config: NodeConfig, log: Log): NodePart {
   };
 }
 
-function declaredBy({ tasks }: NodeConfig): Declared | undefined {
+function declaredBy({ tasks }: NodeConfig, warn?: ReadOptions['warn']): Declared | undefined {
   return (
-    tasks && { tasks: readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true }), prune: tasks.prune }
+    tasks && {
+      tasks: readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true, warn }),
+      prune: tasks.prune,
+    }
   );
 }

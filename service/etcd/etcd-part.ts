@@ -20,7 +20,7 @@ const POLL_MS = 10;
 
 /** Connects the `etcd` coordinator's actor to a real etcd. Throws NodeSetupError if the configuration is unusable. */
 export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): NodePart {
-  const options = optionsOf(config);
+  const options = etcdOptionsOf(config);
   const commands = new Set<string>();
   let client: LocalClient | undefined;
   let outage: { readonly reason: string; readonly sinceMs: number } | undefined;
@@ -80,7 +80,7 @@ function openStore(...setup: ConstructorParameters<typeof EtcdStore>): EtcdStore
   }
 }
 
-function optionsOf({ endpoints, user, passwordFile, tls }: EtcdConfig): EtcdOptions {
+export function etcdOptionsOf({ endpoints, user, passwordFile, tls }: EtcdConfig): EtcdOptions {
   const addresses = endpoints.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`);
   const cert = tls?.cert === undefined ? {} : { cert: read('tls.cert', tls.cert) };
   const key = tls?.key === undefined ? {} : { key: read('tls.key', tls.key) };

@@ -100,7 +100,10 @@ async function withConfiguredFunctions(
 }
 
 /** Warns if commands would run in the data directory. It is not an error, because 0.1.0 configurations rely on it. */
-function warnOfShellDirectory({ executors: { shell, interpreters }, dataDirectory }: NodeConfig, log: Log): void {
+export function warnOfShellDirectory(
+  { executors: { shell, interpreters }, dataDirectory }: NodeConfig,
+  log: Log,
+): void {
   if ((!shell.enabled && interpreters === undefined) || shell.directory !== dataDirectory) return;
   log('warn', 'commands-start-in-data-directory', { remedy: 'set executors.shell.directory to another folder' });
 }

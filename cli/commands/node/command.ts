@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { ownConfig } from '../../client/node-config.js';
 import { printError } from '../../../terminal/terminal-text.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -18,6 +18,7 @@ A complete configuration (see examples/cluster/n1.yaml):
 Examples:
   orrery node --shell                                   create orrery.yaml here and run a single-node cluster
   orrery node --config examples/cluster/n1.yaml
+  orrery node --check --config n1.yaml                  validate n1.yaml without starting or changing anything
   orrery task list --config examples/cluster/n1.yaml    list the tasks of that node's cluster
 
 SIGHUP reloads the configuration and certificates. The log names any change that needs a restart.
@@ -25,6 +26,13 @@ SIGTERM and SIGINT shut down gracefully: the node stops taking work, waits up to
 attempts, aborts the rest, gives up leadership and releases its leases.
 
 Exit codes: 0 graceful shutdown, 1 fatal error, 2 invalid configuration, 75 a "healing" rule requested a restart.`;
+
+interface NodeCommandFlags {
+  readonly config?: string;
+  readonly shell?: true;
+  readonly check?: true;
+  readonly findLeaks?: true;
+}
 
 export function registerNodeCommand(program: Command): void {
   program
@@ -34,10 +42,17 @@ export function registerNodeCommand(program: Command): void {
     )
     .option('-c, --config <file>', 'node configuration in YAML or JSON (default: ./orrery.yaml, created if missing)')
     .option('--shell', 'when creating orrery.yaml: allow tasks to run shell commands with your permissions')
+    .addOption(
+      new Option('--check', 'validate the configuration and the files that it names, and exit').conflicts([
+        'shell',
+        'findLeaks',
+      ]),
+    )
     .addHelpText('after', EXAMPLES)
     .option('--find-leaks', 'after shutdown, log the remaining timers and handles and where they were created')
-    .action(async (flags: { readonly config?: string; readonly shell?: true; readonly findLeaks?: true }) => {
+    .action(async (flags: NodeCommandFlags) => {
       const { config: named, shell, findLeaks } = flags;
+      if (flags.check) return (await import('./check-config.js')).checkConfig(named);
       const config = named ?? configOfFolder(shell === true);
       const { runNode } = await import('../../../service/node/run-node.js');
       const run = findLeaks ? (await import('../../../service/node/run-node.js')).runNodeAndLogLeaks : runNode;

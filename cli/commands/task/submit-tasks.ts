@@ -28,7 +28,11 @@ import { isFirstRelease, REFUSED, statusOf, withNode, type NodeClient } from '..
 
 /** Returns the exit code. */
 export async function submitTasks(file: string, flags: SubmitFlags): Promise<number> {
-  const defined = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only);
+  const fileWarnings: string[] = [];
+  const warn = (id: string, message: string): void => {
+    if (flags.only?.includes(id) ?? true) fileWarnings.push(`${id}: ${message}`);
+  };
+  const defined = chosen(readDefinitionsFile(file, createCalendar(), { warn }), file, flags.only);
   const tasks = asTasksOf(flags.namespace, defined).map((task) =>
     withPriority(withAttributes(task, flags.attribute), flags.priority),
   );
@@ -44,6 +48,7 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<num
       output.print(renderTable(output, ['TASK', 'RESULT', 'EXECUTION'], rows));
       for (const warning of await readWarnings(client, results)) output.note(warning);
     }
+    for (const warning of fileWarnings) output.note(warning);
     noteZoneWarnings(output, tasks);
     return results.every(({ type }) => type === 'accepted') ? EXIT.fine : REFUSED;
   });

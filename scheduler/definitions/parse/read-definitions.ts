@@ -1,9 +1,10 @@
+import { formatDuration } from '../../../runtime/parsing/duration.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import { fieldValues, fileNameOf, fileNames } from '../../model/field-spec.js';
-import { FIELDS } from '../../model/fields.js';
+import { DEFAULT_TIMEOUT_MS, FIELDS } from '../../model/fields.js';
 import { ID_FORM, isTaskId, LIMITS } from '../../model/limits.js';
 import { inNamespace, isFullTaskId, isNamespace, NAMESPACE_FORM, namespaceOf } from '../../model/namespaces/names.js';
-import type { Schedule, TaskDefinition } from '../../model/task.js';
+import { DEFAULT_RETRY, type Schedule, type TaskDefinition } from '../../model/task.js';
 import { TTL_NEEDS_KEY, WHILE_OPEN_EXCLUDES_TTL, WHILE_OPEN_NEEDS_KEY } from '../validate/validate-definition.js';
 import { validateFlow } from '../validate/validate-flow.js';
 import { validateOverlap } from '../validate/validate-steps.js';
@@ -21,12 +22,19 @@ import {
   type ScheduleContext,
 } from './read-schedule.js';
 import { FAN_OUT_FIELDS, readTaskWork } from './read-steps.js';
-import type { DefinitionFault, SourceNode } from './source.js';
+import { childOf, type DefinitionFault, type SourceNode } from './source.js';
 
 /** The result of reading a definitions file. If there are any errors in `faults`, `tasks` is empty. */
 export interface DefinitionsRead {
   readonly tasks: readonly TaskDefinition[];
   readonly faults: readonly DefinitionFault[];
+}
+
+export interface ReadOptions {
+  /** Accepts `tasks: []`. Default false. */
+  readonly mayBeEmpty?: boolean;
+  /** Called for each valid task that may not behave as its author expects. */
+  readonly warn?: ((taskId: string, message: string) => void) | undefined;
 }
 
 export const FILE_FIELDS = ['version', 'namespace', 'days', 'tasks'] as const;
@@ -51,14 +59,13 @@ export const TASK_FIELDS = [
 ] as const;
 
 /**
- * Reads task definitions from a parsed document. `calendar` validates cron expressions and time zones. An empty list
- * (`tasks: []`) is an error unless `mayBeEmpty` is set.
+ * Reads task definitions from a parsed document. `calendar` validates cron expressions and time zones.
  */
 export function readDefinitions(
   file: string,
   document: SourceNode,
   calendar: Calendar,
-  { mayBeEmpty = false }: { readonly mayBeEmpty?: boolean } = {},
+  { mayBeEmpty = false, warn }: ReadOptions = {},
 ): DefinitionsRead {
   const reader = new FieldReader(file);
   const root: Field = { node: document, path: '' };
@@ -75,7 +82,24 @@ export function readDefinitions(
   }
   const tasks = list === undefined ? [] : readTasks({ reader, calendar, namedDays }, list, namespace);
   const faults = reader.errors.toSorted((left, right) => left.line - right.line);
-  return { tasks: faults.length > 0 ? [] : tasks, faults };
+  if (faults.length > 0) return { tasks: [], faults };
+  if (warn !== undefined && list !== undefined) {
+    for (const [index, { node }] of itemsOf(list).entries()) {
+      const message = crontabWarning(node);
+      if (message !== undefined) warn(tasks[index]!.id, message);
+    }
+  }
+  return { tasks, faults };
+}
+
+/** Cron runs a command once and without a time limit, so the defaults surprise the author of a `crontab` task. */
+function crontabWarning(task: SourceNode): string | undefined {
+  if (!childOf(childOf(task, 'schedule'), 'crontab') || !childOf(task, 'run') || childOf(task, 'retry'))
+    return undefined;
+  const limit = childOf(task, 'timeout')
+    ? ''
+    : ` Each attempt is killed after ${formatDuration(DEFAULT_TIMEOUT_MS)}, unless you set "timeout".`;
+  return `a failing run gets ${DEFAULT_RETRY.maxAttempts} attempts, unlike under cron. For one attempt, add "retry: { maxAttempts: 1 }".${limit}`;
 }
 
 /** Reads named sets of days, such as public holidays, that schedules can use in `only` and `except`. */

@@ -16,7 +16,7 @@ import { readExecutor } from './read-executor.js';
 import { NO_NOTIFICATION_INPUT } from '../validate/validate-definition.js';
 import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
 import { readRoute } from './read-routing.js';
-import type { SourceNode } from './source.js';
+import { childOf } from './source.js';
 
 /** The fields that tasks, steps and compensations share. */
 export const WORK_FIELDS = ['run', 'retry', ...fileNames(FIELDS.work), 'simulate'] as const;
@@ -74,8 +74,4 @@ export function readNotification(reader: FieldReader, field: Field): Notificatio
     ...(retry === undefined && { retry: NOTIFICATION_RETRY }),
     ...(route && { route: readRoute(reader, route) }),
   };
-}
-
-function childOf(node: SourceNode | undefined, name: string): SourceNode | undefined {
-  return node?.kind === 'map' ? node.entries.find(({ key }) => key === name)?.value : undefined;
 }
