@@ -44,6 +44,11 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly CommandSource[]>> = {
       summary: 'set, list and remove namespace quotas',
       register: async (program) => (await import('./commands/quota/command.js')).registerQuotaCommands(program),
     },
+    {
+      name: 'import',
+      summary: 'convert a crontab to a task file',
+      register: async (program) => (await import('./commands/import/command.js')).registerImportCommands(program),
+    },
   ],
   'Operate a cluster:': [
     {

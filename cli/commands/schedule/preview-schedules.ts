@@ -3,7 +3,14 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import { readDefinitions } from '../../../scheduler/definitions/index.js';
-import { isIn, LIMITS, namespaceOf, qualified, type TaskDefinition } from '../../../scheduler/model/index.js';
+import {
+  idleReasonOf,
+  isIn,
+  LIMITS,
+  namespaceOf,
+  qualified,
+  type TaskDefinition,
+} from '../../../scheduler/model/index.js';
 import { interpretFile, valueOf } from '../../../service/parsing/source-text.js';
 import { FileFaultsError } from '../../../service/parsing/yaml-text.js';
 import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
@@ -75,10 +82,13 @@ export async function previewSchedules(file: string | undefined, flags: PreviewF
   } of known ?? []) {
     if (isPaused && (task ?? id) === id) output.note(`${id} is paused, so its ticks will not run until it is resumed`);
   }
-  noteZoneWarnings(
-    output,
-    defined.filter(({ id }) => (task ?? id) === id),
-  );
+  const previewed = file === undefined ? (known ?? []).map((schedule) => schedule.task) : defined;
+  const isShown = ({ id }: TaskDefinition): boolean => (task ?? id) === id;
+  for (const { id, schedule } of previewed.filter(isShown)) {
+    const reason = idleReasonOf(schedule);
+    if (reason !== undefined) output.note(`${id} is ${reason}, so it runs only with "orrery schedule run ${id}"`);
+  }
+  noteZoneWarnings(output, defined.filter(isShown));
   return EXIT.fine;
 }
 
