@@ -1,5 +1,8 @@
 import type { TickRules } from '../ports.js';
 
+/** The expression of a schedule that has no ticks. Its task runs only on request. */
+export const MANUAL = '@manual';
+
 /** A crontab line as an Orrery cron expression, with its rules for daylight saving changes. */
 export interface CrontabLine {
   readonly cron: string;

@@ -1,6 +1,7 @@
 import { daysInMonth, dayNumberOf } from './civil-date.js';
 import { CronExpression, LAST_YEAR } from './cron-expression.js';
 import { CronSyntaxError } from './cron-syntax-error.js';
+import { MANUAL } from './crontab.js';
 import { DURATION_FORM, formatDuration, parseDurationMs } from '../parsing/duration.js';
 
 /** One part of a schedule expression. Each part produces its own firing times. */
@@ -22,9 +23,6 @@ export interface TickSources {
   /** True if the expression uses syntax that Orrery's first release cannot parse. */
   readonly isNewer: boolean;
 }
-
-/** The expression of a schedule that has no ticks. Its task runs only on request. */
-export const MANUAL = '@manual';
 
 const LONGEST_EXPRESSION = 256;
 const MOST_EXPRESSIONS = 32;

@@ -1,7 +1,8 @@
 import { LAST_YEAR } from '../cron/cron-expression.js';
 import { CronSyntaxError } from '../cron/cron-syntax-error.js';
+import { MANUAL } from '../cron/crontab.js';
 import { DaySet } from '../cron/day-set.js';
-import { MANUAL, readTickSources, type TickSource, type TickSources } from '../cron/tick-sources.js';
+import { readTickSources, type TickSource, type TickSources } from '../cron/tick-sources.js';
 import type { Calendar, TickRules } from '../ports.js';
 import { ZoneClock } from './zone-clock.js';
 import { nextInZone } from './zone-ticks.js';

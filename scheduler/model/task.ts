@@ -1,4 +1,4 @@
-import { MANUAL } from '../../runtime/cron/tick-sources.js';
+import { MANUAL } from '../../runtime/cron/crontab.js';
 import type { TickRules } from '../../runtime/ports.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { t, type Infer, type InferFields } from '../../runtime/schema/schema.js';

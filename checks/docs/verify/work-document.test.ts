@@ -38,5 +38,5 @@ it('the definitions and configurations that the pages show are taken as they sta
     else expect(readConfig(file).node).toBe('n1');
     read.configurations += isDefinitions ? 0 : 1;
   }
-  expect(read).toEqual({ definitions: 12, configurations: 5 });
+  expect(read).toEqual({ definitions: 13, configurations: 5 });
 });
