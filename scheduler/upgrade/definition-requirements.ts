@@ -5,7 +5,7 @@ import { isRouted } from '../model/routing/route-class.js';
 import { VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
 import { hasCommandOptions } from '../model/executors/command-options.js';
 import { idleReasonOf, type TaskDefinition, type WorkExecutor } from '../model/task.js';
-import { someExecutor } from '../model/workflow/work-tree.js';
+import { someExecutor } from '../model/workflow/sub-workflows.js';
 import { hasInputTypes } from '../model/values/input-types.js';
 import { versionForFields } from '../model/field-spec.js';
 import { FIELDS } from '../model/fields.js';

@@ -205,6 +205,11 @@ export function scalarOf(field: Field | undefined): Scalar | null | undefined {
   return field?.node.kind === 'scalar' ? field.node.value : undefined;
 }
 
+/** The value of a map's field. Undefined if there is no such field, or if `node` is not a map. */
+export function childOf(node: SourceNode | undefined, name: string): SourceNode | undefined {
+  return node?.kind === 'map' ? node.entries.find(({ key }) => key === name)?.value : undefined;
+}
+
 /** The items of a list. Any other value counts as a list of one. */
 export function itemsOf(field: Field): readonly Field[] {
   const { node, path } = field;

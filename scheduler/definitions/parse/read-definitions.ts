@@ -8,8 +8,8 @@ import { DEFAULT_RETRY, type Schedule, type TaskDefinition } from '../../model/t
 import { TTL_NEEDS_KEY, WHILE_OPEN_EXCLUDES_TTL, WHILE_OPEN_NEEDS_KEY } from '../validate/validate-definition.js';
 import { validateFlow } from '../validate/validate-flow.js';
 import { validateOverlap } from '../validate/validate-steps.js';
-import { describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
-import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
+import { childOf, describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
+import { COMMAND_FIELDS, withCommandOptions } from './read-executor.js';
 import { readNotification, WORK_FIELDS } from './read-work.js';
 import { readVersioning } from './read-rollout.js';
 import { readFlowKey, readLimit, readRoute, readUserKey } from './read-routing.js';
@@ -22,7 +22,7 @@ import {
   type ScheduleContext,
 } from './read-schedule.js';
 import { FAN_OUT_FIELDS, readTaskWork } from './read-steps.js';
-import { childOf, type DefinitionFault, type SourceNode } from './source.js';
+import type { DefinitionFault, SourceNode } from './source.js';
 
 /** The result of reading a definitions file. If there are any errors in `faults`, `tasks` is empty. */
 export interface DefinitionsRead {

@@ -8,7 +8,7 @@ import { fannedOut, workflowOf, type FanOut } from '../../model/workflow/fan-out
 import { enclosingOf, stepsIn, type Enclosing } from '../../model/workflow/sub-workflows.js';
 import { validateStepsSize, validateSteps, type StepError } from '../validate/validate-steps.js';
 import { describe, itemsOf, type Field, type FieldReader, type Fields } from './field-reader.js';
-import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
+import { COMMAND_FIELDS, withCommandOptions } from './read-executor.js';
 import { readRoute } from './read-routing.js';
 import { readWork, RUN_FORM, WORK_FIELDS } from './read-work.js';
 

@@ -11,12 +11,10 @@ import {
   type Work,
 } from '../../model/task.js';
 import { canSendHeartbeats, NO_HEARTBEATS } from '../../model/work-bounds.js';
-import { describe, itemsOf, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
-import { readExecutor } from './read-executor.js';
+import { childOf, describe, itemsOf, scalarOf, type Field, type FieldReader, type Fields } from './field-reader.js';
+import { COMMAND_FIELDS, readExecutor, withCommandOptions } from './read-executor.js';
 import { NO_NOTIFICATION_INPUT } from '../validate/validate-definition.js';
-import { COMMAND_FIELDS, withCommandOptions } from './read-command-options.js';
 import { readRoute } from './read-routing.js';
-import { childOf } from './source.js';
 
 /** The fields that tasks, steps and compensations share. */
 export const WORK_FIELDS = ['run', 'retry', ...fileNames(FIELDS.work), 'simulate'] as const;

@@ -22,11 +22,6 @@ export type SourceNode =
   | { readonly kind: 'list'; readonly items: readonly SourceNode[]; readonly at: Position }
   | { readonly kind: 'map'; readonly entries: readonly SourceEntry[]; readonly at: Position };
 
-/** The value of a map's field. Undefined if there is no such field, or if `node` is not a map. */
-export function childOf(node: SourceNode | undefined, name: string): SourceNode | undefined {
-  return node?.kind === 'map' ? node.entries.find(({ key }) => key === name)?.value : undefined;
-}
-
 /** An error in a definitions file, with its position and field. */
 export interface DefinitionFault extends Position {
   readonly file: string;

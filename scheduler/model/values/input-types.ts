@@ -1,5 +1,5 @@
 import type { TaskDefinition, WorkExecutor } from '../task.js';
-import { mapExecutors, someExecutor } from '../workflow/work-tree.js';
+import { mapExecutors, someExecutor } from '../workflow/sub-workflows.js';
 import { namesOnlyBuffers, type StoredValue } from './value-types.js';
 
 /** The executor that calls the function `name` with this input. */

@@ -1,4 +1,4 @@
-import type { Step } from '../task.js';
+import type { Executor, Step, TaskDefinition, WorkExecutor } from '../task.js';
 
 /** The steps of a sub-workflow. Empty for any other step. */
 export function stepsIn({ executor }: Pick<Step, 'executor'>): readonly Step[] {
@@ -38,4 +38,30 @@ export function enclosingOf(
 
 export function hasChildren({ executor, shards, broadcast }: Step): boolean {
   return executor.kind === 'workflow' || (shards ?? broadcast) !== undefined;
+}
+
+/** A task, step or compensation, with any work that is nested in it. */
+export type WorkTree = Pick<TaskDefinition, 'executor' | 'rollout'> & { readonly undo?: WorkTree };
+
+/** Whether `test` holds for the work's own executor, or for that of any step, compensation or version in it. */
+export function someExecutor(work: WorkTree, test: (executor: WorkExecutor) => boolean): boolean {
+  const { executor, undo, rollout } = work;
+  return (
+    (executor.kind === 'workflow' ? executor.steps.some((step) => someExecutor(step, test)) : test(executor)) ||
+    (undo !== undefined && someExecutor(undo, test)) ||
+    rollout?.versions.some((version) => test(version.executor)) === true
+  );
+}
+
+/** Replaces the work's own executor, and that of every step, compensation and version in it. */
+export function mapExecutors<Work extends WorkTree>(work: Work, map: (executor: WorkExecutor) => WorkExecutor): Work {
+  const { executor: own, undo, rollout } = work;
+  const executor: Executor =
+    own.kind === 'workflow' ? { ...own, steps: own.steps.map((step) => mapExecutors(step, map)) } : map(own);
+  return {
+    ...work,
+    executor,
+    ...(undo && { undo: mapExecutors(undo, map) }),
+    ...(rollout && { rollout: { ...rollout, versions: rollout.versions.map((one) => mapExecutors(one, map)) } }),
+  };
 }
