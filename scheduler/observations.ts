@@ -112,6 +112,8 @@ export type SchedulerObservation =
   | { readonly type: 'version-waits'; readonly version: number; readonly nodes: string }
   /** The store has more than `recordsMax` records, so this node's auditor drops its cache and tries again later. */
   | { readonly type: 'audit-paused'; readonly recordsMax: number }
+  /** Retention is about to delete finished runs, and waits for the message `archive-ready`. */
+  | { readonly type: 'retention-waits' }
   | { readonly type: 'record-damaged'; readonly key: string };
 
 type AttemptId = { readonly executionId: string; readonly attempt: number };
@@ -332,5 +334,6 @@ export const observed = Object.freeze({
   versionReached: (version: number) => observation({ type: 'version-reached', version }),
   versionWaits: (version: number, nodes: string) => observation({ type: 'version-waits', version, nodes }),
   auditPaused: (recordsMax: number) => observation({ type: 'audit-paused', recordsMax }),
+  retentionWaits: () => observation({ type: 'retention-waits' }),
   recordDamaged: (key: string) => observation({ type: 'record-damaged', key }),
 });

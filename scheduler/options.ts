@@ -80,6 +80,8 @@ export type SchedulerOptions = {
    * A dedupe key can outlive its deleted run. At most this many such keys are kept, and the oldest are dropped first.
    */
   readonly dedupeKeyCount: number;
+  /** Set if the node copies finished runs to an archive. Retention then lets the archive read them first. */
+  readonly hasArchive?: boolean;
   /** The interval between cleanup passes. Each pass deletes expired records until none is left. */
   readonly pruneEveryMs: number;
 };

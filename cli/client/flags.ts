@@ -44,6 +44,13 @@ export interface ListFlags extends NamespaceFlags {
   readonly state?: string;
   readonly task?: string;
   readonly before?: string;
+  readonly name?: string;
+  readonly key?: string;
+  readonly error?: string;
+  readonly attribute?: Readonly<Record<string, string>>;
+  /** Epoch milliseconds. */
+  readonly since?: number;
+  readonly until?: number;
 }
 
 export function namespaceValue(text: string): string {

@@ -165,6 +165,8 @@ export const schedulerRequests = messages('scheduler-request', {
     task: t.optional(taskDefinitionType),
     input: t.optional(t.plain),
     inputTypes: t.optional(t.plain),
+    /** The run as the node's archive has it. It is used if the store no longer has the run. */
+    archived: t.optional(executionType),
   },
 });
 export type SchedulerRequest = MessageOf<typeof schedulerRequests>;

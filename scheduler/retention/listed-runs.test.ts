@@ -9,7 +9,8 @@ import { doneKey, KEYS, lastPartOf } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { executionIn } from '../store/stored-execution.js';
 import { isRememberedKey } from './remembered-key.js';
-import { RETENTION_ACTOR, retention } from './retention.js';
+import { RETENTION_ACTOR } from './address.js';
+import { retention } from './retention.js';
 
 const NOW_MS = 100_000_000;
 const MINUTE_MS = 60_000;

@@ -13,7 +13,8 @@ import { SCHEDULER_ACTOR } from '../requests/messages.js';
 import { endedSchedule, newSchedule } from '../store/schedule.js';
 import { decodeExecution } from '../store/stored-execution.js';
 import { newAgeSample, addToSample, startOfNewest } from './age-sample.js';
-import { RETENTION_ACTOR, retention } from './retention.js';
+import { RETENTION_ACTOR } from './address.js';
+import { retention } from './retention.js';
 
 const NOW_MS = 10_000_000;
 const MINUTE_MS = 60_000;

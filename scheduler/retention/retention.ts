@@ -40,9 +40,8 @@ import { longestPage, pauseAfterMs } from './pace.js';
 import { noteExpiry, RECORDS, type Records, type Round } from './round.js';
 import { deleteInbox } from '../store/inbox.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
-
-/** The path of the actor that deletes old records. It works only while the planner on its node is the leader. */
-export const RETENTION_ACTOR = 'retention';
+import { observed } from '../observations.js';
+import type { PrunedRuns } from '../store/pruned-runs.js';
 
 export const retentionRequests = messages('retention-request', {
   /**
@@ -59,6 +58,8 @@ export const retentionRequests = messages('retention-request', {
     /** Set by a planner that sleeps until it is reminded. See `reminder.ts`. */
     remindsPlanner: t.optional(t.bool),
   },
+  /** The response of this node's archive to the observation `retention-waits`. */
+  'archive-ready': {},
 });
 
 const OTHER_PREFIXES = Object.freeze([KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts]);
@@ -84,6 +85,8 @@ interface RetentionState {
   /** The last complete scan of the finished runs themselves: its planner, its time, and when the next one is due. */
   lastScan: { readonly guard: Compare; readonly atMs: number; readonly dueMs: number } | null;
   readonly reminder: Reminder;
+  /** Covers the finished runs that this actor has deleted, or is about to. */
+  pruned: PrunedRuns;
 }
 
 const BATCH_SIZE = 100;
@@ -99,6 +102,8 @@ const SURPLUS_UNDER_LOAD = 1 / 4;
  * ended a run without listing it in the index.
  */
 const SCAN_EVERY_MS = 3_600_000;
+/** Finished runs are deleted after this long, even if the archive has not read them. */
+const ARCHIVE_TIMEOUT_MS = 30_000;
 
 /**
  * Keeps the history of runs and ticks within the retention limits. It works in the background, one page at a time,
@@ -112,6 +117,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     roomFromMs: 0,
     lastScan: null,
     reminder: newReminder(),
+    pruned: { revision: 0, endedMs: 0 },
   }),
   on: {
     ...storeHandlers<RetentionState, RetentionContext>(onStore),
@@ -121,9 +127,17 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
       for (const of of RECORDS) {
         const round = state.rounds.get(of);
         const start = { of, guard, nowMs, startedMs, includesRollouts, readsIndex: readsIndex && of === 'executions' };
-        if (round === undefined) startRound(context, state, { ...start, listedFromRevision: Infinity }, 0);
+        const archive = of === 'executions' && state.options.hasArchive === true ? 'unasked' : 'none';
+        if (round === undefined) startRound(context, state, { ...start, archive, listedFromRevision: Infinity }, 0);
         else round.guard = guard;
       }
+    },
+    'archive-ready'(context, state) {
+      const round = state.rounds.get('executions');
+      if (round?.archive !== 'asked') return;
+      context.cancelTimer('archive');
+      round.archive = 'ready';
+      proceed(context, state, round);
     },
     'remind-planner': remindPlanner,
     'watch-events': (context, state, { watchId, events }) => storeChanged(context, state, watchId, events),
@@ -138,7 +152,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
 
 type RoundStart = Pick<
   Round,
-  'of' | 'guard' | 'nowMs' | 'startedMs' | 'includesRollouts' | 'readsIndex' | 'listedFromRevision'
+  'of' | 'guard' | 'nowMs' | 'startedMs' | 'includesRollouts' | 'readsIndex' | 'listedFromRevision' | 'archive'
 >;
 
 function startRound(context: RetentionContext, state: RetentionState, start: RoundStart, keysMs: number): void {
@@ -162,6 +176,7 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
     guard,
     nowMs,
     startedMs,
+    archive: start.archive,
     expiryMs: Infinity,
     from,
     reading,
@@ -180,9 +195,17 @@ function proceed(context: RetentionContext, state: RetentionState, round: Round)
   const { changes, reading } = round;
   if (reading !== undefined && changes.length < batchSizeOf(round)) return readAfterPause(context, state, round);
   if (changes.length === 0) return endRound(context, state, round);
+  if (round.archive === 'unasked') return askArchive(context, round);
   round.waitsSinceMs = context.nowMs();
   do changeBatch(context, state, round);
   while (changes.length >= batchSizeOf(round) && round.transactionsInFlight < IN_FLIGHT_MAX);
+}
+
+/** Lets the archive read the finished runs before any is deleted. */
+function askArchive(context: RetentionContext, round: Round): void {
+  round.archive = 'asked';
+  context.observe(observed.retentionWaits());
+  context.setTimer('archive', ARCHIVE_TIMEOUT_MS, { type: 'archive-ready' });
 }
 
 function batchSizeOf({ readsIndex }: Round): number {
@@ -196,11 +219,13 @@ function changeBatch(context: RetentionContext, state: RetentionState, round: Ro
   const flatUpTo = state.options.assigns ? -1 : changes.findIndex(({ kind }) => kind === 'txn');
   const then = changes.splice(0, flatUpTo < 0 ? batchSizeOf(round) : Math.min(Math.max(flatUpTo, 1), BATCH_SIZE));
   const [inner] = then;
+  // `includesRollouts` stands for cluster version 12.
+  const noted = round.archive === 'ready' && round.includesRollouts ? [put(KEYS.pruned, state.pruned)] : [];
   if (flatUpTo === 0 && inner?.kind === 'txn') {
-    const removal = { compare: [guard, ...inner.compare], then: inner.then, else: [] };
+    const removal = { compare: [guard, ...inner.compare], then: [...inner.then, ...noted], else: [] };
     return transact(context, state.store, removal, { kind: 'removal', of });
   }
-  transact(context, state.store, { compare: [guard], then, else: [] }, { kind: 'change', of });
+  transact(context, state.store, { compare: [guard], then: [...then, ...noted], else: [] }, { kind: 'change', of });
 }
 
 /**
@@ -308,13 +333,15 @@ function changeOfListed(state: RetentionState, round: Round, entry: KeyValue): O
   }
   const { removal, leavesRuns } = removalOfListed(entry);
   if (leavesRuns) state.lastScan = null;
+  notePruned(state, entry, finishedMs);
   return removal;
 }
 
 /**
  * Returns an operation that deletes or shrinks a finished run's record, if it has expired. Unreadable records are kept.
  */
-function changeOfExecution({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+  const { options } = state;
   const { key } = entry;
   const execution = executionIn(entry)?.value;
   if (execution === undefined) return undefined;
@@ -326,10 +353,16 @@ function changeOfExecution({ options }: RetentionState, round: Round, entry: Key
   if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
   else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
   if (left === execution) return undefined;
+  if (!isRememberedKey(execution)) notePruned(state, entry, execution.finishedMs);
   const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
   const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);
   if (execution.task.durable !== true) return change;
   return ifUnchanged(entry, [change, deleteJournalAndInbox(execution.executionId)]);
+}
+
+function notePruned(state: RetentionState, { modRevision }: KeyValue, finishedMs: number): void {
+  const { revision, endedMs } = state.pruned;
+  state.pruned = { revision: Math.max(revision, modRevision), endedMs: Math.max(endedMs, finishedMs) };
 }
 
 function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {

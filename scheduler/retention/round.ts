@@ -24,6 +24,8 @@ export type Round = {
   readonly includesRollouts: boolean;
   /** True if the round reads the index of finished runs, and not the runs themselves. */
   readonly readsIndex: boolean;
+  /** A round asks the node's archive before its first deletion. `none`: there is no archive, or no finished run. */
+  archive: 'none' | 'unasked' | 'asked' | 'ready';
   /** The lowest revision among the index entries that are kept. A run that ended before it is not in the index. */
   listedFromRevision: number;
   /** When the runs themselves must be read again (cluster time), because the index does not cover some record. */

@@ -16,6 +16,8 @@ export {
 } from './keys.js';
 export { foundIn, isUnchanged, put } from './operations.js';
 export { awaitsOrderKey, orderQueueOf } from './order-keys.js';
+export { consumePage, nextPage, startScan, withoutPages } from './pages.js';
+export { prunedRunsIn, type PrunedRuns } from './pruned-runs.js';
 export { pauseNamesOf } from './paused-tasks.js';
 export { decodePlaced, placeIn, POSITIONS, revisionOfToken, tokenOf } from './places.js';
 export { isPaused, pausedInBackup, NEVER_MS, nextTickOf } from './schedule.js';

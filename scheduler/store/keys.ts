@@ -19,6 +19,8 @@ export const KEYS = Object.freeze({
    * themselves.
    */
   ended: 'scheduler-ended/',
+  /** How far retention has deleted finished runs. See `pruned-runs.ts`. */
+  pruned: 'scheduler-pruned',
   claims: 'scheduler/claims/',
   /** Waiting runs, ordered by due time. */
   due: 'scheduler/due/',

@@ -1,5 +1,6 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { RunningNode } from '../../runtime/node/index.js';
+import { archiveOf, type ArchiveRecord } from '../client/node-archive.js';
 import { BackupWriter } from './backup-file.js';
 import { StoreReader } from './store-reader.js';
 
@@ -13,10 +14,12 @@ export type BackupRecord =
   | { readonly kind: 'begin'; readonly node: string; readonly takenMs: number }
   | { readonly kind: 'present'; readonly entries: readonly KeyValue[] }
   | { readonly kind: 'deleted'; readonly entries: readonly KeyValue[] }
+  /** Older builds take an unknown kind for a list of entries, so this has an empty one. */
+  | { readonly kind: 'archive'; readonly entries: readonly never[]; readonly archived: ArchiveRecord }
   | { readonly kind: 'end'; readonly revision: number };
 
 /**
- * Backs up a running cluster's store to a file, including every write acknowledged before the call. Rejects, and leaves
+ * Backs up a running cluster's store and this node's archive to a file, including every write acknowledged before the call. Rejects, and leaves
  * no file, if the cluster does not respond or the disk is full.
  */
 export async function takeBackup(node: Pick<RunningNode, 'node' | 'connect'>, file: string): Promise<void> {
@@ -43,6 +46,9 @@ export async function takeBackup(node: Pick<RunningNode, 'node' | 'connect'>, fi
     const revision = await store.waitForRevision(page.revision);
     isWhole = true;
     await add({ kind: 'end', revision });
+    // The archive is read last, so it has every run that retention has deleted during the backup.
+    for await (const archived of archiveOf(node)?.backupRecords() ?? [])
+      await add({ kind: 'archive', entries: [], archived });
     await writer.finish();
   } catch (error) {
     await writer.discard();

@@ -18,6 +18,9 @@ import {
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
+import { list, retry, show } from './archived-requests.js';
+import { archiveOf } from './node-archive.js';
+import type { RequestFailure, SchedulerReply } from './replies.js';
 import { askTraced } from './traced-request.js';
 
 /** The timeout of a request. The scheduler times out sooner, so callers get its more specific error. */
@@ -42,16 +45,7 @@ const READ_ONLY: ReadonlySet<Waiting['request']['type']> = new Set([
   'choose-instance',
 ]);
 
-export interface RequestFailure {
-  readonly ok: false;
-  readonly error: string;
-  /** True if the request may have taken effect despite the failure. */
-  readonly mayHaveHappened: boolean;
-  /** Set if sending the request again, or to another member, would not help. */
-  readonly refusal?: 'unauthorized' | 'forbidden' | 'invalid' | undefined;
-}
-
-export type SchedulerReply = { readonly ok: true; readonly result: SchedulerAnswer } | RequestFailure;
+export type { RequestFailure, SchedulerReply };
 
 interface Submission {
   readonly request: Submit;
@@ -78,13 +72,14 @@ export class SchedulerClient {
   #checkTimer: NodeJS.Timeout | undefined;
   #nextCheckMs = 0;
   #retries = 0;
+  #inArchive = 0;
   /** Consecutive submissions of one task. They are sent as one request, in a microtask. */
   #batch: Submission[] = [];
   #isClosed = false;
 
   /** During an outage, `findOutage` returns its reason. Requests then fail with that reason. */
   constructor(
-    node: Pick<RunningNode, 'connect'>,
+    private readonly node: Pick<RunningNode, 'connect'>,
     private readonly findOutage: () => string | undefined = () => undefined,
   ) {
     this.#client = node.connect((questionId, message) => this.#answered(questionId, message));
@@ -95,14 +90,25 @@ export class SchedulerClient {
   }
 
   get waitingCount(): number {
-    return this.#waiting.size + this.#batch.length;
+    return Math.max(this.#waiting.size, this.#inArchive) + this.#batch.length;
   }
 
   /** Sends a request, and retries while the cluster is unavailable. Always resolves within `REQUEST_TIMEOUT_MS`. */
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
     if (request.type === 'submit' && isTracing()) return askTraced(request, (traced) => this.#replyTo(traced));
     if (isBatchable(request)) return new Promise((reply) => this.#addToBatch({ request, reply }));
-    return this.#replyTo(request);
+    const archive = archiveOf(this.node);
+    const ask = (plain: SchedulerRequest): Promise<SchedulerReply> => this.#replyTo(plain);
+    if (request.type === 'list') return this.#counted(list(ask, archive, request));
+    if (archive !== undefined && request.type === 'show') return this.#counted(show(ask, archive, request));
+    if (archive !== undefined && request.type === 'retry-run') return this.#counted(retry(ask, archive, request));
+    return ask(request);
+  }
+
+  /** Counts a request as waiting while it may be in the archive, and not only while the API actor has it. */
+  #counted(reply: Promise<SchedulerReply>): Promise<SchedulerReply> {
+    this.#inArchive++;
+    return reply.finally(() => this.#inArchive--);
   }
 
   /** Fails all pending and future requests. */

@@ -9,6 +9,7 @@ import { issueMessage, unknownFieldMessage } from '../parsing/issue-message.js';
 import { keyFile, mayHoldSecret, quoted } from '../parsing/secrets.js';
 import { interpretFile, positionOf, valueOf, type Path } from '../parsing/source-text.js';
 import { FileFaultsError } from '../parsing/yaml-text.js';
+import { archiveSchema } from './archive-config.js';
 import { healingSchema } from './healing-config.js';
 import { recordingSchema } from './recording-config.js';
 import { scalingSchema } from './scaling-config.js';
@@ -45,12 +46,15 @@ const shellSchema = z.strictObject({
   killGraceMs: milliseconds.default(1000),
 });
 
-/** Retention of finished runs. Use the same values on all nodes, because any node may do the cleanup. */
+/**
+ * Retention of finished runs. Use the same values on all nodes, because any node may do the cleanup. The first three
+ * limits also bound the archive if they are set, so their defaults are in `history-limits.ts`.
+ */
 const historySchema = z.strictObject({
-  hours: z.int().min(1).max(8760).default(24),
-  count: z.int().min(100).max(1_000_000).default(10_000),
+  hours: z.int().min(1).max(8760).optional(),
+  count: z.int().min(100).max(1_000_000).optional(),
   /** The limit on the total size of the finished runs, estimated at two bytes per character. */
-  megabytes: z.int().min(1).max(10_000).default(128),
+  megabytes: z.int().min(1).max(10_000).optional(),
   /** How many days to remember a finished run's deduplication key, even if the run itself is deleted. */
   dedupeKeyDays: z.int().min(1).max(3650).default(30),
   dedupeKeyCount: z.int().min(0).max(1_000_000).default(50_000),
@@ -168,6 +172,7 @@ export const configSchema = z.strictObject({
   scaling: scalingSchema.optional(),
   healing: healingSchema.default([]),
   history: historySchema.prefault({}),
+  archive: archiveSchema.optional(),
   limits: limitsSchema.prefault({}),
 });
 
@@ -187,6 +192,7 @@ const FORMS: Readonly<Record<string, string>> = {
   peers: 'names of nodes and their addresses, such as { n2: 127.0.0.1:7102 }',
   dataDirectory: 'the folder where this node keeps its data, such as data/n1',
   healing: 'a list of rules such as { when: heapPercent, above: 90, do: restart }',
+  archive: 'settings such as { failureDays: 90 }, or { enabled: false }',
   sink: 'an address such as http://127.0.0.1:8080',
   'etcd.endpoints': 'the addresses of its members, such as [127.0.0.1:2379]',
   'tls.ca': 'the path of a PEM file with the CA certificates',
@@ -349,10 +355,11 @@ function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig {
     object.tls === undefined
       ? object
       : { ...object, tls: withFiles(object.tls, ...(Object.keys(object.tls) as never[])) };
-  const { executors, tasks, etcd, http, dataDirectory } = config;
+  const { executors, tasks, etcd, http, archive, dataDirectory } = config;
   return {
     ...withTls(withFiles(config, 'dataDirectory')),
     ...(tasks && { tasks: withFiles(tasks, 'file') }),
+    ...(archive && { archive: withFiles(archive, 'directory') }),
     ...(etcd && { etcd: withTls(withFiles(etcd, 'passwordFile')) }),
     ...(http && { http: withTls(withFiles(http, 'tokens', 'tokenFile')) }),
     executors: {

@@ -24,6 +24,8 @@ import {
   isTaskId,
   NAMESPACE_FORM,
   quotaType,
+  ROLLOUT_LIMITS,
+  USER_KEY_BYTES,
   taskDefinitionType,
   traceIn,
   type Quota,
@@ -37,6 +39,8 @@ import { ANY_ROLE, FOLLOWS_RUNS, SUBMITS_RUNS, type NeededRole } from './roles.j
 import { decodeLine } from './wire.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
+import { TASK_ORDERS, type TaskStatsPage, type WithGaps } from '../client/node-archive.js';
+import type { Listed } from '../client/run-search.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
 
@@ -88,6 +92,16 @@ export const LOG_FIELDS = {
   limit: z.int().min(1).max(LOG_LIMITS.pageLines).optional(),
   tail: z.int().min(1).max(LOG_LIMITS.pageLines).optional(),
 };
+/** See `RunSearch`. */
+export const SEARCH_FIELDS = {
+  name: shortText.optional().describe('Part of the task id, in any case.'),
+  key: z.string().min(1).max(USER_KEY_BYTES).optional().describe('The dedupe key.'),
+  error: shortText.optional().describe("Part of the last attempt's error, in any case."),
+};
+const timeMs = z.int().min(0);
+export const searchedAttributes = z
+  .record(shortText, z.string().max(ROLLOUT_LIMITS.attributeLength))
+  .refine((all) => Object.keys(all).length <= ROLLOUT_LIMITS.attributes, `use at most ${ROLLOUT_LIMITS.attributes}`);
 
 /** Wraps one of the actor runtime's type validators in a zod schema. */
 function checkedBy<T>(type: { check(value: unknown, name: string): string | undefined }, name: string): z.ZodType<T> {
@@ -131,6 +145,19 @@ const controlRequest = z.discriminatedUnion('verb', [
     before: z.strictObject({ atMs: z.int(), executionId: z.string().max(300) }).optional(),
     workflows: z.boolean().optional(),
     namespace: namespaceName.optional(),
+    ...SEARCH_FIELDS,
+    attributes: searchedAttributes.optional(),
+    fromMs: timeMs.optional(),
+    toMs: timeMs.optional(),
+  }),
+  request('task-stats', {
+    fromMs: timeMs,
+    toMs: timeMs,
+    name: SEARCH_FIELDS.name,
+    namespace: namespaceName.optional(),
+    sort: z.enum(TASK_ORDERS),
+    limit: z.int().min(1).max(1000),
+    offset: z.int().min(0),
   }),
   request('schedules', {
     limit: z.int().min(1).max(1000),
@@ -199,6 +226,7 @@ export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], NeededRole | 
   'read-journal': FOLLOWS_RUNS,
   'read-inbox': FOLLOWS_RUNS,
   list: 'reader',
+  'task-stats': 'reader',
   workers: 'reader',
   quotas: 'reader',
   'paused-tasks': 'reader',
@@ -240,7 +268,9 @@ export type ControlRequestBody = WithoutId<ControlRequest>;
 type WithoutId<Request> = Request extends unknown ? Omit<Request, 'id'> : never;
 
 export type ControlResult =
-  | SchedulerAnswer
+  | Exclude<SchedulerAnswer, { type: 'listed' }>
+  | Listed
+  | ({ readonly type: 'task-stats' } & WithGaps<TaskStatsPage>)
   | ({ readonly type: 'status'; readonly confinedTo?: string } & NodeStatus)
   | ({ readonly type: 'diagnosis' } & Diagnosis)
   /** `page` is null if there is no such run. */

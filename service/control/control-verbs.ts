@@ -10,8 +10,9 @@ import type { LogQuery } from '../run-logs/lines.js';
 import { logsOf } from '../run-logs/node-logs.js';
 import { SchedulerClient, type RequestFailure } from '../client/scheduler-client.js';
 import type { ControlRequestBody, ControlReply, ControlResult, Result } from './control-protocol.js';
+import { requireArchive } from '../client/node-archive.js';
 
-type Operation = Extract<ControlRequestBody, { verb: 'backup' | 'change-members' | 'hand-over' }>;
+type Operation = Extract<ControlRequestBody, { verb: 'task-stats' | 'backup' | 'change-members' | 'hand-over' }>;
 
 /** Executes control requests, whether they arrive over the socket or over HTTP. */
 export class ControlVerbs {
@@ -31,7 +32,8 @@ export class ControlVerbs {
     if (request.verb === 'logs') return this.readLogs(request);
     const { verb: type, id: _id, ...fields } = request;
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
-    if (type === 'backup' || type === 'change-members' || type === 'hand-over') return this.#operate(request);
+    if (type === 'task-stats' || type === 'backup' || type === 'change-members' || type === 'hand-over')
+      return this.#operate(request);
     return this.scheduler.ask({ type, ...fields } as SchedulerRequest);
   }
 
@@ -94,6 +96,8 @@ export class ControlVerbs {
   }
 
   async #carryOut(request: Operation): Promise<ControlResult> {
+    if (request.verb === 'task-stats')
+      return { type: 'task-stats', ...(await requireArchive(this.node).taskStats(request)) };
     if (request.verb === 'backup') {
       await takeBackup(this.node, request.file);
       return { type: 'backed-up', file: request.file };

@@ -38,6 +38,8 @@ const REQUESTS: readonly (readonly [verb: string, fields: object])[] = [
   ['cancel', { executionId: 'once=s' }],
   ['show', { executionId: 'once=s' }],
   ['list', { limit: 5, state: 'FAILED', task: 'once', before: { atMs: 1, executionId: 'once=s' } }],
+  ['list', { limit: 5, name: 'on', key: 'k', error: 'e', attributes: { a: 'b' }, fromMs: 1, toMs: 2 }],
+  ['task-stats', { fromMs: 1, toMs: 2, name: 'on', sort: 'runs', limit: 5, offset: 0 }],
   ['schedules', { limit: 5, after: 'a' }],
   ['ticks', { taskId: 'yearly', limit: 5 }],
   ['change-schedule', { taskId: 'yearly', change: 'resume' }],

@@ -18,6 +18,7 @@ import type { DescribedRoute } from '../http/api/described-route.js';
 import { durableRoutes } from '../http/api/durable-routes.js';
 import { heldBackRoute } from '../http/api/held-back-route.js';
 import { logRoutes, workerLogsRoute } from '../http/api/log-routes.js';
+import { historyRoutes } from '../http/api/history-routes.js';
 import { nodeOverview } from '../http/api/node-overview.js';
 import { openApiRoute } from '../http/api/openapi.js';
 import { readRoutes } from '../http/api/read-routes.js';
@@ -96,6 +97,7 @@ function apiRoutes(
     heldBackRoute(verbs),
     ...logRoutes(verbs),
     ...durableRoutes(client, definitions),
+    ...historyRoutes(verbs),
     ...scheduleReadRoutes(verbs, definitions),
     ...writeRoutes(client, definitions),
     ...bulkRoutes(client),

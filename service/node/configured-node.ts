@@ -1,6 +1,7 @@
 import { makeDirectory, startNode, type NodeOptions, type RunningNode } from '../../runtime/node/index.js';
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import { ArchivePart } from '../archive/archive-part.js';
 import { CertificateFiles, peerCertificatesPart } from '../certificates/certificate-files.js';
 import { HealingPart } from '../self-healing/healing-part.js';
 import type { ControlRequestBody, ControlReply } from '../control/control-protocol.js';
@@ -77,15 +78,17 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const recordingOptionsOf = config.recording && (await import('../recording/recorded-program.js')).recordingOptionsOf;
   makeDirectory(config.dataDirectory, 0o700);
   const tls = config.tls && new CertificateFiles('tls', config.tls, log);
+  const archive = isMember(config) ? new ArchivePart(config, log) : undefined;
   const parts: readonly NodePart[] = [
     status,
+    ...(archive === undefined ? [] : [archive]),
     peersPart(config),
     ...(tls === undefined ? [] : [peerCertificatesPart(tls)]),
     disks,
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership, disks),
     ...(apiServerParts?.(config, () => status.status(), findOutage, log, tls) ?? []),
-    ...(await clusterPartsOf(config, options, () => halt.hasHalted)),
+    ...(await clusterPartsOf(config, options, () => halt.hasHalted, archive)),
     upgradePart(config, log, membership),
     healing,
     fakeTimersPart(log),
@@ -198,6 +201,7 @@ async function clusterPartsOf(
   config: NodeConfig,
   { log, functions = new Map(), isControlled = true }: ConfiguredNodeOptions,
   hasHalted: () => boolean,
+  archive?: ArchivePart,
 ): Promise<readonly NodePart[]> {
   const parts: NodePart[] = [];
   const coordinator = await loadCoordinator(config);
@@ -212,7 +216,7 @@ async function clusterPartsOf(
       ? [(await import('../definitions/submit-definitions.js')).definitionsPart(config, log)]
       : [];
     const logs = new NodeLogs(config);
-    const scheduler = await schedulerPart(config, functions, log, logs.buffer);
+    const scheduler = await schedulerPart(config, functions, log, logs.buffer, archive !== undefined);
     // Components start in order, so a node without peers raises the cluster version before it submits or accepts work.
     parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler, logs);
     if (etcd !== undefined) parts.push(etcd.rangeWarmUpPart());

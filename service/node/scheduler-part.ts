@@ -1,5 +1,6 @@
 import { schedulerActors } from '../../scheduler/program.js';
 import type { NodeConfig } from '../config/config.js';
+import { storeLimitsOf } from '../config/history-limits.js';
 import { hasRunner } from '../config/topology.js';
 import { DEFAULT_MAX_SESSIONS } from '../config/http-defaults.js';
 import type { Log } from '../log/log.js';
@@ -25,6 +26,7 @@ export async function schedulerPart(
   given: ReadonlyMap<string, TaskFunction>,
   log: Log,
   logs?: LogBuffer,
+  hasArchive = false,
 ): Promise<NodePart> {
   const { guarantees } = await loadCoordinator(config);
   const instances = instanceFinder();
@@ -47,11 +49,8 @@ export async function schedulerPart(
       offer: WorkerOffer.NOTHING,
       sessionsMax: config.http?.maxSessions ?? DEFAULT_MAX_SESSIONS,
       auditsExecutions: config.journal !== undefined,
-      retentionMs: config.history.hours * 3_600_000,
-      retentionCount: config.history.count,
-      retentionBytes: config.history.megabytes * 1_000_000,
-      dedupeKeyMs: config.history.dedupeKeyDays * 86_400_000,
-      dedupeKeyCount: config.history.dedupeKeyCount,
+      ...storeLimitsOf(config),
+      hasArchive,
     }),
     work: (host) => (router = routerOf(config, functions, host, failures, link, externalOf(host), sole.stalledMs)),
     observed(record) {

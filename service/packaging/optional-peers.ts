@@ -17,6 +17,7 @@ export const OLDEST_SUPPORTED = Object.freeze({
   '@opentelemetry/resources': '2.0',
   '@opentelemetry/sdk-trace-base': '2.0',
   etcd3: '1.1',
+  pg: '8.11',
   'prom-client': '15.1',
   protobufjs: '7.6',
 });

@@ -4,6 +4,7 @@ import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { schedulerActors } from '../../scheduler/program.js';
 import { storeUpgrader, upgrader, UPGRADER_ACTOR } from '../../scheduler/upgrade/index.js';
+import { relayActor } from '../archive/relay.js';
 import { changeRelayActor } from '../backup/change-relay.js';
 import { findPackageFile } from '../packaging/package-files.js';
 import type { NodeConfig } from '../config/config.js';
@@ -48,7 +49,9 @@ export function actorsOfProgram(node: string, program: RecordedProgram): readonl
   const coordination = [node, program, program.coordinatorOptions] as const;
   return [
     ...(program.stores.includes(node) ? storeActors(...coordination) : []),
-    ...(program.isMember ? [...memberActors(...coordination), changeRelayActor, ...schedulerActors(guarantees)] : []),
+    ...(program.isMember
+      ? [...memberActors(...coordination), changeRelayActor, relayActor, ...schedulerActors(guarantees)]
+      : []),
     { name: UPGRADER_ACTOR, definition: program.isMember ? upgrader : storeUpgrader, params: null },
   ];
 }

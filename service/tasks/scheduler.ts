@@ -277,7 +277,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   /**
-   * Lists the cluster's runs in one state. Pending runs are sorted by due time, and others newest first. A workflow is
+   * Searches the cluster's runs, including archived ones. Pending runs are sorted by due time, and others newest first. A workflow is
    * listed as one run, without its steps. Rejects with `TaskRejected` if the filter is invalid, and with
    * `SchedulerUnavailable`.
    * @example
@@ -285,7 +285,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * for await (const run of scheduler.runs({ state: 'FAILED' })) console.log(run.id, run.reason);
    * ```
    */
-  runs<Input = Plain>(filter: RunFilter): AsyncGenerator<ListedRun<Input>, void> {
+  runs<Input = Plain>(filter: RunFilter = {}): AsyncGenerator<ListedRun<Input>, void> {
     return listRuns(() => this.#connected(), this.#runs, filter) as AsyncGenerator<ListedRun<Input>, void>;
   }
 

@@ -16,6 +16,22 @@ export interface HistorySettings {
   readonly dedupeKeyCount?: number;
 }
 
+/** Where finished runs are archived, and for how long. `hours`, `count` and `megabytes` of `history` also apply, if set. */
+export interface ArchiveSettings {
+  /** With false, finished runs are kept only in the store. Default true. */
+  readonly enabled?: boolean;
+  /** The folder of the SQLite database. Default: `archive` in the data folder. */
+  readonly directory?: string;
+  /** A PostgreSQL connection URL, to use instead of SQLite. Needs the package `pg`. */
+  readonly url?: string;
+  /** How many days successful runs are kept, 1 to 3,650. Default 7. */
+  readonly successDays?: number;
+  /** How many days failed and cancelled runs are kept, 1 to 3,650. Default 30. */
+  readonly failureDays?: number;
+  /** The maximum total size of the runs and their logs, in megabytes. Default 2,000. */
+  readonly megabytes?: number;
+}
+
 /** The settings of a scheduler that connects to a cluster, and holds no data itself. */
 export interface RemoteSettings extends ConnectionSettings {
   /** The contents of a PEM file with the certificate authorities to trust, instead of the public ones. */
@@ -50,6 +66,8 @@ export type SchedulerSettings = {
   readonly scaling?: ScalingSettings;
   /** Retention of finished runs. Use the same limits on every member of a cluster. */
   readonly history?: HistorySettings;
+  /** The database that keeps finished runs for longer than the store does. Default: SQLite, in the data folder. */
+  readonly archive?: ArchiveSettings;
   /** Receives log events. By default, warnings and errors are written to standard error. */
   readonly log?: Log;
 } & (

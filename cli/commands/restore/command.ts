@@ -36,6 +36,10 @@ export function registerRestoreCommand(program: Command): void {
         const { takenMs, members, paused } = await restoreBackup(file, node, { pauseSchedules });
         const output = processOutput();
         output.print(`restored the backup from ${new Date(takenMs).toISOString()} to ${node.dataDirectory}`);
+        const { restoreArchive } = await import('../../../service/archive/restore.js');
+        await restoreArchive(file, node).catch(({ message }: Error) =>
+          output.note(`the archive of finished runs was not restored: ${message}`),
+        );
         if (paused.length > 0) {
           output.print(`paused schedules: ${paused.join(' ')}`);
           output.note('resume each one with "orrery schedule resume TASK"');

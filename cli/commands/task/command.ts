@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { LIMITS } from '../../../scheduler/model/index.js';
 import {
@@ -15,6 +15,9 @@ import type { RetryFlags } from './retry-execution.js';
 import type { LogsFlags } from './show-logs.js';
 import type { ShowFlags } from './show-task.js';
 import type { SignalFlags } from './signal-run.js';
+import type { StatsFlags } from './task-stats.js';
+import { addRangeOptions } from '../../client/search-options.js';
+import { TASK_ORDERS } from '../../../service/client/node-archive.js';
 import { addAttribute } from './attributes.js';
 
 const EXAMPLES = `
@@ -25,7 +28,9 @@ Examples:
   orrery task submit tasks.yaml --only report --config n1.yaml       submit one of them
   orrery task list --state running --config n1.yaml
   orrery task list --state failed --task report --config n1.yaml     newest first; the last line shows the next page
-  orrery task list --state failed --before 24h --config n1.yaml      runs that failed more than a day ago
+  orrery task list --state failed --since 7d --config n1.yaml        runs that failed in the last week
+  orrery task list --error timeout --name report --config n1.yaml    search errors and task ids
+  orrery task stats --since 7d --sort slowdown --config n1.yaml      tasks that are slower than the week before
   orrery task show report@1768471200000.1 --config n1.yaml           show one run with all its attempts
   orrery task logs report --follow --config n1.yaml                  print the output of its latest run
   orrery task signal order~o17 review --payload true --config n1.yaml   send a signal to a durable run
@@ -57,17 +62,7 @@ export function registerTaskCommands(program: Command): void {
     .action(async (file: string, flags: SubmitFlags) => {
       process.exitCode = await (await import('./submit-tasks.js')).submitTasks(file, flags);
     });
-  addNodeOptions(task.command('list'))
-    .summary('list runs and schedules')
-    .description('Lists running, pending (next due first) and finished runs (newest first), then schedules.')
-    .option('-n, --limit <n>', 'maximum number of entries per list', wholeNumber(1, 1000), 100)
-    .addOption(stateOption('list only runs in this state'))
-    .option('--namespace <name>', 'list only this namespace', namespaceValue)
-    .option('--task <id>', 'list only runs of this task')
-    .option('--before <place>', 'for paging: list runs after this run id, or older than this time or duration')
-    .action(async (flags: ListFlags) => {
-      process.exitCode = await (await import('./list-tasks.js')).listTasks(flags);
-    });
+  registerHistoryCommands(task);
   addNodeOptions(task.command('show'))
     .summary('show a run and its attempts')
     .description("Shows a run's task and state, and the outcome of each attempt.")
@@ -156,5 +151,33 @@ function registerPauseCommands(task: Command): void {
     .option('--namespace <name>', 'list only tasks in this namespace', namespaceValue)
     .action(async (flags: PauseFlags) => {
       process.exitCode = await (await import('./pause-task.js')).listPausedTasks(flags);
+    });
+}
+
+function registerHistoryCommands(task: Command): void {
+  addRangeOptions(addNodeOptions(task.command('list')))
+    .summary('list runs and schedules')
+    .description('Lists running, pending (next due first) and finished runs (newest first), then schedules.')
+    .option('-n, --limit <n>', 'maximum number of entries per list', wholeNumber(1, 1000), 100)
+    .addOption(stateOption('list only runs in this state'))
+    .option('--namespace <name>', 'list only this namespace', namespaceValue)
+    .option('--task <id>', 'list only runs of this task')
+    .option('--key <key>', 'list only runs with this dedupe key')
+    .option('--error <part>', "list only runs whose last attempt's error contains this string")
+    .option('--attribute <name=value>', 'list only runs with this attribute (repeatable)', addAttribute)
+    .option('--before <place>', 'for paging: list runs after this run id, or older than this time or duration')
+    .action(async (flags: ListFlags) => {
+      process.exitCode = await (await import('./list-tasks.js')).listTasks(flags);
+    });
+  addRangeOptions(addNodeOptions(task.command('stats')))
+    .summary('show the results and typical duration of each task')
+    .description(
+      'Sums up the runs of each task that ended in a time range, by default the last 24 hours. BEFORE is the typical duration in the preceding range of the same length. RECENT has the newest run on the right.',
+    )
+    .addOption(new Option('--sort <order>', 'which tasks come first').choices(TASK_ORDERS).default('failures'))
+    .option('-n, --limit <n>', 'maximum number of tasks', wholeNumber(1, 1000), 100)
+    .option('--namespace <name>', 'list only this namespace', namespaceValue)
+    .action(async (flags: StatsFlags) => {
+      process.exitCode = await (await import('./task-stats.js')).printTaskStats(flags);
     });
 }

@@ -8,12 +8,13 @@ import { placeInList, type PlaceInList } from '../../../scheduler/requests/index
 import type { ExecutionState } from '../../../scheduler/index.js';
 import { isPaused } from '../../../scheduler/store/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
-import { calendarTimeMs, durationMs } from '../../../terminal/option-values.js';
+import type { Gap } from '../../../service/client/node-archive.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { ListFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
 import { stripControls } from '../../client/format.js';
+import { pastTimeMs } from '../../client/search-options.js';
 import { withNode, type NodeClient, type Result } from '../../client/with-node.js';
 
 /** Returns the exit code. */
@@ -22,6 +23,7 @@ export async function listTasks(flags: ListFlags): Promise<number> {
     const listed = await fetchList(client, flags);
     if (flags.json === true) output.print(JSON.stringify(listed, null, 2));
     else printList(output, listed, await heldBackReasons(client, listed.open));
+    noteGaps(output, listed.gaps);
     if (listed.schedules.length === flags.limit)
       output.note('there may be more schedules; run "orrery schedule list" to see all');
     return EXIT.fine;
@@ -31,7 +33,7 @@ export async function listTasks(flags: ListFlags): Promise<number> {
 /** Fetches the runs that match the options, newest first. */
 export async function fetchList(
   client: NodeClient,
-  { limit, state, task, before, namespace }: ListFlags,
+  { limit, state, task, before, namespace, name, key, error, attribute, since, until }: ListFlags,
   only: { readonly workflows?: true } = {},
 ): Promise<Result<'listed'>> {
   const request = {
@@ -41,6 +43,8 @@ export async function fetchList(
     ...(state === undefined ? {} : { state: state.toUpperCase() as ExecutionState }),
     ...(task === undefined ? {} : { task }),
     ...(namespace === undefined ? {} : { namespace }),
+    // Undefined fields are not sent, so older nodes accept a list without these filters.
+    ...{ name, key, error, attributes: attribute, fromMs: since, toMs: until },
     ...(before === undefined ? {} : { before: await placeOf(client, before) }),
   } as const;
   return (await client.ask(request)) as Result<'listed'>;
@@ -54,7 +58,7 @@ async function placeOf(client: NodeClient, text: string): Promise<PlaceInList> {
     return placeInList(execution);
   }
   try {
-    return { executionId: '', atMs: /^\d+[a-z]/.test(text) ? Date.now() - durationMs(text) : calendarTimeMs(text) };
+    return { executionId: '', atMs: pastTimeMs(text) };
   } catch {
     throw new UsageError(
       `--before: ${JSON.stringify(text)} is not a run id or a time. Use an id from \`list\`, a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago.`,
@@ -78,7 +82,7 @@ function printList(
     heldBack.get(execution.executionId) ?? [dueOf(execution), reasonOf(output, execution)].filter(Boolean).join('; '),
   ]);
   output.print(renderTable(output, heads, rows, [2]));
-  if (next !== undefined) output.note(`next page: --before ${next.executionId}`);
+  if (next !== undefined) output.note(`next page: --before ${next.executionId || new Date(next.atMs).toISOString()}`);
   if (schedules.length === 0) return;
   const scheduleRows = schedules.map((cursor) => [
     cursor.task.id,
@@ -87,6 +91,13 @@ function printList(
     isPaused(cursor) ? 'paused' : new Date(cursor.throughMs).toISOString(),
   ]);
   output.print(renderTable(output, ['SCHEDULE', 'CRON', 'GENERATION', 'PLANNED THROUGH'], scheduleRows, [2]));
+}
+
+export function noteGaps(output: Output, gaps: readonly Gap[] = []): void {
+  for (const { fromMs, toMs, reason } of gaps) {
+    const range = `${fromMs === 0 ? 'before' : `between ${new Date(fromMs).toISOString()} and`} ${new Date(toMs).toISOString()}`;
+    output.note(`runs that ended ${range} may be missing: ${stripControls(reason)}`);
+  }
 }
 
 /** Describes when a pending run is due, if that is in the future. */
@@ -104,7 +115,11 @@ const REASON_WIDTH = 60;
 /** Why the last attempt did not succeed, on one line. */
 function reasonOf(output: Output, { history }: Execution): string {
   const last = history.at(-1);
-  const reason = last === undefined ? '' : stripControls(whyEnded(last)).replace(/\s+/g, ' ');
+  return last === undefined ? '' : formatReason(output, whyEnded(last));
+}
+
+export function formatReason(output: Output, text: string): string {
+  const reason = stripControls(text).replace(/\s+/g, ' ');
   return output.isTerminal && reason.length > REASON_WIDTH ? `${reason.slice(0, REASON_WIDTH - 1)}…` : reason;
 }
 

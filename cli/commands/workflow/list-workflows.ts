@@ -2,16 +2,17 @@ import { isTerminal, reasonOf, type Execution } from '../../../scheduler/model/i
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';
-import { fetchList, colouredState, formatTime } from '../task/list-tasks.js';
+import { fetchList, colouredState, formatTime, noteGaps } from '../task/list-tasks.js';
 import { stripControls } from '../../client/format.js';
 import { withNode } from '../../client/with-node.js';
 
 /** Returns the exit code. */
 export async function listWorkflows(flags: ListFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const { open, done, next } = await fetchList(client, flags, { workflows: true });
+    const { open, done, next, gaps } = await fetchList(client, flags, { workflows: true });
+    noteGaps(output, gaps);
     if (flags.json === true) {
-      output.print(JSON.stringify({ open, done, ...(next === undefined ? {} : { next }) }, null, 2));
+      output.print(JSON.stringify({ open, done, next, gaps }, null, 2));
       return EXIT.fine;
     }
     const rows = [...open, ...done].map((run) => [

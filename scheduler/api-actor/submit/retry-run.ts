@@ -1,5 +1,4 @@
 import { readStore, type Completed } from '../../../protocols/recipes/client/client.js';
-import { randomStream } from '../../../runtime/random.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import type { TaskDefinition } from '../../model/task.js';
@@ -20,6 +19,7 @@ import { isBlockedByVersion, isTaskBlocked, keepsBuffers, TYPED_INPUT } from '..
 import { VERSION_12 } from '../../model/cluster-versions.js';
 import { createManualRun, isStoreFull, validateSubmissionId } from './create.js';
 import type { RetryContinuation } from '../continuations.js';
+import { resumedCompensationId, resumesCompensation } from '../../workflows/resumed-compensation.js';
 
 /**
  * Retries a finished run as a new run. A workflow keeps its completed steps. A workflow whose compensation failed
@@ -45,8 +45,9 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const { executionId, submissionId } = query;
   const refuse = (reason: string): void => respond(context, request, { type: 'not-retried', executionId, reason });
   const done = settled.results.map(foundIn)[1];
-  const run = done === undefined ? undefined : executionIn(done)?.value;
-  if (run === undefined || isRememberedKey(run)) return refuse(NO_FINISHED_RUN);
+  const stored = done === undefined ? undefined : executionIn(done)?.value;
+  const run = stored === undefined || isRememberedKey(stored) ? query.archived : stored;
+  if (run === undefined) return refuse(NO_FINISHED_RUN);
   const task = correctedTask(run, query);
   const reason =
     validateRequest(run, task, query) ?? findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
@@ -54,7 +55,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const { nominalMs, generation } = run;
   const createdMs = clusterMs(context, state);
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
-  const nextId = submittedExecutionId(task.id, resumesCompensation(run) ? compensationRetryId(run) : submissionId);
+  const nextId = resumedCompensationId(run) ?? submittedExecutionId(task.id, submissionId);
   const next = newExecution({ executionId: nextId, task, generation, ...times });
   const execution = task.executor.kind === 'workflow' ? resumedWorkflow(next, run) : next;
   const { trace, failure } = run;
@@ -63,22 +64,6 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
 
 export const NO_FINISHED_RUN =
   'no finished run has this id, or its history has been deleted; pass a run id, not a task id';
-
-const RANDOM_MAX = 0x7fff_ffff;
-
-/**
- * Derives the submission id from the failed run, so that its compensation can be resumed only once. The user may have
- * rerun the steps since then, and a second resumption would undo that work.
- */
-function compensationRetryId({ executionId, finishedMs }: Execution): string {
-  const random = randomStream(`undoing ${executionId}`);
-  const parts = [finishedMs, random.between(0, RANDOM_MAX), random.between(0, RANDOM_MAX)];
-  return `undoing-${parts.map((part) => part.toString(36)).join('')}`;
-}
-
-function resumesCompensation({ task, undo }: Execution): boolean {
-  return task.executor.kind === 'workflow' && undo?.state === 'UNDO_FAILED';
-}
 
 function correctedTask(run: Execution, request: RequestOf<'retry-run'>): TaskDefinition {
   const { task: corrected = run.task, input, inputTypes } = request;

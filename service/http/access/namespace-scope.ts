@@ -5,7 +5,8 @@ import { plainText, type RouteRequest, type Reply, type Route } from '../route.j
 /* The allow list for a token that is confined to a namespace. Routes that are not listed here are denied. */
 
 /** Routes that take a namespace in their query. */
-const COLLECTIONS = /^\/api\/v1\/(tasks|workflows|schedules|schedules\/diff|quotas|paused-tasks|breakers|queue-depth)$/;
+const COLLECTIONS =
+  /^\/api\/v1\/(tasks|workflows|schedules|schedules\/diff|quotas|paused-tasks|breakers|queue-depth|history\/\w+)$/;
 /** Routes whose path names one run, task, schedule or rollout. */
 const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\}|(rollouts|tasks)\/\{name\})(\/[\w-]+)?$/;
 /** The routes that describe the API (OpenAPI and proto). Their responses are the same for every caller. */
@@ -49,7 +50,7 @@ export function confineControlRequest(request: StreamRequestBody, namespace: str
   if (isOneOf(request, 'paused-tasks') && request.name !== undefined) {
     return namespaceOf(request.name) === namespace ? request : undefined;
   }
-  if (isOneOf(request, 'list', 'schedules', 'quotas', 'paused-tasks')) {
+  if (isOneOf(request, 'list', 'task-stats', 'schedules', 'quotas', 'paused-tasks')) {
     return (request.namespace ?? namespace) === namespace ? { ...request, namespace } : undefined;
   }
   if (isOneOf(request, 'show', 'logs', 'read-journal', 'read-inbox', 'result', 'held-back', 'cancel', 'retry-run')) {

@@ -62,6 +62,7 @@ const VERBS: Readonly<Record<string, Row>> = {
   'held-back': [[...READERS, ...PRODUCERS], 'own', run],
   cancel: [OPERATORS, 'own', run],
   list: [READERS, 'own', (namespace) => ({ limit: 1, namespace })],
+  'task-stats': [READERS, 'own', (namespace) => ({ fromMs: 0, toMs: 1, sort: 'name', limit: 1, offset: 0, namespace })],
   schedules: [READERS, 'own', (namespace) => ({ limit: 1, namespace })],
   quotas: [READERS, 'own', (namespace) => ({ namespace })],
   'paused-tasks': [READERS, 'own', (namespace) => ({ name: `${namespace}:a` })],

@@ -1,15 +1,13 @@
 import { z } from 'zod';
-import {
-  placeInList,
-  type ListQuery,
-  type PlaceInList,
-  type SchedulerAnswer,
-} from '../../../scheduler/requests/index.js';
+import { placeInList, type ListQuery, type PlaceInList } from '../../../scheduler/requests/index.js';
 import type { ExecutionState } from '../../../scheduler/index.js';
 import { EXECUTION_STATES, isTerminal, type Execution } from '../../../scheduler/model/index.js';
 import type { SchedulerClient, SchedulerReply } from '../../client/scheduler-client.js';
 import type { TaskList } from './response-schemas.js';
-import { namespaceName, taskId } from '../../control/control-protocol.js';
+import type { Listed } from '../../client/run-search.js';
+import { withoutUndefined } from '../../client/without-undefined.js';
+import { namespaceName, SEARCH_FIELDS, searchedAttributes, taskId } from '../../control/control-protocol.js';
+import { queryCount } from './described-route.js';
 
 const STATES = EXECUTION_STATES.map((state) => state.toLowerCase() as Lowercase<ExecutionState>);
 
@@ -17,6 +15,14 @@ export const listQuery = z.strictObject({
   state: z.enum(STATES).optional(),
   task: taskId.optional(),
   namespace: namespaceName.optional(),
+  ...SEARCH_FIELDS,
+  attributes: z
+    .string()
+    .refine((text) => attributesIn(text) !== undefined, 'expected up to 16 pairs such as region=eu,tier=gold')
+    .optional()
+    .describe('Pairs such as region=eu,tier=gold. Write a comma in a value as two commas.'),
+  fromMs: queryCount.optional().describe('Lists runs that ended at or after this time, or are still open.'),
+  toMs: queryCount.optional().describe('Lists runs that ended before this time, or are open and older.'),
   limit: z.coerce.number<string>().int().min(1).max(200).default(50),
   /** The `next` cursor from the previous page. */
   before: z
@@ -29,11 +35,8 @@ export type Query = z.infer<typeof listQuery> & { readonly workflows?: true };
 
 type Found = Omit<TaskList, 'tasks'> & { readonly found: readonly Execution[] };
 type Client = Pick<SchedulerClient, 'ask'>;
-type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
 type Failure = Extract<SchedulerReply, { ok: false }>;
 
-/** A filtered request scans at most this many finished runs. Otherwise it could read the whole history. */
-const SCAN_LIMIT = 500;
 /** A cursor that is newer than every finished run. */
 const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
 
@@ -65,7 +68,9 @@ async function tasksInAllStates(client: Client, query: Query): Reply {
     );
   const isCrowdedOut = all.open.length === limitOfBoth && inState('PENDING').next === null;
   const waiting = isCrowdedOut ? await open(client, query, 'PENDING') : inState('PENDING');
-  return 'ok' in waiting ? waiting : joined(inState('RUNNING'), waiting, firstOf(all.done, limit));
+  return 'ok' in waiting
+    ? waiting
+    : joined(inState('RUNNING'), waiting, { ...firstOf(all.done, limit, all.next), ...gapsOf(all) });
 }
 
 /** Lists pending, running and finished workflows in that order. States only advance, so no workflow is missed. */
@@ -84,6 +89,7 @@ function joined(running: Found, waiting: Found, done: Found): Found {
   return {
     found: [...running.found, ...waiting.found, ...done.found].filter((one) => furthest.get(one.executionId) === one),
     next: done.next,
+    ...gapsOf(done),
     ...(running.next === null ? {} : { nextRunning: running.next }),
     ...(waiting.next === null ? {} : { nextPending: waiting.next }),
   };
@@ -97,41 +103,35 @@ function firstOf(found: readonly Execution[], limit: number, next?: PlaceInList)
 
 async function list(
   client: Client,
-  { task, limit, namespace }: Query,
+  { state: _state, before: _before, attributes, ...filters }: Query,
   options: Partial<ListQuery>,
 ): Promise<Listed | Failure> {
-  const reply = await client.ask({
-    type: 'list',
-    limit,
-    ...(namespace === undefined ? {} : { namespace }),
-    ...(task === undefined ? {} : { task }),
-    ...options,
-  });
+  const search = withoutUndefined({ ...filters, attributes: attributes && attributesIn(attributes) });
+  const reply = await client.ask({ type: 'list', ...(search as ListQuery), ...options });
   return reply.ok ? (reply.result as Listed) : reply;
 }
 
 async function open(client: Client, query: Query, state: ExecutionState): Reply {
-  const { before, workflows } = query;
-  const listed = await list(client, query, {
-    state,
-    ...(workflows === undefined ? {} : { workflows }),
-    ...(before === undefined ? {} : { before: placeIn(before) }),
-  });
+  const { before } = query;
+  const listed = await list(client, query, { state, ...(before === undefined ? {} : { before: placeIn(before) }) });
   return 'ok' in listed ? listed : { found: listed.open, next: textOf(listed.next) };
 }
 
 async function ended(client: Client, query: Query, state: ExecutionState | undefined): Reply {
-  const { limit, before, workflows } = query;
-  const listed = await list(client, query, {
-    limit: state === undefined && workflows === undefined ? limit : SCAN_LIMIT,
-    before: before === undefined ? NEWEST : placeIn(before),
-  });
-  if ('ok' in listed) return listed;
-  const { done, next } = listed;
-  const found = done
-    .filter((execution) => state === undefined || execution.state === state)
-    .filter((execution) => workflows === undefined || execution.task.executor.kind === 'workflow');
-  return firstOf(found, limit, next);
+  const before = query.before === undefined ? NEWEST : placeIn(query.before);
+  const listed = await list(client, query, { ...(state && { state }), before });
+  return 'ok' in listed ? listed : { found: listed.done, next: textOf(listed.next), ...gapsOf(listed) };
+}
+
+function gapsOf({ gaps }: Pick<Listed, 'gaps'>): Pick<Found, 'gaps'> {
+  return gaps === undefined ? {} : { gaps: [...gaps] };
+}
+
+/** Undefined if the string is malformed. */
+function attributesIn(text: string): Readonly<Record<string, string>> | undefined {
+  const pairs = (text.match(/(?:[^,]|,,)+/g) ?? ['']).map((pair) => /^([^=]+)=(.*)$/s.exec(pair.replaceAll(',,', ',')));
+  if (pairs.includes(null)) return undefined;
+  return searchedAttributes.safeParse(Object.fromEntries(pairs.map((pair) => [pair![1], pair![2]]))).data;
 }
 
 function textOf(place: PlaceInList | undefined): string | null {

@@ -92,6 +92,8 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['post /api/v1/tasks/{id}/run', 'tasks/later=s/run?submission=again', '{"input":7}'],
   ['post /api/v1/bulk/cancel', 'bulk/cancel', '{"executionIds":["later=s"]}'],
   ['post /api/v1/bulk/retry', 'bulk/retry', '{"executionIds":["later=s"]}'],
+  ['get /api/v1/history/series', 'history/series'],
+  ['get /api/v1/history/tasks', 'history/tasks?sort=slowdown'],
   ['get /api/v1/caller', 'caller'],
   ['get /api/v1/breakers', 'breakers'],
   ['get /api/v1/queue-depth', 'queue-depth?bucketMs=60000'],

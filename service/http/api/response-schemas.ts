@@ -13,7 +13,9 @@ export const taskRowResponse = z.strictObject({
   worker: z.string().describe('The current or last worker. Empty if there is none.'),
   createdMs: ms,
   dueMs: ms.nullable().describe('When the next attempt may start, if the run is pending.'),
+  startedMs: ms.nullable().describe('When the running or last attempt started.'),
   endedMs: ms.nullable(),
+  durationMs: count.nullable().describe('How long the last attempt of a finished run took.'),
   reason: z.string().describe('Why the last finished attempt did not succeed. Empty if it did.'),
   output: z.string().describe('The tail of the output of that attempt.'),
 });
@@ -22,8 +24,15 @@ export type TaskRow = z.infer<typeof taskRowResponse>;
 const workflowRow = taskRowResponse.extend({ steps: count, succeeded: count.describe('Steps that have succeeded.') });
 export type WorkflowRow = z.infer<typeof workflowRow>;
 const next = z.string().nullable().describe('The "before" or "after" cursor of the next page. Null on the last page.');
+export const gapsField = {
+  gaps: z
+    .array(z.strictObject({ fromMs: ms, toMs: ms, reason: z.string() }))
+    .exactOptional()
+    .describe('Runs that ended in these ranges may be missing. Omitted if there is no gap.'),
+};
 const rest = {
   next,
+  ...gapsField,
   nextRunning: z.string().exactOptional().describe('The "before" cursor for more runs with state=running.'),
   nextPending: z.string().exactOptional().describe('The "before" cursor for more runs with state=pending.'),
 };

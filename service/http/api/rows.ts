@@ -1,5 +1,6 @@
 import { idleReasonOf, isTerminal, reasonOf, tickMsOf, type Execution } from '../../../scheduler/model/index.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
+import { durationOf } from '../../client/run-facts.js';
 import type { ScheduleRow, TaskRow, WorkflowRow } from './response-schemas.js';
 
 export function workflowRow(run: Execution): WorkflowRow {
@@ -24,7 +25,9 @@ export function taskRow(execution: Execution): TaskRow {
     worker: claim?.worker ?? last?.worker ?? '',
     createdMs,
     dueMs: state === 'PENDING' ? notBeforeMs : null,
+    startedMs: claim?.claimedMs ?? last?.startedMs ?? null,
     endedMs: isTerminal(state) ? finishedMs : null,
+    durationMs: durationOf(execution),
     reason: last === undefined ? '' : reasonOf(last),
     output: (written.join('\n') || outputIn(execution.result)).slice(-OUTPUT_LENGTH),
   };

@@ -1,4 +1,6 @@
 import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { archiveSchema } from '../../config/archive-config.js';
 import { configSchema, readConfig, singleNodeConfig, type NodeConfig } from '../../config/config.js';
 import { prefetchOf, routingSchema, validateWorkerConfig } from '../../config/worker-config.js';
 import { scalingOf } from '../../config/scaling-config.js';
@@ -14,7 +16,7 @@ export type ReadConfig = typeof configOf;
 
 const SETTINGS: readonly string[] = [
   ...['folder', 'config', 'slots', 'concurrency', 'prefetch', 'abortGraceMs'],
-  ...['labels', 'queues', 'scaling', 'history', 'log'],
+  ...['labels', 'queues', 'scaling', 'history', 'archive', 'log'],
 ];
 
 /**
@@ -41,6 +43,7 @@ export function configOf(settings: SchedulerSettings): { config: NodeConfig; ign
     abortGraceMs: abortGraceMsOf(settings, base),
     ...scalingOf(settings.scaling),
     history: historyOf(settings, base, ignored),
+    ...archiveOf(settings, base),
   };
   return { config, ignored };
 }
@@ -68,18 +71,27 @@ function historyOf(
   ignored: IgnoredSetting[],
 ): NodeConfig['history'] {
   let limits = config.history;
-  const names = Object.keys(limits).join(', ');
+  const known = Object.keys(configSchema.shape.history.unwrap().shape);
+  const names = known.join(', ');
   if (typeof history !== 'object' || (history as unknown) === null) {
     ignored.push({ setting: 'history', reason: `must be an object with any of ${names}` });
     return limits;
   }
   for (const [name, value] of Object.entries(history)) {
     const { data, error } = configSchema.shape.history.safeParse({ ...limits, [name]: value });
-    const reason = Object.hasOwn(limits, name) ? error?.issues[0]?.message : `the limits are ${names}`;
+    const reason = known.includes(name) ? error?.issues[0]?.message : `the limits are ${names}`;
     if (reason !== undefined) ignored.push({ setting: `history.${name}`, reason });
     limits = data ?? limits;
   }
   return limits;
+}
+
+function archiveOf({ archive }: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'archive'> {
+  if (archive === undefined) return {};
+  const { data, error } = archiveSchema.safeParse(archive);
+  const [issue] = error?.issues ?? [];
+  if (issue !== undefined) throw new TypeError(`${['archive', ...issue.path].join('.')}: ${issue.message}`);
+  return { archive: { ...config.archive, ...data, ...(data?.directory && { directory: resolve(data.directory) }) } };
 }
 
 function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'labels' | 'queues'> {

@@ -80,7 +80,7 @@ export class Client {
   }
 
   /** See `Scheduler.runs`. */
-  runs<Input = Plain>(filter: RunFilter): AsyncGenerator<ListedRun<Input>, void> {
+  runs<Input = Plain>(filter: RunFilter = {}): AsyncGenerator<ListedRun<Input>, void> {
     return listRuns(this.#submitter.client, this.#submitter.runs, filter) as AsyncGenerator<ListedRun<Input>, void>;
   }
 

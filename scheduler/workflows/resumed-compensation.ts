@@ -1,0 +1,24 @@
+import { randomStream } from '../../runtime/random.js';
+import { submittedExecutionId } from '../model/execution/ids.js';
+import type { Execution } from '../model/execution/records.js';
+
+const RANDOM_MAX = 0x7fff_ffff;
+
+/**
+ * Derives the submission id from the failed run, so that its compensation can be resumed only once. The user may have
+ * rerun the steps since then, and a second resumption would undo that work.
+ */
+function compensationRetryId({ executionId, finishedMs }: Execution): string {
+  const random = randomStream(`undoing ${executionId}`);
+  const parts = [finishedMs, random.between(0, RANDOM_MAX), random.between(0, RANDOM_MAX)];
+  return `undoing-${parts.map((part) => part.toString(36)).join('')}`;
+}
+
+/** The id of the run that resumes this run's failed compensation. Undefined if a retry would not do that. */
+export function resumedCompensationId(run: Execution): string | undefined {
+  return resumesCompensation(run) ? submittedExecutionId(run.task.id, compensationRetryId(run)) : undefined;
+}
+
+export function resumesCompensation({ task, undo }: Execution): boolean {
+  return task.executor.kind === 'workflow' && undo?.state === 'UNDO_FAILED';
+}

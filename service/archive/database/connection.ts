@@ -1,0 +1,56 @@
+import { OPERATIONS, type OperationName } from './operations.js';
+import { connectPostgresql, loadPostgresql } from './postgresql.js';
+import { prepareTables } from './schema.js';
+import type { Database } from './sql.js';
+import { loadSqlite, SqliteDatabase } from './sqlite.js';
+
+/** Where an archive is: in PostgreSQL if `url` is set, and otherwise in the SQLite `file`. */
+export type Location = { readonly cluster: string; readonly file: string; readonly url?: string | undefined };
+
+/** Runs operations one at a time. It connects when needed, and starts with a new connection after any error. */
+export class Connection {
+  readonly #connect: () => Promise<Database>;
+  readonly #cluster: string;
+  #db: Database | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** Throws if the database's driver cannot be loaded. */
+  constructor({ cluster, file, url }: Location) {
+    this.#cluster = cluster;
+    if (url === undefined) {
+      const library = loadSqlite();
+      this.#connect = async () => new SqliteDatabase(library, file);
+    } else {
+      const library = loadPostgresql();
+      this.#connect = () => connectPostgresql(library, url);
+    }
+  }
+
+  run(name: OperationName, args: readonly unknown[]): Promise<unknown> {
+    const operation = OPERATIONS[name] as (db: Database, ...args: readonly unknown[]) => Promise<unknown>;
+    return this.#inTurn(async () => {
+      try {
+        if (this.#db === undefined) await prepareTables((this.#db = await this.#connect()), this.#cluster);
+        return await operation(this.#db, ...args);
+      } catch (error) {
+        await this.#disconnect();
+        throw error;
+      }
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#inTurn(() => this.#disconnect());
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(work);
+    this.#last = result.catch(() => undefined);
+    return result;
+  }
+
+  async #disconnect(): Promise<void> {
+    await this.#db?.close().catch(() => undefined);
+    this.#db = undefined;
+  }
+}

@@ -1,0 +1,110 @@
+import { runIdOf, type Execution } from '../../../scheduler/model/index.js';
+import type { ArchivedRun } from '../../client/node-archive.js';
+import { durationOf, searchedError } from '../../client/run-facts.js';
+import { executionOf, tagsOf } from './records.js';
+import { addToRollups } from './rollups.js';
+import { insertRows, queryAmong, type Database } from './sql.js';
+import { addToTotals, type Kind } from './totals.js';
+
+/** This many of a schedule's newest runs are never pruned, and neither is its last successful run. */
+const KEPT_PER_SCHEDULE = 10;
+/** The estimated size of a row and its index entries, apart from its strings. */
+const ROW_BYTES = 120;
+
+const COLUMNS = ['id', 'created_ms', 'ended_ms', 'state', 'task', 'duration_ms', 'kind', 'bytes', 'error', 'record'];
+
+type Row = {
+  readonly run: Execution;
+  readonly record: string;
+  readonly error: string;
+  readonly tags: readonly string[];
+  readonly kind: Kind;
+  readonly bytes: number;
+};
+
+/**
+ * Adds runs within the caller's transaction, and skips those that are already archived or cannot be decoded. Resolves
+ * with the newest end time among the runs, or 0 if there is none.
+ */
+export async function insertRuns(db: Database, runs: readonly ArchivedRun[], nowMs: number): Promise<number> {
+  const rows = new Map<string, Row>();
+  for (const archived of runs) {
+    const run = executionOf(archived);
+    if (run !== undefined) rows.set(`${run.createdMs} ${run.executionId}`, rowOf(run, archived.record));
+  }
+  if (rows.size === 0) return 0;
+  db.requireSpace();
+  const values = [...rows.values()].map(({ run, kind, bytes, error, record }) => {
+    const { executionId, createdMs, finishedMs, state, task } = run;
+    return [executionId, createdMs, finishedMs, state, task.id, durationOf(run), kind, bytes, error, record];
+  });
+  const suffix = `ON CONFLICT DO NOTHING RETURNING seq, created_ms || ' ' || id AS name`;
+  const inserted = await insertRows<{ seq: number; name: string }>(db, 'orrery_runs', COLUMNS, values, suffix);
+  const added = inserted.map(({ name }) => rows.get(name)!);
+  const tags = added.flatMap(({ run, tags }, at) =>
+    tags.map((tag) => [tag, run.state, run.finishedMs, inserted[at]!.seq]),
+  );
+  await insertRows(db, 'orrery_tags', ['tag', 'state', 'ended_ms', 'run'], tags);
+  await addToTotals(db, added, 1);
+  await releaseOlderRuns(db, [...new Set(added.flatMap(({ kind, run }) => (kind === 'kept' ? run.task.id : [])))]);
+  await addToRollups(
+    db,
+    added.flatMap(({ run }) => (isStep(run) ? [] : run)),
+    nowMs,
+  );
+  return [...rows.values()].reduce((newestMs, { run }) => Math.max(newestMs, run.finishedMs), 0);
+}
+
+function isStep({ executionId }: Execution): boolean {
+  return runIdOf(executionId) !== executionId;
+}
+
+function rowOf(run: Execution, record: string): Row {
+  const error = searchedError(run);
+  const tags = tagsOf(run);
+  const tagBytes = tags.reduce((sum, tag) => sum + 2 * tag.length + ROW_BYTES / 2, 0);
+  const nameBytes = 2 * (run.executionId.length + run.task.id.length);
+  const bytes = ROW_BYTES + nameBytes + tagBytes + Buffer.byteLength(record) + Buffer.byteLength(error);
+  const isScheduled = run.task.schedule.kind === 'cron' && !isStep(run);
+  return { run, record, error, tags, bytes, kind: isScheduled ? 'kept' : kindOf(run.state) };
+}
+
+function kindOf(state: string): Kind {
+  return state === 'SUCCEEDED' ? 'succeeded' : 'unsuccessful';
+}
+
+/** Makes the runs prunable that are no longer among the last ones of these schedules. */
+async function releaseOlderRuns(db: Database, tasks: readonly string[]): Promise<void> {
+  const released = await queryAmong<{ seq: number; state: string; bytes: number }>(
+    db,
+    `SELECT seq, state, bytes FROM (
+       SELECT seq, state, bytes,
+         row_number() OVER (PARTITION BY task ORDER BY ended_ms DESC, id DESC) AS place,
+         row_number() OVER (PARTITION BY task, state ORDER BY ended_ms DESC, id DESC) AS place_in_state
+       FROM orrery_runs WHERE kind = 'kept' AND task IN (…)) AS kept
+     WHERE place > ${KEPT_PER_SCHEDULE} AND NOT (state = 'SUCCEEDED' AND place_in_state = 1)`,
+    tasks,
+  );
+  await queryAmong(
+    db,
+    `UPDATE orrery_runs SET kind = CASE state WHEN 'SUCCEEDED' THEN 'succeeded' ELSE 'unsuccessful' END WHERE seq IN (…)`,
+    released.map(({ seq }) => seq),
+  );
+  await addToTotals(
+    db,
+    released.map(({ bytes }) => ({ kind: 'kept', bytes })),
+    -1,
+  );
+  await addToTotals(
+    db,
+    released.map(({ state, bytes }) => ({ kind: kindOf(state), bytes })),
+    1,
+  );
+}
+
+/** The newest run with this id. */
+export async function findRun(db: Database, id: string): Promise<Execution | undefined> {
+  const sql = 'SELECT id, record FROM orrery_runs WHERE id = ? ORDER BY created_ms DESC LIMIT 1';
+  const [row] = await db.query<ArchivedRun>(sql, [id]);
+  return row && executionOf(row);
+}

@@ -1,0 +1,81 @@
+export type SqlValue = string | number | null;
+
+/** One connection to SQLite or PostgreSQL. Statements use `?` for parameters, and must be valid in both. */
+export interface Database {
+  readonly dialect: 'sqlite' | 'postgresql';
+  query<Row = never>(sql: string, parameters?: readonly SqlValue[]): Promise<Row[]>;
+  /** Runs `work` atomically. No other member writes meanwhile. */
+  transaction<T>(work: () => Promise<T>): Promise<T>;
+  /** Throws if the disk is too full for more data. */
+  requireSpace(): void;
+  close(): Promise<void>;
+}
+
+/** Runs `work` between `begin` and COMMIT, and rolls back if it fails. */
+export async function inTransaction<T>(db: Database, begin: string, work: () => Promise<T>): Promise<T> {
+  await db.query(begin);
+  try {
+    const result = await work();
+    await db.query('COMMIT');
+    return result;
+  } catch (error) {
+    // After some errors, such as a full disk, the database has already rolled back.
+    await db.query('ROLLBACK').catch(() => undefined);
+    throw error;
+  }
+}
+
+/** SQLite truncates a string at a NUL character, and PostgreSQL rejects the string. */
+export function withoutNul(value: SqlValue): SqlValue {
+  return typeof value === 'string' && value.includes('\0') ? value.replaceAll('\0', '\uFFFD') : value;
+}
+
+/** The LIKE pattern for strings that contain `part`. Use it with `ESCAPE '!'`. */
+export function containing(part: string): string {
+  return `%${part.replace(/[!%_]/g, '!$&')}%`;
+}
+
+const CHUNK_MAX = 256;
+
+/** Splits items into chunks whose lengths are powers of two, so that few distinct statements are prepared. */
+function* chunksOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
+  for (let at = 0, length = CHUNK_MAX; at < items.length; at += length) {
+    while (length > items.length - at) length /= 2;
+    yield items.slice(at, at + length);
+  }
+}
+
+function repeated(text: string, count: number): string {
+  return `${text},`.repeat(count).slice(0, -1);
+}
+
+/** Inserts rows. `suffix` may hold ON CONFLICT and RETURNING clauses. */
+export async function insertRows<Row = never>(
+  db: Database,
+  table: string,
+  columns: readonly string[],
+  rows: readonly (readonly SqlValue[])[],
+  suffix = '',
+): Promise<Row[]> {
+  const returned: Row[] = [];
+  const row = `(${repeated('?', columns.length)})`;
+  for (const chunk of chunksOf(rows)) {
+    const sql = `INSERT INTO ${table} (${columns.join()}) VALUES ${repeated(row, chunk.length)} ${suffix}`;
+    returned.push(...(await db.query<Row>(sql, ([] as SqlValue[]).concat(...chunk))));
+  }
+  return returned;
+}
+
+/** Runs a statement in which `(…)` stands for the list of `values`. The `leading` parameters come before that list. */
+export async function queryAmong<Row = never>(
+  db: Database,
+  sql: string,
+  values: readonly SqlValue[],
+  leading: readonly SqlValue[] = [],
+): Promise<Row[]> {
+  const pages: Row[][] = [];
+  for (const chunk of chunksOf(values)) {
+    pages.push(await db.query<Row>(sql.replace('…', repeated('?', chunk.length)), [...leading, ...chunk]));
+  }
+  return pages.flat();
+}

@@ -1,0 +1,107 @@
+import { closeSync, mkdirSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type * as Sqlite from '@photostructure/sqlite';
+import { requireInstalled } from '../../packaging/package-files.js';
+import { inTransaction, withoutNul, type Database, type SqlValue } from './sql.js';
+
+const PACKAGE = '@photostructure/sqlite';
+const STATEMENTS_MAX = 500;
+/** The archive leaves this much of the disk free, or a tenth of a small disk. The node halts if its log cannot grow. */
+const RESERVED_BYTES = 512_000_000;
+
+const SETTINGS = `
+  PRAGMA auto_vacuum = INCREMENTAL;
+  PRAGMA journal_mode = WAL;
+  -- A power failure may lose the last commits. They include the cursor, so those runs are archived again.
+  PRAGMA synchronous = NORMAL;
+  PRAGMA cache_size = -16000;
+  PRAGMA wal_autocheckpoint = 8000;
+  PRAGMA journal_size_limit = 64000000;`;
+
+/** SQLITE_CORRUPT and SQLITE_NOTADB. */
+const DAMAGED = new Set([11, 26]);
+
+export type SqliteLibrary = typeof Sqlite;
+
+export function loadSqlite(): SqliteLibrary {
+  try {
+    return requireInstalled(PACKAGE) as SqliteLibrary;
+  } catch (error) {
+    const [reason] = (error as Error).message.split('\n');
+    throw new Error(`cannot load ${PACKAGE} (${reason}); install Orrery with its optional dependencies`);
+  }
+}
+
+export class SqliteDatabase implements Database {
+  readonly dialect = 'sqlite';
+  readonly #connection: Sqlite.DatabaseSyncInstance;
+  readonly #statements = new Map<string, Sqlite.StatementSyncInstance>();
+  readonly #inode: number;
+
+  constructor(
+    library: SqliteLibrary,
+    private readonly file: string,
+  ) {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    // Inputs may hold secrets. SQLite gives its other files the same mode.
+    closeSync(openSync(file, 'a', 0o600));
+    this.#inode = statSync(file).ino;
+    this.#connection = new library.DatabaseSync(file, { timeout: 5_000 });
+    try {
+      this.#connection.exec(SETTINGS);
+    } catch (error) {
+      this.#connection.close();
+      throw this.#explained(error);
+    }
+  }
+
+  async query<Row>(sql: string, parameters: readonly SqlValue[] = []): Promise<Row[]> {
+    try {
+      return this.#prepared(sql).all(...parameters.map(withoutNul)) as Row[];
+    } catch (error) {
+      throw this.#explained(error);
+    }
+  }
+
+  transaction<T>(work: () => Promise<T>): Promise<T> {
+    // SQLite would keep writing to a deleted file.
+    if (!this.#isInPlace()) return Promise.reject(new Error(`${this.file} was deleted; a new archive replaces it`));
+    return inTransaction(this, 'BEGIN IMMEDIATE', work);
+  }
+
+  requireSpace(): void {
+    const { bavail, blocks, bsize } = statfsSync(dirname(this.file));
+    const [free, reserved] = [bavail * bsize, Math.min(RESERVED_BYTES, (blocks * bsize) / 10)];
+    if (free >= reserved) return;
+    const megabytes = (bytes: number): number => Math.round(bytes / 1e6);
+    throw new Error(
+      `the disk of ${this.file} has ${megabytes(free)} MB free, and the archive leaves ${megabytes(reserved)} MB to the node; free some space, or lower archive.megabytes`,
+    );
+  }
+
+  async close(): Promise<void> {
+    if (this.#connection.isOpen) this.#connection.close();
+  }
+
+  #isInPlace(): boolean {
+    return statSync(this.file, { throwIfNoEntry: false })?.ino === this.#inode;
+  }
+
+  #prepared(sql: string): Sqlite.StatementSyncInstance {
+    const known = this.#statements.get(sql);
+    if (known !== undefined) return known;
+    if (this.#statements.size === STATEMENTS_MAX) this.#statements.clear();
+    const statement = this.#connection.prepare(sql);
+    this.#statements.set(sql, statement);
+    return statement;
+  }
+
+  /** Adds the file name to an error. A damaged file is moved away, so that the next connection creates a new one. */
+  #explained(error: unknown): Error {
+    const { message, errcode = 0 } = error as Error & { readonly errcode?: number };
+    if (!DAMAGED.has(errcode & 0xff) || !this.#isInPlace()) return new Error(`${this.file}: ${message}`);
+    renameSync(this.file, `${this.file}.damaged`);
+    for (const suffix of ['-wal', '-shm']) rmSync(this.file + suffix, { force: true });
+    return new Error(`${this.file} is damaged (${message}), and was renamed to ${this.file}.damaged`);
+  }
+}

@@ -1,0 +1,35 @@
+import { parentPort, workerData } from 'node:worker_threads';
+import { Connection, type Location } from './connection.js';
+import type { OperationName } from './operations.js';
+
+/** Null asks the thread to close the database and exit. */
+export type ThreadRequest = {
+  readonly id: number;
+  readonly name: OperationName;
+  readonly args: readonly unknown[];
+} | null;
+
+export type ThreadResponse =
+  | { readonly id: number; readonly result: unknown }
+  | { readonly id: number; readonly error: string }
+  | { readonly cannotLoad: string };
+
+function serve(port: NonNullable<typeof parentPort>): void {
+  const respond = (response: ThreadResponse): void => port.postMessage(response);
+  let connection: Connection;
+  try {
+    connection = new Connection(workerData as Location);
+  } catch (error) {
+    return respond({ cannotLoad: (error as Error).message });
+  }
+  port.on('message', (request: ThreadRequest) => {
+    if (request === null) return void connection.close().then(() => port.close());
+    const { id, name, args } = request;
+    connection.run(name, args).then(
+      (result) => respond({ id, result }),
+      ({ message }: Error) => respond({ id, error: message }),
+    );
+  });
+}
+
+serve(parentPort!);

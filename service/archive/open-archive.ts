@@ -1,0 +1,119 @@
+import { clearTimeout, performance, setTimeout, wallClockMs } from '../../runtime/node/real-time.js';
+import type { Gap } from '../client/node-archive.js';
+import type { ArchiveLimits } from '../config/history-limits.js';
+import type { Log } from '../log/log.js';
+import type { Call } from './database/operations.js';
+import { Follower } from './follower.js';
+import { fillGapsFrom } from './gap-filling.js';
+import type { Peers } from './peers.js';
+import { StoreUnavailable, type Feed } from './store-feed.js';
+import { ArchiveNotLoaded } from './thread.js';
+
+/** While runs finish, the archive is pruned this often. An idle archive is pruned once an hour. */
+const PRUNE_BUSY_MS = 60_000;
+const PRUNE_IDLE_MS = 3_600_000;
+/** While a gap remains, the peers are asked at intervals that grow from the first to the second value. */
+const FILL_MIN_MS = 1_000;
+const FILL_MAX_MS = 60_000;
+
+export interface OpenArchiveOptions {
+  readonly feed: Feed;
+  readonly call: Call;
+  /** Undefined if no other member has an archive of its own. */
+  readonly peers: Pick<Peers, 'ask' | 'connected'> | undefined;
+  readonly limits: ArchiveLimits;
+  readonly hasSharedRevisions: boolean;
+  readonly log: Log;
+}
+
+/** The background work of an archive: following the store, pruning, and filling gaps. */
+export class OpenArchive {
+  readonly follower: Follower;
+  /** Resolves when the first try to catch up has ended, and the archive is within its limits. */
+  readonly opened: Promise<void>;
+  #pruneTimer: NodeJS.Timeout | undefined;
+  #pruneAtMs = Infinity;
+  #pruning: Promise<void> = Promise.resolve();
+  #fillTimer: NodeJS.Timeout | undefined;
+  #filling: Promise<void> = Promise.resolve();
+  #loggedFailure: string | undefined;
+  #isClosed = false;
+
+  constructor(private readonly options: OpenArchiveOptions) {
+    this.follower = new Follower({
+      ...options,
+      caughtUp: (gap) => this.#caughtUp(gap),
+      wrote: () => this.#pruneIn(PRUNE_BUSY_MS),
+      failed: (error) => this.#failed(error),
+    });
+    this.opened = this.follower.advance().then(() => this.#pruning);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.follower.close();
+    clearTimeout(this.#pruneTimer);
+    clearTimeout(this.#fillTimer);
+  }
+
+  #caughtUp(gap: Gap | undefined): void {
+    const { log } = this.options;
+    if (this.#loggedFailure !== undefined) log('info', 'archive-recovered');
+    this.#loggedFailure = undefined;
+    if (gap !== undefined) log('warn', 'archive-gap', { ...rangeOf(gap), reason: gap.reason });
+    this.#prune();
+    this.#fill(FILL_MIN_MS);
+  }
+
+  #failed(error: Error): void {
+    if (error instanceof ArchiveNotLoaded) return this.close();
+    // The node reports an outage of the store itself.
+    if (error instanceof StoreUnavailable) return;
+    if (error.message !== this.#loggedFailure) {
+      const effect = 'tasks keep running, and the archive catches up when it works again';
+      this.options.log('warn', 'archive-failed', { reason: error.message, effect });
+    }
+    this.#loggedFailure = error.message;
+    // Pruning may free the space that the archive lacks.
+    this.#pruneIn(PRUNE_BUSY_MS);
+  }
+
+  #pruneIn(delayMs: number): void {
+    if (this.#isClosed || this.#pruneAtMs <= performance.now() + delayMs) return;
+    clearTimeout(this.#pruneTimer);
+    this.#pruneAtMs = performance.now() + delayMs;
+    this.#pruneTimer = setTimeout(() => this.#prune(), delayMs).unref();
+  }
+
+  #prune(): void {
+    const { call, limits } = this.options;
+    this.#pruneAtMs = Infinity;
+    this.#pruneIn(PRUNE_IDLE_MS);
+    this.#pruning = this.#pruning
+      .then(async () => {
+        while (await call('prune', limits, wallClockMs()));
+      })
+      // The follower reports a database that does not work.
+      .catch(() => this.follower.advance());
+  }
+
+  #fill(retryMs: number): void {
+    const { peers, call, log } = this.options;
+    if (peers === undefined) return;
+    this.#filling = this.#filling.then(async () => {
+      clearTimeout(this.#fillTimer);
+      for (const peer of peers.connected()) {
+        const filled = await fillGapsFrom(peers, peer, call).catch(() => []);
+        for (const range of filled) log('info', 'archive-gap-filled', { ...rangeOf(range), peer });
+        if (filled.length > 0) this.#prune();
+      }
+      const coverage = await call('coverage').catch(() => undefined);
+      if (this.#isClosed || coverage?.gaps.length === 0) return;
+      this.#fillTimer = setTimeout(() => this.#fill(Math.min(2 * retryMs, FILL_MAX_MS)), retryMs).unref();
+    });
+  }
+}
+
+function rangeOf({ fromMs, toMs }: Omit<Gap, 'reason'>): { readonly from: string; readonly to: string } {
+  return { from: new Date(fromMs).toISOString(), to: new Date(toMs).toISOString() };
+}

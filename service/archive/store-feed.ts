@@ -1,0 +1,138 @@
+import {
+  COORDINATOR_ACTOR,
+  type KeyValue,
+  type Operation,
+  type OperationResult,
+} from '../../protocols/coordinator/index.js';
+import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
+import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import type { Message, PlainObject } from '../../runtime/schema/data.js';
+import {
+  consumePage,
+  foundIn,
+  KEYS,
+  nextPage,
+  prunedRunsIn,
+  startScan,
+  withoutPages,
+  type PrunedRuns,
+} from '../../scheduler/store/index.js';
+import { FOLLOWER_CLIENT, RELAY_ACTOR, type Taken } from './relay.js';
+
+const TIMEOUT_MS = 10_000;
+const PAGE_MAX = 1_000;
+
+/** The store cannot be read at the moment, for example during an election. The archive itself is not at fault. */
+export class StoreUnavailable extends Error {}
+
+/** What the archive reads from the store. Methods reject with `StoreUnavailable`. */
+export interface Feed {
+  /** Starts a new watch of the finished runs, and calls `changed` whenever `take` has something new. */
+  follow(changed: () => void): void;
+  unfollow(): void;
+  take(): Promise<Omit<Taken, 'type'>>;
+  /** Yields the store's finished runs in pages. */
+  scan(): AsyncIterable<readonly KeyValue[]>;
+  /** Undefined if retention has not recorded any deletion. */
+  pruned(): Promise<PrunedRuns | undefined>;
+  /** The store's current revision. */
+  revision(): Promise<number>;
+  /** The revision at which the newest run in the store ended. 0 if there is none, or the store cannot sort. */
+  newestRevision(): Promise<number>;
+}
+
+type ReadAnswer = Message & {
+  readonly revision?: number;
+  readonly results?: readonly OperationResult[];
+  readonly error?: string;
+};
+
+export class StoreFeed implements Feed {
+  readonly #client: LocalClient;
+  readonly #waiting = new Map<number, (answer: Message | undefined) => void>();
+  #changed: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(node: Pick<RunningNode, 'connect'>) {
+    this.#client = node.connect((questionId, message) => {
+      if (message.type === 'runs-waiting') this.#changed?.();
+      else this.#waiting.get(questionId)?.(message);
+    }, FOLLOWER_CLIENT);
+  }
+
+  follow(changed: () => void): void {
+    this.#changed = changed;
+    if (!this.#isClosed) this.#client.ask(RELAY_ACTOR, { type: 'follow' });
+  }
+
+  unfollow(): void {
+    if (!this.#isClosed) this.#client.ask(RELAY_ACTOR, { type: 'unfollow' });
+  }
+
+  async take(): Promise<Taken> {
+    const answer = await this.#ask(RELAY_ACTOR, { type: 'take' });
+    if (answer?.type === 'taken') return answer as Taken;
+    throw new StoreUnavailable('the node did not respond');
+  }
+
+  async *scan(): AsyncGenerator<readonly KeyValue[]> {
+    for (let reading = startScan([KEYS.doneExecutions]); ;) {
+      const { results, error } = await this.#read(nextPage(reading));
+      if (results !== undefined) {
+        const { entries, rest } = consumePage(reading, results);
+        yield entries;
+        if (rest === undefined) return;
+        reading = { ...rest, size: Math.min(rest.size, PAGE_MAX) };
+      } else if (error === 'invalid') reading = withoutPages(reading) ?? fail(error);
+      // A page that exceeds the size of a message never arrives.
+      else reading = error === 'unknown' && reading.size > 1 ? { ...reading, size: 1 } : fail(error);
+    }
+  }
+
+  async pruned(): Promise<PrunedRuns | undefined> {
+    const { results, error } = await this.#read([{ kind: 'get', key: KEYS.pruned }]);
+    return prunedRunsIn(foundIn(results?.[0] ?? fail(error)));
+  }
+
+  async revision(): Promise<number> {
+    const { revision, error } = await this.#read([{ kind: 'get', key: KEYS.pruned }]);
+    return revision ?? fail(error);
+  }
+
+  async newestRevision(): Promise<number> {
+    const sort = { by: 'create', order: 'descending' } as const;
+    const newest = { kind: 'range', prefix: KEYS.doneExecutions, limit: 1, keysOnly: true, sort } as const;
+    const { results: [result] = [], error } = await this.#read([newest]);
+    if (result?.kind === 'range') return result.found[0]?.createRevision ?? 0;
+    return error === 'invalid' ? 0 : fail(error);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#client.close();
+    for (const settle of this.#waiting.values()) settle(undefined);
+  }
+
+  async #read(operations: readonly Operation[]): Promise<ReadAnswer> {
+    return (await this.#ask(COORDINATOR_ACTOR, { type: 'read', operations })) ?? { type: 'failed', error: 'unknown' };
+  }
+
+  /** Resolves with undefined after a timeout. */
+  #ask(actor: string, request: Message & PlainObject): Promise<Message | undefined> {
+    if (this.#isClosed) fail('the node is stopping');
+    const questionId = this.#client.ask(actor, request);
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => settle(undefined), TIMEOUT_MS);
+      const settle = (answer: Message | undefined): void => {
+        clearTimeout(timer);
+        this.#waiting.delete(questionId);
+        resolve(answer);
+      };
+      this.#waiting.set(questionId, settle);
+    });
+  }
+}
+
+function fail(error = 'no response'): never {
+  throw new StoreUnavailable(`the cluster's store cannot be read (${error})`);
+}

@@ -1,0 +1,68 @@
+import { resumedCompensationId } from '../../scheduler/workflows/index.js';
+import type { SchedulerRequest } from '../../scheduler/requests/index.js';
+import { isRememberedKey } from '../../scheduler/retention/index.js';
+import type { NodeArchive } from './node-archive.js';
+import type { SchedulerReply } from './replies.js';
+import { searchRuns, type Listed } from './run-search.js';
+
+/* The requests that also cover runs which have left the store. The API actor knows only the store. */
+
+type Ask = (request: SchedulerRequest) => Promise<SchedulerReply>;
+type RequestOf<Type> = Extract<SchedulerRequest, { type: Type }>;
+
+class StoreFailure extends Error {
+  constructor(readonly reply: SchedulerReply) {
+    super('the store has not listed the runs');
+  }
+}
+
+export async function list(
+  ask: Ask,
+  archive: NodeArchive | undefined,
+  request: RequestOf<'list'>,
+): Promise<SchedulerReply> {
+  const { type, ...query } = request;
+  const listStore = async (fields: typeof query): Promise<Listed> => {
+    const reply = await ask({ type, ...fields });
+    if (reply.ok && reply.result.type === 'listed') return reply.result;
+    throw new StoreFailure(reply);
+  };
+  try {
+    return { ok: true, result: await searchRuns(listStore, archive, query) };
+  } catch (error) {
+    if (error instanceof StoreFailure) return error.reply;
+    throw error;
+  }
+}
+
+export async function show(ask: Ask, archive: NodeArchive, request: RequestOf<'show'>): Promise<SchedulerReply> {
+  const reply = await ask(request);
+  const execution = lacksRun(reply) ? await archive.find(request.executionId) : undefined;
+  return execution === undefined ? reply : { ok: true, result: { type: 'shown', execution } };
+}
+
+function lacksRun(reply: SchedulerReply): boolean {
+  if (!reply.ok || reply.result.type !== 'shown') return false;
+  return reply.result.execution === null || isRememberedKey(reply.result.execution);
+}
+
+export async function retry(ask: Ask, archive: NodeArchive, request: RequestOf<'retry-run'>): Promise<SchedulerReply> {
+  const { executionId, submissionId } = request;
+  const reply = await ask(request);
+  if (!reply.ok || reply.result.type !== 'not-retried' || !lacksRun(await ask({ type: 'show', executionId })))
+    return reply;
+  const archived = await archive.find(executionId);
+  if (archived === undefined) return reply;
+  const resumedId = resumedCompensationId(archived);
+  if (resumedId === undefined) return ask({ ...request, archived });
+  // A compensation may be resumed only once, and the store may have forgotten that it was.
+  const { id: taskId } = archived.task;
+  const { isCurrent, gaps } = await archive.search({ task: taskId, fromMs: archived.finishedMs, limit: 1 });
+  if (!isCurrent || gaps !== undefined) {
+    const reason = 'its compensation may already have been resumed, because the archive lacks some later runs';
+    return { ok: true, result: { type: 'not-retried', executionId, reason } };
+  }
+  if ((await archive.find(resumedId)) === undefined) return ask({ ...request, archived });
+  const duplicate = { submissionId, taskId, executionId: resumedId, generation: 0, isDuplicate: true };
+  return { ok: true, result: { type: 'accepted', ...duplicate } };
+}
