@@ -6,6 +6,10 @@ import { waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import { KEYS } from '../store/keys.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
+import { gossipCoordinator } from '../../protocols/gossip/index.js';
+import { schedulerActors } from '../program.js';
+import type { SchedulerRequest } from '../requests/messages.js';
+import { SingleNode } from '../single-node.fixture.js';
 
 it('an append is stored once, leaves the run unchanged, and is read back in pages', () => {
   const member = new DurableMember();
@@ -188,4 +192,22 @@ it('retention deletes the journal and the inbox with the run, and the inbox of a
   expect(member.read(KEYS.durable)).toHaveLength(5);
   member.skipMs(130_000);
   expect(member.read(KEYS.durable)).toEqual([]);
+});
+
+it('a gossip cluster refuses durable runs and signals with the reason', () => {
+  const node = new SingleNode(gossipCoordinator, ...schedulerActors(gossipCoordinator.guarantees, {}));
+  node.passMs(3_000, 50);
+  const request = (message: SchedulerRequest) => node.ask('n1/scheduler', message);
+  const reason = expect.stringContaining('a gossip cluster has none');
+  expect(request({ type: 'submit', submissionId: 'a', task: ORDER })).toMatchObject({ reason });
+  const signal = { id: 's', name: 'go', value: null };
+  expect(request({ type: 'signal', executionId: 'mail=b', signal })).toMatchObject({ reason });
+  request({ type: 'submit', submissionId: 'b', task: MAIL });
+  node.passMs(500, 10);
+  const durable = { kind: 'suspended', seen: 0, untilMs: 0 };
+  node.node.node.workDone(node.node.works[0]!.workId, { ok: false, error: '', mayHaveHappened: false, durable });
+  node.passMs(100, 10);
+  expect(request({ type: 'show', executionId: 'mail=b' })).toMatchObject({
+    execution: { state: 'FAILED', history: [{ detail: reason }] },
+  });
 });

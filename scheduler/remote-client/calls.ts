@@ -37,13 +37,29 @@ export function sendCalls(port: RemoteWorkerPort, worker: RemoteWorker, handle: 
   const calls: JournalCall[] = [];
   let length = 0;
   for (const key of worker.unsentCalls) {
-    if (length >= SESSION_LIMITS.batchLength || calls.length >= SESSION_LIMITS.batchItems) break;
+    if (length >= SESSION_LIMITS.batchLength || calls.length >= worker.resultsMax) break;
     worker.unsentCalls.delete(key);
     const { call } = worker.calls.get(key)!;
     length += jsonLength(call);
     calls.push(call);
   }
   send(port, worker, { type: 'call', ...handle, calls }, worker.leaseMs);
+}
+
+/** Sends the calls one at a time, so that only the invalid one fails. */
+export function callsRefused(
+  port: RemoteWorkerPort,
+  worker: RemoteWorker,
+  calls: readonly JournalCall[],
+  message: string,
+): void {
+  worker.resultsMax = 1;
+  for (const call of calls) {
+    const { executionId, fencingToken, callId } = call;
+    if (calls.length === 1)
+      takeReply(port, worker, { kind: 'refused', executionId, fencingToken, callId, code: 'invalid', message });
+    else if (worker.calls.has(callKey(call))) worker.unsentCalls.add(callKey(call));
+  }
 }
 
 export function takeReply(port: RemoteWorkerPort, worker: RemoteWorker, reply: JournalReply): void {

@@ -72,7 +72,14 @@ export function send(
 ): void {
   const sentMs = port.nowMs();
   const items = request.type === 'report' ? workIds.length + (request.progress?.length ?? 0) : 0;
-  worker.pending.set(++worker.lastId, { type: request.type, sentMs, deadlineMs: sentMs + timeoutMs, workIds, items });
+  worker.pending.set(++worker.lastId, {
+    type: request.type,
+    sentMs,
+    deadlineMs: sentMs + timeoutMs,
+    workIds,
+    items,
+    ...(request.type === 'call' && { calls: request.calls }),
+  });
   port.send(worker.lastId, worker.failover.current, request);
 }
 

@@ -4,7 +4,7 @@ import { SESSION_LIMITS } from './limits.js';
 import type { RefusalCode, WorkerCommand, WorkerResponse } from './protocol.js';
 import { disconnect, timeoutMsOf } from './requests.js';
 import type { HeldAttempt, PendingRequest, RemoteWorker, RemoteWorkerPort } from './state.js';
-import { dropCalls, takeReply } from './calls.js';
+import { callsRefused, dropCalls, takeReply } from './calls.js';
 
 export function handleResponse(
   port: RemoteWorkerPort,
@@ -34,8 +34,12 @@ export function handleResponse(
     case 'refused':
       if (request.type === 'report' && response.code === 'invalid')
         return reportRefused(worker, request, response.message);
+      if (request.calls !== undefined && response.code === 'invalid')
+        return callsRefused(port, worker, request.calls, response.message);
       return requestFailed(port, worker, response.code, response.message);
     case 'called':
+      if (worker.unsent.size + worker.unsentCalls.size === 0) worker.resultsMax = SESSION_LIMITS.batchItems;
+      return;
     case 'closed':
       return;
   }

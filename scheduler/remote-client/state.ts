@@ -75,6 +75,8 @@ export interface PendingRequest {
   readonly workIds: readonly number[];
   /** For a report: the number of results and progress values. */
   readonly items: number;
+  /** For a `call`: its calls. */
+  readonly calls?: readonly JournalCall[];
 }
 
 /** The state of a remote worker. It holds only data, so an actor can keep it. Times are monotonic. */
@@ -104,7 +106,7 @@ export interface RemoteWorker {
   readonly calls: Map<string, { readonly workId: number; readonly call: JournalCall }>;
   /** The keys of the calls that have to be sent. */
   readonly unsentCalls: Set<string>;
-  /** Limits the results in a report. It is 1 while the worker looks for a result that the member refuses. */
+  /** Limits the results or calls in a request. It is 1 while the worker looks for one that the member refuses. */
   resultsMax: number;
   readonly pending: Map<number, PendingRequest>;
   /** The last request id or work id. */

@@ -1,6 +1,7 @@
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
+import type { Random } from '../../../runtime/ports.js';
 import { RUNNER_ACTOR } from '../../../scheduler/model/index.js';
-import type { NodePlan, Scenario } from '../../../sim/index.js';
+import type { NodePlan, PlannedFault, Scenario } from '../../../sim/index.js';
 import { withDurableProperties } from '../../scheduler/durable/properties.js';
 import { runningScripts } from '../../scheduler/durable/scripted-executor.js';
 import { drawDurableWork, DURABLE_CLIENT, durableClient } from '../../scheduler/durable/workload.js';
@@ -11,11 +12,30 @@ import { oneIn } from '../../scheduler/workloads/draws.js';
 import { withOptions } from './any-coordinator.js';
 import { schedulerRemoteEtcdScenario, schedulerRemoteLeaseScenario, schedulerRemoteRaftScenario } from './remote.js';
 
+const FAULT_MS = 10_000;
+const HEAL_MS = 20_000;
+
 const properties = withDurableProperties(withSessionProperties(simulatedProperties(raftCoordinator.guarantees)));
+
+/**
+ * Delays a worker's messages from the start of a step for about as long as a takeover needs. Its append then arrives
+ * while the next attempt is running the same step.
+ */
+function drawLateAppends(random: Random): readonly PlannedFault[] {
+  return Array.from({ length: random.between(0, 2) }, (_, n) => ({
+    name: `late-append-${n}`,
+    fault: 'hold',
+    at: { on: 'script-step-started', occurrence: random.between(1, 40) },
+    target: { kind: 'observer' },
+    forMs: random.between(1_800, 3_600),
+    params: { order: 'sent' },
+  }));
+}
 
 /** Runs scripted durable functions on remote workers, and in most seeds also on the members. */
 function durableOn(remote: Scenario): Scenario {
-  const { programs, faults, faultMs } = remote;
+  const { programs } = remote;
+  const faults = remote.faults === 'none' ? {} : remote.faults;
   return Object.freeze<Scenario>({
     ...remote,
     name: remote.name.replace('remote', 'durable'),
@@ -31,13 +51,19 @@ function durableOn(remote: Scenario): Scenario {
       const members = nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
       const client: NodePlan = { id: DURABLE_CLIENT, program: 'durable-client', role: 'client', params: members };
       const redeploys = drawn.workload.filter(({ message }) => message.type === 'redeploy');
-      const workload = [...drawDurableWork(random, faultMs), ...redeploys].sort(
+      const workload = [...drawDurableWork(random, FAULT_MS), ...redeploys].sort(
         (left, right) => left.atMs - right.atMs,
       );
       return { nodes: nodes.toSpliced(-1, 0, client), workload };
     },
+    faultMs: FAULT_MS,
+    healMs: HEAL_MS,
     faults: {
-      ...(faults === 'none' ? {} : faults),
+      ...faults,
+      scripted: (setup, random) => [
+        ...faults.scripted!(setup, random).filter(({ at }) => !('ms' in at) || at.ms < FAULT_MS),
+        ...drawLateAppends(random),
+      ],
       reactTo: ['script-step-started', 'script-appended', 'script-suspended', 'signal-accepted', 'conductor-active'],
     },
     simulateWork: simulateTaskWork,

@@ -21,6 +21,8 @@ interface ScriptedAttempt {
   records: ScriptRecord[];
   loaded?: { readonly length: number; readonly signals: readonly string[] };
   readonly steps: Pick<ScriptRecord, 'kind' | 'index'>[];
+  /** Why a call was refused as invalid. */
+  refusal?: string;
   wait?: { readonly atMs: number; readonly untilMs?: number; readonly childId?: string };
 }
 
@@ -40,6 +42,7 @@ const TYPES = Object.freeze([
   'script-step-started',
   'script-appended',
   'script-suspended',
+  'script-refused',
   'message-sent',
   'signal-accepted',
 ] as const);
@@ -72,7 +75,8 @@ class ScriptLog implements Observer {
         attempt.loaded = { length: fact.records.length, signals: fact.signals };
       } else if (fact.type === 'script-appended') attempt.records[fact.at] = fact.record;
       else if (fact.type === 'script-step-started') attempt.steps.push(fact);
-      else attempt.wait = { ...fact, atMs };
+      else if (fact.type === 'script-suspended') attempt.wait = { ...fact, atMs };
+      else if (fact.code === 'invalid') attempt.refusal = fact.message;
     }
   }
 }
@@ -124,10 +128,13 @@ const recordedStepsNeverRunAgain = ofEachPair((earlier, later) =>
 );
 
 /** Once an attempt has read the journal, no earlier attempt can add to it. */
-const journalsHaveOneWriter = ofEachPair(({ token, records }, later) =>
-  records.length > (later.loaded?.length ?? Infinity)
-    ? `token ${token} has ${records.length} records, but token ${later.token} read only ${later.loaded!.length}`
-    : undefined,
+const journalsHaveOneWriter = ofEachRun(({ attempts }) =>
+  firstViolation(attempts, ({ token, scope, loaded }) => {
+    if (loaded === undefined) return undefined;
+    const unread = attempts.flatMap((other) => (other.scope === scope ? other.records.slice(loaded.length) : []));
+    const late = unread.find((record) => record.token < token);
+    return late && `token ${late.token} appended a record after token ${token} had read ${loaded.length} records`;
+  }),
 );
 
 /** Lists the signal in each distinct record. */
@@ -145,7 +152,7 @@ const signalsAreNotLost = ofEachRun((run) => {
     const blind = run.attempts.find(
       ({ startedMs, loaded }) => startedMs > acceptedMs && loaded?.signals.includes(signal) === false,
     );
-    // The newest attempt is the only one that cannot have been overtaken by a record that no attempt has seen.
+    // Until the last attempt has read the journal, the signal may be in a record that no attempt knows.
     if (blind === undefined || received.includes(signal) || run.attempts.at(-1)!.loaded === undefined) return undefined;
     return `signal ${signal} was confirmed at ${Math.round(acceptedMs)} ms, but token ${blind.token} did not find it`;
   });
@@ -220,12 +227,7 @@ const runsWakeForMessages = ofEachRun(({ executionId, attempts, accepted }, { lo
 });
 
 /** A script makes only valid calls. */
-function callsAreAccepted(): Monitor {
-  const monitor = watching(['script-refused'], ({ executionId, code, message }) =>
-    code === 'invalid' ? `${executionId}: ${message}` : undefined,
-  );
-  return { ...monitor, isTripwire: true };
-}
+const callsAreAccepted = ofEachRun(({ attempts }) => firstViolation(attempts, ({ refusal }) => refusal));
 
 function attemptFenced(): Lookout {
   return watching(['script-refused'], ({ code }) => code === 'lost');

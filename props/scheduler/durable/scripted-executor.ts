@@ -127,7 +127,8 @@ function takeReply(context: ScriptContext, state: State, attempt: Attempt, reply
         signals: attempt.inbox.flatMap((one) => signalIn(one) ?? []),
       });
     }
-    send(context, attempt, { kind: 'inbox', after: attempt.seen, wait: attempt.isLoaded });
+    if (!attempt.isLoaded || isListening(attempt))
+      send(context, attempt, { kind: 'inbox', after: attempt.seen, wait: attempt.isLoaded });
   } else {
     const { record: fields, changes, pauses } = attempt.busyWith!;
     const record = { ...fields, token: work.fencingToken };
@@ -137,6 +138,11 @@ function takeReply(context: ScriptContext, state: State, attempt: Attempt, reply
     if (pauses) return stop(context, state, attempt, { kind: 'paused', seen: attempt.seen });
   }
   proceed(context, state, attempt, false);
+}
+
+/** Some scripts ignore the messages that arrive while they run, so that messages often race with a suspension. */
+function isListening({ script }: Attempt): boolean {
+  return script.length % 2 === 0 || script.some((one) => one.op === 'receive' && one.holdsSlot === true);
 }
 
 function proceed(context: ScriptContext, state: State, attempt: Attempt, hasLingered: boolean): void {

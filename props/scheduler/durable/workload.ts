@@ -22,7 +22,7 @@ export type MessageObservation =
   | { readonly type: 'signal-accepted'; readonly executionId: string; readonly signal: string };
 
 export const DURABLE_CLIENT = 'c3';
-const RUNS = 12;
+const RUNS = 10;
 
 /** Draws scripted runs, enough signals for all their waits, and cancellations. */
 export function drawDurableWork(random: Random, faultMs: number): readonly WorkItem[] {
@@ -72,7 +72,7 @@ function scriptedTask(random: Random, id: string, script: readonly Instruction[]
 }
 
 function drawScript(random: Random, id: string, isTop: boolean): readonly Instruction[] {
-  const step = (): Instruction => ({ op: 'step', ms: pick(random, [0, 0, 20, 300]) });
+  const step = (): Instruction => ({ op: 'step', ms: pick(random, [0, 20, 300, 800]) });
   const sleep = (): Instruction => ({ op: 'sleep', ms: random.between(0, 1_200) });
   const receive = (): Instruction =>
     oneIn(random, 3)

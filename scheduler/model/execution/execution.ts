@@ -5,7 +5,7 @@ import { LIMITS } from '../limits.js';
 import type { TaskDefinition } from '../task.js';
 import { DEFAULT_LEASE_MS } from '../fields.js';
 import { isRemoteWorker } from '../worker-messages.js';
-import { isSnoozing, snoozed } from './snooze.js';
+import { isSnoozing } from './snooze.js';
 import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
 import { shortened, type StepRun } from '../workflow/steps.js';
 import { isAnyToUndo } from '../workflow/tree.js';
@@ -143,7 +143,6 @@ function workerGone({ attempt, claim, task: { leaseMs } }: Execution): string {
  * Requeues a prefetched attempt that never started. The run keeps its due time, and runs even if `maxAttempts` is 1.
  */
 export function givenBack(execution: Execution, atMs: number, random: Random): Execution {
-  if (execution.task.durable === true) return snoozed(execution, atMs, 0);
   if (!hasHandOversLeft(execution)) return attemptFailed(execution, 'handed-over', atMs, GIVEN_BACK, random);
   return { ...ended(execution, 'PENDING', 'handed-over', atMs, GIVEN_BACK), finishedMs: 0 };
 }

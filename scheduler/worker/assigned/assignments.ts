@@ -7,7 +7,7 @@ import { VERSION_12 } from '../../model/cluster-versions.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
 import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/execution/execution.js';
 import type { Execution } from '../../model/execution/records.js';
-import { withSnoozes } from '../../model/execution/snooze.js';
+import { snoozed, withSnoozes } from '../../model/execution/snooze.js';
 import { observed, type SchedulerObservation } from '../../observations.js';
 import { startVersion } from '../../rollouts/choice.js';
 import { holdIn, type StoredHold } from '../../store/cancellation-hold.js';
@@ -196,6 +196,10 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
 
 /** Returns a prefetched attempt to the queue, so that a worker with a free slot can run it. */
 export function giveBack(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
-  const after = givenBack(attempt.execution, attemptTimeMs(context, state, attempt), context.random('retry-jitter'));
+  const { execution } = attempt;
+  const atMs = attemptTimeMs(context, state, attempt);
+  // A durable run starts any number of times, so this must not add to its history.
+  if (execution.task.durable === true) return machine.finish(context, state, attempt, snoozed(execution, atMs, 0));
+  const after = givenBack(execution, atMs, context.random('retry-jitter'));
   machine.finish(context, state, attempt, withEffect(after, false, hasReached(state.store, VERSION_12)));
 }
