@@ -1,4 +1,4 @@
-# Run with "promtool test rules alerts.test.yaml". Each test lists exactly the alerts that fire after 20 minutes.
+# Run with "promtool test rules alerts.test.yaml". Each test lists exactly the alerts that fire.
 rule_files: [alerts.yaml]
 tests:
   - name: no alert fires for a low failure rate, or in a cluster that never had a dispatcher
@@ -120,3 +120,36 @@ tests:
         exp_samples:
           - { labels: '{alertname="OrreryBreakerOpen"}', value: 1 }
           - { labels: '{alertname="OrreryAttemptsFail"}', value: 1 }
+  - name: a daily schedule has had no success for 26 hours, also after a restart, but weekly and paused ones are quiet
+    interval: 1h
+    input_series:
+      - {
+          series: 'orrery_task_last_success_timestamp_seconds{job="orrery",instance="n1",task="daily"}',
+          values: 0x24 _ 0x2,
+        }
+      - {
+          series: 'orrery_schedule_success_due_timestamp_seconds{job="orrery",instance="n1",task="daily"}',
+          values: 86400x24 _ 86400x2,
+        }
+      - {
+          series: 'orrery_task_last_success_timestamp_seconds{job="orrery",instance="n1",task="recovered"}',
+          values: 0x24 90000x2,
+        }
+      - {
+          series: 'orrery_schedule_success_due_timestamp_seconds{job="orrery",instance="n1",task="recovered"}',
+          values: 86400x24 172800x2,
+        }
+      - { series: 'orrery_task_last_success_timestamp_seconds{job="orrery",instance="n1",task="weekly"}', values: 0x27 }
+      - {
+          series: 'orrery_schedule_success_due_timestamp_seconds{job="orrery",instance="n1",task="weekly"}',
+          values: 604800x27,
+        }
+      - { series: 'orrery_task_last_success_timestamp_seconds{job="orrery",instance="n1",task="paused"}', values: 0x27 }
+    promql_expr_test:
+      - expr: count by (alertname, task) (ALERTS{alertstate="firing"})
+        eval_time: 26h
+        exp_samples: []
+      - expr: count by (alertname, task) (ALERTS{alertstate="firing"})
+        eval_time: 27h
+        exp_samples:
+          - { labels: '{alertname="OrreryNoSuccessFor26Hours",task="daily"}', value: 1 }

@@ -39,6 +39,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A run failed on its last attempt. Run "orrery task list --state failed" to see the reason.
+      # The second condition keeps weekly and paused schedules quiet: a run must have been due for two hours.
+      - alert: OrreryNoSuccessFor26Hours
+        expr: >-
+          time() - max by (job, task) (orrery_task_last_success_timestamp_seconds) > 26 * 3600
+          and time() - max by (job, task) (orrery_schedule_success_due_timestamp_seconds) > 2 * 3600
+        labels: { severity: critical }
+        annotations:
+          summary: The schedule {{ $labels.task }} has had no success for 26 hours. Run "orrery schedule show" and "orrery task logs".
       - alert: OrreryWorkerLost
         expr: >-
           sum by (job) (increase(orrery_executions_taken_back_total[15m])) > 0

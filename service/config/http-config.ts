@@ -23,6 +23,8 @@ export const httpServerSchema = z.preprocess(
     maxSessions: z.int().min(1).max(100_000).optional(),
     /** The rate limit per token for the messages of remote workers and producers. */
     messagesPerSecond: z.int().min(1).max(10_000_000).optional(),
+    /** The most tasks, and the most schedules, that get a `task` label of their own in the metrics. */
+    maxMetricTasks: z.int().min(0).max(10_000).optional(),
     /** Also serves the API over gRPC, on the host in `listen`, with the same tokens and certificate. */
     grpcPort: z.int().min(0).max(65_535).optional(),
   }),

@@ -4,11 +4,16 @@ import { certificateMetrics, nodeMetrics, type CertificateInUse } from '../metri
 import { loadPrometheus, ScrapedMetrics } from '../metrics/scraped-metrics.js';
 import { raftMetrics } from '../metrics/raft-metrics.js';
 import { schedulerMetrics } from '../metrics/scheduler-metrics.js';
+import { resultMetrics, type ResultSources } from '../metrics/result-metrics.js';
+import { SchedulerClient } from '../client/scheduler-client.js';
+import { DEFAULT_MAX_METRIC_TASKS } from '../config/http-defaults.js';
+import { allSchedules } from '../definitions/declared-schedules.js';
 
 /** Collects Prometheus metrics and serves them at /metrics. The route returns 501 if prom-client is missing. */
 export function metricsPart(
   findOutage: () => string | undefined,
   certificates: readonly CertificateInUse[] = [],
+  maxTasks = DEFAULT_MAX_METRIC_TASKS,
 ): { readonly part: NodePart; readonly route: Route } {
   const route = { path: '/metrics', purpose: 'read' } as const;
   const library = loadPrometheus();
@@ -18,14 +23,23 @@ export function metricsPart(
   const metrics = new ScrapedMetrics(library, register);
   certificateMetrics(metrics, certificates);
   const raft = raftMetrics(metrics);
-  const scheduler = schedulerMetrics(metrics);
+  const scheduler = schedulerMetrics(metrics, maxTasks);
+  let client: SchedulerClient | undefined;
   return {
     part: {
       observed(record) {
         if (record.observation.type.startsWith('raft-')) raft(record);
         else scheduler(record);
       },
-      started: (node) => nodeMetrics(metrics, node, findOutage),
+      started(node) {
+        nodeMetrics(metrics, node, findOutage);
+        const sources: ResultSources = {
+          schedules: () => allSchedules((request) => (client ??= new SchedulerClient(node, findOutage)).ask(request)),
+          lastSuccesses: async () => undefined,
+        };
+        resultMetrics(metrics, sources, maxTasks);
+      },
+      close: async () => client?.close(),
     },
     route: {
       ...route,

@@ -66,7 +66,7 @@ export class ServedNode {
   }
 
   url(protocol: 'http' | 'grpc' = 'http'): URL {
-    const { scheme, address } = this.logged.find(({ message }) => message === `${protocol}-listens`) ?? {};
+    const { scheme, address } = this.logged.findLast(({ message }) => message === `${protocol}-listens`) ?? {};
     return new URL(`${scheme}://${address}`);
   }
 
@@ -79,8 +79,12 @@ export class ServedNode {
     });
   }
 
-  async remove(): Promise<void> {
+  async stop(): Promise<void> {
     await this.#running?.stop();
+  }
+
+  async remove(): Promise<void> {
+    await this.stop();
     rmSync(this.folder, { recursive: true, force: true });
   }
 }

@@ -1,5 +1,6 @@
 import type { AttemptFields, AttemptOutcome } from '../../scheduler/index.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
+import type { TaskMetrics } from './task-metrics.js';
 
 /** Histogram buckets, from 10 ms to an hour. */
 const DURATION_SECONDS = [0.01, 0.05, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600];
@@ -15,7 +16,10 @@ export class AttemptMetrics {
   readonly #snoozes;
   readonly #countDuration;
 
-  constructor(metrics: ScrapedMetrics) {
+  constructor(
+    metrics: ScrapedMetrics,
+    private readonly tasks: TaskMetrics,
+  ) {
     this.#started = metrics.tally('orrery_attempts_started_total', 'Attempts started on this node.');
     this.#snoozes = metrics.tally('orrery_attempts_snoozed_total', 'Attempts snoozed on this node.');
     metrics.gauge('orrery_attempts_running', 'Attempts currently running on this node.', () => this.#startedUs.size);
@@ -52,6 +56,8 @@ export class AttemptMetrics {
     if (sinceUs !== undefined || outcome === 'handed-over') this.#ended[outcome]++;
     if (sinceUs === undefined) return;
     this.#startedUs.delete(executionId);
-    this.#countDuration((atUs - sinceUs) / 1e6);
+    const seconds = (atUs - sinceUs) / 1e6;
+    this.#countDuration(seconds);
+    if (outcome !== 'preempted') this.tasks.count(executionId, outcome, seconds);
   }
 }

@@ -18,10 +18,18 @@ async function startCluster(nodes: NodeProcesses): Promise<readonly string[]> {
     nodes.folder,
     NODES.map((node) => ({ node, hosts: [] })),
   );
+  const tasks = [{ id: 'often', schedule: { every: '1s' }, run: { shell: 'true' } }];
+  writeFileSync(join(nodes.folder, 'often.json'), JSON.stringify({ tasks }));
+  const executors = { shell: { enabled: true, directory: '.' } };
   const targets: string[] = [];
   for (const node of NODES) {
     const http = `127.0.0.1:${await freePort()}`;
-    nodes.amend(node, { http, tls: { ca: 'ca.pem', cert: `${node}.pem`, key: `${node}.key` } });
+    nodes.amend(node, {
+      http,
+      executors,
+      tasks: 'often.json',
+      tls: { ca: 'ca.pem', cert: `${node}.pem`, key: `${node}.key` },
+    });
     targets.push(http);
   }
   nodes.start(...NODES);

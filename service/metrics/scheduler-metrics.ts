@@ -2,6 +2,7 @@ import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { SchedulerObservation } from '../../scheduler/index.js';
 import { AttemptMetrics } from './attempt-metrics.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
+import { TaskMetrics } from './task-metrics.js';
 
 function countersOf(metrics: ScrapedMetrics) {
   const counter = metrics.tally.bind(metrics);
@@ -32,14 +33,15 @@ function countersOf(metrics: ScrapedMetrics) {
  * Scheduler metrics, computed from this node's events. Each event is counted on only one node, so the metrics can be
  * summed across nodes.
  */
-export function schedulerMetrics(metrics: ScrapedMetrics): (record: ObservedRecord) => void {
+export function schedulerMetrics(metrics: ScrapedMetrics, maxTasks: number): (record: ObservedRecord) => void {
   const counters = countersOf(metrics);
   const is = { planner: 0, dispatcher: 0 };
   let version = 0;
   metrics.gauge('orrery_planner', '1 if this node is the planner of schedules, and otherwise 0.', () => is.planner);
   metrics.gauge('orrery_dispatcher', '1 if this node is the dispatcher, and otherwise 0.', () => is.dispatcher);
   metrics.gauge('orrery_cluster_version', 'The current cluster version.', () => version);
-  const attempts = new AttemptMetrics(metrics);
+  const tasks = new TaskMetrics(metrics, maxTasks);
+  const attempts = new AttemptMetrics(metrics, tasks);
   return (record) => {
     const event = record.observation as SchedulerObservation;
     switch (event.type) {
@@ -61,6 +63,7 @@ export function schedulerMetrics(metrics: ScrapedMetrics): (record: ObservedReco
       case 'execution-taken-back':
       case 'execution-reaped':
         add(counters.failed, event.state === 'FAILED' ? 1 : 0);
+        tasks.count(event.executionId, 'lost', 0);
         return add(counters.takenBack);
       case 'report-refused':
         add(counters.refused);

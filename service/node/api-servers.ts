@@ -60,7 +60,7 @@ export function apiServerParts(
   };
   const site = siteAt(listen.port);
   const inUse = [peerCertificates, site.certificates].filter((files) => files !== undefined);
-  const metrics = metricsPart(findOutage, inUse);
+  const metrics = metricsPart(findOutage, inUse, config.http.maxMetricTasks);
   const { part, verbs } = verbsPart(status, findOutage);
   const changes = changesPart(verbs);
   const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
