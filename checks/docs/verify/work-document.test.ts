@@ -16,6 +16,7 @@ const PAGES = [
   'docs/scheduler/work.md',
   'docs/scheduler/workers.md',
   'docs/scheduler/failures.md',
+  'docs/scheduler/notifications.md',
   'docs/operating.md',
   'docs/operating/healing.md',
   'docs/operating/cluster.md',
@@ -38,5 +39,5 @@ it('the definitions and configurations that the pages show are taken as they sta
     else expect(readConfig(file).node).toBe('n1');
     read.configurations += isDefinitions ? 0 : 1;
   }
-  expect(read).toEqual({ definitions: 13, configurations: 5 });
+  expect(read).toEqual({ definitions: 15, configurations: 5 });
 });
