@@ -1,4 +1,5 @@
 import type { Retry } from '../../scheduler/index.js';
+import type { RunLogger } from '../executors/run-logger.js';
 import type { Stored } from '../values/stored.js';
 
 /** The argument of a step's function, and the second argument of its `undo`. */
@@ -20,6 +21,8 @@ export interface StepContext {
   readonly fencingToken: number;
   /** The attempt number, starting at 1. An attempt that a crash interrupted is repeated with the same number. */
   readonly attempt: number;
+  /** Writes to the log of the run. */
+  readonly log: RunLogger;
 }
 
 /** How a step or a compensation is retried, and how long each attempt may take. */
@@ -79,6 +82,9 @@ export interface CallOptions<Result = unknown> extends UndoOptions<Result> {
 export interface DurableContext {
   /** The id of this run. */
   readonly id: string;
+
+  /** Writes to the log of the run. It is silent during a replay, so a line is repeated only after a crash. */
+  readonly log: RunLogger;
 
   /**
    * Calls `work` and records its result. A recorded step never runs again. If the worker dies before the result is

@@ -101,6 +101,19 @@ test('a draining worker finishes the running step, and leaves the next one to an
   expect(await journal.execute(body)).toEqual({ type: 'returned', value: [true, 2] });
 });
 
+test('a replay does not repeat the lines of run.log', async () => {
+  const info = vi.fn();
+  const journal = new TestJournal();
+  const body = async (run: DurableContext) => {
+    run.log.info('before');
+    await run.step('a', ({ log }) => log.info('inside'));
+    await run.sleep('nap', { ms: 5 });
+    run.log.info('after', 5);
+  };
+  for (const nowMs of [1, 2, 6]) await journal.execute(body, { log: { ...console, info }, nowMs: () => nowMs });
+  expect(info.mock.calls).toEqual([['before'], ['inside'], ['after', 5]]);
+});
+
 test('describeJournal gives the state of each step', async () => {
   const journal = new TestJournal();
   await journal.execute(async (run) => {

@@ -100,7 +100,7 @@ export class Launcher {
     const { port, options } = this;
     const startedMs = this.#nowMs();
     const idempotencyKey = `${port.idempotencyKey}+${encodeURIComponent(operation.step)}${operation.kind === 'undo' ? '+undo' : ''}`;
-    const context = { idempotencyKey, fencingToken: port.fencingToken, attempt: operation.attempts + 1 };
+    const context = { idempotencyKey, fencingToken: port.fencingToken, log: port.log, attempt: operation.attempts + 1 };
     const attempt = new StepAttempt(labelOf(operation), port.runId, options.abortGraceMs, (end) => {
       this.#attempts.delete(attempt);
       this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);

@@ -1,3 +1,4 @@
+import { AttemptLogger } from '../executors/run-logger.js';
 import type { DurableContext } from './context.js';
 import type { Append, DurablePort, Outcome } from './port.js';
 import type { JournalRecord } from './records.js';
@@ -18,6 +19,7 @@ export class TestJournal {
       isResumed: fencingToken > 1,
       records: [...this.records],
       signal: new AbortController().signal,
+      log: new AttemptLogger(undefined),
       nowMs: () => 1_000,
       subscribe: () => undefined,
       append: (append) => {

@@ -1,5 +1,6 @@
 import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { StoredValue } from '../../scheduler/model/index.js';
+import type { RunLogger } from '../executors/run-logger.js';
 import type { AttemptOptions, CallOptions, DurableContext } from './context.js';
 import type { JournalRecord } from './records.js';
 
@@ -39,6 +40,7 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> {
   readonly records: readonly JournalRecord[];
   /** Aborted when the worker loses the run. A cancellation is a message instead. */
   readonly signal: AbortSignal;
+  readonly log: RunLogger;
   /** The cluster time. */
   nowMs(): number;
   /** Calls `listener` with each pending message now, and with each new message later. Repeats are ignored. */
@@ -64,7 +66,7 @@ export interface ExecutionOptions {
   /** Replaces the source of `run.random` and `run.uuid`. */
   readonly randomness?: Randomness;
   /** Wraps each attempt of a step or compensation. The test tools use it to watch the user's code. */
-  readonly aroundStep?: (attempt: () => unknown) => unknown;
+  readonly aroundStep?: ((attempt: () => unknown) => unknown) | undefined;
 }
 
 /** The result of compensating. It is absent if there was nothing to compensate. */

@@ -57,6 +57,11 @@ export class ReplayedFunction implements ContextHost {
     }
   }
 
+  /** Whether an earlier execution got further than this one has. */
+  get isReplaying(): boolean {
+    return this.#records < this.#storedRecords;
+  }
+
   /** Says which limit the journal has exceeded, if any. */
   get exceededLimit(): string | undefined {
     const { records, journalLength } = DURABLE_LIMITS;
@@ -117,7 +122,7 @@ export class ReplayedFunction implements ContextHost {
   patched(name: string): boolean {
     const known = this.#patches.get(name);
     if (known !== undefined) return known;
-    const isPatched = this.#records >= this.#storedRecords;
+    const isPatched = !this.isReplaying;
     this.#patches.set(name, isPatched);
     if (isPatched) this.listener.decided({ type: 'patch', name });
     return isPatched;

@@ -1,4 +1,5 @@
 import { LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
+import type { RunLogger } from '../executors/run-logger.js';
 import { ownerOfRunningCode } from '../process/user-code.js';
 import { encodeValue } from '../values/encode.js';
 import {
@@ -13,12 +14,13 @@ import {
 } from './arguments.js';
 import type { CallOptions, DurableContext, DurableStepOptions, UndoOptions } from './context.js';
 import type { Request, Undo } from './operation.js';
-import type { Randomness } from './port.js';
+import type { DurablePort, Randomness } from './port.js';
 import { StepAttempt } from './step-attempt.js';
 
 /** The side of an execution that the function talks to. */
 export interface ContextHost {
   readonly shouldContinueAsNew: boolean;
+  readonly isReplaying: boolean;
   request(name: string, request: Request): Promise<unknown>;
   nowMs(): number;
   /** Returns the value that the journal has for this call, or else makes and records one. */
@@ -36,14 +38,20 @@ const REAL_RANDOMNESS: Randomness = { random: () => Math.random(), uuid: () => c
 
 /** Builds the `run` argument. Its methods do not use `this`, so the function can destructure it. */
 export function runContextOf(
-  id: string,
+  { runId: id, log }: Pick<DurablePort, 'runId' | 'log'>,
   host: ContextHost,
   defaults: AttemptPolicy,
   randomness = REAL_RANDOMNESS,
 ): DurableContext {
   const request = (name: string, what: Request): Promise<never> => host.request(name, what) as Promise<never>;
+  const logAt =
+    (level: keyof RunLogger) =>
+    (...values: unknown[]): void => {
+      if (!host.isReplaying) log[level](...values);
+    };
   return {
     id,
+    log: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
     step: (name, work, options) => request(name, stepRequest(placeOf('step', name), work, options, defaults)),
     sleep: (name, duration) => request(name, sleepRequest(placeOf('sleep', name), duration)),
     waitFor(name: string, options: { readonly timeoutMs?: number } = {}) {

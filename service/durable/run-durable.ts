@@ -95,7 +95,7 @@ class Execution {
       this.#waits.receive(message);
       this.#changed();
     });
-    const context = runContextOf(port.runId, this.#function, defaults, this.options.randomness);
+    const context = runContextOf(port, this.#function, defaults, this.options.randomness);
     await this.#function.start(port.runId, () => durable(context));
     await this.#applyAll(port.records);
     // An earlier execution may have started these steps before it lost its worker.

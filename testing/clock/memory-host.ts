@@ -1,15 +1,19 @@
+import { EventEmitter } from 'node:events';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { virtualTime } from '../../runtime/node/real-time.js';
 import { SchedulerClient } from '../../service/client/scheduler-client.js';
 import type { DiskImage, SimulatedDisk } from '../../sim/disk/index.js';
 import type { NodeConfig } from '../../service/config/config.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
 import type { Log } from '../../service/log/log.js';
 import {
   startHostedNode,
   type ConfiguredNode,
   type ConfiguredNodeOptions,
 } from '../../service/node/configured-node.js';
+import { executeDurable } from '../../service/tasks/durable/execute.js';
+import { useEngine } from '../../service/tasks/durable/register.js';
 import type { NodeClient, SchedulerHost } from '../../service/tasks/embedded/host.js';
 import { submissionIds } from '../../service/tasks/requests.js';
 import { HandlerScope } from './handler-scope.js';
@@ -42,6 +46,8 @@ export class MemoryHost implements SchedulerHost {
   readonly maxPollMs = Infinity;
   readonly #disk: SimulatedDisk;
   readonly #generation: number;
+  /** Emits the reason of each pause of a durable run, under the id of the run. */
+  readonly #pauses = new EventEmitter().setMaxListeners(0);
   #log: Log = () => undefined;
   #hasWarnedOfWait = false;
 
@@ -67,9 +73,11 @@ export class MemoryHost implements SchedulerHost {
 
   async startNode(config: NodeConfig, options: ConfiguredNodeOptions): Promise<ConfiguredNode> {
     this.#log = options.log;
+    useEngine(executeDurable);
     const functions = new Map<string, TaskFunction>();
     const track = (): void => {
-      for (const [name, work] of options.functions ?? []) functions.set(name, this.handlers.tracking(work));
+      for (const [name, work] of options.functions ?? [])
+        functions.set(name, this.#noticingPauses(this.handlers.tracking(work)));
     };
     track();
     // With a journal setting, the node observes every change of a run. That wakes `result()` when a workflow ends.
@@ -98,12 +106,22 @@ export class MemoryHost implements SchedulerHost {
 
   /** In a test, advances the clock until the run has ended. In a handler or listener, only lets others advance it. */
   async awaitResult<Result>(runId: string, result: Promise<Result>): Promise<Result> {
-    const sinceMs = this.time.wallMs();
     if (virtualTime() === this.time) {
       let isPending = true;
       this.handlers.current()?.waitStarted({ isPending: () => isPending });
       return result.finally(() => (isPending = false));
     }
+    // The code cannot change while this scheduler is open, so a paused run would never end.
+    let stop!: (reason: string) => void;
+    const paused = new Promise<never>((_resolve, reject) => {
+      stop = (reason) => reject(new Error(`${runId} is paused: ${reason}`));
+    });
+    this.#pauses.on(runId, stop);
+    return this.#advanceUntilEnd(runId, Promise.race([result, paused])).finally(() => this.#pauses.off(runId, stop));
+  }
+
+  async #advanceUntilEnd<Result>(runId: string, result: Promise<Result>): Promise<Result> {
+    const sinceMs = this.time.wallMs();
     const leftMs = (): number => sinceMs + RESULT_MAX_MS - this.time.wallMs();
     if (await this.driver.advanceUntil(result, leftMs(), RESULT_WARNING_STEPS)) return result;
     if (leftMs() > 0 && !this.#hasWarnedOfWait) {
@@ -112,6 +130,18 @@ export class MemoryHost implements SchedulerHost {
     }
     if (await this.driver.advanceUntil(result, leftMs(), RESULT_MAX_STEPS - RESULT_WARNING_STEPS)) return result;
     throw new Error(await this.explainWait(runId, sinceMs));
+  }
+
+  #noticingPauses(work: TaskFunction): TaskFunction {
+    return async (input, context) => {
+      try {
+        return await work(input, context);
+      } catch (thrown) {
+        const failure = ClassifiedFailure.resultIn(thrown);
+        if (failure?.durable?.kind === 'paused') this.#pauses.emit(context.executionId, failure.error);
+        throw thrown;
+      }
+    };
   }
 
   #warnOfSlowIo(handler: string, ioWaitMs: number): void {

@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { queueMicrotask, nextTick } from '../../runtime/node/real-time.js';
-import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import { DURABLE, type TaskFunction } from '../../service/executors/function/function-executor.js';
 import { ownerOfRunningCode, type CodeOwner } from '../../service/process/user-code.js';
 
 /** How long the virtual clock stands still for one handler, in real milliseconds. */
@@ -81,7 +81,13 @@ export class RunningHandlers {
 
   /** Wraps a handler, so that its calls are tracked. */
   tracking(work: TaskFunction): TaskFunction {
-    return (input, context) => this.track(() => work(input, context));
+    return (input, context) => {
+      const durable = context[DURABLE];
+      if (durable === undefined) return this.track(() => work(input, context));
+      // A durable function itself waits only for the scheduler and for timers, so only its steps can hold the clock.
+      durable.aroundStep = (attempt) => this.track(attempt);
+      return work(input, context);
+    };
   }
 
   /** Tracks one call of a handler or a step. It must be called as user code. */

@@ -1,11 +1,11 @@
-import type { DurableFunction } from '../../service/durable/context.js';
+import type { AttemptOptions, DurableFunction } from '../../service/durable/context.js';
 import { declaredTasks } from '../../service/tasks/declared-tasks.js';
+import { stepDefaultsOf } from '../../service/tasks/durable/register.js';
 import type { Handler, TaskContext } from '../../service/tasks/handler.js';
 import { parsingInput, validInput } from '../../service/tasks/input.js';
 import type { Scheduler } from '../../service/tasks/scheduler.js';
 import type { TaskOptions } from '../../service/tasks/task-options.js';
 import { readTask, type AnySpec } from '../../service/tasks/task-spec.js';
-import type { AttemptOptions } from '../../service/durable/context.js';
 import type { Definition } from './memory-worker.js';
 import type { DefineDurable, Effect } from './options.js';
 
@@ -43,21 +43,13 @@ export async function withDeployment<Input, Result>(
 
 type Recorder = (name: string, code: unknown, base: Omit<Definition, 'durable'>, options: AttemptOptions) => void;
 
-function record(scheduler: Scheduler, method: string, recorder: Recorder): void {
-  const register = (Reflect.get(scheduler, method) ?? ((name: string) => ({ name }))) as (
-    ...args: unknown[]
-  ) => unknown;
+function record(scheduler: Scheduler, method: 'handle' | 'durable', recorder: Recorder): void {
+  const register = Reflect.get(scheduler, method) as (...args: unknown[]) => unknown;
   Reflect.set(scheduler, method, (task: string | AnySpec, code: unknown, given?: TaskOptions) => {
     const registered = register.call(scheduler, task, code, given);
     const { name, options, schema } = readTask(task, given);
-    const { retry: { atOnce, ...retry } = {}, timeoutMs } = options;
     const parse = parsingInput(schema, (input) => input) as (input: unknown) => unknown;
-    recorder(
-      name,
-      code,
-      { store: (input) => validInput(name, schema, input), parse },
-      { retry: { ...retry, ...(atOnce && { immediately: atOnce }) }, ...(timeoutMs !== undefined && { timeoutMs }) },
-    );
+    recorder(name, code, { store: (input) => validInput(name, schema, input), parse }, stepDefaultsOf(options));
     return registered;
   });
 }

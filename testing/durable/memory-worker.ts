@@ -4,6 +4,7 @@ import type { DurableFunction } from '../../service/durable/context.js';
 import type { Append, ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../../service/durable/port.js';
 import { runDurable } from '../../service/durable/run-durable.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
+import { AttemptLogger } from '../../service/executors/run-logger.js';
 import { inCleanContextOn } from '../../service/process/async-context.js';
 import { decodeValue } from '../../service/values/decode.js';
 import type { StoredValue } from '../../scheduler/model/index.js';
@@ -122,6 +123,7 @@ export class MemoryWorker {
       isResumed: run.executions++ > 0,
       records: [...run.records],
       signal,
+      log: new AttemptLogger(undefined),
       nowMs: () => this.clock.wallMs(),
       subscribe(listener) {
         execution.listener = listener;

@@ -1,5 +1,4 @@
 import type { DurableContext } from '../../service/durable/context.js';
-import type { Scheduler } from '../../service/tasks/scheduler.js';
 import type { DefineDurable, DurableTest, Effect } from './options.js';
 import { DurableTestFailed } from './report.js';
 import { runTrial, type Trial, type TrialPlan } from './trial.js';
@@ -8,11 +7,7 @@ export type Body<Result = unknown> = (run: DurableContext, effect: Effect) => Pr
 
 /** Defines the durable function `main`, which ignores its input. */
 export function defining<Result>(body: Body<Result>): DefineDurable<unknown, Result> {
-  return (scheduler: Scheduler, effect) =>
-    (scheduler as unknown as { durable: (...args: unknown[]) => never }).durable(
-      'main',
-      (_input: unknown, run: DurableContext) => body(run, effect),
-    );
+  return (scheduler, effect) => scheduler.durable('main', (_input: unknown, run) => body(run, effect)) as never;
 }
 
 export function trialOf<Result>(

@@ -28,6 +28,8 @@ const PHASE_MS = 60_000;
 const SPREADS_MS = Object.freeze([0, 300, 4_000]);
 /** With the default faults, about one seed in five interrupts no attempt. */
 const SEEDS_NEEDED = 10;
+/** There are at most 1,000 submissions, so the ids of their signals start above that. */
+const FOLLOW_UP_IDS = 1_000;
 
 const historyReader = historyReaderOf(runEnded);
 
@@ -50,7 +52,7 @@ const historyReader = historyReaderOf(runEnded);
 export function handlerScenario(application: URL | string, options: HandlerSimulation = {}): Scenario {
   const main = moduleFile('application', application);
   requireSimulation(options);
-  const { name = 'handlers', durationMs = DURATION_MS, healMs = PHASE_MS, check, properties = {} } = options;
+  const { name = 'handlers', durationMs = DURATION_MS, healMs = PHASE_MS, maxWaitMs, check, properties = {} } = options;
   const faultMs = options.faultMs ?? Math.max(PHASE_MS, durationMs);
   const epochMs = timeMsOf('now', options.now ?? START_OF_2026_MS);
   const workers = Array.from({ length: options.workers ?? 3 }, (_, index) => `n${index + 1}`);
@@ -72,7 +74,7 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
     worker: (node) => [
       ...schedulerRaftScenario.programs['member']!(node, memberParams(workers)),
       { name: 'history', definition: historyReader, params: null },
-      applicationProcess(main, { env: envOf(node), restart: options.restart }, { workers, isWorker: true }),
+      applicationProcess(main, { env: envOf(node), restart: options.restart }, { workers, isWorker: true, maxWaitMs }),
     ],
     service: (node) => [nodeProcess(services.get(node)!, { env: envOf(node) })],
     client: (node) => [
@@ -111,11 +113,16 @@ function faultsOf(options: HandlerSimulation, workerCount: number): SwarmOptions
   };
 }
 
-function requestOf({ task, input, options }: Submission, index: number): SubmitRun {
+function requestOf({ task, input, options, signals = [], cancelAtMs }: Submission, index: number): SubmitRun {
   const id = index + 1;
   try {
     const call = { input, options: { ...options, key: options?.key ?? `submission-${id}` } };
-    return { type: 'submit-run', id, task, call: encodeValue(call, `submit.${index}`, LIMITS.storedDepth + 1) };
+    const encoded = (value: unknown, path = '') => encodeValue(value, `submit.${index}${path}`, LIMITS.storedDepth + 1);
+    const followUps = [
+      ...signals.map(({ atMs = 0, ...signal }, at) => ({ atMs, call: encoded(signal, `.signals.${at}`) })),
+      ...(cancelAtMs === undefined ? [] : [{ atMs: cancelAtMs, call: encoded(null) }]),
+    ].map((followUp, at) => ({ ...followUp, id: id * FOLLOW_UP_IDS + at + 1 }));
+    return { type: 'submit-run', id, task, call: encoded(call), ...(followUps.length > 0 && { followUps }) };
   } catch (error) {
     throw new UsageError(thrownText(error));
   }

@@ -1,19 +1,28 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { StoredValue } from '../../scheduler/model/index.js';
+import { isTerminal, type StoredValue } from '../../scheduler/model/index.js';
 import { thrownText } from '../../service/process/user-code.js';
+import { executeDurable } from '../../service/tasks/durable/execute.js';
+import { useEngine } from '../../service/tasks/durable/register.js';
 import { withHost } from '../../service/tasks/embedded/with-host.js';
 import * as tasks from '../../service/tasks/index.js';
 import { requireSettings, withoutRemoteSettings } from '../../service/tasks/settings.js';
 import { decodeValue } from '../../service/values/decode.js';
 import type { Process } from '../../sim/process/process.js';
+import type { TestSignal } from '../durable/options.js';
 import { refuseConfiguredTasks } from './config-tasks.js';
 import { SUBMITTER, type SubmissionReply, type SubmitRun } from './messages.js';
+import { withShortWaits } from './short-waits.js';
 import type { SimulatedHost } from './simulated-host.js';
 
 interface Submittable {
   readonly name: string;
   submit(input: unknown, options: tasks.SubmitOptions): Promise<{ readonly id: string }>;
+}
+
+interface Defined {
+  readonly task: Submittable;
+  readonly scheduler: tasks.Scheduler;
 }
 
 /**
@@ -24,17 +33,18 @@ interface Submittable {
 export class SimulatedLibrary {
   readonly exports: object;
   /** The tasks and workflows that the application has defined. */
-  readonly #defined = new Map<string, Submittable>();
+  readonly #defined = new Map<string, Defined>();
 
   constructor(
     private readonly process: Process,
     private readonly host: SimulatedHost,
   ) {
+    useEngine(executeDurable);
     this.exports = { ...tasks, Scheduler: schedulerClass(process, host, this.#defined), inThread: inThreadOf(process) };
   }
 
   /** Submits a run through the application's own task, which has the options and the schema. */
-  async submit({ id, task, call }: SubmitRun): Promise<void> {
+  async submit({ id, task, call, runId }: SubmitRun): Promise<void> {
     if (!this.host.isWorking) return;
     const found = this.#defined.get(task);
     if (found === undefined) {
@@ -42,9 +52,10 @@ export class SimulatedLibrary {
       return this.#reply({ type: 'run-not-submitted', id, reason, isFinal: false });
     }
     const { value, types } = call as StoredValue;
-    const { input, options } = decodeValue(value, types) as { input: unknown; options: tasks.SubmitOptions };
+    const given = decodeValue(value, types);
     try {
-      this.#reply({ type: 'run-submitted', id, runId: (await found.submit(input, options)).id });
+      if (runId !== undefined) await followUp(found.scheduler.run(runId), given as TestSignal | null, `signal-${id}`);
+      this.#reply({ type: 'run-submitted', id, runId: runId ?? (await submitted(found.task, given)) });
     } catch (error) {
       if (!(error instanceof tasks.SchedulerUnavailable))
         this.#reply({ type: 'run-not-submitted', id, reason: thrownText(error), isFinal: true });
@@ -56,11 +67,22 @@ export class SimulatedLibrary {
   }
 }
 
-function schedulerClass(
-  process: Process,
-  host: SimulatedHost,
-  defined: Map<string, Submittable>,
-): typeof tasks.Scheduler {
+async function submitted(task: Submittable, call: unknown): Promise<string> {
+  const { input, options } = call as { input: unknown; options: tasks.SubmitOptions };
+  return (await task.submit(input, options)).id;
+}
+
+/** Sends a signal, or else cancels the run. A run may end before its signal arrives, which is not an error. */
+async function followUp(run: tasks.Run<unknown>, signal: TestSignal | null, key: string): Promise<void> {
+  try {
+    await (signal === null ? run.cancel() : run.signal(signal.name, signal.payload, { key }));
+  } catch (error) {
+    const state = error instanceof tasks.TaskRejected ? await run.state() : undefined;
+    if (state === undefined || !isTerminal(state)) throw error;
+  }
+}
+
+function schedulerClass(process: Process, host: SimulatedHost, defined: Map<string, Defined>): typeof tasks.Scheduler {
   class Scheduler extends tasks.Scheduler {
     constructor(settings: tasks.SchedulerSettings) {
       requireSettings(settings);
@@ -74,11 +96,13 @@ function schedulerClass(
       return { taken: [], needRestart: [] };
     }
   }
-  for (const method of ['handle', 'task', 'workflow'] as const) {
+  for (const method of ['handle', 'task', 'workflow', 'durable'] as const) {
     const define = Reflect.get(tasks.Scheduler.prototype, method) as (...args: unknown[]) => Submittable;
     Reflect.set(Scheduler.prototype, method, function (this: Scheduler, ...args: unknown[]) {
+      const { maxWaitMs } = host.membership;
+      if (method === 'durable' && maxWaitMs !== undefined) args[1] = withShortWaits(args[1], maxWaitMs);
       const task = define.apply(this, args);
-      if (method !== 'task' || !defined.has(task.name)) defined.set(task.name, task);
+      if (method !== 'task' || !defined.has(task.name)) defined.set(task.name, { task, scheduler: this });
       return task;
     });
   }

@@ -11,7 +11,15 @@ export const READY_MS = 4_000;
 
 export const Submissions = messages('submission', {
   /** `call` holds the encoded arguments of `submit()`. The options have a `key`, so the message can be repeated. */
-  'submit-run': { id: t.int, task: t.string, call: t.plain },
+  'submit-run': {
+    id: t.int,
+    task: t.string,
+    call: t.plain,
+    /** The signals and the cancellation. Each becomes a request of its own, `atMs` after the run was accepted. */
+    followUps: t.optional(t.array(t.object({ id: t.int, atMs: t.int, call: t.plain }))),
+    /** Set in such a request. Its `call` holds a signal, or null for the cancellation. */
+    runId: t.optional(t.string),
+  },
 });
 export type SubmitRun = MessageOf<typeof Submissions>;
 

@@ -7,6 +7,7 @@ import type { SubmitOptions } from '../../service/tasks/task-options.js';
 import type { NodeProcessOptions } from '../../sim/process/node-process.js';
 import type { Properties } from '../../sim/properties/property.js';
 import { UsageError } from '../../terminal/usage-error.js';
+import type { TestSignal } from '../durable/options.js';
 import { requireOptions } from '../simulate/definitions.js';
 import type { HandlerCheck } from './check.js';
 import { HANDLER_FAULTS, type HandlerFault } from './faults.js';
@@ -19,6 +20,10 @@ export interface Submission {
   readonly input?: unknown;
   /** The default `key` is `submission-N`, because a worker may crash before it confirms a submission. */
   readonly options?: SubmitOptions;
+  /** Signals to send to a durable run. `atMs` counts from the time at which the run was accepted. At most 100. */
+  readonly signals?: readonly TestSignal[];
+  /** Cancels the run this many milliseconds after it was accepted. */
+  readonly cancelAtMs?: number;
 }
 
 /** The options of `handlerScenario`. */
@@ -56,6 +61,11 @@ export interface HandlerSimulation {
   readonly faultMs?: number;
   /** How long the work may take after that, in milliseconds. A seed ends when its work has finished. Default: 60 s. */
   readonly healMs?: number;
+  /**
+   * Shortens each `run.sleep` and each timeout of `run.waitFor` to at most this many milliseconds, so that a durable
+   * function that waits for days ends within a seed. Default: no limit.
+   */
+  readonly maxWaitMs?: number;
 }
 
 const phaseMs = z
@@ -68,13 +78,20 @@ const programs = z
   .refine((all) => Object.keys(all).length <= 20, 'at most 20 programs');
 const variables = z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.undefined()]));
 const section = z.record(z.string(), z.custom(isFunction, 'expected a function')).optional();
+const delayMs = z.int().min(0);
+const signal = z.strictObject({ name: z.string(), payload: z.unknown().optional(), atMs: delayMs.optional() });
+const submission = z.strictObject({
+  task: z.string(),
+  input: z.unknown().optional(),
+  options: z.looseObject({}).optional(),
+  signals: z.array(signal).max(100).optional(),
+  cancelAtMs: delayMs.optional(),
+});
 
 const schema = z
   .strictObject({
     name: z.string().min(1).max(100),
-    submit: z
-      .array(z.strictObject({ task: z.string(), input: z.unknown().optional(), options: z.looseObject({}).optional() }))
-      .max(1_000),
+    submit: z.array(submission).max(1_000),
     services: programs,
     clients: programs,
     check: z.custom(isFunction, 'expected a function that takes { runs, observed }'),
@@ -88,6 +105,7 @@ const schema = z
     durationMs: phaseMs,
     faultMs: phaseMs,
     healMs: phaseMs,
+    maxWaitMs: delayMs,
   } satisfies Record<keyof HandlerSimulation, z.ZodType>)
   .partial();
 

@@ -74,7 +74,7 @@ export class Progress {
     if (this.#submissionsLeft > 0)
       return `no worker accepted ${this.#submissionsLeft} of ${this.setup.workload.length} submissions; raise healMs`;
     if (open.length > 0)
-      return `unfinished runs: ${open.join(', ')}; check that a worker has their handlers, and raise healMs if they need more time`;
+      return `unfinished runs: ${open.join(', ')}; check that a worker has their handlers, and raise healMs or set maxWaitMs if they need more time`;
     if (this.#clients.size === 0) return undefined;
     return `${[...this.#clients].join(', ')} did not exit; a client must close its scheduler and its servers when it is done`;
   }

@@ -23,6 +23,8 @@ import { RELAY_ACTOR } from './relay.js';
 export interface Membership {
   readonly workers: readonly string[];
   readonly isWorker: boolean;
+  /** The longest wait of a durable function on this node. */
+  readonly maxWaitMs?: number | undefined;
 }
 
 /** The parts of a started scheduler that receive the output of its node's actors. */
@@ -49,7 +51,7 @@ export class SimulatedHost implements SchedulerHost {
   /** @param onStarted Called when the scheduler is ready for `receive`. */
   constructor(
     private readonly process: Process,
-    private readonly membership: Membership,
+    readonly membership: Membership,
     private readonly onStarted: () => void,
   ) {
     const { host } = process.system;

@@ -32,7 +32,18 @@ export const submitter: Actor<State, MessageOf<typeof Messages>, Params> = actor
     },
     resend: (context, state, { id }) => send(context, state, id),
     'run-submitted'(context, state, { id, runId }) {
-      if (state.pending.delete(id)) emit(context, { type: 'submission-accepted', runId });
+      const request = state.pending.get(id)?.request;
+      state.pending.delete(id);
+      if (request === undefined || request.runId !== undefined) return;
+      emit(context, { type: 'submission-accepted', runId });
+      for (const { atMs, ...followUp } of request.followUps ?? []) {
+        context.setTimer(`follow-up/${followUp.id}`, atMs, {
+          type: 'submit-run',
+          task: request.task,
+          runId,
+          ...followUp,
+        });
+      }
     },
     'run-not-submitted'(context, state, { id, reason, isFinal }) {
       const pending = state.pending.get(id);

@@ -67,9 +67,9 @@ test.concurrent.each(programs)('the examples of $page print what their comments 
   expect(printed).toEqual(expect.arrayContaining(outputs));
 });
 
-describe('the tests in docs/tasks/testing.md', async () => {
+describe.each(['testing.md', 'testing-durable.md'])('the tests in docs/tasks/%s', async (page) => {
   vi.stubEnv('ORRERY_SEEDS', '1..1');
-  const folder = folderOf('testing.md');
+  const folder = folderOf(page);
   for (const name of readdirSync(folder)) if (name.endsWith('.test.ts')) await import(join(folder, name));
 });
 

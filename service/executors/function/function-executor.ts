@@ -29,6 +29,8 @@ export const DURABLE = Symbol('durable attempt');
 export interface DurableAttempt {
   readonly work: WorkInput & { readonly durable: DurableWork };
   readonly host: DurableHost;
+  /** Wraps each attempt of a step. A virtual clock uses it to wait for the steps that are running. */
+  aroundStep?: (attempt: () => unknown) => unknown;
 }
 
 /** The worker operations that durable functions depend on. */

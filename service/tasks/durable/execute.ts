@@ -51,7 +51,7 @@ async function outcomeOf(
   handler: DurableHandler,
   given: Plain,
   context: FunctionContext,
-  { work, host }: DurableAttempt,
+  { work, host, aroundStep }: DurableAttempt,
   journal: AttemptJournal,
 ): Promise<Outcome> {
   const { scope, isFirstStart } = work.durable;
@@ -76,6 +76,7 @@ async function outcomeOf(
     isResumed: !isFirstStart,
     records: journal.records,
     signal: context.signal,
+    log: context.log,
     nowMs,
     subscribe: (listener) => journal.subscribe(listener),
     append: (append) => journal.append(append),
@@ -88,7 +89,7 @@ async function outcomeOf(
     warn: (reason) => host.warn('durable-function-misused', work, reason),
     isDraining: () => handler.isClosing(),
   };
-  const options = { abortGraceMs: host.abortGraceMs, stepDefaults: handler.stepDefaults ?? {} };
+  const options = { abortGraceMs: host.abortGraceMs, stepDefaults: handler.stepDefaults ?? {}, aroundStep };
   return runDurable(handler.durable, input as never, port, options);
 }
 

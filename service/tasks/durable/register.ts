@@ -20,8 +20,13 @@ const UNSUPPORTED_OPTIONS = {
 let execute: typeof executeDurable | undefined;
 
 /** Loads the replay engine, which most applications never need. Afterwards an attempt starts synchronously. */
-export async function loadEngine(): Promise<typeof executeDurable> {
+async function loadEngine(): Promise<typeof executeDurable> {
   return (execute ??= (await import('./execute.js')).executeDurable);
+}
+
+/** Provides the engine in advance. Virtual and simulated time cannot wait for a real import. */
+export function useEngine(loaded: typeof executeDurable): void {
+  execute = loaded;
 }
 
 /** Adapts a durable function to the function executor. Throws `TaskRejected` for an option that does not apply. */

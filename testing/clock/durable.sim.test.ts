@@ -1,0 +1,77 @@
+import { readFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import type { DurableContext } from '../../service/durable/context.js';
+import type { TestSchedulerSettings } from './settings.js';
+import { TestScheduler } from './test-scheduler.js';
+
+const DAY_MS = 86_400_000;
+const NOW = new Date('2030-01-01T00:00Z');
+
+/** The clock must never wait for the engine. With this setting, such a wait would make the test time out. */
+function open(settings: TestSchedulerSettings = {}): TestScheduler {
+  const scheduler = new TestScheduler({ now: NOW, log: () => undefined, stuckAfterMs: 3_600_000, ...settings });
+  onTestFinished(() => scheduler.close());
+  return scheduler;
+}
+
+test('sleeps, backoffs and the timers of steps take only virtual time, and real I/O takes none', async () => {
+  const scheduler = open();
+  const task = scheduler.durable('slow', async (_input: null, run) => {
+    const timesMs: number[] = [];
+    const note = () => timesMs.push(+run.now() - +NOW);
+    await run.sleep('trial', { ms: 3 * DAY_MS }).then(note);
+    const retry = { initialMs: 500, jitterPercent: 0 };
+    await run
+      .step('flaky', ({ attempt }) => (attempt === 1 ? Promise.reject(new Error('busy')) : 1), { retry })
+      .then(note);
+    await Promise.all([
+      run.step('timer', () => sleep(2_000)).then(note),
+      run.step('file', async () => (await readFile(import.meta.filename)).length).then(note),
+    ]);
+    return timesMs.map((ms) => ms - 3 * DAY_MS);
+  });
+  await scheduler.start();
+  expect(await (await task.submit(null)).result()).toEqual([0, 500, 500, 2_500]);
+});
+
+test('parents that wait for children and signals share one slot', async () => {
+  const scheduler = open({ slots: 1 });
+  const double = scheduler.handle('double', (value: number) => 2 * value);
+  const parent = scheduler.durable('parent', async (_input: null, run) =>
+    run.call('double', double, await run.waitFor<number>('value')),
+  );
+  await scheduler.start();
+  const runs = [await parent.submit(null), await parent.submit(null)];
+  await scheduler.advance('30d');
+  await Promise.all(runs.map((run, index) => run.signal('value', index + 1)));
+  expect(await Promise.all(runs.map((run) => run.result()))).toEqual([2, 4]);
+});
+
+test('result() names the step of a run that a deploy has paused, and a rollback resumes the run', async () => {
+  const withStep = (name: string) => async (_input: null, run: DurableContext) => {
+    await run.step(name, () => name);
+    await run.sleep('nap', { ms: DAY_MS });
+    return 'done';
+  };
+  const first = open();
+  const task = first.durable('order', withStep('pay'));
+  await first.start();
+  const { id } = await task.submit(null);
+  await first.advance('1h');
+  await first.close();
+
+  const second = first.reopen();
+  second.durable('order', withStep('charge'));
+  await second.start();
+  await expect(second.run(id).result()).rejects.toThrow(
+    'the journal has step "pay" next, but the function is at step "charge"',
+  );
+  await second.close();
+
+  const third = second.reopen();
+  onTestFinished(() => third.close());
+  third.durable('order', withStep('pay'));
+  await third.start();
+  expect(await third.run(id).result()).toBe('done');
+});
