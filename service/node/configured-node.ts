@@ -215,7 +215,7 @@ async function clusterPartsOf(
     const definitions = readsTasks
       ? [(await import('../definitions/submit-definitions.js')).definitionsPart(config, log)]
       : [];
-    const logs = new NodeLogs(config);
+    const logs = new NodeLogs(config, archive);
     const scheduler = await schedulerPart(config, functions, log, logs.buffer, archive !== undefined);
     // Components start in order, so a node without peers raises the cluster version before it submits or accepts work.
     parts.push(member, soleNodeUpgradePart(config, scheduler.actors ?? [], hasHalted), ...definitions, scheduler, logs);

@@ -79,7 +79,8 @@ async function* linesAfter(store: LogArchive, query: ExcerptQuery): AsyncGenerat
 }
 
 /** Merges the excerpts of several stores. The result ends where the first incomplete excerpt ends. */
-export function mergeExcerpts(excerpts: readonly Excerpt[], limit: number): Excerpt {
+export function mergeExcerpts(found: readonly (Excerpt | undefined)[], limit: number): Excerpt {
+  const excerpts = found.filter((excerpt) => excerpt !== undefined);
   const ends = excerpts.flatMap(({ lines, hasMore }) => (hasMore ? lines.slice(-1) : []));
   const lines = excerpts
     .flatMap((excerpt) => excerpt.lines)

@@ -1,8 +1,11 @@
 import type { RunningNode } from '../../runtime/node/index.js';
+import { settledWithin } from '../client/settled-within.js';
 import type { NodeConfig } from '../config/config.js';
 import type { NodePart } from '../lifecycle/node-part.js';
-import type { ClusterLogs } from './cluster-logs.js';
+import type { ClusterLogs, MemberArchive } from './cluster-logs.js';
 import { LogBuffer } from './log-buffer.js';
+
+const CLOSE_TIMEOUT_MS = 3_000;
 
 const BY_NODE = new WeakMap<RunningNode, NodeLogs>();
 
@@ -21,7 +24,17 @@ export class NodeLogs implements NodePart {
   #node: RunningNode | undefined;
   #loaded: Promise<ClusterLogs> | undefined;
 
-  constructor(private readonly config: NodeConfig) {}
+  constructor(
+    private readonly config: NodeConfig,
+    private readonly archive: MemberArchive | undefined,
+  ) {
+    for (const name of ['append-logs', 'read-logs'] as const) {
+      archive?.peers.serve(name, async (body) => {
+        if (this.#node === undefined) throw new Error('the node is still starting');
+        return (await this.load()).serve(name, body);
+      });
+    }
+  }
 
   started(node: RunningNode): void {
     this.#node = node;
@@ -29,13 +42,13 @@ export class NodeLogs implements NodePart {
   }
 
   /** Stores the last lines. The scheduler has stopped its attempts by now. */
-  handOver(): Promise<void> {
-    return this.buffer.close();
+  async handOver(): Promise<void> {
+    await settledWithin(this.buffer.close(), CLOSE_TIMEOUT_MS);
   }
 
   load(): Promise<ClusterLogs> {
     this.#loaded ??= import('./cluster-logs.js').then(
-      ({ ClusterLogs }) => new ClusterLogs(this.#node!, this.config, this.buffer),
+      ({ ClusterLogs }) => new ClusterLogs(this.#node!, this.config, this.buffer, this.archive),
     );
     return this.#loaded;
   }

@@ -86,3 +86,16 @@ describe.each(BACKENDS)('%s', (_name, settings) => {
     expect([lines[0], lines.at(-1)].map((line) => Number(line!.text))).toEqual([0, 2_999]);
   });
 });
+
+test('a log outlives the process that wrote it', async () => {
+  const folder = temporaryFolder();
+  const { scheduler } = testScheduler({ folder });
+  const greet = scheduler.handle('greet', (_input, { log }) => log.info('hello'));
+  await scheduler.start();
+  const run = await greet.submit(null);
+  await run.result();
+  await scheduler.close();
+  const { scheduler: restarted } = testScheduler({ folder });
+  await restarted.start();
+  expect(texts(await linesOf(restarted.run(run.id)))).toEqual(['hello']);
+});
