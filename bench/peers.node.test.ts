@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { measureRound } from './peers/measure.js';
+import { measureRound, measureSteps } from './peers/measure.js';
 import { Place } from './peers/place.js';
 import { SYSTEMS } from './peers/systems.js';
 
@@ -12,6 +12,14 @@ it('measures every figure of a round on a real node', async () => {
   expect(Object.keys(figures)).toEqual(['single', 'bulk', 'medianMs', 'p99Ms', 'importMs', 'firstTaskMs']);
   for (const value of Object.values(figures)) expect(value).toBeGreaterThan(0);
   expect(singleCpuUs).toBeGreaterThanOrEqual(0);
+});
+
+it('measures the steps of durable functions', async () => {
+  const place = new Place();
+  onTestFinished(() => place.close());
+  const roles = await SYSTEMS.find(({ id }) => id === 'orrery-steps')!.start(place);
+  const { steps, stepMedianMs } = await measureSteps(place, roles, 30);
+  expect(Math.min(steps!, stepMedianMs!)).toBeGreaterThan(0);
 });
 
 it('reports the output of a process that exits, then stops the others and removes the folder', async () => {

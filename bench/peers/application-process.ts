@@ -76,7 +76,10 @@ const commands = {
     let runs = 0;
     isTimingSteps = inFlight === 1;
     const runUntilDeadline = async (): Promise<void> => {
-      for (; nowMs() < untilMs; runs++) await runFunction();
+      do {
+        await runFunction();
+        runs++;
+      } while (nowMs() < untilMs);
     };
     await Promise.all(Array.from({ length: inFlight }, runUntilDeadline));
     return runs * STEPS_PER_RUN;

@@ -172,6 +172,22 @@ test('schedules, shards, limits and producers that only know the name all run th
   expect(await Promise.all(runs.map((run) => run.result()))).toEqual(['scheduled', ['shard', 'shard'], 'by name']);
 });
 
+test.each([{ orderKey: 'account' }, { debounceMs: 5 }, { dedupeWhileOpen: true }])(
+  'with %j, a run gets the signals that are sent with its submissions',
+  async (options) => {
+    const { scheduler } = testScheduler();
+    const pair = scheduler.durable(
+      'pair',
+      async (_input: null, run) => [await run.waitFor('n'), await run.waitFor('n')],
+      options,
+    );
+    await scheduler.start();
+    const run = await pair.submitWithSignal(null, { name: 'n', payload: 1 }, { key: 'k' });
+    await pair.signal('k', 'n', 2);
+    expect(await run.result()).toEqual([1, 2]);
+  },
+);
+
 test('an invalid child fails only its call, and a forced cancellation skips the compensations', async () => {
   const { scheduler } = testScheduler();
   const workflow = scheduler.workflow('declared').step('a', [], () => 1);

@@ -47,8 +47,10 @@ export function durableFunctionOf(
     execute?.(handler, input, context) ?? loadEngine().then((loaded) => loaded(handler, input, context));
 }
 
-export function stepDefaultsOf({ retry: { atOnce, ...retry } = {}, timeoutMs }: TaskOptions): AttemptOptions {
-  return { retry: { ...retry, ...(atOnce && { immediately: atOnce }) }, ...(timeoutMs !== undefined && { timeoutMs }) };
+export function stepDefaultsOf({ retry: given, timeoutMs }: TaskOptions): AttemptOptions {
+  const { atOnce, ...own } = given ?? {};
+  const retry = { ...own, ...(atOnce && { immediately: atOnce }) };
+  return { ...(given && { retry }), ...(timeoutMs !== undefined && { timeoutMs }) };
 }
 
 async function defineChild(

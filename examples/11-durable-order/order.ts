@@ -1,0 +1,54 @@
+import { StepFailed, type Scheduler } from 'orrery/tasks';
+
+export interface Order {
+  readonly id: string;
+  readonly cents: number;
+}
+
+export interface Review {
+  readonly approved: boolean;
+}
+
+/** The external services. Each must ignore a request whose idempotency key it has seen before. */
+export interface Shop {
+  /** Throws an error with the code `DECLINED` if the card is declined. */
+  charge(order: Order, idempotencyKey: string): unknown;
+  /** Does nothing if the order was not charged. */
+  refund(order: Order, idempotencyKey: string): unknown;
+  ship(order: Order, idempotencyKey: string): unknown;
+}
+
+const REVIEW_ABOVE_CENTS = 50_000;
+const REVIEW_MS = 3 * 86_400_000;
+
+/** Charges an order, has a large one reviewed, and then ships or refunds it. */
+export function defineOrder(scheduler: Scheduler, shop: Shop) {
+  const ship = scheduler.handle('ship', (order: Order, { idempotencyKey }) => shop.ship(order, idempotencyKey), {
+    limit: { concurrency: 5 },
+  });
+
+  return scheduler.durable('order', async (order: Order, run) => {
+    // A cancellation can interrupt the refund step, and the compensation then refunds too. So both use one key.
+    const refund = (): unknown => shop.refund(order, `refund-${order.id}`);
+    try {
+      await run.step('charge', ({ idempotencyKey }) => shop.charge(order, idempotencyKey), {
+        retry: { never: ['DECLINED'] },
+        undo: refund,
+      });
+    } catch (error) {
+      if (error instanceof StepFailed && error['code'] === 'DECLINED') return 'declined';
+      throw error;
+    }
+
+    if (order.cents > REVIEW_ABOVE_CENTS) {
+      const review = await run.waitFor<Review>('review', { timeoutMs: REVIEW_MS });
+      if (review?.approved !== true) {
+        await run.step('refund', refund);
+        return 'refunded';
+      }
+    }
+
+    await run.call('ship', ship, order);
+    return 'shipped';
+  });
+}
