@@ -122,14 +122,14 @@ const rules = {
 
 const overrides = [
   {
-    files: ['**/*.{ts,cts}'],
+    files: ['**/*.{ts,tsx,cts}'],
     rules: {
       'typescript/no-floating-promises': 'error',
       'typescript/no-misused-promises': ['error', { checksVoidReturn: false }],
     },
   },
   {
-    files: ['**/*.ts'],
+    files: ['**/*.{ts,tsx}'],
     excludeFiles: [...tests, 'examples/**', '**/*.d.ts'],
     rules: {
       'typescript/explicit-module-boundary-types': 'error',

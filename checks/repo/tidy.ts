@@ -68,7 +68,7 @@ export function checkPath(path: string): string[] {
 /** Returns a problem for each folder that directly contains too many source files. Tests and fixtures do not count. */
 export function checkFolderSizes(paths: readonly string[]): string[] {
   const counts = new Map<string, number>();
-  for (const path of paths.filter((each) => /(?<!\.test|\.fixture)\.[cm]?[jt]s$/.test(each))) {
+  for (const path of paths.filter((each) => /(?<!\.test|\.fixture)\.[cm]?[jt]sx?$/.test(each))) {
     const folder = posix.dirname(path);
     counts.set(folder, (counts.get(folder) ?? 0) + 1);
   }

@@ -31,7 +31,7 @@ import { DefinitionsReader } from '../http/definitions/definitions-reader.js';
 import { healthRoutes } from '../http/health-routes.js';
 import { httpPart } from '../http/http-part.js';
 import type { Site } from '../http/listener.js';
-import { dashboardRoutes } from '../http/dashboard-files.js';
+import { dashboardRoutes } from '../http/dashboard/files.js';
 import { bulkRoutes } from '../http/dashboard/bulk-routes.js';
 import { QueueDepthPart } from '../http/dashboard/queue-depth.js';
 import { runRoute } from '../http/dashboard/run-route.js';

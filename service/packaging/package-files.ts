@@ -12,7 +12,7 @@ export const requireInstalled: NodeJS.Require = createRequire(MODULE_URL);
 /** Whether the application was bundled, so that Orrery's code no longer runs from its package. */
 export const IS_BUNDLED = !PATH_IN_PACKAGE.test(MODULE_URL);
 
-/** The URL of a file of the package, such as `web/dashboard/index.html`. Undefined in a bundle that cannot resolve the package. */
+/** The URL of a file of the package, such as `dist/dashboard/index.html`. Undefined in a bundle that cannot resolve the package. */
 export function findPackageFile(path: string): URL | undefined {
   if (!IS_BUNDLED) return new URL(path, MODULE_URL.replace(PATH_IN_PACKAGE, ''));
   try {

@@ -1,191 +1,410 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { singleNodeConfig } from '../../service/config/config.js';
-import { startConfiguredNode, type ConfiguredNode } from '../../service/node/configured-node.js';
-import { freePort } from '../../service/node/free-port.fixture.js';
+import { once } from 'node:events';
+import type { Browser, Locator, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { Execution } from '../../scheduler/index.js';
+import { finishedRun } from '../../service/archive/runs.fixture.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
-import { Browser, findBrowser } from './browser.fixture.js';
+import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
+import { DashboardNode } from './dashboard-node.fixture.js';
+import { DAY_MS, HOUR_MS } from './page/format.js';
 
-const program = findBrowser();
-if (program === undefined)
+const hasBrowser = findBrowser() !== undefined;
+if (!hasBrowser)
   console.warn('skipping the dashboard tests: chromium is not installed; set CHROMIUM to use another browser');
 
-const BAD = 'tasks: [{ id: bad, schedule: now, run: { function: failing }, retry: { maxAttempts: 1 } }]';
-const DEFINITIONS = `
-tasks:
-  - { id: worse, schedule: now, run: { function: failing }, retry: { maxAttempts: 1 } }
-  - { id: later, schedule: { delay: 3h }, run: { function: failing } }
-  - { id: report, schedule: { cron: '0 3 * * *' }, run: { function: failing } }
-`;
+/** Markup, a bell and a character that reverses the text after it, and how the dashboard must show them. */
+const HOSTILE = '<img src=x onerror=alert(1)>\u0007\u202e';
+const SHOWN = '<img src=x onerror=alert(1)>\\u0007\\u202e';
 
-describe.skipIf(program === undefined)('the dashboard', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'orrery-dashboard-'));
-  let node: ConfiguredNode;
+const POLL = { interval: 120 };
+const gate = new EventTarget();
+
+const FUNCTIONS: Readonly<Record<string, TaskFunction>> = {
+  echo: (input) => input,
+  fail(_input, { progress }) {
+    progress('page 7');
+    throw new Error(HOSTILE);
+  },
+  async chatty(_input, { log }) {
+    log.info(`\u001b[31mred\u001b[0m ${HOSTILE}`);
+    await once(gate, 'open');
+    log.error('the second line');
+  },
+};
+
+const ECHO = { run: { function: 'echo', input: { note: HOSTILE } } };
+const FAIL = { run: { function: 'fail' }, retry: { maxAttempts: 1 } };
+const LATER = { schedule: { delay: '3h' }, ...ECHO };
+const NEW_YEAR = { schedule: { cron: '0 3 1 1 *' } };
+
+const TASKS = [
+  {
+    id: 'broken',
+    ...FAIL,
+    retry: { maxAttempts: 2, initial: '1ms' },
+    limit: { key: HOSTILE, breaker: { failures: 2, pause: '1h' } },
+  },
+  { id: 'greet', ...ECHO, attributes: { customer: 'c17' } },
+  { id: 'chatty', run: { function: 'chatty' } },
+  { id: 'render', route: { labels: ['gpu'] }, ...ECHO },
+  { id: 'annual', ...NEW_YEAR, ...FAIL },
+  { id: 'obsolete', ...NEW_YEAR, ...ECHO },
+  { id: 'later', ...LATER },
+  { id: 'acme:later', ...LATER },
+  { id: 'acme:pages', ...ECHO, rollout: { stable: 'v1', versions: [{ name: 'v2', ...ECHO, weight: 100 }] } },
+  {
+    id: 'flow',
+    steps: [
+      { id: 'last', after: ['first', 'shop'], ...ECHO },
+      { id: 'first', ...ECHO },
+      { id: 'shop', after: 'first', forEach: ['Wien'], steps: [{ id: 'load', ...FAIL }] },
+    ],
+  },
+];
+
+describe.skipIf(!hasBrowser)('the dashboard', () => {
+  const node = new DashboardNode();
   let browser: Browser;
-  let origin: string;
-  let release: (result: null) => void;
-  const held = new Promise<null>((resolve) => (release = resolve));
+  let page: Page;
+  /** Exceptions, policy violations, alerts, and requests to other hosts. */
+  const complaints: string[] = [];
 
-  beforeAll(async () => {
-    const port = await freePort();
-    origin = `http://127.0.0.1:${port}`;
-    const config = { ...singleNodeConfig(folder, 4), http: { listen: { host: '127.0.0.1', port }, changes: true } };
-    const failing = (): Promise<never> => Promise.reject(new Error('<img src=x onerror=alert(1)>'));
-    const functions = new Map<string, TaskFunction>([
-      ['failing', failing],
-      ['held', () => held],
-      [
-        'stuck',
-        (_input, { progress }) => {
-          progress('page 7');
-          return failing();
-        },
-      ],
-    ]);
-    node = await startConfiguredNode(config, { log: () => undefined, halted: () => undefined, functions });
-    await submit(DEFINITIONS);
-    await submit(BAD);
-    await submit(BAD);
-    browser = await Browser.open(program ?? '');
-    await browser.show(400, 'dark');
-    await browser.ask('Page.navigate', { url: origin });
-  }, 60_000);
-
-  async function submit(body: string): Promise<void> {
-    const headers = { 'content-type': 'application/yaml' };
-    expect((await fetch(`${origin}/api/v1/tasks`, { method: 'POST', headers, body })).status).toBe(200);
+  async function logIn(token: Parameters<DashboardNode['newPage']>[1]): Promise<Page> {
+    const opened = await node.newPage(browser, token);
+    opened.setDefaultTimeout(60_000);
+    opened.on('pageerror', (error) => complaints.push(String(error)));
+    opened.on('dialog', (dialog) => complaints.push(dialog.message()));
+    opened.on('request', (request) => request.url().startsWith(node.origin) || complaints.push(request.url()));
+    opened.on(
+      'console',
+      (message) => /Content Security Policy|403/.test(message.text()) && complaints.push(message.text()),
+    );
+    return opened;
   }
 
+  beforeAll(async () => {
+    const ago = (ms: number) => ({ endedMs: Date.now() - ms });
+    await node.archive([
+      finishedRun({ task: 'payroll', state: 'FAILED', ...ago(5 * DAY_MS), durationMs: 100, error: `bank: ${HOSTILE}` }),
+      finishedRun({ task: 'export', state: 'SUCCEEDED', ...ago(36 * HOUR_MS), durationMs: 10_000 }),
+      finishedRun({ task: 'export', state: 'SUCCEEDED', ...ago(12 * HOUR_MS), durationMs: 40_000 }),
+      ...Array.from({ length: 60 }, (_, n) =>
+        finishedRun({ task: 'bulk', state: 'SUCCEEDED', ...ago(3 * HOUR_MS + n), durationMs: 5 }),
+      ),
+    ]);
+    [browser] = await Promise.all([launchChromium(), node.start(FUNCTIONS)]);
+    await node.submit('s', ...TASKS);
+    await node.api('quotas/acme?open=50&atOnce=3', '');
+    await node.startWorker((worker) => {
+      worker.durable('approval', async (_input: unknown, run) => {
+        await run.step('<b>draft</b>', () => HOSTILE);
+        return run.waitFor('review');
+      });
+    });
+    for (const submission of ['a', 'b'])
+      await node.submit(submission, { id: 'approval', run: { function: 'approval' } });
+    page = await logIn('on-call');
+  });
+  afterEach(async () => {
+    expect(await page.locator('main img').count()).toBe(0);
+    expect(await page.locator('body').innerText()).not.toMatch(/[\u0007\u001b\u202e]/);
+    expect(complaints.splice(0)).toEqual([]);
+  });
   afterAll(async () => {
+    gate.dispatchEvent(new Event('open'));
     await browser.close();
     await node.stop();
-    rmSync(folder, { recursive: true, force: true });
   });
 
-  const textOf = (selector: string): Promise<unknown> =>
-    browser.value(`document.querySelector(${JSON.stringify(selector)})?.innerText`);
-  const shown = (selector: string) => expect.poll(() => textOf(selector), { timeout: 20_000 });
-  const type = (text: string): Promise<unknown> =>
-    browser.value(
-      `{ const field = document.querySelector('input'); field.value = ${JSON.stringify(text)}; field.dispatchEvent(new Event('input', { bubbles: true })); }`,
+  const open = (view: string) => page.goto(`/#/${view}`);
+  const text = (locator: Locator) => expect.poll(() => locator.innerText(), POLL);
+  const card = (name: string | RegExp) => page.getByRole('region', { name, exact: true });
+  const note = (name: string) => page.getByRole('note', { name });
+  const heading = () => page.locator('.page-title');
+  const follow = (name: string | RegExp, within: Page | Locator = page) =>
+    within.getByRole('link', { name, exact: true }).first().click();
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+  const confirm = () => page.locator('dialog [type=submit]').click();
+  const listed = () => expect.poll(() => card('Results').locator('td.main').allInnerTexts(), POLL);
+  const currentRun = async () => node.api<Execution>(`tasks/${await page.locator('.run-id').innerText()}`);
+
+  it("leads from the overview to last week's failure, and retries it", async () => {
+    await open('');
+    await text(card('Failing tasks')).toContain('broken');
+    expect(await card('Failing tasks').innerText()).not.toContain('payroll');
+    await follow('7d');
+    await follow(`bank: ${SHOWN}`);
+    await text(note('Why it failed')).toContain(`bank: ${SHOWN}`);
+    await press('Retry');
+    await text(page.getByRole('status')).toMatch(/^Retried payroll/);
+    await text(heading()).toMatch(/payroll\s+Pending/);
+  });
+
+  it('shows which task has become slower', async () => {
+    await open('');
+    await text(card('Slower than before')).toMatch(/export\s.*\s\d(\.\d)?× slower/s);
+    await follow('All tasks');
+    await listed().toSatisfy((names: string[]) => names[0]?.trim() === 'export');
+    await page.getByLabel('Task name').fill('brok');
+    await text(card('Results').locator('tbody')).toMatch(/^broken\s+0\s+1\s/);
+    await follow(/^Failed after/);
+    await text(heading()).toMatch(/broken\s+Failed/);
+  });
+
+  it('shows the values of a bar under the pointer, and lists its runs on a click', async () => {
+    await open('tasks/bulk');
+    const plot = card('Throughput').locator('.u-over');
+    const { width, height } = (await plot.boundingBox())!;
+    const { buckets } = await node.api<{ buckets: { succeeded: number }[] }>(
+      `history/series?task=bulk&bucketMs=1800000&fromMs=${Date.now() - DAY_MS}`,
     );
-
-  it('shows failures first, and escapes user input', async () => {
-    await shown('main > section:first-child').toMatch(/bad[^]*<img src=x onerror=alert\(1\)>[^]*failed 2 times/);
-    await expect.poll(() => browser.value("document.querySelectorAll('#failed > li').length")).toBe(2);
-    expect(await browser.value('document.images.length')).toBe(0);
-    await shown('#tasks').toMatch(/later/);
-    await shown('#schedules').toMatch(/report[^]*0 3 \* \* \* \(UTC\)/);
-    await shown('#nodes').toMatch(/this node\s+n1\s+member, leader/);
+    const index = buckets.findIndex(({ succeeded }) => succeeded > 0);
+    const position = { x: (width * (index + 0.5)) / buckets.length, y: height / 2 };
+    await plot.hover({ position });
+    await text(card('Throughput').locator('.legend')).toContain(`Succeeded ${buckets[index]!.succeeded}`);
+    await plot.click({ position });
+    await listed().toEqual(Array(50).fill('bulk'));
+    await follow('Next page');
+    await listed().toEqual(Array(10).fill('bulk'));
   });
 
-  it('lists remote workers', async () => {
-    const open = { type: 'open', name: 'mailer-with-a-long-name.example.org-12345', slots: 0, offer: {} };
-    const headers = { 'content-type': 'application/json' };
-    await fetch(`${origin}/api/v1/worker`, { method: 'POST', headers, body: JSON.stringify(open) });
-    await shown('#remote-workers').toMatch(/@mailer-with-a-long-name[^]*through n1/);
+  it('searches runs, and keeps the filters in the URL', async () => {
+    await open('runs');
+    await follow('Failed');
+    await page.getByRole('combobox', { name: 'Time' }).selectOption('Last 7 days');
+    await page.getByLabel('Error', { exact: true }).fill('bank: <img');
+    await listed().toEqual(['payroll']);
+    await page.reload();
+    await listed().toEqual(['payroll']);
+    expect(await page.getByLabel('Error', { exact: true }).inputValue()).toBe('bank: <img');
+    await page.getByLabel('Task name').fill('nothing');
+    await text(card('Results')).toBe('No runs match these filters.');
+    await open('runs/greet=s');
+    await follow('customer=c17');
+    await listed().toEqual(['greet']);
+    await page.getByLabel('Exact task').fill('no such');
+    await text(card('Results').getByRole('alert')).toMatch(/^task: /);
   });
 
-  it('fits a phone screen', async () => {
-    expect(await browser.value('document.documentElement.scrollWidth')).toBe(400);
+  it("shows a run's attempts and progress", async () => {
+    await open('runs/broken=s');
+    await text(card('Timeline')).toMatch(/Queued.*Attempt 1.*Failed on n1.*Attempt 2/s);
+    expect(await card('Timeline').innerText()).toContain(SHOWN);
+    await note('Why it failed').locator('summary').click();
+    await text(note('Why it failed')).toMatch(/ at .*dashboard\.node\.test/);
+    await text(card('Progress of attempt 2')).toContain('"page 7"');
+    await open('runs/acme:pages=s');
+    await text(card('Timeline')).toContain('Attempt 1 (v2)');
+    for (const name of ['Input', 'Result']) await text(card(name)).toContain(`"note": "${SHOWN}"`);
   });
 
-  it('opens a run with the keyboard, and keeps it open across refreshes', async () => {
-    await browser.press('Tab');
-    expect(await browser.value('document.activeElement.localName')).toBe('summary');
-    await browser.press('Enter');
-    await shown('#failed .inside').toMatch(/Attempt 1 on n1: failed after/);
-    await submit(BAD);
-    await submit(BAD.replace('bad', 'worse'));
-    await shown('#failed').toMatch(/failed 3 times[^]*failed 2 times|failed 2 times[^]*failed 3 times/);
-    expect(await browser.value('document.activeElement.parentElement.open')).toBe(true);
+  it('follows the log of a running attempt', async () => {
+    await open('runs/chatty=s');
+    await text(card('Logs')).toContain(`red ${SHOWN}`);
+    expect(await card('Logs').innerText()).toContain('Live');
+    gate.dispatchEvent(new Event('open'));
+    await text(page.getByRole('log')).toMatch(/^Attempt 1\s+\S+\s+info\s+red .*\s+\S+\s+error\s+the second line$/);
+    await page.getByLabel('Find').fill('SECOND');
+    await text(page.getByRole('log')).not.toContain('red');
+    await text(heading()).toContain('Succeeded');
   });
 
-  it('pauses a schedule', async () => {
-    await browser.value("document.querySelector('#schedules button').click()");
-    await shown('#schedules').toMatch(/paused[^]*Resume/);
-    await shown('#outcome').toBe('paused report');
+  it('says why a run is waiting, until it is cancelled', async () => {
+    await open('runs/later=s');
+    await text(note('Why it is waiting')).toMatch(/It is due in 3 h/);
+    await open('');
+    await follow('render', card('Waiting runs'));
+    await text(note('Why it is waiting')).toMatch(/no worker fits: .*n1 .*gpu/);
+    await press('Cancel run');
+    await confirm();
+    await text(heading()).toContain('Cancelled');
+    expect(await note('Why it is waiting').count()).toBe(0);
   });
 
-  it('never shows a negative duration when the clocks of two nodes disagree', async () => {
-    const took = "import('/dashboard/times.js').then(({ duration }) => [duration(5, 0), duration(0, 1500)].join())";
-    expect(await browser.value(took)).toBe('0 ms,1.5 s');
+  it('draws a workflow, and leads to the failure inside a sub-workflow', async () => {
+    await open('runs/flow=s');
+    await text(card('Step shop › element 1 › load')).toContain(SHOWN);
+    const box = async (id: string) => (await page.locator(`.step[title^=${id}]`).boundingBox())!;
+    const [first, shop, last] = [await box('first'), await box('shop'), await box('last')];
+    expect([first.x + first.width < shop.x, shop.x + shop.width < last.x]).toEqual([true, true]);
+    await follow('Attempts and logs');
+    await text(heading()).toMatch(/flow › shop › 1 › load\s+Failed/);
+    await follow('Workflow run');
+    await page.locator('.step[title=first]').click();
+    await text(card('Step first')).toContain(`"note": "${SHOWN}"`);
+    await press('Retry failed steps');
+    await text(page.getByRole('status')).toMatch(/^Retried flow=s/);
+    expect((await currentRun()).executionId).not.toBe('flow=s');
   });
 
-  it('filters tasks by name', async () => {
-    await type('later');
-    await shown('#tasks').toMatch(/^pending\s+later\s+in 3 hr\.$/);
-    await type('no such');
-    expect(await browser.value("document.querySelector('input').validity.patternMismatch")).toBe(true);
-    await type('nothing');
-    await shown('#tasks-none').toBe('No matching runs.');
+  it("lists a durable run's steps, and sends it signals", async () => {
+    await open('runs?task=approval');
+    await text(card('Results')).toMatch(/waiting for signal "review".*no timeout/s);
+    await open('runs/approval=a');
+    await text(note('Why it is waiting')).toContain('waiting for signal "review"');
+    await text(card('Timeline of 2 steps')).toMatch(/<b>draft<\/b>.*review.*Signal · Waiting/s);
+    await page.locator('.timeline summary').click();
+    await text(card('Timeline of 2 steps')).toContain(SHOWN);
+    await press('Send signal');
+    await page.getByLabel('Name').fill('other');
+    await page.getByLabel('Payload').fill(JSON.stringify(HOSTILE));
+    await confirm();
+    await text(card('Buffered signals')).toContain(SHOWN);
+    await press('Send signal');
+    await page.getByLabel('Payload').fill('{ "approved": true }');
+    await confirm();
+    await text(card('Result')).toContain('"approved": true');
+    await open('runs/approval=b');
+    await press('Cancel run');
+    await page.getByLabel('End it immediately').check();
+    await confirm();
+    await text(page.getByRole('status')).toBe('Cancelled approval=b.');
   });
 
-  it('shows why a run is waiting, until it stops waiting', async () => {
-    await submit('tasks: [{ id: render, schedule: now, route: { labels: [gpu] }, run: { function: held } }]');
-    await type('render');
-    await shown('#tasks').toMatch(/^pending\s+render/);
-    await browser.value("document.querySelector('#tasks summary').click()");
-    await shown('#tasks .inside').toMatch(/Why it is waiting\s+no worker fits: n1 .*gpu/);
-    const executionId = String(await textOf('#tasks .inside .said'));
-    await fetch(`${origin}/api/v1/tasks/${executionId}/cancel`, { method: 'POST' });
-    await shown('#tasks .inside').toBe(executionId);
+  it('runs a task with another input, and reports invalid JSON', async () => {
+    await open('tasks/greet');
+    await press('Run now');
+    const input = page.getByLabel('Input (JSON)');
+    expect(JSON.parse(await input.inputValue())).toEqual({ note: HOSTILE });
+    await input.fill('{ "note": ');
+    await confirm();
+    await text(page.locator('dialog').getByRole('alert')).toMatch(/^The input is not valid JSON/);
+    await input.fill('{ "note": "edited" }');
+    await confirm();
+    await text(card('Input')).toContain('edited');
+    expect((await currentRun()).task.executor).toMatchObject({ input: { note: 'edited' } });
   });
 
-  it("shows the outcomes of a schedule's ticks", async () => {
-    await submit("tasks: [{ id: annual, schedule: { cron: '0 3 1 1 *' }, run: { function: held } }]");
-    const span = `fromMs=${Date.UTC(2024, 0)}&toMs=${Date.UTC(2024, 1)}`;
-    expect((await fetch(`${origin}/api/v1/schedules/annual/backfill?${span}`, { method: 'POST' })).status).toBe(200);
-    await shown('#schedules').toMatch(/annual/);
-    await browser.value("document.querySelector('#schedules [aria-expanded]').click()");
-    await shown('.ledger').toMatch(/1 Jan, 03:00 +ran/);
+  it('cancels and retries the selected runs', async () => {
+    for (const submission of ['a', 'b', 'c']) await node.submit(submission, { id: 'batch', ...LATER });
+    await open('runs?task=batch');
+    await listed().toHaveLength(3);
+    await page.getByLabel('Select all').check();
+    await page.getByLabel('Select batch=c').uncheck();
+    await press('Cancel 2 runs');
+    await confirm();
+    await text(page.getByRole('status')).toBe('Cancelled 2 runs.');
+    await follow('Cancelled');
+    await listed().toHaveLength(2);
+    await page.getByLabel('Select all').check();
+    await press('Retry 2 runs');
+    await confirm();
+    await text(page.getByRole('status')).toBe('Retried 2 runs.');
+    await follow('Succeeded');
+    await listed().toHaveLength(2);
   });
 
-  it('draws a workflow as a graph that updates live', async () => {
-    await shown('#live').toBe('· live');
-    await submit(`tasks: [{ id: flow, schedule: now, steps: [
-      { id: last, after: [first, second], run: { function: held } },
-      { id: first, run: { function: held } },
-      { id: second, after: first, run: { function: failing }, retry: { maxAttempts: 1 } }] }]`);
-    await shown('#workflows').toMatch(/running\s+flow\s+0 of 3 steps/);
-    await browser.value("document.querySelector('#workflows summary').click()");
-    await shown('.graph').toMatch(/first\s+running\s+second\s+pending\s+last\s+pending/);
-    const boxes = "[...document.querySelectorAll('.step')].map((step) => step.getBoundingClientRect())";
-    expect(await browser.value(`${boxes}.every(({ top }, n, all) => n === 0 || top > all[n - 1].bottom)`)).toBe(true);
-    await browser.value("document.querySelector('.step').focus()");
-    release(null);
-    await shown('.chosen-step').toMatch(/Step second[^]*<img src=x/);
-    await browser.press('Enter');
-    await shown('.chosen-step').toMatch(/Step first[^]*succeeded/);
-    expect(await browser.value('document.documentElement.scrollWidth')).toBe(400);
+  it('runs, pauses, backfills and removes schedules, and shows their results', async () => {
+    await open('schedules');
+    await press('Run now: annual');
+    await confirm();
+    await text(page.getByRole('status')).toContain('Started annual.');
+    await press('Pause: obsolete');
+    await text(card('Results')).toMatch(/annual.*Failed.*<img.*Never.*obsolete.*Paused/s);
+    await press('Resume: obsolete');
+    await text(page.getByRole('status')).toBe('Resumed the schedule obsolete.');
+    await follow('obsolete');
+    await press('Backfill');
+    await page.getByLabel('From').fill('2024-01-01T00:00');
+    await page.getByLabel('To', { exact: true }).fill('2024-02-01T00:00');
+    await confirm();
+    await text(card('Schedule')).toMatch(/Recent ticks \(UTC\)\s+Mon, Jan 1, 03:00/);
+    await press('Remove');
+    await confirm();
+    await expect.poll(() => card('Schedule').count()).toBe(0);
   });
 
-  it('shows the failed attempt inside a sub-workflow', async () => {
-    await submit(`tasks: [{ id: nest, schedule: now, steps: [{ id: shop, forEach: [Wien], steps: [
-      { id: load, run: { function: failing }, retry: { maxAttempts: 1 } },
-      { id: check, after: load, run: { function: failing } }] }] }]`);
-    await shown('#workflows').toMatch(/^failed\s+nest/);
-    await browser.value("document.querySelector('#workflows summary').click()");
-    await shown('.chosen-step').toMatch(/load failed · check unreached[^]*element 1 › load\s+Attempt 1 on n1/);
+  it('shows breakers and quotas, pauses a task, and rolls a version back', async () => {
+    await open('tasks/later');
+    await press('Pause task: later');
+    await text(heading()).toContain('Paused');
+    await open('');
+    await follow('See the limits');
+    await text(card('Open circuit breakers')).toMatch(/img.*Open/s);
+    await text(card('Quotas')).toMatch(/acme\s+1 of 50\s+3\s+Unlimited/);
+    await press('Resume: later');
+    await text(card('Paused tasks')).toContain('No task is paused.');
+    await press('Roll back: v2 of acme:pages');
+    await confirm();
+    await press('Resume: v2 of acme:pages');
+    await confirm();
+    await text(card('Rollouts')).toMatch(/v2\s+Active/);
   });
 
-  it('finds a task in a namespace, and shows its progress and version', async () => {
-    await submit(`{ namespace: acme, tasks: [{ id: pages, schedule: now, run: { function: failing }, retry: { maxAttempts: 1 },
-      rollout: { versions: [{ name: v2, run: { function: stuck }, weight: 100 }] } }] }`);
-    await type('acme:pages');
-    await shown('#tasks').toMatch(/^failed\s+acme:pages/);
-    await browser.value("document.querySelector('#tasks summary').click()");
-    await shown('#tasks .inside').toMatch(/"page 7"\s+Attempt 1 \(v2\)/);
+  it('lists members and workers', async () => {
+    await open('cluster');
+    await text(card('Members')).toMatch(/1 of 1.*n1\s+Up.*Leader/s);
+    await text(card('Workers')).toMatch(/n1\s+Member\s+\d of 8.*@orders-7c9d.*through n1/s);
   });
 
-  it('causes no exceptions or policy violations', () => {
-    expect(browser.complaints).toEqual([]);
+  it('works with the keyboard alone', async () => {
+    await open('limits');
+    await page.keyboard.type('gr');
+    await text(heading()).toBe('Runs');
+    await page.keyboard.type('/later');
+    await listed().toEqual(['acme:later', 'later'].map(() => expect.stringMatching(/later$/)));
+    await page.getByLabel('Select all').focus();
+    await page.keyboard.type('jjkx');
+    await text(page.getByRole('group', { name: 'Selection' })).toContain('1 run selected');
+    await page.keyboard.press('?');
+    await text(page.locator('dialog')).toContain('Keyboard shortcuts');
+    await page.keyboard.press('Escape');
+    await page.keyboard.press('Enter');
+    await text(note('Why it is waiting')).toContain('It is due');
+    await page.keyboard.press('Tab');
+    expect(await page.locator(':focus').innerText()).toBe('Runs');
   });
 
-  it('shows a warning when the node is down', async () => {
+  it('fits a phone, and follows the dark mode', async () => {
+    const brightness = () => page.evaluate('Number(/\\d+/.exec(getComputedStyle(document.body).backgroundColor))');
+    expect(await brightness()).toBeGreaterThan(200);
+    await page.setViewportSize({ width: 400, height: 800 });
+    await page.emulateMedia({ colorScheme: 'dark' });
+    expect(await brightness()).toBeLessThan(50);
+    for (const view of ['', 'runs', 'tasks', 'tasks/annual', 'schedules', 'limits', 'cluster', 'runs/flow=s']) {
+      await open(view);
+      await page.waitForSelector('main:has(.card):not(:has(.skeleton))');
+      const overflows =
+        "[document.documentElement, ...document.querySelectorAll('.table')].some((box) => box.scrollWidth > box.clientWidth)";
+      expect([view, await page.evaluate(overflows)]).toEqual([view, false]);
+    }
+    await page.setViewportSize({ width: 1400, height: 900 });
+  });
+
+  it('explains an unknown run and an unknown view', async () => {
+    await open(`runs/${encodeURIComponent(HOSTILE)}`);
+    await text(page.getByRole('alert')).toContain(`there is no run ${SHOWN}`);
+    await open('nowhere/%');
+    await text(heading()).toBe('Page not found');
+  });
+
+  it('offers no action to a reader', async () => {
+    const reader = await logIn('support');
+    for (const view of ['runs', 'runs/later=s', 'runs/broken=s', 'tasks/annual', 'schedules', 'limits']) {
+      await reader.goto(`/#/${view}`);
+      await reader.waitForSelector('main:has(.card):not(:has(.skeleton))');
+      const controls = await reader.locator('main :is(button:not([aria-expanded]), [type=checkbox])').count();
+      expect([view, controls]).toEqual([view, 0]);
+    }
+    await reader.close();
+  });
+
+  it('shows only its namespace to a namespace token', async () => {
+    const tenant = await logIn('acme');
+    for (const view of ['', 'runs', 'tasks', 'limits', 'runs/acme:later=s']) {
+      await tenant.goto(`/#/${view}`);
+      await text(tenant.locator('main:not(:has(.skeleton))')).toContain('acme:');
+      expect(await tenant.locator('body').innerText()).not.toMatch(/broken|payroll|Cluster|img.*Open/);
+    }
+    await tenant.getByRole('button', { name: 'Cancel run' }).waitFor();
+    await tenant.close();
+  });
+
+  it('keeps the last data, with a warning, when the node is down', async () => {
+    await open('schedules');
+    await listed().toContain('annual');
     await node.stop();
-    await shown('#advice').toMatch(/is not responding\. Check that it is running/);
+    await text(page.getByRole('alert')).toMatch(/is not responding\. Check that it is running/);
+    await listed().toContain('annual');
   });
 });

@@ -1,10 +1,15 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { findBrowser } from '../dashboard/browser.fixture.js';
 
 /** Far longer than any action takes, even on a busy machine. */
 const TIMEOUT_MS = 300_000;
+
+/** Returns the browser to test with, if it is installed: `$CHROMIUM`, or else `chromium`. */
+export function findBrowser(): string | undefined {
+  const name = process.env['CHROMIUM'] ?? 'chromium';
+  return spawnSync(name, ['--version']).status === 0 ? name : undefined;
+}
 
 /** Launches the installed Chromium with Playwright. It can reach only 127.0.0.1. */
 export async function launchChromium(): Promise<Browser> {

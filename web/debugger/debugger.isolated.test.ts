@@ -5,8 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { runHere } from '../../cli/command-line.fixture.js';
 import { UserProject } from '../../cli/user-project.fixture.js';
 import { readArtifact } from '../../sim/artifact/artifact.js';
-import { findBrowser } from '../dashboard/browser.fixture.js';
-import { launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
+import { findBrowser, launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
 import { writeTransfersPage } from './transfers-page.fixture.js';
 
 const program = findBrowser();

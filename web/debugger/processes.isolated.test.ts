@@ -6,8 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { runHere } from '../../cli/command-line.fixture.js';
 import { BANK } from '../../sim/process/bank.fixture.js';
 import { writeProject } from '../../sim/process/simulate.fixture.js';
-import { findBrowser } from '../dashboard/browser.fixture.js';
-import { launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
+import { findBrowser, launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
 
 describe.skipIf(findBrowser() === undefined)('the debugger for processes', () => {
   const folder = writeProject(BANK);

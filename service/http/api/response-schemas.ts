@@ -18,6 +18,10 @@ export const taskRowResponse = z.strictObject({
   durationMs: count.nullable().describe('How long the last attempt of a finished run took.'),
   reason: z.string().describe('Why the last finished attempt did not succeed. Empty if it did.'),
   output: z.string().describe('The tail of the output of that attempt.'),
+  wait: z
+    .strictObject({ reason: z.string(), untilMs: ms.nullable() })
+    .exactOptional()
+    .describe('Set while a durable run waits. untilMs is null if the wait has no timeout.'),
 });
 export type TaskRow = z.infer<typeof taskRowResponse>;
 

@@ -1,4 +1,11 @@
-import { idleReasonOf, isTerminal, reasonOf, tickMsOf, type Execution } from '../../../scheduler/model/index.js';
+import {
+  idleReasonOf,
+  isTerminal,
+  reasonOf,
+  tickMsOf,
+  waitOf,
+  type Execution,
+} from '../../../scheduler/model/index.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import { durationOf } from '../../client/run-facts.js';
 import type { ScheduleRow, TaskRow, WorkflowRow } from './response-schemas.js';
@@ -17,6 +24,7 @@ export function taskRow(execution: Execution): TaskRow {
   const { executionId, task, state, attempt, claim, createdMs, notBeforeMs, finishedMs, history } = execution;
   const last = history.at(-1);
   const [, ...written] = (last?.detail ?? '').split('\n');
+  const wait = waitOf(execution);
   return {
     executionId,
     task: task.id,
@@ -30,6 +38,7 @@ export function taskRow(execution: Execution): TaskRow {
     durationMs: durationOf(execution),
     reason: last === undefined ? '' : reasonOf(last),
     output: (written.join('\n') || outputIn(execution.result)).slice(-OUTPUT_LENGTH),
+    ...(wait && { wait: { reason: wait.reason, untilMs: wait.untilMs ?? null } }),
   };
 }
 

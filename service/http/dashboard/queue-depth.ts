@@ -25,6 +25,7 @@ type Depth = z.infer<typeof depth>;
 
 const queueDepthResponse = z.strictObject({
   current: depth.nullable().describe('Null if the cluster does not respond, or its coordinator cannot count runs.'),
+  sinceMs: z.int().nullable().describe('The time of the oldest sample. Null if there is none.'),
   buckets: z
     .array(depth.extend({ atMs: z.int().describe('The start of the bucket, a multiple of bucketMs.') }))
     .describe('The highest values in each bucket, oldest first. Buckets without a sample are omitted.'),
@@ -41,6 +42,10 @@ export class DepthHistory {
     while ((this.#minutes.at(-1)?.atMs ?? 0) > atMs) this.#minutes.pop();
     addTo(this.#minutes, MINUTE_MS, { atMs, ...sample });
     if (this.#minutes.length > KEPT_MINUTES) this.#minutes.shift();
+  }
+
+  get oldestMs(): number | null {
+    return this.#minutes[0]?.atMs ?? null;
   }
 
   since(fromMs: number, bucketMs: number): Bucket[] {
@@ -82,7 +87,7 @@ export class QueueDepthPart implements NodePart {
       handle: async (_, { fromMs, bucketMs, namespace }) => {
         const history = namespace === undefined ? this.#cluster : this.#historyOf(namespace);
         const current = (await this.#sample(history, namespace)) ?? null;
-        return jsonReply({ current, buckets: history.since(fromMs, bucketMs) });
+        return jsonReply({ current, sinceMs: history.oldestMs, buckets: history.since(fromMs, bucketMs) });
       },
     }),
   );

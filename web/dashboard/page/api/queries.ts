@@ -1,0 +1,64 @@
+import { createContext } from 'preact';
+import { useContext } from 'preact/hooks';
+import type { Execution, ExecutionState } from '../../../../scheduler/index.js';
+import type { Series, TaskStatsList } from '../../../../service/http/api/history-routes.js';
+import type { NodeOverview } from '../../../../service/http/api/node-overview.js';
+import type { TaskList } from '../../../../service/http/api/response-schemas.js';
+import type { QueueDepthResponse } from '../../../../service/http/dashboard/queue-depth.js';
+import type { CallerResponse } from '../../../../service/http/dashboard/status-routes.js';
+import type { Query } from '../location.js';
+import { path, useApi, type ApiQuery } from './client.js';
+import type { Range } from './ranges.js';
+
+/** Statistics cost the node more than lists do, and change slowly. */
+const STATISTICS_EVERY_MS = 10_000;
+
+export const CallerContext = createContext<CallerResponse | undefined>(undefined);
+
+/** The token's role and namespace. Views are rendered only once these are known. */
+export function useCaller(): CallerResponse {
+  return useContext(CallerContext)!;
+}
+
+/** The status of the cluster. It is not requested with a namespace token, which may not read it. */
+export function useStatus(): ApiQuery<NodeOverview> {
+  return useApi('status', {}, { everyMs: 5_000, enabled: useCaller().namespace === null });
+}
+
+export function useRuns(query: Query, lastMs?: number): ApiQuery<TaskList> {
+  return useApi('tasks', query, { lastMs });
+}
+
+export function isOpen(state: ExecutionState): boolean {
+  return state === 'PENDING' || state === 'RUNNING';
+}
+
+export function useRun(executionId: string, enabled = true): ApiQuery<Execution> {
+  return useApi<Execution>(
+    path`tasks/${executionId}`,
+    {},
+    { enabled, everyMs: (run) => (run === undefined ? 3_000 : isOpen(run.state) && 1_000) },
+  );
+}
+
+export function useSeries({ lastMs, bucketMs }: Range, task?: string): ApiQuery<Series> {
+  return useApi('history/series', { bucketMs, task }, { lastMs, everyMs: STATISTICS_EVERY_MS });
+}
+
+export function useTaskStats({ lastMs }: Range, query: Query): ApiQuery<TaskStatsList> {
+  return useApi('history/tasks', query, { lastMs, everyMs: STATISTICS_EVERY_MS });
+}
+
+export function useQueueDepth({ lastMs, bucketMs }: Range): ApiQuery<QueueDepthResponse> {
+  return useApi('queue-depth', { bucketMs }, { lastMs, everyMs: 5_000 });
+}
+
+export function useOpenBreakers(): ApiQuery<{ readonly open: readonly string[] }> {
+  return useApi('breakers', {}, { everyMs: 5_000 });
+}
+
+export function usePausedTasks(
+  query: Query = {},
+): ApiQuery<{ readonly names: readonly string[]; readonly next?: string }> {
+  return useApi('paused-tasks', query, { everyMs: 5_000 });
+}

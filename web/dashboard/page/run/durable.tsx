@@ -1,0 +1,109 @@
+import { Send } from 'lucide-preact';
+import type { VNode } from 'preact';
+import type { Execution } from '../../../../scheduler/index.js';
+import type { StepList } from '../../../../service/http/api/durable-routes.js';
+import { path, post, useApi, useRefetchAfterChange, type ApiQuery } from '../api/client.js';
+import { isOpen } from '../api/queries.js';
+import { Action, type Outcome } from '../components/action.js';
+import { Card, Collapsed, Json, Loaded } from '../components/layout.js';
+import { jsonIn } from '../components/run-actions.js';
+import { Pager, Table } from '../components/table.js';
+import { Relative } from '../components/time.js';
+import { formatTime, labelOf, plural } from '../format.js';
+import { runHref, useLocation } from '../location.js';
+import { Timeline, type Span } from './timeline.js';
+
+const PAGE_STEPS = 100;
+const KINDS = { step: '', sleep: 'Sleep', signal: 'Signal', call: 'Child run', undo: 'Compensation' };
+
+type Props = { readonly run: Execution };
+
+/** A page of a durable run's steps and its buffered signals. */
+function useDurableSteps({ executionId, state }: Execution): ApiQuery<StepList> {
+  const query = { after: useLocation().query['after'], limit: PAGE_STEPS };
+  // The node reads the run's whole journal for each request.
+  const everyMs = (list: StepList | undefined): number | false =>
+    isOpen(state) && ((list?.total ?? 0) > PAGE_STEPS ? 10_000 : 1_000);
+  return useApi(path`tasks/${executionId}/steps`, query, { everyMs });
+}
+
+export function DurableSteps({ run }: Props): VNode {
+  const query = useDurableSteps(run);
+  const { after } = useLocation().query;
+  // Polling stops when the run ends, and the last response may be older than the run's last steps.
+  useRefetchAfterChange(query, run.state);
+  return (
+    <Loaded query={query}>
+      {({ steps, next, total, signals, hasMoreSignals }) => (
+        <>
+          <Timeline run={run} spans={steps.map(spanOf)} title={`Timeline of ${plural(total, 'step')}`}>
+            <Pager field="after" current={after} next={next} />
+          </Timeline>
+          {signals.length > 0 && (
+            <Card
+              title="Buffered signals"
+              aside={<span class="muted">{hasMoreSignals && 'Only the oldest are shown'}</span>}
+            >
+              <Table
+                rows={[...signals.entries()]}
+                keyOf={([index]) => String(index)}
+                empty=""
+                columns={[
+                  { title: 'Name', kind: 'main', cell: ([, { name }]) => name },
+                  { title: 'Payload', kind: 'text', cell: ([, { payload }]) => <code>{JSON.stringify(payload)}</code> },
+                  { title: 'Sent', cell: ([, { sentMs }]) => <Relative atMs={sentMs} /> },
+                ]}
+              />
+            </Card>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function spanOf(step: StepList['steps'][number]): Span {
+  const { name, kind, state, startedMs, endedMs, untilMs, attempts = 1, result = null, error, childRunId } = step;
+  const notes = [
+    KINDS[kind],
+    state !== 'SUCCEEDED' && labelOf(state),
+    attempts > 1 && `${attempts} attempts`,
+    endedMs === undefined && untilMs !== undefined && `until ${formatTime(untilMs)}`,
+    error,
+  ];
+  return {
+    label: name,
+    state,
+    startedMs,
+    endedMs: endedMs ?? 0,
+    note: notes.filter(Boolean).join(' · '),
+    href: childRunId && runHref(childRunId),
+    details: result !== null && (
+      <Collapsed label="Result">
+        <Json value={result} />
+      </Collapsed>
+    ),
+  };
+}
+
+export function SignalAction({ run }: Props): VNode {
+  const { executionId } = run;
+  const steps = useDurableSteps(run).data?.steps ?? [];
+  // `review#2` is the second wait for the signal `review`.
+  const awaited = steps.find(({ kind, state }) => kind === 'signal' && state === 'WAITING')?.name.replace(/#\d+$/, '');
+  const perform = async (submission: string, form: FormData): Promise<Outcome> => {
+    const name = String(form.get('name'));
+    await post(path`tasks/${executionId}/signal`, { submission }, { name, payload: jsonIn(form, 'payload') });
+    return { message: `Sent the signal ${name}.` };
+  };
+  return (
+    <Action label="Send signal" icon={Send} dialog={`Send a signal to ${executionId}`} perform={perform}>
+      <label class="field">
+        Name <input name="name" required autocomplete="off" spellcheck={false} defaultValue={awaited ?? ''} />
+      </label>
+      <label class="field">
+        Payload (JSON) <textarea name="payload" rows={6} spellcheck={false} placeholder="null" />
+      </label>
+    </Action>
+  );
+}

@@ -1,0 +1,177 @@
+import { Ban, RotateCcw } from 'lucide-preact';
+import type { ComponentChildren, VNode } from 'preact';
+import type { Execution } from '../../../../scheduler/index.js';
+import { path, post } from '../api/client.js';
+import { isOpen, useRun } from '../api/queries.js';
+import { Action, type Outcome } from '../components/action.js';
+import { Card, Code, Empty, Facts, Json, Loaded, Page } from '../components/layout.js';
+import { CANCEL_WARNING, RunAction, type Accepted } from '../components/run-actions.js';
+import { Badge } from '../components/state.js';
+import { Absolute, Elapsed } from '../components/time.js';
+import { formatDuration } from '../format.js';
+import { href, runHref, taskHref, useLocation } from '../location.js';
+import { DurableSteps, SignalAction } from './durable.js';
+import { Logs } from './logs.js';
+import { WhyFailed, WhyWaiting } from './run-status.js';
+import { stepTreeOf, trailTo } from './step-tree.js';
+import { attemptSpans, stepSpans, Timeline } from './timeline.js';
+import { WorkflowCard } from './workflow-card.js';
+
+type Props = { readonly run: Execution };
+
+export function RunView({ id }: { readonly id: string }): VNode {
+  const query = useRun(id);
+  const run = query.data;
+  const [task = ''] = id.split(/[=@~]/, 1);
+  const [workflowId = '', ...steps] = id.split('+');
+  const crumbs = [
+    ['Runs', href('runs')],
+    [task, taskHref(task)],
+    ...(steps.length === 0 ? [] : [['Workflow run', runHref(workflowId)] as const]),
+  ] as const;
+  return (
+    <Page
+      title={[task, ...steps].join(' › ')}
+      crumbs={crumbs}
+      badge={run && <Badge state={run.state} />}
+      subtitle={<code class="run-id">{id}</code>}
+      actions={run && <Actions run={run} isStep={steps.length > 0} />}
+    >
+      <Loaded query={query}>{(loaded) => <Details run={loaded} />}</Loaded>
+    </Page>
+  );
+}
+
+function Details({ run }: Props): VNode {
+  const nodes = stepTreeOf(run);
+  const trail = trailTo(nodes, useLocation().query['step']);
+  const isWorkflow = nodes.length > 0;
+  return (
+    <>
+      <WhyWaiting run={run} />
+      <WhyFailed run={run} />
+      <section class="card" aria-label="Summary">
+        <Facts facts={factsOf(run, isWorkflow)} />
+      </section>
+      {isWorkflow && <WorkflowCard nodes={nodes} trail={trail} />}
+      {run.task.durable ? (
+        <DurableSteps run={run} />
+      ) : (
+        <Timeline run={run} spans={isWorkflow ? stepSpans(nodes) : attemptSpans(run)} />
+      )}
+      <Logs run={run} />
+      <div class="columns">
+        {!isWorkflow && <Input run={run} />}
+        {(!isWorkflow || run.result !== null) && <Result run={run} />}
+      </div>
+      <details class="card">
+        <summary>Definition</summary>
+        <Json value={run.task} />
+      </details>
+    </>
+  );
+}
+
+function factsOf(run: Execution, isWorkflow: boolean): Record<string, ComponentChildren> {
+  const { task, state, createdMs, finishedMs, nominalMs, attempt, claim, history, steps = [] } = run;
+  // A durable run has a new claim each time it resumes, so its duration counts from its creation.
+  const startedMs = task.durable
+    ? createdMs
+    : (history[0]?.startedMs ?? claim?.claimedMs ?? steps.find((step) => step.startedMs > 0)?.startedMs);
+  const attributes = Object.entries(task.attributes ?? {}).map(([name, value]) => (
+    <a
+      class="chip"
+      href={href('runs', { attributes: `${name}=${value}`.replaceAll(',', ',,') })}
+    >{`${name}=${value}`}</a>
+  ));
+  return {
+    'Scheduled for': nominalMs > 0 && <Absolute atMs={nominalMs} />,
+    Created: <Absolute atMs={createdMs} />,
+    Ended: !isOpen(state) && <Absolute atMs={finishedMs} />,
+    'Total time':
+      startedMs !== undefined &&
+      (isOpen(state) ? <Elapsed atMs={startedMs} /> : formatDuration(finishedMs - startedMs)),
+    Steps: isWorkflow && `${steps.filter((step) => step.state === 'SUCCEEDED').length} of ${steps.length} succeeded`,
+    Attempts: !isWorkflow && !task.durable && `${attempt} of ${task.retry.maxAttempts}`,
+    Worker: claim?.worker ?? history.at(-1)?.worker,
+    Parent: run.parent && <a href={runHref(run.parent.executionId)}>{run.parent.executionId}</a>,
+    Key: task.dedupeKey,
+    Limit: task.limit?.key,
+    Attributes: attributes.length > 0 && attributes,
+  };
+}
+
+function Input({ run: { task, element } }: Props): VNode {
+  const { executor } = task;
+  if (executor.kind === 'shell' || executor.kind === 'script') {
+    return (
+      <Card title={executor.kind === 'shell' ? 'Command' : 'Script'}>
+        <Code text={executor.kind === 'shell' ? executor.command : executor.source} />
+      </Card>
+    );
+  }
+  if (executor.kind !== 'function') {
+    return (
+      <Card title="Request">
+        <Json value={executor} />
+      </Card>
+    );
+  }
+  const input = executor.input ?? element ?? null;
+  return (
+    <Card title="Input" aside={<code class="muted">{executor.name}()</code>}>
+      {input === null ? <Empty>No input.</Empty> : <Json value={input} />}
+    </Card>
+  );
+}
+
+function Result({ run: { state, result, progress } }: Props): VNode {
+  if (result === null && progress !== undefined) {
+    return (
+      <Card title={`Progress of attempt ${progress.attempt}`}>
+        <Json value={progress.value} />
+      </Card>
+    );
+  }
+  return (
+    <Card title="Result">
+      {result === null ? <Empty>No result{isOpen(state) && ' yet'}.</Empty> : <Json value={result} />}
+    </Card>
+  );
+}
+
+function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
+  const { executionId, task, state } = run;
+  const cancel = async (_submission: string, form: FormData): Promise<Outcome> => {
+    const query = form.has('force') ? { force: 'true' } : {};
+    const { isRequested } = await post<{ isRequested?: boolean }>(path`tasks/${executionId}/cancel`, query);
+    return { message: isRequested ? `Asked ${executionId} to stop and compensate.` : `Cancelled ${executionId}.` };
+  };
+  const retry = async (submission: string): Promise<Outcome> => {
+    location.assign(runHref((await post<Accepted>(path`tasks/${executionId}/retry`, { submission })).executionId));
+    return { message: `Retried ${executionId} as this run.` };
+  };
+  return (
+    <>
+      {!isStep && (state === 'FAILED' || state === 'CANCELLED') && (
+        <Action
+          label={task.executor.kind === 'workflow' ? 'Retry failed steps' : 'Retry'}
+          icon={RotateCcw}
+          perform={retry}
+        />
+      )}
+      {task.durable && isOpen(state) && <SignalAction run={run} />}
+      {!isStep && <RunAction label="Run again" id={executionId} task={task} />}
+      {isOpen(state) && (
+        <Action label="Cancel run" icon={Ban} isDangerous dialog={`Cancel ${executionId}?`} perform={cancel}>
+          <p>{CANCEL_WARNING}</p>
+          {task.durable && (
+            <label>
+              <input type="checkbox" name="force" /> End it immediately, without compensation
+            </label>
+          )}
+        </Action>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,130 @@
+import type { VNode } from 'preact';
+import type { SchedulerAnswer } from '../../../../scheduler/index.js';
+import type { NodeOverview } from '../../../../service/http/api/node-overview.js';
+import { useApi } from '../api/client.js';
+import { useStatus } from '../api/queries.js';
+import { Card, Facts, Loaded, Page } from '../components/layout.js';
+import { Badge, Meter } from '../components/state.js';
+import { Table } from '../components/table.js';
+import { Relative } from '../components/time.js';
+import { formatCount, labelOf, plural } from '../format.js';
+
+type Props = { readonly status: NodeOverview };
+
+const STATES = { 'this node': 'up', answers: 'up', 'does not answer': 'down', 'no member': 'absent' };
+
+export function ClusterView(): VNode {
+  return (
+    <Page title="Cluster">
+      <Loaded query={useStatus()}>
+        {(status) => (
+          <>
+            <Members status={status} />
+            <Workers status={status} />
+            <Recoveries status={status} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Members({ status }: Props): VNode {
+  const { nodes, node: self, coordinator, leader, version, loweredSlots, members, diskProblems = [] } = status;
+  const up = nodes.filter(({ node, state }) => members?.includes(node) && STATES[state] === 'up').length;
+  return (
+    <Card title="Members">
+      <Facts
+        facts={{
+          'Members up': members && `${up - diskProblems.length} of ${members.length}`,
+          Coordinator: coordinator,
+          Leader: leader,
+          'Cluster version': version,
+          'Seen from': self,
+          'Slots lowered to': loweredSlots,
+        }}
+      />
+      <Table
+        rows={nodes}
+        keyOf={({ node }) => node}
+        empty="This node knows no members."
+        columns={[
+          { title: 'Node', kind: 'main', cell: ({ node }) => node },
+          { title: 'State', kind: 'plain', cell: ({ state }) => <Badge state={STATES[state]} /> },
+          { title: 'Address', kind: 'plain', cell: ({ address }) => <code>{address}</code> },
+          { title: 'Role', kind: 'text', cell: ({ node }) => roleOf(node, status) },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function roleOf(name: string, { leader, members, learners = [], diskProblems = [], behind }: NodeOverview): string {
+  const problem = diskProblems.find(({ node }) => node === name)?.problem;
+  if (problem !== undefined) return problem === 'disk-lost' ? 'Has lost its disk' : 'Was not restored';
+  if (members === undefined) return '';
+  if (!members.includes(name)) return 'Not a member';
+  const role = name === leader ? 'Leader' : learners.includes(name) ? 'Learner' : 'Voter';
+  const entries = behind.find(({ node }) => node === name)?.entries;
+  return entries === undefined ? role : `${role}, behind by ${formatCount(entries)} in the log`;
+}
+
+function Workers({ status: { workers, remoteWorkers, serves } }: Props): VNode {
+  const offers = useApi<Extract<SchedulerAnswer, { type: 'workers' }>>(
+    'workers',
+    {},
+    { everyMs: 10_000, enabled: serves },
+  );
+  const { count = 0, listed = [] } = remoteWorkers ?? {};
+  const rows = [...workers.map((worker) => ({ ...worker, member: undefined })), ...listed];
+  const acceptedBy = (worker: string): string => {
+    const offer = offers.data?.workers.find(({ node }) => node === worker)?.offer ?? {};
+    return Object.entries(offer)
+      .map(([name, values]) => [name, [values].flat().join(', ')])
+      .flatMap(([name, values]) => (values === '' ? [] : [`${name}: ${values}`]))
+      .join(' · ');
+  };
+  const cut = count > listed.length && `The first ${listed.length} of ${plural(count, 'remote worker')} are shown`;
+  return (
+    <Card title="Workers" aside={<span class="muted">{cut}</span>}>
+      <Table
+        rows={rows}
+        keyOf={({ worker }) => worker}
+        empty={serves ? 'No worker is connected, so no run can start.' : 'The workers are unknown during an outage.'}
+        columns={[
+          { title: 'Worker', kind: 'main', cell: ({ worker }) => worker },
+          {
+            title: 'Kind',
+            kind: 'plain',
+            cell: ({ member }) => (member === undefined ? 'Member' : `Remote, through ${member}`),
+          },
+          {
+            title: 'Slots in use',
+            cell: ({ given, slots }) =>
+              given === null || slots === 0 ? plural(slots, 'slot') : <Meter used={given} limit={slots} />,
+          },
+          { title: 'Accepts', kind: 'text', cell: ({ worker }) => acceptedBy(worker) || null },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Recoveries({ status: { recoveries = [] } }: Props): VNode | null {
+  if (recoveries.length === 0) return null;
+  return (
+    <Card title="Automatic recoveries">
+      <Table
+        rows={recoveries}
+        keyOf={({ cause, action }) => `${cause} ${action}`}
+        empty=""
+        columns={[
+          { title: 'Cause', kind: 'main', cell: ({ cause }) => labelOf(cause) },
+          { title: 'Action', kind: 'text', cell: ({ action }) => labelOf(action) },
+          { title: 'Count', kind: 'number', cell: ({ count }) => formatCount(count) },
+          { title: 'Last', cell: ({ lastMs }) => <Relative atMs={lastMs} /> },
+        ]}
+      />
+    </Card>
+  );
+}
