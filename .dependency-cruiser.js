@@ -30,7 +30,7 @@ const ORDER = {
   scheduler: `model options observations store definitions upgrade election clock effects requests rollouts retention durable
     discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index exports service`,
   service: `packaging parsing log process values config tracing client lifecycle certificates membership status backup
-    autoscaling self-healing definitions etcd metrics run-logs executors control archive recording http grpc node outbox tasks guards`,
+    autoscaling self-healing definitions etcd metrics run-logs executors durable control archive recording http grpc node outbox tasks guards`,
 };
 
 function orderRules([top, list]) {

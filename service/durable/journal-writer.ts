@@ -1,6 +1,6 @@
 import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength } from '../../scheduler/model/index.js';
-import type { Append, DurablePort, PreparedChild } from './port.js';
+import type { Append, Attachment, PreparedChild } from './port.js';
 import type { JournalRecord } from './records.js';
 
 /** The change that is made in the same transaction as a record. */
@@ -23,7 +23,7 @@ export class JournalWriter {
   #isAppending = false;
 
   constructor(
-    private readonly port: DurablePort,
+    private readonly attachment: Attachment,
     private readonly appended: () => void,
     private readonly failed: (error: unknown) => void,
   ) {}
@@ -50,7 +50,7 @@ export class JournalWriter {
     if (this.#isAppending || this.#queued.length === 0) return;
     const append = this.#nextAppend();
     this.#isAppending = true;
-    this.port.append(append).then(() => {
+    this.attachment.port.append(append).then(() => {
       this.#isAppending = false;
       this.#durable = this.#durable.concat(append.records);
       this.appended();

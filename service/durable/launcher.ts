@@ -3,7 +3,7 @@ import type { Random } from '../../runtime/ports.js';
 import { untilRetryMs } from '../../scheduler/durable/index.js';
 import type { JournalWriter } from './journal-writer.js';
 import type { Operation, Request, Work } from './operation.js';
-import type { DurablePort, ExecutionOptions } from './port.js';
+import type { Attachment } from './port.js';
 import { recordError } from './recorded-values.js';
 import { labelOf, type Ended, type Started } from './records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
@@ -20,8 +20,7 @@ export class Launcher {
   #preparing = 0;
 
   constructor(
-    private readonly port: DurablePort,
-    private readonly options: ExecutionOptions,
+    private readonly attachment: Attachment,
     private readonly writer: JournalWriter,
     private readonly changed: () => void,
   ) {}
@@ -74,7 +73,7 @@ export class Launcher {
 
   /** Rounds up, so that a wait is never shorter than the function asked for. */
   #nowMs(): number {
-    return Math.ceil(this.port.nowMs());
+    return Math.ceil(this.attachment.port.nowMs());
   }
 
   #ended({ step, kind }: Operation, fields: Partial<Ended>): Ended {
@@ -85,7 +84,7 @@ export class Launcher {
     const { step, kind } = operation;
     this.#preparing++;
     try {
-      const child = await this.port.prepareChild({ step, target, input, options });
+      const child = await this.attachment.port.prepareChild({ step, target, input, options });
       const { runId, taskId } = child;
       if (!this.isStopping)
         this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), runId, taskId }, { child });
@@ -97,7 +96,7 @@ export class Launcher {
   }
 
   #attempt(operation: Operation, { call, policy }: Work): void {
-    const { port, options } = this;
+    const { port, options } = this.attachment;
     const startedMs = this.#nowMs();
     const idempotencyKey = `${port.idempotencyKey}+${encodeURIComponent(operation.step)}${operation.kind === 'undo' ? '+undo' : ''}`;
     const context = { idempotencyKey, fencingToken: port.fencingToken, log: port.log, attempt: operation.attempts + 1 };

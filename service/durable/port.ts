@@ -69,6 +69,20 @@ export interface ExecutionOptions {
   readonly aroundStep?: ((attempt: () => unknown) => unknown) | undefined;
 }
 
+/** The port and the options of the attempt that is executing a function. They change when an execution is resumed. */
+export interface Attachment {
+  port: DurablePort;
+  options: ExecutionOptions;
+}
+
+/** A suspended execution that a later attempt can continue without a replay. It can be used once. */
+export interface Resumption {
+  /** The length of the journal when the execution was suspended. */
+  readonly recordCount: number;
+  /** `port.records` must hold only the records after `recordCount`, which other workers may have written. */
+  resume<Child extends PreparedChild>(port: DurablePort<Child>, options: ExecutionOptions): Promise<Outcome>;
+}
+
 /** The result of compensating. It is absent if there was nothing to compensate. */
 export type Compensation = { readonly state: 'UNDONE' } | { readonly state: 'UNDO_FAILED'; readonly reason: string };
 
@@ -80,7 +94,13 @@ export type Outcome =
   /** The first line of `reason` is the message, and a stack trace may follow. The run must not be retried. */
   | { readonly type: 'failed' | 'cancelled'; readonly reason: string; readonly undo?: Compensation }
   /** Resume at `untilMs`, which is at most 366 days ahead, or when a message has a sequence above `seen`. */
-  | { readonly type: 'suspended'; readonly untilMs: number | undefined; readonly reason: string; readonly seen: number }
+  | {
+      readonly type: 'suspended';
+      readonly untilMs: number | undefined;
+      readonly reason: string;
+      readonly seen: number;
+      readonly resumption?: Resumption;
+    }
   /** This code cannot continue the journal. `reason` names the step. */
   | { readonly type: 'paused'; readonly reason: string; readonly seen: number }
   /** The port's signal was aborted, or an append failed. Another execution can continue the run. */

@@ -166,7 +166,7 @@ function expectAgreement(world: World, trial: Trial): void {
     const ended = trial.records.flatMap((record) =>
       record.writer.id === runId && record.type === 'ended' ? record : [],
     );
-    const last = executions.at(-1)!;
+    const last = executions.reduce((best, one) => (one.outcomes.length >= best.outcomes.length ? one : best));
     const journal = ended.map((record) => [record.step, record.error?.message ?? restoreValue(record)]);
     for (const { outcomes, trace, startMs, hasRunStep } of executions) {
       if (startMs !== last.startMs) {
@@ -196,7 +196,8 @@ test('a replay after a crash at any point agrees with the journal', { timeout: 3
     cancellation,
     delays,
     fc.nat(6),
-    async (input, signals, cancel, delaysMs, gap) => {
+    fc.nat(2),
+    async (input, signals, cancel, delaysMs, gap, resumingWorkers) => {
       const check = async (crashes: CrashPoint[]): Promise<Trial> => {
         const world = new World();
         let count = 0;
@@ -204,7 +205,7 @@ test('a replay after a crash at any point agrees with the journal', { timeout: 3
         const trial = await runTrial(
           world.define,
           { input: input as Program, signals, ...cancel },
-          { crashes, delayMs },
+          { crashes, delayMs, resumingWorkers },
         );
         expectAgreement(world, trial);
         return trial;

@@ -43,14 +43,18 @@ export class ReplayedFunction implements ContextHost {
   readonly #nameCounts = new Map<string, number>();
   readonly #values = new Map<string, number | string>();
   readonly #patches = new Map<string, boolean>();
-  /** The length of the journal at the start, not counting values and patches at its end. */
-  readonly #storedRecords: number;
+  /** The length of the journal when the attempt started, not counting values and patches at its end. */
+  #storedRecords = 0;
 
-  constructor(
-    stored: readonly JournalRecord[],
-    private readonly listener: FunctionListener,
-  ) {
-    this.#storedRecords = stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch') + 1;
+  constructor(private readonly listener: FunctionListener) {}
+
+  get recordCount(): number {
+    return this.#records;
+  }
+
+  /** Takes the stored records that are about to be applied. A value can be stored later than the turn that uses it. */
+  preview(stored: readonly JournalRecord[]): void {
+    this.#storedRecords = this.#records + stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch') + 1;
     for (const record of stored) {
       if (record.type === 'value') this.#values.set(record.key, record.value);
       else if (record.type === 'patch') this.#patches.set(record.name, true);

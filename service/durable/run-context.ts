@@ -14,7 +14,7 @@ import {
 } from './arguments.js';
 import type { CallOptions, DurableContext, DurableStepOptions, UndoOptions } from './context.js';
 import type { Request, Undo } from './operation.js';
-import type { DurablePort, Randomness } from './port.js';
+import type { Attachment, Randomness } from './port.js';
 import { StepAttempt } from './step-attempt.js';
 
 /** The side of an execution that the function talks to. */
@@ -37,20 +37,16 @@ const CALL_OPTIONS = ['priority', 'undo', 'undoOptions'];
 const REAL_RANDOMNESS: Randomness = { random: () => Math.random(), uuid: () => crypto.randomUUID() };
 
 /** Builds the `run` argument. Its methods do not use `this`, so the function can destructure it. */
-export function runContextOf(
-  { runId: id, log }: Pick<DurablePort, 'runId' | 'log'>,
-  host: ContextHost,
-  defaults: AttemptPolicy,
-  randomness = REAL_RANDOMNESS,
-): DurableContext {
+export function runContextOf(attachment: Attachment, host: ContextHost, defaults: AttemptPolicy): DurableContext {
   const request = (name: string, what: Request): Promise<never> => host.request(name, what) as Promise<never>;
+  const randomness = (): Randomness => attachment.options.randomness ?? REAL_RANDOMNESS;
   const logAt =
     (level: keyof RunLogger) =>
     (...values: unknown[]): void => {
-      if (!host.isReplaying) log[level](...values);
+      if (!host.isReplaying) attachment.port.log[level](...values);
     };
   return {
-    id,
+    id: attachment.port.runId,
     log: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
     step: (name, work, options) => request(name, stepRequest(placeOf('step', name), work, options, defaults)),
     sleep: (name, duration) => request(name, sleepRequest(placeOf('sleep', name), duration)),
@@ -63,8 +59,8 @@ export function runContextOf(
     call: (name, task, input, options = {}) =>
       request(name, callRequest(placeOf('call', name), task, input, options, defaults)),
     now: () => (requireOutsideStep('now'), new Date(host.nowMs())),
-    random: () => (requireOutsideStep('random'), host.recorded('random', randomness.random)),
-    uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness.uuid)),
+    random: () => (requireOutsideStep('random'), host.recorded('random', randomness().random)),
+    uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness().uuid)),
     patched: (name) => (placeOf('patched', name), host.patched(name)),
     get shouldContinueAsNew() {
       return host.shouldContinueAsNew;

@@ -6,7 +6,7 @@ import type { DurableContext, DurableFunction } from './context.js';
 import { JournalWriter } from './journal-writer.js';
 import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
 import type { Operation } from './operation.js';
-import type { DurablePort, ExecutionOptions, Outcome, PreparedChild } from './port.js';
+import type { Attachment, DurablePort, ExecutionOptions, Outcome, PreparedChild } from './port.js';
 import {
   failureReason,
   lateCallReason,
@@ -39,7 +39,7 @@ export function runDurable<Input, Child extends PreparedChild>(
   port: DurablePort<Child>,
   options: ExecutionOptions,
 ): Promise<Outcome> {
-  return new Execution(port, options).run((run) => durable(input, run));
+  return new Execution({ port, options }).start((run) => durable(input, run));
 }
 
 /**
@@ -67,27 +67,43 @@ class Execution {
   #outcome: Outcome | undefined;
   #hasChanged = false;
   #wake: (() => void) | undefined;
+  /** A call that the function made while it was suspended. */
+  #lateCall: Operation | undefined;
 
-  constructor(
-    private readonly port: DurablePort,
-    private readonly options: ExecutionOptions,
-  ) {
-    this.#writer = new JournalWriter(port, this.#changed, (error) => this.#end({ type: 'interrupted', error }));
-    this.#launcher = new Launcher(port, options, this.#writer, this.#changed);
-    this.#function = new ReplayedFunction(port.records, {
+  constructor(private readonly attachment: Attachment) {
+    this.#writer = new JournalWriter(attachment, this.#changed, (error) => this.#end({ type: 'interrupted', error }));
+    this.#launcher = new Launcher(attachment, this.#writer, this.#changed);
+    this.#function = new ReplayedFunction({
       requested: (operation, isLate) => this.#requested(operation, isLate),
       decided: (record) => {
         this.#decisions.add(record);
         this.#writer.add(record);
       },
       changed: this.#changed,
-      nowMs: () => Math.floor(port.nowMs()),
+      nowMs: () => Math.floor(this.#port.nowMs()),
     });
   }
 
-  async run(durable: (run: DurableContext) => unknown): Promise<Outcome> {
-    const { port } = this;
-    const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, this.options.stepDefaults ?? {});
+  async start(durable: (run: DurableContext) => unknown): Promise<Outcome> {
+    const { port, options } = this.attachment;
+    const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, options.stepDefaults ?? {});
+    const context = runContextOf(this.attachment, this.#function, defaults);
+    return this.#run(() => this.#function.start(port.runId, () => durable(context)));
+  }
+
+  get #port(): DurablePort {
+    return this.attachment.port;
+  }
+
+  #resume(port: DurablePort, options: ExecutionOptions): Promise<Outcome> {
+    Object.assign(this.attachment, { port, options });
+    this.#outcome = undefined;
+    this.#waits.clearInbox();
+    return this.#run(() => this.#lateCall && this.#pause(lateCallReason(this.#lateCall)));
+  }
+
+  async #run(begin: () => Promise<void> | void): Promise<Outcome> {
+    const port = this.#port;
     const interrupt = (): void => this.#end({ type: 'interrupted', error: port.signal.reason });
     if (port.signal.aborted) return { type: 'interrupted', error: port.signal.reason };
     port.signal.addEventListener('abort', interrupt);
@@ -95,8 +111,8 @@ class Execution {
       this.#waits.receive(message);
       this.#changed();
     });
-    const context = runContextOf(port, this.#function, defaults, this.options.randomness);
-    await this.#function.start(port.runId, () => durable(context));
+    this.#function.preview(port.records);
+    await begin();
     await this.#applyAll(port.records);
     // An earlier execution may have started these steps before it lost its worker.
     for (const operation of port.isResumed ? this.#runnable : []) operation.mayHaveHappened = operation.kind === 'step';
@@ -145,7 +161,7 @@ class Execution {
 
   #requested(operation: Operation, isLate: boolean): void {
     if (this.#stopped !== undefined) return;
-    if (this.#outcome?.type === 'suspended') return this.port.warn(lateCallReason(operation));
+    if (this.#outcome?.type === 'suspended') return this.#port.warn(lateCallReason((this.#lateCall = operation)));
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
     this.#add(operation);
@@ -244,10 +260,10 @@ class Execution {
     }
     this.#writer.flush();
     const dueMs = this.#waits.nextDueMs;
-    const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.port.nowMs());
+    const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.#port.nowMs());
     if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
       await this.#nextChange(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
-    } else if (this.#runnable.size > 0) this.#suspend(this.port.nowMs(), 'waiting for another worker');
+    } else if (this.#runnable.size > 0) this.#suspend(this.#port.nowMs(), 'waiting for another worker');
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
     else if (this.#isElsewhere()) await this.#awaitElsewhere();
     else this.#compensateOrEnd();
@@ -262,14 +278,14 @@ class Execution {
     } else if (end.type === 'threw') {
       if (this.#open.size > 0 || !this.#compensations.isEmpty) this.#stop('failed', failureReason(end.error));
     } else if (this.#open.size > 0) {
-      if (latestWork !== undefined && this.#runnable.has(latestWork)) this.port.warn(notAwaitedReason(latestWork));
+      if (latestWork !== undefined && this.#runnable.has(latestWork)) this.#port.warn(notAwaitedReason(latestWork));
       this.#stop('finished', '');
     }
   }
 
   #stop(cause: Stopped['cause'], reason: string): void {
     this.#launcher.isStopping = true;
-    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.port.nowMs()), cause, reason });
+    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason });
   }
 
   /** Cancels the children, and gives up the waits and the steps that are not running. */
@@ -290,7 +306,7 @@ class Execution {
   }
 
   #endReadyWaits(): void {
-    const nowMs = this.port.nowMs();
+    const nowMs = this.#port.nowMs();
     // An earlier outcome may end the function or move it on, and a signal that it has not taken must stay buffered.
     const next = (): ReadyWait | undefined => this.#waits.takeReady(nowMs, this.#ending.size === 0);
     for (let ready = next(); ready !== undefined; ready = next()) {
@@ -305,7 +321,7 @@ class Execution {
   }
 
   #launchRunnable(): void {
-    const holdsSteps = this.#decisions.size > 0 || this.port.isDraining?.() === true;
+    const holdsSteps = this.#decisions.size > 0 || this.#port.isDraining?.() === true;
     for (const operation of this.#runnable) {
       if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
       this.#runnable.delete(operation);
@@ -314,15 +330,23 @@ class Execution {
   }
 
   #waitsInMemory(): boolean {
-    if (this.options.neverSuspends === true) return this.#waits.size > 0;
-    const limitMs = this.port.nowMs() + SHORT_BACKOFF_MS;
-    if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.port.isDraining?.() === true) return false;
+    if (this.attachment.options.neverSuspends === true) return this.#waits.size > 0;
+    const limitMs = this.#port.nowMs() + SHORT_BACKOFF_MS;
+    if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.#port.isDraining?.() === true) return false;
     return [...this.#waits.operations].some(({ retryAtMs = Infinity }) => retryAtMs <= limitMs);
   }
 
   #suspend(dueMs: number | undefined, reason: string): void {
-    const untilMs = dueMs === undefined ? undefined : Math.min(dueMs, this.port.nowMs() + LIMITS.delayMs);
-    this.#end({ type: 'suspended', untilMs, reason, seen: this.#waits.seen });
+    const untilMs = dueMs === undefined ? undefined : Math.min(dueMs, this.#port.nowMs() + LIMITS.delayMs);
+    const resumption = { recordCount: this.#function.recordCount, resume: this.#resume.bind(this) };
+    // A run that has stopped is wound down again by a replay, which sees what other workers have done since.
+    this.#end({
+      type: 'suspended',
+      untilMs,
+      reason,
+      seen: this.#waits.seen,
+      ...(!this.#isWoundDown && { resumption }),
+    });
   }
 
   #compensateOrEnd(): void {

@@ -41,6 +41,13 @@ export class Waits {
     return nextDue(this.#due);
   }
 
+  /** Forgets the messages, because another worker may have consumed them. */
+  clearInbox(): void {
+    this.seen = 0;
+    this.#receivedIds.clear();
+    this.#messages.clear();
+  }
+
   receive(message: InboxMessage): void {
     if (this.#receivedIds.has(message.id)) return;
     this.#receivedIds.add(message.id);

@@ -75,3 +75,23 @@ test('result() names the step of a run that a deploy has paused, and a rollback 
   await third.start();
   expect(await third.run(id).result()).toBe('done');
 });
+
+test('a long run that waits briefly is resumed without a replay, and leaves the memory during a long wait', async () => {
+  const scheduler = open();
+  let executions = 0;
+  const task = scheduler.durable('loop', async (_input: null, run) => {
+    executions++;
+    for (let index = 0; index < 64; index++) await run.step('item', () => index);
+    const votes = [];
+    for (let index = 0; index < 3; index++) votes.push(await run.waitFor('vote', { timeoutMs: 1_000 }));
+    await run.sleep('long', { ms: DAY_MS });
+    return { votes: votes.filter(Boolean) };
+  });
+  await scheduler.start();
+  const run = await task.submit(null);
+  await scheduler.advance(1_500);
+  await run.signal('vote', 'yes');
+  await scheduler.advance('1h');
+  expect(executions).toBe(1);
+  expect([await run.result(), executions]).toEqual([{ votes: ['yes'] }, 2]);
+});

@@ -1,7 +1,14 @@
 import { childRunId, type InboxMessage } from '../../scheduler/durable/index.js';
 import { storedValue } from '../../scheduler/model/index.js';
 import type { DurableFunction } from '../../service/durable/context.js';
-import type { Append, ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../../service/durable/port.js';
+import type {
+  Append,
+  ChildRequest,
+  DurablePort,
+  ExecutionOptions,
+  Outcome,
+  Resumption,
+} from '../../service/durable/port.js';
 import { runDurable } from '../../service/durable/run-durable.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import { AttemptLogger } from '../../service/executors/run-logger.js';
@@ -23,6 +30,8 @@ export interface Definition extends Pick<ExecutionOptions, 'stepDefaults'> {
 /** What a trial decides and observes. */
 export interface WorkerHooks extends Pick<ExecutionOptions, 'neverSuspends'> {
   readonly seed: number;
+  /** This many workers take turns, and each resumes the executions that it has suspended. With 0, every wake-up replays. */
+  readonly resumingWorkers: number;
   /** Throws if there is no such task. */
   definitionOf(taskId: string): Definition;
   /** The virtual time that the next write, or the next resumption, takes. */
@@ -49,6 +58,8 @@ export class MemoryWorker {
   readonly runs = new Map<string, MemoryRun>();
   readonly #executions = new Map<MemoryRun, Execution>();
   readonly #wakeUps = new Map<MemoryRun, VirtualTimer>();
+  /** By worker and scope. */
+  readonly #resumptions = new Map<string, Resumption>();
   #fencingToken = 0;
   #isClosed = false;
 
@@ -82,6 +93,7 @@ export class MemoryWorker {
       this.#wake(run, 0);
     }
     this.#executions.clear();
+    this.#resumptions.clear();
   }
 
   #wake(run: MemoryRun, inMs: number): void {
@@ -102,26 +114,31 @@ export class MemoryWorker {
     this.#executions.set(run, execution);
     const definition = hooks.definitionOf(run.taskId);
     const input = await definition.parse(decodeValue(run.input.value, run.input.types));
-    const outcome = await runDurable(definition.durable, input, this.#portOf(run, execution), {
+    const key = `${run.executions % (hooks.resumingWorkers || 1)} ${run.scope}`;
+    const resumption = hooks.resumingWorkers > 0 ? this.#resumptions.get(key) : undefined;
+    this.#resumptions.delete(key);
+    const port = { ...this.#portOf(run, execution), records: run.records.slice(resumption?.recordCount) };
+    const options: ExecutionOptions = {
       abortGraceMs: ABORT_GRACE_MS,
       stepDefaults: definition.stepDefaults ?? {},
       neverSuspends: hooks.neverSuspends ?? false,
       randomness: run.randomness(hooks.seed),
       aroundStep: (attempt) => hooks.aroundStep(attempt, signal),
-    });
+    };
+    const outcome = await (resumption?.resume(port, options) ?? runDurable(definition.durable, input, port, options));
     if (signal.aborted) return;
+    if (outcome.type === 'suspended' && outcome.resumption) this.#resumptions.set(key, outcome.resumption);
     this.#executions.delete(run);
     this.#report(run, outcome);
   }
 
-  #portOf(run: MemoryRun, execution: Execution): DurablePort<Submission> {
+  #portOf(run: MemoryRun, execution: Execution): Omit<DurablePort<Submission>, 'records'> {
     const { signal } = execution.controller;
     return {
       runId: run.id,
       idempotencyKey: run.scope,
       fencingToken: ++this.#fencingToken,
       isResumed: run.executions++ > 0,
-      records: [...run.records],
       signal,
       log: new AttemptLogger(undefined),
       nowMs: () => this.clock.wallMs(),

@@ -15,7 +15,9 @@ import { MemoryWorker, type Definition, type WorkerHooks } from './memory-worker
 import type { CrashPoint, DefineDurable, DurableTest, Effect, TrialOutcome } from './options.js';
 
 /** How one trial differs from the others. */
-export interface TrialPlan<Input> extends Partial<Pick<WorkerHooks, 'neverSuspends' | 'seed' | 'delayMs'>> {
+export interface TrialPlan<Input> extends Partial<
+  Pick<WorkerHooks, 'neverSuspends' | 'seed' | 'delayMs' | 'resumingWorkers'>
+> {
   readonly crashes?: readonly CrashPoint[];
   /** The code that runs after the first crash. */
   readonly next?: DefineDurable<Input, unknown>;
@@ -118,11 +120,12 @@ class TrialRunner {
   }
 
   #newWorker(deployed: () => Deployment): MemoryWorker {
-    const { seed = 0, delayMs = () => 0, neverSuspends = false } = this.plan;
+    const { seed = 0, delayMs = () => 0, neverSuspends = false, resumingWorkers = 0 } = this.plan;
     const worker: MemoryWorker = new MemoryWorker(this.#clock, {
       seed,
       delayMs,
       neverSuspends,
+      resumingWorkers,
       definitionOf: (taskId) => definitionIn(deployed(), taskId),
       crashesAt: (side, run, append) => this.#crashesAt(side, run, append),
       aroundStep: (attempt, lost) => workerOfStep.run(lost, () => this.#handlers.track(attempt)),

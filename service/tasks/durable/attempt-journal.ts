@@ -1,3 +1,4 @@
+import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { InboxMessage, JournalCursor, JournalReply } from '../../../scheduler/durable/index.js';
 import type { TaskDefinition, WorkInput } from '../../../scheduler/model/index.js';
@@ -39,9 +40,9 @@ export class AttemptJournal {
     private readonly work: WorkInput,
   ) {}
 
-  /** Reads the whole journal and all pending messages. */
-  async load(): Promise<void> {
-    await Promise.all([this.#loadRecords(), this.#loadMessages()]);
+  /** Reads the journal after its first `from` records, which must end with an append, and all pending messages. */
+  async load(from: number): Promise<void> {
+    await Promise.all([this.#loadRecords(from), this.#loadMessages()]);
   }
 
   subscribe(listener: (message: InboxMessage) => void): void {
@@ -69,6 +70,8 @@ export class AttemptJournal {
 
   close(): void {
     this.#isClosed = true;
+    // A suspended execution can outlive the attempt.
+    this.records = [];
     this.link.forget(this.#inboxCallId);
     for (const [callId, reject] of this.#calls) {
       this.link.forget(callId);
@@ -77,16 +80,16 @@ export class AttemptJournal {
     this.#calls.clear();
   }
 
-  async #loadRecords(): Promise<void> {
+  async #loadRecords(from: number): Promise<void> {
     const pages: (readonly Plain[])[] = [];
-    let cursor: JournalCursor | undefined;
+    let cursor: JournalCursor | undefined = from === 0 ? undefined : { from, size: FIRST_PAGE };
     do {
       const page: ReplyOf<'records'> = await this.#call<'records'>({ kind: 'read', ...(cursor && { cursor }) });
       pages.push(page.records);
       cursor = page.next;
     } while (cursor !== undefined);
     this.records = pages.flat() as unknown as readonly JournalRecord[];
-    this.#recordCount = this.records.length;
+    this.#recordCount = from + this.records.length;
   }
 
   async #loadMessages(): Promise<void> {

@@ -6,6 +6,7 @@ import type { TaskDefinition } from '../../../scheduler/model/index.js';
 import type { DurableFunction } from '../../durable/context.js';
 import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../../durable/port.js';
 import { runDurable } from '../../durable/run-durable.js';
+import { SuspendedExecutions } from '../../durable/suspended-executions.js';
 import { formatFailure } from '../../executors/executor.js';
 import { DURABLE, type DurableAttempt, type FunctionContext } from '../../executors/function/function-executor.js';
 import { ClassifiedFailure } from '../../executors/function/function-result.js';
@@ -21,6 +22,8 @@ export interface DurableHandler extends Pick<ExecutionOptions, 'stepDefaults'> {
   /** Builds the definition of a child run. Rejects with `TaskRejected`. */
   defineChild(request: ChildRequest, parentId: string): Promise<TaskDefinition>;
   isClosing(): boolean;
+  /** Created by the first attempt. */
+  suspended?: SuspendedExecutions;
 }
 
 /** The longest time that an assignment is assumed to take to reach this process. */
@@ -56,14 +59,17 @@ async function outcomeOf(
 ): Promise<Outcome> {
   const { scope, isFirstStart } = work.durable;
   const nowMs = clockOf(work.durable);
+  const suspended = (handler.suspended ??= new SuspendedExecutions());
+  const resumption = suspended.take(scope);
   let input: unknown = given;
   try {
-    if (!isFirstStart) await journal.load();
+    if (!isFirstStart) await journal.load(resumption?.recordCount ?? 0);
   } catch (error) {
     return { type: 'interrupted', error };
   }
   try {
-    if (handler.schema !== undefined) input = await parsingInput(handler.schema, (parsed) => parsed)(given, context);
+    if (handler.schema !== undefined && resumption === undefined)
+      input = await parsingInput(handler.schema, (parsed) => parsed)(given, context);
   } catch (error) {
     if (journal.records.length === 0) throw error;
     // The schema has changed since the run started. Failing now would skip the compensations.
@@ -74,7 +80,9 @@ async function outcomeOf(
     idempotencyKey: scope,
     fencingToken: work.fencingToken,
     isResumed: !isFirstStart,
-    records: journal.records,
+    get records() {
+      return journal.records;
+    },
     signal: context.signal,
     log: context.log,
     nowMs,
@@ -90,7 +98,10 @@ async function outcomeOf(
     isDraining: () => handler.isClosing(),
   };
   const options = { abortGraceMs: host.abortGraceMs, stepDefaults: handler.stepDefaults ?? {}, aroundStep };
-  return runDurable(handler.durable, input as never, port, options);
+  const outcome = await (resumption?.resume(port, options) ??
+    runDurable(handler.durable, input as never, port, options));
+  if (outcome.type === 'suspended' && outcome.resumption !== undefined) suspended.keep(scope, outcome.resumption);
+  return outcome;
 }
 
 /**

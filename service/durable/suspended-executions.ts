@@ -1,0 +1,30 @@
+import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import type { Resumption } from './port.js';
+
+/** A shorter journal is cheap to replay, and replaying it shows mistakes in the function early. */
+const RECORDS_MIN = 64;
+const EXECUTIONS_MAX = 100;
+const KEEP_MS = 30_000;
+
+/**
+ * Keeps the suspended executions of long runs for a short time. Without it, a loop of waits or children would replay
+ * its whole journal in every iteration.
+ */
+export class SuspendedExecutions {
+  /** By the scope of the journal, oldest first. */
+  readonly #kept = new Map<string, { readonly resumption: Resumption; readonly timer: NodeJS.Timeout }>();
+
+  keep(scope: string, resumption: Resumption): void {
+    if (resumption.recordCount < RECORDS_MIN) return;
+    this.take(scope);
+    if (this.#kept.size === EXECUTIONS_MAX) this.take(this.#kept.keys().next().value!);
+    this.#kept.set(scope, { resumption, timer: setTimeout(() => this.take(scope), KEEP_MS).unref() });
+  }
+
+  take(scope: string): Resumption | undefined {
+    const kept = this.#kept.get(scope);
+    this.#kept.delete(scope);
+    if (kept !== undefined) clearTimeout(kept.timer);
+    return kept?.resumption;
+  }
+}
