@@ -58,16 +58,23 @@ export class JournalWriter {
   }
 
   #nextAppend(): Append {
-    let [count, length, changesLeft] = [0, 1, DURABLE_LIMITS.appendChanges as number];
+    const { appendLength, appendChanges, childrenLength } = DURABLE_LIMITS;
+    const left = { length: appendLength - 1, changes: appendChanges as number, children: childrenLength - 1 };
+    let count = 0;
     for (const { record, change } of this.#queued) {
       // A single record always fits, so the usual append of one record is not measured.
-      if (this.#queued.length > 1) length += jsonLength(record) + 1;
-      if (count > 0 && (length > DURABLE_LIMITS.appendLength || (change !== undefined && changesLeft === 0))) break;
+      if (this.#queued.length > 1) left.length -= jsonLength(record) + 1;
+      if (change !== undefined) left.changes--;
+      if (change !== undefined && 'child' in change) left.children -= change.child.length + 1;
+      if (count > 0 && Math.min(left.length, left.changes, left.children) < 0) break;
       count++;
-      if (change !== undefined) changesLeft--;
     }
     const entries = this.#queued.splice(0, count);
-    const append = { consume: this.#obsolete.splice(0, changesLeft), children: [], cancel: [] } as Changes;
+    const append = {
+      consume: this.#obsolete.splice(0, Math.max(0, left.changes)),
+      children: [],
+      cancel: [],
+    } as Changes;
     for (const { change } of entries) {
       if (change === undefined) continue;
       if ('consume' in change) append.consume.push(change.consume);

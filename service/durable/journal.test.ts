@@ -61,12 +61,16 @@ test('appends stay within the limits of the scheduler', async () => {
   const journal = new TestJournal();
   await journal.execute((run) =>
     Promise.all(
-      range(60).flatMap((n) => [run.call('child', { name: 'task' }, n), run.step('big', () => 'x'.repeat(60_000))]),
+      range(60).flatMap((n) => [
+        run.call('child', { name: 'task' }, n < 50 ? n : 'x'.repeat(200_000)),
+        run.step('big', () => 'x'.repeat(60_000)),
+      ]),
     ),
   );
   expect(journal.appends.flatMap(({ children }) => children)).toHaveLength(60);
   for (const { records, children } of journal.appends) {
     expect(JSON.stringify(records).length).toBeLessThanOrEqual(DURABLE_LIMITS.appendLength);
+    expect(children.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(DURABLE_LIMITS.childrenLength);
     expect(children.length).toBeLessThanOrEqual(DURABLE_LIMITS.appendChanges);
   }
 });

@@ -28,7 +28,8 @@ export class TestJournal {
         this.records.push(...append.records);
         return Promise.resolve();
       },
-      prepareChild: ({ step, target }) => Promise.resolve({ runId: step, taskId: target.name }),
+      prepareChild: ({ step, target, input }) =>
+        Promise.resolve({ runId: step, taskId: target.name, length: String(input).length }),
       warn: () => undefined,
       ...changes,
     };

@@ -17,6 +17,8 @@ export interface ChildRequest {
 export interface PreparedChild {
   readonly runId: string;
   readonly taskId: string;
+  /** How many characters of JSON the child adds to an append. */
+  readonly length: number;
 }
 
 /** One atomic write. It has at least one record, and is within `DURABLE_LIMITS`. */

@@ -178,6 +178,8 @@ function expectAgreement(world: World, trial: Trial): void {
       expect(trace).toEqual(last.trace.filter(([outcomesBefore]) => outcomesBefore <= outcomes.length));
     }
     expect(new Set(ended.map(({ kind, step }) => `${kind} ${step}`)).size).toBe(ended.length);
+    const payloads = ended.flatMap(({ kind, value }) => (kind === 'signal' && value !== undefined ? [value] : []));
+    expect(new Set(payloads).size).toBe(payloads.length);
     for (const { kind, step, value, error } of ended) {
       // The recorded call of a step or a compensation is its last call.
       if ((kind === 'step' || kind === 'undo') && error === undefined)
@@ -187,7 +189,9 @@ function expectAgreement(world: World, trial: Trial): void {
 }
 
 test('a replay after a crash at any point agrees with the journal', { timeout: 3_600_000 }, async () => {
-  const signals = fc.array(fc.record({ name, atMs: ms, payload: fc.nat(9) }), { maxLength: 3 });
+  const signals = fc
+    .array(fc.record({ name, atMs: ms }), { maxLength: 3 })
+    .map((all) => all.map((one, payload) => ({ ...one, payload })));
   const cancellation = fc.oneof(fc.constant({}), fc.constant({}), fc.record({ cancelAtMs: ms }));
   const delays = fc.array(fc.constantFrom(0, 0, 1), { minLength: 1, maxLength: 5 });
   const property = fc.asyncProperty(

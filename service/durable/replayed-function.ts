@@ -12,7 +12,7 @@ export type FunctionEnd =
   | { readonly type: 'threw'; readonly error: unknown };
 
 /** What the function's calls cause. */
-export interface FunctionListener {
+interface FunctionListener {
   /** `isLate` means that the function was resumed by something other than a recorded outcome. */
   requested(operation: Operation, isLate: boolean): void;
   /** The record must be durable before another step starts, because the step may depend on it. */

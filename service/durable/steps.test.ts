@@ -142,6 +142,21 @@ describe('waits', () => {
     expect(outcome.result).toEqual(result);
   });
 
+  test('a resumed execution does not deliver a signal that another worker has consumed', async () => {
+    const { outcome } = await trialOf(
+      async (run) => {
+        const votes = [];
+        for (let round = 0; round < 3; round++) {
+          await run.sleep('round', { ms: 10 });
+          votes.push(await run.waitFor('vote', { timeoutMs: 0 }));
+        }
+        return votes;
+      },
+      { signals: [{ name: 'vote', payload: 'yes' }], resumingWorkers: 2 },
+    );
+    expect(outcome.result).toEqual(['yes', undefined, undefined]);
+  });
+
   test('a signal that the function has not taken survives continueAsNew', async () => {
     const { outcome } = await runTrial(
       (scheduler) =>

@@ -3,8 +3,8 @@ import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 
 type MessageOf<Kind> = InboxMessage & { readonly body: { readonly kind: Kind } };
-export type SignalMessage = MessageOf<'signal'>;
-export type ChildMessage = MessageOf<'child-ended'>;
+type SignalMessage = MessageOf<'signal'>;
+type ChildMessage = MessageOf<'child-ended'>;
 
 /** A wait that can end. Without a message, its time has come. */
 export interface ReadyWait {

@@ -8,7 +8,7 @@ export type RunEnd =
   | { readonly type: 'succeeded'; readonly result: StoredValue }
   | Extract<Outcome, { readonly type: 'failed' | 'cancelled' }>;
 
-export interface Submission extends PreparedChild {
+export interface Submission extends Omit<PreparedChild, 'length'> {
   readonly input: StoredValue;
 }
 

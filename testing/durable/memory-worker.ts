@@ -7,6 +7,7 @@ import type {
   DurablePort,
   ExecutionOptions,
   Outcome,
+  PreparedChild,
   Resumption,
 } from '../../service/durable/port.js';
 import { runDurable } from '../../service/durable/run-durable.js';
@@ -45,6 +46,8 @@ export interface WorkerHooks extends Pick<ExecutionOptions, 'neverSuspends'> {
   settled(run: MemoryRun): void;
   failed(error: unknown): void;
 }
+
+type Child = Submission & PreparedChild;
 
 interface Execution {
   readonly controller: AbortController;
@@ -132,7 +135,7 @@ export class MemoryWorker {
     this.#report(run, outcome);
   }
 
-  #portOf(run: MemoryRun, execution: Execution): Omit<DurablePort<Submission>, 'records'> {
+  #portOf(run: MemoryRun, execution: Execution): Omit<DurablePort<Child>, 'records'> {
     const { signal } = execution.controller;
     return {
       runId: run.id,
@@ -156,7 +159,7 @@ export class MemoryWorker {
     };
   }
 
-  async #prepareChild(parent: MemoryRun, { step, target, input }: ChildRequest): Promise<Submission> {
+  async #prepareChild(parent: MemoryRun, { step, target, input }: ChildRequest): Promise<Child> {
     const taskId = target.name;
     try {
       this.hooks.definitionOf(taskId);
@@ -167,11 +170,12 @@ export class MemoryWorker {
     return {
       runId: childRunId(parent.scope, step, taskId),
       taskId,
+      length: 0,
       input: await this.hooks.definitionOf(taskId).store(input),
     };
   }
 
-  #write(run: MemoryRun, append: Append<Submission>): void {
+  #write(run: MemoryRun, append: Append<Child>): void {
     if (this.hooks.crashesAt('before', run, append)) return this.#crash();
     run.records.push(...structuredClone(append.records));
     for (const id of append.consume) run.inbox.delete(id);

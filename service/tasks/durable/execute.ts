@@ -2,7 +2,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { performance, wallClockMs } from '../../../runtime/node/real-time.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { childRunId, validateChild, type DurableEnd, type DurableWork } from '../../../scheduler/durable/index.js';
-import type { TaskDefinition } from '../../../scheduler/model/index.js';
+import { jsonLength, type TaskDefinition } from '../../../scheduler/model/index.js';
 import type { DurableFunction } from '../../durable/context.js';
 import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../../durable/port.js';
 import { runDurable } from '../../durable/run-durable.js';
@@ -92,7 +92,8 @@ async function outcomeOf(
       const task = await handler.defineChild(request, work.executionId);
       const error = validateChild(work.executionId, task);
       if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
-      return { step: request.step, task, taskId: task.id, runId: childRunId(scope, request.step, task.id) };
+      const child = { step: request.step, task };
+      return { ...child, taskId: task.id, runId: childRunId(scope, request.step, task.id), length: jsonLength(child) };
     },
     warn: (reason) => host.warn('durable-function-misused', work, reason),
     isDraining: () => handler.isClosing(),
