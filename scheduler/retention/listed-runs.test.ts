@@ -43,7 +43,7 @@ class History extends SingleNode {
   prune(minutesLater = 0, leader = 'first'): boolean {
     this.#reads.scans = 0;
     const request = { guard: isAbsent(leader), nowMs: NOW_MS + minutesLater * MINUTE_MS, readsIndex: true };
-    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', ...request } as Message);
+    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', includesRollouts: true, ...request } as Message);
     this.passMs(200, 5);
     return this.#reads.scans > 0;
   }
@@ -107,3 +107,19 @@ it('a run that a lagging node did not list is found within an hour', () => {
   history.prune(60);
   expect(history.ids()).toEqual([]);
 });
+
+it.each(['the archive has read them', 'the archive has not responded for 30 s'])(
+  'runs are deleted once %s, and the store records how far',
+  (until) => {
+    const history = new History({ retentionMs: 35 * MINUTE_MS, hasArchive: true });
+    for (const ago of [50, 40, 30]) history.end(`a=${ago}`, ago);
+    const [, { modRevision }] = history.read(KEYS.doneExecutions);
+    history.prune();
+    expect(history.ids()).toHaveLength(3);
+    if (until.endsWith('30 s')) history.passMs(30_000, 1_000);
+    else history.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'archive-ready' });
+    history.passMs(200, 5);
+    expect(history.ids()).toEqual(['a=30']);
+    expect(history.read(KEYS.pruned)[0]!.value).toEqual({ revision: modRevision, endedMs: NOW_MS - 40 * MINUTE_MS });
+  },
+);

@@ -1,9 +1,9 @@
 import { clearTimeout, performance, setTimeout, sleep, wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { lastPartOf, type PrunedRuns } from '../../scheduler/store/index.js';
+import { KEYS, keys, lastPartOf, type PrunedRuns } from '../../scheduler/store/index.js';
 import type { Gap } from '../client/node-archive.js';
 import type { Cursor } from './database/coverage.js';
-import type { Call } from './database/operations.js';
+import type { Advance, Call, StoredRuns } from './database/operations.js';
 import { StoreUnavailable, type Feed } from './store-feed.js';
 
 /** Finished runs are collected for this long, and written in one transaction. */
@@ -11,6 +11,7 @@ const BATCH_MS = 250;
 const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 15_000;
 const POLL_MS = 5;
+const JOURNALS_AT_ONCE = 64;
 /** A watch that has not started, or has not delivered a stored run, after this long is replaced. */
 const WATCH_TIMEOUT_MS = 5_000;
 /** A run can reach the store this long after it ended, which is the longest lease. A gap starts that much earlier. */
@@ -114,9 +115,35 @@ export class Follower {
   async #writeDelivered(from: number): Promise<number | undefined> {
     const { isWatching, revision, ids, values } = await this.options.feed.take();
     if (!isWatching) return undefined;
-    await this.options.call('append', { ids, values }, wallClockMs(), { from, to: revision });
+    await this.#append({ ids, values }, { from, to: revision });
     if (ids.length > 0) this.options.wrote();
     return revision;
+  }
+
+  /** Writes runs, and the journals of the durable ones. Resolves with the newest end time among the runs. */
+  async #append(runs: StoredRuns, advance?: Advance): Promise<number> {
+    const { call } = this.options;
+    const [durable, others]: [number[], number[]] = [[], []];
+    runs.values.forEach((value, at) => (mayBeDurable(value) ? durable : others).push(at));
+    const pick = (places: readonly number[]): StoredRuns => ({
+      ids: places.map((at) => runs.ids[at]!),
+      values: places.map((at) => runs.values[at]!),
+    });
+    let endedMs = 0;
+    for (let at = 0; at < durable.length; at += JOURNALS_AT_ONCE) {
+      const group = pick(durable.slice(at, at + JOURNALS_AT_ONCE));
+      const journals = await Promise.all(group.ids.map((id) => this.#readJournal(id)));
+      endedMs = Math.max(endedMs, await call('append', { ...group, journals }, wallClockMs()));
+    }
+    return Math.max(endedMs, await call('append', pick(others), wallClockMs(), advance && { ...advance, endedMs }));
+  }
+
+  async #readJournal(executionId: string): Promise<readonly Plain[]> {
+    const values: Plain[] = [];
+    for await (const page of this.options.feed.scan(keys.journalPrefix(executionId))) {
+      values.push(...page.map(({ value }) => value));
+    }
+    return values;
   }
 
   async #catchUp(): Promise<void> {
@@ -127,7 +154,7 @@ export class Follower {
     let endedMs = 0;
     let revision = -1;
     const append = async (ids: readonly string[], values: readonly Plain[]): Promise<void> => {
-      if (ids.length > 0) endedMs = Math.max(endedMs, await call('append', { ids, values }, wallClockMs()));
+      if (ids.length > 0) endedMs = Math.max(endedMs, await this.#append({ ids, values }));
     };
     const drain = async (): Promise<void> => {
       const taken = await feed.take();
@@ -139,7 +166,7 @@ export class Follower {
     for (const deadlineMs = performance.now() + WATCH_TIMEOUT_MS; await drain(), revision < 0; await sleep(POLL_MS)) {
       if (performance.now() > deadlineMs) throw new StoreUnavailable("the cluster's store cannot be watched");
     }
-    for await (const page of feed.scan()) {
+    for await (const page of feed.scan(KEYS.doneExecutions)) {
       // A watch may deliver a revision in parts, so the cursor's own revision is read again.
       const missed = page.filter(({ modRevision }) => !hasSharedRevisions || modRevision >= cursor.revision);
       await append(
@@ -171,4 +198,10 @@ export class Follower {
       reason,
     };
   }
+}
+
+/** Checks a run without decoding it on the node's thread. An input can make a run look durable, which costs one read. */
+function mayBeDurable(value: Plain): boolean {
+  if (typeof value === 'string') return value.includes('"durable":true');
+  return (value as { readonly task?: { readonly durable?: boolean } } | null)?.task?.durable === true;
 }

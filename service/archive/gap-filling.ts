@@ -5,21 +5,22 @@ import type { PlaceInList } from '../../scheduler/requests/index.js';
 import type { Gap, TimeRange } from '../client/node-archive.js';
 import type { Call } from './database/operations.js';
 import { gapsOutside } from './gaps.js';
-import type { Peers } from './peers.js';
-
-/** The names of the requests that one member's archive sends to another's. */
-export const GAPS_REQUEST = 'archive-gaps';
-export const RUNS_REQUEST = 'archive-runs';
+import { GAPS_REQUEST, RUNS_REQUEST, type Peers } from './peers.js';
 
 /** Pages are small, because they share a connection with the coordinator's heartbeats. */
 const PAGE_BYTES = 256_000;
 const PAGE_RUNS = 1_000;
+/** A longer journal might not fit in a message, so its run is copied without it. */
+const JOURNAL_LENGTH_MAX = 2_000_000;
 
 const rangeFields = { fromMs: t.int, toMs: t.int };
 const placeType = t.object({ atMs: t.int, executionId: t.string });
 const gapsType = t.array(t.object({ ...rangeFields, reason: t.string }));
 const requestType = t.object({ ...rangeFields, before: t.optional(placeType) });
-const pageType = t.object({ runs: t.array(t.object({ id: t.string, record: t.string })), next: t.optional(placeType) });
+const pageType = t.object({
+  runs: t.array(t.object({ id: t.string, record: t.string, journal: t.optional(t.string) })),
+  next: t.optional(placeType),
+});
 
 function checked<Value>(type: Type<Value>, value: Plain): Value {
   const error = type.check(value, 'the message');
@@ -28,8 +29,12 @@ function checked<Value>(type: Type<Value>, value: Plain): Value {
 }
 
 /** Responds to `RUNS_REQUEST`. */
-export function readRunsForPeer(call: Call, body: Plain): Promise<Plain> {
-  return call('readRuns', { ...checked(requestType, body), limit: PAGE_RUNS }, PAGE_BYTES);
+export async function readRunsForPeer(call: Call, body: Plain): Promise<Plain> {
+  const page = await call('readRuns', { ...checked(requestType, body), limit: PAGE_RUNS }, PAGE_BYTES);
+  const runs = page.runs.map(({ journal, ...run }) =>
+    journal && journal.length <= JOURNAL_LENGTH_MAX ? { ...run, journal } : run,
+  );
+  return { ...page, runs };
 }
 
 /** Copies the parts of this archive's gaps that the peer's archive covers. Resolves with the ranges that it filled. */

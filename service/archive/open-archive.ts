@@ -19,8 +19,8 @@ const FILL_MAX_MS = 60_000;
 export interface OpenArchiveOptions {
   readonly feed: Feed;
   readonly call: Call;
-  /** Undefined if no other member has an archive of its own. */
-  readonly peers: Pick<Peers, 'ask' | 'connected'> | undefined;
+  /** Undefined if the members share one archive. */
+  readonly peers: Pick<Peers, 'ask' | 'connected' | 'isAlone'> | undefined;
   readonly limits: ArchiveLimits;
   readonly hasSharedRevisions: boolean;
   readonly log: Log;
@@ -108,7 +108,7 @@ export class OpenArchive {
         if (filled.length > 0) this.#prune();
       }
       const coverage = await call('coverage').catch(() => undefined);
-      if (this.#isClosed || coverage?.gaps.length === 0) return;
+      if (this.#isClosed || coverage?.gaps.length === 0 || peers.isAlone) return;
       this.#fillTimer = setTimeout(() => this.#fill(Math.min(2 * retryMs, FILL_MAX_MS)), retryMs).unref();
     });
   }

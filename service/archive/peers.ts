@@ -6,6 +6,10 @@ import { t, type Infer } from '../../runtime/schema/schema.js';
 import { VERSION_12 } from '../../scheduler/model/index.js';
 import { PEERS_CLIENT, RELAY_ACTOR } from './relay.js';
 
+/** The names of the requests that one member's archive sends to another's. */
+export const GAPS_REQUEST = 'archive-gaps';
+export const RUNS_REQUEST = 'archive-runs';
+
 const TIMEOUT_MS = 10_000;
 
 const payloadType = t.variants({
@@ -31,6 +35,10 @@ export class Peers {
   start(node: RunningNode): void {
     this.#node = node;
     this.#client = node.connect((_, message) => this.#receive(message), PEERS_CLIENT);
+  }
+
+  get isAlone(): boolean {
+    return Object.keys(this.#node?.peers ?? {}).length === 0;
   }
 
   /** The other members that are connected. There are none before cluster version 12, whose builds can respond. */

@@ -1,6 +1,10 @@
 import { join } from 'node:path';
 import type { Execution, ExecutionState, TaskDefinition } from '../../scheduler/index.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../../scheduler/model/index.js';
+import { responseOf, withExecutions } from '../../scheduler/api-actor/lists/partial-list.js';
+import { withinNamespace } from '../../scheduler/model/namespaces/names.js';
+import type { ListQuery } from '../../scheduler/requests/index.js';
+import type { Listed } from '../client/run-search.js';
 import { packExecution } from '../../scheduler/store/packed-execution.js';
 import type { ArchivedRun } from '../client/node-archive.js';
 import { Connection, type Location } from './database/connection.js';
@@ -73,4 +77,12 @@ export async function writeArchive(
 ): Promise<void> {
   const archive = openArchive({ cluster, file: join(dataDirectory, 'archive', 'runs.sqlite') });
   await archive.call('copy', runs.map(archived), Date.now()).finally(() => archive.close());
+}
+
+/** Lists finished runs as the API actor would, if the store held `runs`. */
+export function storeListing(runs: readonly Execution[]): (query: ListQuery) => Promise<Listed> {
+  return async (query) => {
+    const empty = { query: withinNamespace(query), firstRevision: null, open: [], done: [], schedules: [] };
+    return responseOf(withExecutions(empty, 'done', runs)) as Listed;
+  };
 }

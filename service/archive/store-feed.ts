@@ -31,8 +31,8 @@ export interface Feed {
   follow(changed: () => void): void;
   unfollow(): void;
   take(): Promise<Omit<Taken, 'type'>>;
-  /** Yields the store's finished runs in pages. */
-  scan(): AsyncIterable<readonly KeyValue[]>;
+  /** Yields the entries under a prefix in pages. */
+  scan(prefix: string): AsyncIterable<readonly KeyValue[]>;
   /** Undefined if retention has not recorded any deletion. */
   pruned(): Promise<PrunedRuns | undefined>;
   /** The store's current revision. */
@@ -75,8 +75,8 @@ export class StoreFeed implements Feed {
     throw new StoreUnavailable('the node did not respond');
   }
 
-  async *scan(): AsyncGenerator<readonly KeyValue[]> {
-    for (let reading = startScan([KEYS.doneExecutions]); ;) {
+  async *scan(prefix: string): AsyncGenerator<readonly KeyValue[]> {
+    for (let reading = startScan([prefix]); ;) {
       const { results, error } = await this.#read(nextPage(reading));
       if (results !== undefined) {
         const { entries, rest } = consumePage(reading, results);

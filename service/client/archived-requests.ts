@@ -66,3 +66,21 @@ export async function retry(ask: Ask, archive: NodeArchive, request: RequestOf<'
   const duplicate = { submissionId, taskId, executionId: resumedId, generation: 0, isDuplicate: true };
   return { ok: true, result: { type: 'accepted', ...duplicate } };
 }
+
+export async function readJournal(
+  ask: Ask,
+  archive: NodeArchive,
+  request: RequestOf<'read-journal'>,
+): Promise<SchedulerReply> {
+  const { executionId, cursor: { from, size } = { from: 0, size: 1 } } = request;
+  const reply = await ask(request);
+  const isEmpty = reply.ok && reply.result.type === 'journal' && reply.result.records.length === 0;
+  if (!isEmpty || !lacksRun(await ask({ type: 'show', executionId }))) return reply;
+  const page = await archive.readJournal(executionId, from).catch(() => undefined);
+  if (page === undefined) return reply;
+  const { records, hasMore } = page;
+  return {
+    ok: true,
+    result: { type: 'journal', records, ...(hasMore && { next: { from: from + records.length, size } }) },
+  };
+}

@@ -1,3 +1,4 @@
+import type { Plain } from '../../runtime/schema/data.js';
 import type { Execution, ExecutionState } from '../../scheduler/index.js';
 import type { ListQuery, PlaceInList } from '../../scheduler/requests/index.js';
 import type { ArchivedLogChunk, LogArchive } from './log-archive.js';
@@ -87,6 +88,11 @@ export interface NodeArchive extends LogArchive {
   search(query: SearchQuery): Promise<WithGaps<RunPage> & { readonly isCurrent: boolean }>;
   /** The newest run with this id. Resolves with undefined if there is none, or if the archive is unavailable. */
   find(executionId: string): Promise<Execution | undefined>;
+  /** A page of the journal of a durable run, from the record with the index `from`. Rejects if the archive is unavailable. */
+  readJournal(
+    executionId: string,
+    from: number,
+  ): Promise<{ readonly records: readonly Plain[]; readonly hasMore: boolean }>;
   /** Rejects if the archive is unavailable. */
   series(query: SeriesQuery): Promise<WithGaps<{ readonly buckets: readonly Bucket[] }>>;
   /** Rejects if the archive is unavailable. */
@@ -96,7 +102,7 @@ export interface NodeArchive extends LogArchive {
 }
 
 /** A finished run as the archive stores it, and as it is copied to a peer or a backup. */
-export type ArchivedRun = { readonly id: string; readonly record: string };
+export type ArchivedRun = { readonly id: string; readonly record: string; readonly journal?: string };
 
 export type ArchiveRecord =
   | { readonly part: 'runs'; readonly runs: readonly ArchivedRun[] }

@@ -18,7 +18,7 @@ import {
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
-import { list, retry, show } from './archived-requests.js';
+import { list, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
 import type { RequestFailure, SchedulerReply } from './replies.js';
 import { askTraced } from './traced-request.js';
@@ -100,8 +100,10 @@ export class SchedulerClient {
     const archive = archiveOf(this.node);
     const ask = (plain: SchedulerRequest): Promise<SchedulerReply> => this.#replyTo(plain);
     if (request.type === 'list') return this.#counted(list(ask, archive, request));
-    if (archive !== undefined && request.type === 'show') return this.#counted(show(ask, archive, request));
-    if (archive !== undefined && request.type === 'retry-run') return this.#counted(retry(ask, archive, request));
+    if (archive === undefined) return ask(request);
+    if (request.type === 'show') return this.#counted(show(ask, archive, request));
+    if (request.type === 'retry-run') return this.#counted(retry(ask, archive, request));
+    if (request.type === 'read-journal') return this.#counted(readJournal(ask, archive, request));
     return ask(request);
   }
 

@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
+import { loadPostgresql } from '../archive/database/postgresql.js';
 import { CertificateFiles } from '../certificates/certificate-files.js';
 import { readConfig, type NodeConfig } from '../config/config.js';
 import { isMember } from '../config/topology.js';
@@ -43,6 +44,7 @@ export async function checkNode(configFile: string, log: Log): Promise<readonly 
     () => http?.tls && new CertificateFiles('http.tls', http.tls, log).check(),
     () => http && new Tokens(http, log),
     () => http?.grpcPort !== undefined && loadLibraries(),
+    () => config.archive?.url !== undefined && loadPostgresql(),
     () => etcd && etcdOptionsOf(etcd),
     () => executors.grpc && new GrpcExecutor(executors.grpc),
     () => requireModule('executors.functions', executors.functions),

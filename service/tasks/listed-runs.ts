@@ -5,7 +5,7 @@ import { EXECUTION_STATES, isTerminal, runIdOf } from '../../scheduler/model/ind
 import type { SearchQuery } from '../client/node-archive.js';
 import type { Listed } from '../client/run-search.js';
 import { withoutUndefined } from '../client/without-undefined.js';
-import { sendRequest, type SubmittingClient } from './requests.js';
+import { unwrapReply, type SubmittingClient } from './requests.js';
 import { TaskRejected } from './errors.js';
 import { whyFailed, type Run, type Runs } from './runs.js';
 import { requireKnown } from './task-options.js';
@@ -65,7 +65,7 @@ export async function* listRuns(
     let { before } = part;
     do {
       const request = { type: 'list', ...query, ...part, ...(before && { before }) } as const;
-      const { open, done, next, gaps = [] }: Listed = await sendRequest(client(), request, 'listed');
+      const { open, done, next, gaps = [] } = unwrapReply(await client().ask(request)) as Listed;
       for (const { fromMs, toMs, reason } of hasReportedGaps ? [] : gaps) {
         filter.onGap?.({ from: new Date(fromMs), to: new Date(toMs), reason });
         hasReportedGaps = true;

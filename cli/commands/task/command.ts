@@ -16,9 +16,9 @@ import type { LogsFlags } from './show-logs.js';
 import type { ShowFlags } from './show-task.js';
 import type { SignalFlags } from './signal-run.js';
 import type { StatsFlags } from './task-stats.js';
-import { addRangeOptions } from '../../client/search-options.js';
+import { addRangeOptions, addSearchOptions } from '../../client/search-options.js';
 import { TASK_ORDERS } from '../../../service/client/node-archive.js';
-import { addAttribute } from './attributes.js';
+import { addAttribute } from '../../client/attributes.js';
 
 const EXAMPLES = `
 Select the node with --config or --url. Tables and JSON output call a run an "execution".
@@ -155,16 +155,13 @@ function registerPauseCommands(task: Command): void {
 }
 
 function registerHistoryCommands(task: Command): void {
-  addRangeOptions(addNodeOptions(task.command('list')))
+  addSearchOptions(addNodeOptions(task.command('list')))
     .summary('list runs and schedules')
     .description('Lists running, pending (next due first) and finished runs (newest first), then schedules.')
     .option('-n, --limit <n>', 'maximum number of entries per list', wholeNumber(1, 1000), 100)
     .addOption(stateOption('list only runs in this state'))
     .option('--namespace <name>', 'list only this namespace', namespaceValue)
     .option('--task <id>', 'list only runs of this task')
-    .option('--key <key>', 'list only runs with this dedupe key')
-    .option('--error <part>', "list only runs whose last attempt's error contains this string")
-    .option('--attribute <name=value>', 'list only runs with this attribute (repeatable)', addAttribute)
     .option('--before <place>', 'for paging: list runs after this run id, or older than this time or duration')
     .action(async (flags: ListFlags) => {
       process.exitCode = await (await import('./list-tasks.js')).listTasks(flags);

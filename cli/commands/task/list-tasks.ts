@@ -82,7 +82,7 @@ function printList(
     heldBack.get(execution.executionId) ?? [dueOf(execution), reasonOf(output, execution)].filter(Boolean).join('; '),
   ]);
   output.print(renderTable(output, heads, rows, [2]));
-  if (next !== undefined) output.note(`next page: --before ${next.executionId || new Date(next.atMs).toISOString()}`);
+  if (next !== undefined) output.note(`next page: --before ${formatPlace(next)}`);
   if (schedules.length === 0) return;
   const scheduleRows = schedules.map((cursor) => [
     cursor.task.id,
@@ -91,6 +91,11 @@ function printList(
     isPaused(cursor) ? 'paused' : new Date(cursor.throughMs).toISOString(),
   ]);
   output.print(renderTable(output, ['SCHEDULE', 'CRON', 'GENERATION', 'PLANNED THROUGH'], scheduleRows, [2]));
+}
+
+/** Formats a cursor for `--before`. A search that has stopped early has only a time. */
+export function formatPlace({ executionId, atMs }: PlaceInList): string {
+  return executionId || new Date(atMs).toISOString();
 }
 
 export function noteGaps(output: Output, gaps: readonly Gap[] = []): void {

@@ -21,7 +21,7 @@ import { readSchedule } from '../schedule/list-schedules.js';
 import { IN_FILE, nextOf } from '../schedule/format-schedule.js';
 import { noteZoneWarnings } from '../schedule/zone-warnings.js';
 import { UsageError } from '../../../terminal/usage-error.js';
-import { withAttributes } from './attributes.js';
+import { withAttributes } from '../../client/attributes.js';
 import type { SubmitFlags } from '../../client/flags.js';
 import { asTasksOf } from '../../client/namespaced-tasks.js';
 import { isFirstRelease, REFUSED, statusOf, withNode, type NodeClient } from '../../client/with-node.js';

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { namespaceValue, addNodeOptions, stateOption, type ListFlags, type TaskFlags } from '../../client/flags.js';
 import type { RetryFlags } from '../task/retry-execution.js';
+import { addSearchOptions } from '../../client/search-options.js';
 
 const EXAMPLES = `
 Select the node with --config or --url. Submit a workflow with "orrery task submit". Cancel a run and all its steps
@@ -21,7 +22,7 @@ export function registerWorkflowCommands(program: Command): void {
     .command('workflow')
     .description('Manages the workflow runs of a running cluster.')
     .addHelpText('after', EXAMPLES);
-  addNodeOptions(workflow.command('list'))
+  addSearchOptions(addNodeOptions(workflow.command('list')))
     .summary('list workflow runs')
     .description('Lists running, pending (next due first) and finished runs (newest first).')
     .option('-n, --limit <n>', 'maximum number of entries per list', wholeNumber(1, 1000), 100)

@@ -2,7 +2,7 @@ import { isTerminal, reasonOf, type Execution } from '../../../scheduler/model/i
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';
-import { fetchList, colouredState, formatTime, noteGaps } from '../task/list-tasks.js';
+import { fetchList, colouredState, formatPlace, formatTime, noteGaps } from '../task/list-tasks.js';
 import { stripControls } from '../../client/format.js';
 import { withNode } from '../../client/with-node.js';
 
@@ -24,7 +24,7 @@ export async function listWorkflows(flags: ListFlags): Promise<number> {
       stripControls(run.history.map(reasonOf).join('')).replace(/\s+/g, ' '),
     ]);
     output.print(renderTable(output, ['RUN', 'STATE', 'STEPS', 'CREATED', 'ENDED', 'REASON'], rows));
-    if (next !== undefined) output.note(`next page: --before ${next.executionId}`);
+    if (next !== undefined) output.note(`next page: --before ${formatPlace(next)}`);
     return EXIT.fine;
   });
 }

@@ -51,8 +51,9 @@ export function listLogs(db: Database, executionId: string): ReturnType<LogArchi
   // The ids of steps continue with "+", and "," is the next character.
   return db.query(
     `SELECT execution_id AS "executionId", token, max(sequence) AS "lastSequence" FROM orrery_logs
-     WHERE execution_id = ? OR (execution_id >= ? AND execution_id < ?) GROUP BY execution_id, token ORDER BY token`,
-    [executionId, `${executionId}+`, `${executionId},`],
+     WHERE execution_id >= ? AND execution_id < ? AND (execution_id = ? OR execution_id >= ?)
+     GROUP BY execution_id, token ORDER BY token`,
+    [executionId, `${executionId},`, executionId, `${executionId}+`],
   );
 }
 

@@ -2,6 +2,7 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import type { ArchivedRun, Gap, TimeRange } from '../../client/node-archive.js';
 import { withGap } from '../gaps.js';
 import { closeGaps, readCoverage, writeCoverage, type Coverage } from './coverage.js';
+import { journalOf, readJournal } from './journals.js';
 import { appendLogs, exportLogs, listLogs, readLogs } from './logs.js';
 import { prune } from './pruning.js';
 import { recordOf } from './records.js';
@@ -11,7 +12,12 @@ import type { Database } from './sql.js';
 import { readSeries, readTaskStats } from './statistics.js';
 
 /** Finished runs as the store holds them, in parallel arrays, which are the cheapest form to send to a thread. */
-export type StoredRuns = { readonly ids: readonly string[]; readonly values: readonly Plain[] };
+export type StoredRuns = {
+  readonly ids: readonly string[];
+  readonly values: readonly Plain[];
+  /** For durable runs: the values of the keys of each run's journal. */
+  readonly journals?: readonly (readonly Plain[])[];
+};
 
 /** Declares that the archive now has all runs through the revision `to`, or has recorded a gap for them. */
 export type Advance = {
@@ -24,8 +30,16 @@ export type Advance = {
 };
 
 /** Resolves with the newest end time among the runs, or 0 if there is none. */
-function append(db: Database, { ids, values }: StoredRuns, nowMs: number, advance?: Advance): Promise<number> {
-  const runs = ids.map((id, at) => ({ id, record: recordOf(values[at]!) }));
+function append(
+  db: Database,
+  { ids, values, journals }: StoredRuns,
+  nowMs: number,
+  advance?: Advance,
+): Promise<number> {
+  const runs = ids.map((id, at) => {
+    const journal = journals && journalOf(journals[at]!);
+    return { id, record: recordOf(values[at]!), ...(journal && { journal }) };
+  });
   return db.transaction(async () => {
     const newestMs = await insertRuns(db, runs, nowMs);
     if (advance === undefined) return newestMs;
@@ -56,6 +70,7 @@ export const OPERATIONS = {
   find: findRun,
   search: searchRuns,
   readRuns,
+  readJournal,
   series: readSeries,
   taskStats: readTaskStats,
   appendLogs,

@@ -3,7 +3,7 @@ import type { ArchivedRun } from '../../client/node-archive.js';
 import { durationOf, searchedError } from '../../client/run-facts.js';
 import { executionOf, tagsOf } from './records.js';
 import { addToRollups } from './rollups.js';
-import { insertRows, queryAmong, type Database } from './sql.js';
+import { insertRows, queryAmong, usingIndex, type Database } from './sql.js';
 import { addToTotals, type Kind } from './totals.js';
 
 /** This many of a schedule's newest runs are never pruned, and neither is its last successful run. */
@@ -11,11 +11,24 @@ const KEPT_PER_SCHEDULE = 10;
 /** The estimated size of a row and its index entries, apart from its strings. */
 const ROW_BYTES = 120;
 
-const COLUMNS = ['id', 'created_ms', 'ended_ms', 'state', 'task', 'duration_ms', 'kind', 'bytes', 'error', 'record'];
+const COLUMNS = [
+  'id',
+  'created_ms',
+  'ended_ms',
+  'state',
+  'task',
+  'duration_ms',
+  'kind',
+  'bytes',
+  'error',
+  'record',
+  'journal',
+];
 
 type Row = {
   readonly run: Execution;
   readonly record: string;
+  readonly journal: string | null;
   readonly error: string;
   readonly tags: readonly string[];
   readonly kind: Kind;
@@ -30,13 +43,13 @@ export async function insertRuns(db: Database, runs: readonly ArchivedRun[], now
   const rows = new Map<string, Row>();
   for (const archived of runs) {
     const run = executionOf(archived);
-    if (run !== undefined) rows.set(`${run.createdMs} ${run.executionId}`, rowOf(run, archived.record));
+    if (run !== undefined) rows.set(`${run.createdMs} ${run.executionId}`, rowOf(run, archived));
   }
   if (rows.size === 0) return 0;
   db.requireSpace();
-  const values = [...rows.values()].map(({ run, kind, bytes, error, record }) => {
+  const values = [...rows.values()].map(({ run, kind, bytes, error, record, journal }) => {
     const { executionId, createdMs, finishedMs, state, task } = run;
-    return [executionId, createdMs, finishedMs, state, task.id, durationOf(run), kind, bytes, error, record];
+    return [executionId, createdMs, finishedMs, state, task.id, durationOf(run), kind, bytes, error, record, journal];
   });
   const suffix = `ON CONFLICT DO NOTHING RETURNING seq, created_ms || ' ' || id AS name`;
   const inserted = await insertRows<{ seq: number; name: string }>(db, 'orrery_runs', COLUMNS, values, suffix);
@@ -59,14 +72,14 @@ function isStep({ executionId }: Execution): boolean {
   return runIdOf(executionId) !== executionId;
 }
 
-function rowOf(run: Execution, record: string): Row {
+function rowOf(run: Execution, { record, journal }: ArchivedRun): Row {
   const error = searchedError(run);
   const tags = tagsOf(run);
   const tagBytes = tags.reduce((sum, tag) => sum + 2 * tag.length + ROW_BYTES / 2, 0);
   const nameBytes = 2 * (run.executionId.length + run.task.id.length);
-  const bytes = ROW_BYTES + nameBytes + tagBytes + Buffer.byteLength(record) + Buffer.byteLength(error);
+  const bytes = ROW_BYTES + nameBytes + tagBytes + Buffer.byteLength(record + error + (journal ?? ''));
   const isScheduled = run.task.schedule.kind === 'cron' && !isStep(run);
-  return { run, record, error, tags, bytes, kind: isScheduled ? 'kept' : kindOf(run.state) };
+  return { run, record, journal: journal ?? null, error, tags, bytes, kind: isScheduled ? 'kept' : kindOf(run.state) };
 }
 
 function kindOf(state: string): Kind {
@@ -81,7 +94,7 @@ async function releaseOlderRuns(db: Database, tasks: readonly string[]): Promise
        SELECT seq, state, bytes,
          row_number() OVER (PARTITION BY task ORDER BY ended_ms DESC, id DESC) AS place,
          row_number() OVER (PARTITION BY task, state ORDER BY ended_ms DESC, id DESC) AS place_in_state
-       FROM orrery_runs WHERE kind = 'kept' AND task IN (…)) AS kept
+       FROM orrery_runs ${usingIndex(db, 'orrery_runs_kept')} WHERE kind = 'kept' AND task IN (…)) AS kept
      WHERE place > ${KEPT_PER_SCHEDULE} AND NOT (state = 'SUCCEEDED' AND place_in_state = 1)`,
     tasks,
   );

@@ -18,7 +18,7 @@ function statementsFor({ serial, name, clustered }: (typeof DIALECTS)[Database['
     `CREATE TABLE orrery_runs (
       seq ${serial} PRIMARY KEY, id ${name} NOT NULL, created_ms BIGINT NOT NULL, ended_ms BIGINT NOT NULL,
       state TEXT NOT NULL, task ${name} NOT NULL, duration_ms BIGINT, kind TEXT NOT NULL, bytes BIGINT NOT NULL,
-      error TEXT NOT NULL, record TEXT NOT NULL)`,
+      error TEXT NOT NULL, record TEXT NOT NULL, journal TEXT)`,
     // An id can be used again after its dedupe key has been forgotten.
     'CREATE UNIQUE INDEX orrery_runs_by_id ON orrery_runs (id, created_ms)',
     'CREATE INDEX orrery_runs_by_state ON orrery_runs (state, ended_ms)',

@@ -3,7 +3,7 @@ import { qualified } from '../../../scheduler/model/index.js';
 import type { PlaceInList } from '../../../scheduler/requests/index.js';
 import type { ArchivedRun, RunPage, SearchQuery } from '../../client/node-archive.js';
 import { executionOf, FINISHED_STATES, tagsFor } from './records.js';
-import { containing, queryAmong, type Database, type SqlValue } from './sql.js';
+import { containing, queryAmong, usingIndex, type Database, type SqlValue } from './sql.js';
 
 /*
  * Every index ends in (state, end time). A search reads one index for each state, and merges the results. Filters that
@@ -70,7 +70,8 @@ export async function findRows(db: Database, query: SearchQuery): Promise<Paged 
     ...index,
     ['entry.state = ? AND entry.ended_ms >= ? AND entry.ended_ms <= ?', state, firstMs, lastMs],
   ];
-  const table = `${isTagged ? 'orrery_tags' : 'orrery_runs'} entry`;
+  const runsIndex = query.task === undefined ? 'orrery_runs_by_state' : 'orrery_runs_by_task';
+  const table = isTagged ? 'orrery_tags entry' : `orrery_runs entry ${usingIndex(db, runsIndex)}`;
   let floorMs: number | undefined;
   for (const state of rest.length > 0 ? states : []) {
     const last: Condition = ['ORDER BY entry.ended_ms DESC LIMIT 1 OFFSET ?', EXAMINED_MAX];
@@ -103,24 +104,26 @@ export async function readRuns(
   db: Database,
   query: SearchQuery,
   pageBytes: number,
+  columns: 'record' | 'record, journal' = 'record, journal',
 ): Promise<Paged & { readonly runs: readonly ArchivedRun[] }> {
   const found = await findRows(db, query);
   let bytes = 0;
   const fitting = found.rows.findIndex((row, at) => (bytes += row.bytes) > pageBytes && at > 0);
   const { rows, ...paged } = fitting < 0 ? found : cutAt(found.rows, fitting);
-  const sql = 'SELECT seq, record FROM orrery_runs WHERE seq IN (…)';
-  const stored = await queryAmong<{ seq: number; record: string }>(
+  const sql = `SELECT seq, id, ${columns} FROM orrery_runs WHERE seq IN (…)`;
+  const stored = await queryAmong<ArchivedRun & { seq: number }>(
     db,
     sql,
     rows.map(({ seq }) => seq),
   );
-  const records = new Map(stored.map(({ seq, record }) => [seq, record]));
+  const bySeq = new Map(
+    stored.map(({ seq, id, record, journal }) => [seq, { id, record, ...(journal && { journal }) }]),
+  );
   // Another member may have pruned a run since the first query.
-  const runs = rows.flatMap(({ seq, id }) => (records.has(seq) ? { id, record: records.get(seq)! } : []));
-  return { runs, ...paged };
+  return { runs: rows.flatMap(({ seq }) => bySeq.get(seq) ?? []), ...paged };
 }
 
 export async function searchRuns(db: Database, query: SearchQuery): Promise<RunPage> {
-  const { runs, ...paged } = await readRuns(db, query, PAGE_BYTES);
+  const { runs, ...paged } = await readRuns(db, query, PAGE_BYTES, 'record');
   return { runs: runs.flatMap((run) => executionOf(run) ?? []), ...paged };
 }

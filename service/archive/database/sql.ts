@@ -30,6 +30,11 @@ export function withoutNul(value: SqlValue): SqlValue {
   return typeof value === 'string' && value.includes('\0') ? value.replaceAll('\0', '\uFFFD') : value;
 }
 
+/** Follows a table's name. SQLite has no statistics of these tables, and would choose a less selective index. */
+export function usingIndex({ dialect }: Database, index: string): string {
+  return dialect === 'sqlite' ? `INDEXED BY ${index}` : '';
+}
+
 /** The LIKE pattern for strings that contain `part`. Use it with `ESCAPE '!'`. */
 export function containing(part: string): string {
   return `%${part.replace(/[!%_]/g, '!$&')}%`;

@@ -20,7 +20,7 @@ import {
   type RollupRow,
 } from './rollups.js';
 import { findRows, searchRuns } from './search.js';
-import { containing, type Database, type SqlValue } from './sql.js';
+import { containing, usingIndex, type Database, type SqlValue } from './sql.js';
 
 const RECENT_RUNS = 20;
 
@@ -31,7 +31,8 @@ export async function readSeries(db: Database, query: SeriesQuery): Promise<read
   const rollups = Array.from({ length: Math.ceil((query.toMs - fromMs) / bucketMs) }, emptyRollup);
   const sizeMs = ROLLUP_SIZES_MS.find((size) => bucketMs % size === 0)!;
   const rows = await db.query<RollupRow>(
-    'SELECT * FROM orrery_rollups WHERE scope = ? AND size_ms = ? AND at_ms >= ? AND at_ms < ?',
+    `SELECT * FROM orrery_rollups ${usingIndex(db, 'orrery_rollups_by_scope')}
+     WHERE scope = ? AND size_ms = ? AND at_ms >= ? AND at_ms < ?`,
     [task ?? scopeOfNamespace(namespace), sizeMs, fromMs, fromMs + rollups.length * bucketMs],
   );
   for (const row of rows) addRow(rollups[Math.floor((row.at_ms - fromMs) / bucketMs)]!, row);

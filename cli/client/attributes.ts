@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import type { TaskDefinition } from '../../../scheduler/index.js';
+import type { TaskDefinition } from '../../scheduler/index.js';
 
 type Attributes = TaskDefinition['attributes'];
 

@@ -1,0 +1,213 @@
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { runHere } from '../../cli/command-line.fixture.js';
+import { doneKey, foundIn } from '../../scheduler/store/index.js';
+import { readCoordinator } from '../client/node-queries.js';
+import { readConfig } from '../config/config.js';
+import { hashOf, readTokenList, writeTokenList } from '../http/access/token-list.js';
+import { ServedNode, tokenOf } from '../http/served-node.fixture.js';
+import { startConfiguredNode } from '../node/configured-node.js';
+import { freePort } from '../node/free-port.fixture.js';
+import type { ListedRun, RunFilter, Scheduler } from '../tasks/index.js';
+import { BACKENDS, temporaryFolder, testScheduler } from '../tasks/open-schedulers.fixture.js';
+import { finishedRun, writeArchive } from './runs.fixture.js';
+
+const WAIT = { timeout: 60_000, interval: 100 };
+const DAY_MS = 86_400_000;
+afterEach(() => void vi.restoreAllMocks());
+
+/** The store keeps finished runs for one day. */
+function skipTwoDays(): void {
+  const now = Date.now;
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * DAY_MS);
+}
+
+async function listed(scheduler: Scheduler, filter?: RunFilter): Promise<readonly string[]> {
+  const runs: ListedRun[] = [];
+  for await (const run of scheduler.runs(filter)) runs.push(run);
+  return runs.map(({ id }) => id);
+}
+
+/** Starts a member of a cluster whose configurations are in `folder`. */
+async function startMember(folder: string, name: string) {
+  const logged: string[] = [];
+  const functions = new Map([['noop', async () => 7]]);
+  const options = {
+    log: (_: string, message: string) => void logged.push(message),
+    halted: () => undefined,
+    functions,
+  };
+  const running = await startConfiguredNode(readConfig(join(folder, `${name}.json`)), options);
+  let stopped: Promise<void> | undefined;
+  const stop = () => (stopped ??= running.stop());
+  onTestFinished(stop);
+  const ask = async (request: Parameters<typeof running.ask>[0]) => {
+    const reply = await running.ask(request);
+    if (reply.ok) return reply.result;
+    throw new Error(reply.error);
+  };
+  return {
+    logged,
+    stop,
+    ask,
+    async finish(submissionId: string): Promise<void> {
+      const { task } = finishedRun({ task: 'noop', endedMs: 0 });
+      await vi.waitFor(() => ask({ verb: 'submit', submissionId, task }), WAIT);
+      const shown = () => ask({ verb: 'show', executionId: `noop=${submissionId}` });
+      await expect.poll(shown, WAIT).toMatchObject({ execution: { state: 'SUCCEEDED' } });
+    },
+    async history() {
+      const { done, gaps } = (await ask({ verb: 'list', limit: 10, state: 'SUCCEEDED' })) as { done: []; gaps?: [] };
+      return { ids: done.map(({ executionId }) => executionId), gaps };
+    },
+    async prune(executionId: string): Promise<boolean> {
+      const client = running.node.connect(() => undefined);
+      client.ask('planner', { type: 'prune-now' });
+      client.close();
+      const [found] = await readCoordinator(running.node, [{ kind: 'get', key: doneKey(executionId) }]);
+      return found !== undefined && foundIn(found) === undefined;
+    },
+  };
+}
+
+async function configure(folder: string, names: readonly string[]): Promise<void> {
+  const addresses = new Map<string, string>();
+  for (const name of names) addresses.set(name, `127.0.0.1:${await freePort()}`);
+  for (const [node, listen] of addresses) {
+    const peers = Object.fromEntries([...addresses].filter(([peer]) => peer !== node));
+    const config = { node, cluster: 'c', listen, peers, coordinator: 'raft', dataDirectory: node };
+    fs.writeFileSync(join(folder, `${node}.json`), JSON.stringify(config));
+  }
+}
+
+it('a member that was down copies the runs that the store has deleted from a peer', async () => {
+  const folder = temporaryFolder();
+  await configure(folder, ['n1', 'n2', 'n3']);
+  const [n1, n2, n3] = await Promise.all(['n1', 'n2', 'n3'].map((name) => startMember(folder, name)));
+  await expect.poll(() => n1!.ask({ verb: 'status' }), WAIT).toMatchObject({ version: 12 });
+  await n3!.stop();
+  await n1!.finish('missed');
+  skipTwoDays();
+  await expect
+    .poll(async () => (await Promise.all([n1!, n2!].map((node) => node.prune('noop=missed'))))[0], WAIT)
+    .toBe(true);
+  const back = await startMember(folder, 'n3');
+  await expect.poll(() => back.history(), WAIT).toEqual({ ids: ['noop=missed'], gaps: undefined });
+  expect(back.logged).toEqual(expect.arrayContaining(['archive-gap', 'archive-gap-filled']));
+}, 180_000);
+
+it('a backup restores the archive, and an archive that was deleted reports its gap', async () => {
+  const folder = temporaryFolder();
+  await configure(folder, ['n1']);
+  await configure(folder, ['m1']);
+  const node = await startMember(folder, 'n1');
+  await node.finish('old');
+  skipTwoDays();
+  await expect.poll(() => node.prune('noop=old'), WAIT).toBe(true);
+  await node.ask({ verb: 'backup', file: join(folder, 'a.backup') });
+
+  fs.rmSync(join(folder, 'n1', 'archive'), { recursive: true });
+  await node.finish('new');
+  await expect.poll(() => node.history(), WAIT).toMatchObject({ ids: ['noop=new'], gaps: [{ fromMs: 0 }] });
+  await expect
+    .poll(() => node.logged, WAIT)
+    .toEqual(expect.arrayContaining(['archive-failed', 'archive-recovered', 'archive-gap']));
+  const { stderr } = await runHere(folder, 'task', 'list', '--config', 'n1.json');
+  expect(stderr).toMatch(/^runs that ended before \S+ may be missing: /);
+
+  await runHere(folder, 'restore', 'a.backup', '--config', 'm1.json');
+  expect(await (await startMember(folder, 'm1')).history()).toEqual({ ids: ['noop=old'], gaps: undefined });
+}, 180_000);
+
+it("an archived run has its result and a durable run's steps, and can be retried", async () => {
+  const folder = temporaryFolder();
+  await configure(folder, ['n1']);
+  const config = join(folder, 'n1.json');
+  const start = async () => {
+    const { scheduler } = testScheduler({ config });
+    const double = scheduler.durable('double', (input: number, run) => run.step('multiply', () => 2n * BigInt(input)));
+    await scheduler.start();
+    return { scheduler, double };
+  };
+  const first = await start();
+  const run = await first.double.submit(4);
+  await run.result();
+  await first.scheduler.close();
+  skipTwoDays();
+  const member = await startMember(folder, 'n1');
+  await expect.poll(() => member.prune(run.id), WAIT).toBe(true);
+  await member.stop();
+  const { scheduler } = await start();
+  expect(await scheduler.run(run.id).result()).toBe(8n);
+  expect((await runHere(folder, 'task', 'show', run.id, '--config', config)).stdout).toContain('multiply');
+  expect(await (await scheduler.run(run.id).retry({ input: 5 })).result()).toBe(10n);
+}, 180_000);
+
+it.each(BACKENDS)('the %s library searches open and finished runs', async (_, settings) => {
+  const { scheduler } = testScheduler(await settings());
+  const mail = scheduler.handle(
+    'send-mail',
+    (to: string) => (to === 'bob' ? Promise.reject(new Error('Mailbox full')) : to),
+    { retry: { maxAttempts: 1 } },
+  );
+  await scheduler.start();
+  const ann = await mail.submit('ann', { key: 'ann@example.org', attributes: { region: 'eu' } });
+  await ann.result();
+  const bob = await mail.submit('bob');
+  await bob.result().catch(() => undefined);
+  const later = await mail.submit('eve', { delayMs: DAY_MS, attributes: { region: 'eu' } });
+  expect(await listed(scheduler, { name: 'MAIL', since: new Date(0) })).toEqual([later.id, bob.id, ann.id]);
+  expect(await listed(scheduler, { attributes: { region: 'eu' } })).toEqual([later.id, ann.id]);
+  expect(await listed(scheduler, { key: 'ann@example.org' })).toEqual([ann.id]);
+  expect(await listed(scheduler, { state: 'FAILED', error: 'mailbox' })).toEqual([bob.id]);
+  await expect(listed(scheduler, { since: '7d' as never })).rejects.toThrow('since: expected a valid Date');
+});
+
+it('the API and the CLI search the archive, and a namespace token sees only its namespace', async () => {
+  const node = new ServedNode();
+  onTestFinished(() => node.remove());
+  const endedMs = Date.now() - 3 * DAY_MS;
+  const definition = { attributes: { city: 'Wien, Ost' } };
+  await writeArchive(node.file('data'), [
+    finishedRun({ task: 'acme:sync', id: 'acme:sync=1', endedMs, error: 'Timeout', definition }),
+    finishedRun({ task: 'other', id: 'other=1', endedMs: endedMs - 1, error: 'Timeout \u001b[2J' }),
+  ]);
+  await node.start();
+  const own = {
+    name: 'acme',
+    role: 'reader',
+    namespace: 'acme',
+    sha256: hashOf('the-token-of-acme'),
+    created: new Date().toISOString(),
+  } as const;
+  writeTokenList(node.file('tokens.json'), [...readTokenList(node.file('tokens.json')), own]);
+  node.reload({});
+  const get = async (path: string, token = 'the-token-of-acme') => {
+    const response = await node.fetch(token, path);
+    return response.ok ? response.json() : response.status;
+  };
+  const ofAcme = { tasks: [{ task: 'acme:sync' }] };
+  expect(await get('tasks?error=timeout')).toMatchObject(ofAcme);
+  expect(await get('tasks?attributes=city=Wien,, Ost', tokenOf('reader'))).toMatchObject(ofAcme);
+  expect(await get(`history/tasks?fromMs=${endedMs}`)).toMatchObject({ ...ofAcme, total: 1 });
+  const day = `history/series?fromMs=${endedMs}&toMs=${endedMs + 1}&bucketMs=${DAY_MS}`;
+  expect([await get(day), await get(`${day}&task=other`)]).toMatchObject([
+    { buckets: [{ failed: 1 }] },
+    { buckets: [{ failed: 0 }] },
+  ]);
+  const refused = [
+    'tasks/other=1',
+    'history/tasks?namespace=b',
+    'tasks?attributes=x',
+    `history/series?fromMs=0&bucketMs=${DAY_MS}`,
+  ];
+  expect(await Promise.all(refused.map((path) => get(path)))).toEqual([403, 403, 400, 400]);
+
+  fs.writeFileSync(node.file('token'), tokenOf('reader'));
+  const cli = async (...args: string[]) =>
+    (await runHere(node.folder, 'task', ...args, '--url', node.url().href, '--token-file', 'token')).stdout;
+  expect(await cli('list', '--state', 'failed', '--since', '7d')).toMatch(/acme:sync=1.*\nother=1/);
+  expect(await cli('list', '--state', 'failed', '--since', '2d')).not.toContain('=1');
+  expect(await cli('stats', '--since', '7d', '--name', 'oth')).toMatch(/\nother\t0\t1\t0\t+F\tTimeout [^\u001b]*$/);
+});

@@ -1,0 +1,249 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { sized } from '../../../checks/vitest/long-run.fixture.js';
+import type { Execution } from '../../../scheduler/index.js';
+import { storedKey } from '../../../scheduler/model/index.js';
+import { inOrder } from '../../../scheduler/requests/list-order.js';
+import type { SearchQuery } from '../../client/node-archive.js';
+import { searchRuns } from '../../client/run-search.js';
+import { hasServer, startPostgresql, type OwnServer } from '../../guards/servers.fixture.js';
+import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
+import { archived, finishedRun, openArchive, storeListing, type RunSketch } from '../runs.fixture.js';
+import type { Location } from './connection.js';
+import type { Call } from './operations.js';
+import { recordOf } from './records.js';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+const NOW_MS = 20_000 * DAY_MS + 754 * MINUTE_MS;
+const UNLIMITED = { successMs: 999 * DAY_MS, failureMs: 999 * DAY_MS, count: Infinity, bytes: Infinity };
+
+const hasPostgresql = hasServer('postgresql');
+let server: OwnServer;
+let schemas = 0;
+beforeAll(async () => void (hasPostgresql && (server = await startPostgresql())), 120_000);
+afterAll(() => server?.close());
+
+async function inSqlite(): Promise<Location> {
+  return { cluster: 'c', file: join(temporaryFolder(), 'runs.sqlite') };
+}
+
+async function inPostgresql(): Promise<Location> {
+  const client = new pg.Client({ host: server.folder, user: 'postgres' });
+  await client.connect();
+  await client.query(`CREATE SCHEMA s${++schemas}`).finally(() => client.end());
+  const url = `postgresql://postgres@/postgres?host=${server.folder}&options=-c%20search_path%3Ds${schemas}`;
+  return { cluster: 'c', file: '', url };
+}
+
+function opened(location: Location): Call {
+  const { call, close } = openArchive(location);
+  onTestFinished(close);
+  return call;
+}
+
+async function add(call: Call, sketches: readonly RunSketch[]): Promise<void> {
+  await call('copy', sketches.map(finishedRun).map(archived), NOW_MS);
+}
+
+async function prunedIds(call: Call, limits: Partial<typeof UNLIMITED>): Promise<readonly string[]> {
+  while (await call('prune', { ...UNLIMITED, ...limits }, NOW_MS));
+  return (await call('search', { limit: 1_000 })).runs.map(({ executionId }) => executionId);
+}
+
+const some = <T>(...values: readonly T[]) => fc.constantFrom(...values);
+const TASKS = ['mail', 'Mail_2', 'report', 'acme:mail', 'acme:report'];
+const KEYS = ['k1', 'ann@example.org'];
+const attributes = fc.dictionary(some('region', 'tier'), some('eu', 'a\0b', '%'), { noNullPrototype: true });
+const someRun = fc.record({
+  task: some(...TASKS),
+  endedMs: fc.integer({ min: 0, max: 25 }).map((ago) => NOW_MS - ago),
+  state: some('SUCCEEDED', 'FAILED', 'CANCELLED' as const),
+  error: some('Timeout\nof ÄPFEL', '100% full', 'a_b\0c', ''),
+  definition: fc.record({
+    dedupeKey: some('', ...KEYS.map(storedKey)),
+    attributes,
+    executor: some(
+      { kind: 'workflow', steps: [] },
+      { kind: 'function', name: 'f', input: new Uint8Array([0, 255]) },
+      { kind: 'shell', command: 'true' },
+    ),
+  }),
+}) as fc.Arbitrary<RunSketch>;
+const rarely = <T>(value: fc.Arbitrary<T>) => fc.oneof({ arbitrary: fc.constant(undefined), weight: 3 }, value);
+const someQuery = fc
+  .record({
+    limit: fc.integer({ min: 3, max: 40 }),
+    state: rarely(some('SUCCEEDED', 'FAILED', 'CANCELLED')),
+    task: rarely(some(...TASKS)),
+    namespace: rarely(some('acme')),
+    workflows: rarely(some(true)),
+    name: rarely(some('MAIL', '_', ':r')),
+    key: rarely(some(...KEYS)),
+    error: rarely(some('äpfel', '%', '_', 'b\0', 'TIME')),
+    attributes: rarely(attributes),
+    fromMs: rarely(some(NOW_MS - 20, NOW_MS - 5)),
+    toMs: rarely(some(NOW_MS - 10, NOW_MS)),
+  })
+  .map((query) => Object.fromEntries(Object.entries(query).filter(([, value]) => value !== undefined)) as SearchQuery);
+
+describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL', inPostgresql] as const] : [])])(
+  'in %s',
+  (_, locate) => {
+    it('the pages of a search hold the same runs as a search of the store', async () => {
+      const call = opened(await locate());
+      const runs = fc.sample(someRun, { numRuns: 150, seed: 1 }).map(finishedRun).sort(inOrder);
+      // The first release stores runs unpacked.
+      await call(
+        'copy',
+        runs.slice(0, 90).map((run) => ({ id: run.executionId, record: recordOf(run) })),
+        NOW_MS,
+      );
+      await call('copy', [...runs, ...runs].map(archived), NOW_MS);
+      expect((await call('search', { limit: 1_000 })).runs).toEqual(runs);
+      const property = fc.asyncProperty(someQuery, async (query) => {
+        const found: Execution[] = [];
+        for (let page = await call('search', query); ; page = await call('search', { ...query, before: page.next })) {
+          found.push(...page.runs);
+          if (page.next === undefined) break;
+        }
+        const { done } = await searchRuns(storeListing(runs), undefined, { ...query, limit: 1_000 });
+        expect(found.map(({ executionId }) => executionId)).toEqual(done.map(({ executionId }) => executionId));
+      });
+      await fc.assert(property, { numRuns: sized(100, 2_000) });
+    });
+
+    it('members that write the same runs concurrently store and count them once', async () => {
+      const location = await locate();
+      const calls = [opened(location), ...(location.url === undefined ? [] : [opened(location), opened(location)])];
+      const runs = [1, 2, 3].map((ago) => archived(finishedRun({ task: 'a', endedMs: NOW_MS - ago })));
+      await Promise.all(calls.flatMap((call) => [call('copy', runs, NOW_MS), call('copy', runs.toReversed(), NOW_MS)]));
+      const buckets = await calls[0]!('series', { fromMs: NOW_MS - 1, toMs: NOW_MS, bucketMs: DAY_MS });
+      expect(buckets).toMatchObject([{ succeeded: 3 }]);
+      expect(await prunedIds(calls[0]!, {})).toHaveLength(3);
+    });
+
+    it('statistics count the runs of a range, and compare durations with the range before', async () => {
+      const call = opened(await locate());
+      const hourly = (task: string, durationOf: (hours: number) => number): RunSketch[] =>
+        Array.from({ length: 144 }, (_, hours) => ({
+          task,
+          endedMs: NOW_MS - hours * HOUR_MS - 1,
+          durationMs: durationOf(hours),
+        }));
+      await add(call, [
+        ...hourly('steady', () => 1_000),
+        { task: 'steady+step', id: 'steady=1+step', endedMs: NOW_MS - 1 },
+      ]);
+      await add(
+        call,
+        hourly('acme:slower', (hours) => (hours < 40 ? 8_000 : 2_000)),
+      );
+      await add(call, [
+        { task: 'broken', id: 'broken=1', endedMs: NOW_MS - 9, error: 'exit code 3\noutput', durationMs: 7 },
+      ]);
+      const range = { fromMs: NOW_MS - 40 * HOUR_MS, toMs: NOW_MS };
+      const stats = (query: object) =>
+        call('taskStats', { ...range, sort: 'failures', limit: 9, offset: 0, ...query }, NOW_MS);
+      const { tasks, total } = await stats({});
+      expect([total, ...tasks.map(({ recent }) => recent.length)]).toEqual([3, 1, 20, 20]);
+      expect(tasks).toMatchObject([
+        { task: 'broken', failed: 1, typicalMs: null, lastFailure: { executionId: 'broken=1', reason: 'exit code 3' } },
+        { task: 'acme:slower', succeeded: 40, typicalMs: 8_000, previousTypicalMs: 2_000, lastFailure: null },
+        { task: 'steady', succeeded: 40, typicalMs: 1_000, previousTypicalMs: 1_000 },
+      ]);
+      const names = async (query: object) => (await stats(query)).tasks.map(({ task }) => task);
+      expect(await names({ sort: 'slowdown' })).toEqual(['acme:slower', 'steady', 'broken']);
+      expect([await names({ namespace: 'acme' }), await names({ name: 'EAD' })]).toEqual([['acme:slower'], ['steady']]);
+      const lastHour = { fromMs: NOW_MS - 1, toMs: NOW_MS, bucketMs: HOUR_MS };
+      const [all] = await call('series', lastHour);
+      expect(all).toMatchObject({ succeeded: 2, failed: 1, cancelled: 0, waitP95Ms: 5 });
+      expect([all!.p50Ms! / 1_000, all!.p99Ms! / 8_000]).toEqual([expect.closeTo(1, 1), expect.closeTo(1, 1)]);
+      expect(await call('series', { ...lastHour, namespace: 'acme' })).toMatchObject([{ succeeded: 1, failed: 0 }]);
+    });
+
+    it("failures outlive successes, and a schedule's last runs and last success outlive both", async () => {
+      const call = opened(await locate());
+      const ago = (days: number, more: Partial<RunSketch>) => ({ task: 'a', endedMs: NOW_MS - days * DAY_MS, ...more });
+      await add(
+        call,
+        [6, 8].map((days) => ago(days, { id: `a=ok${days}` })),
+      );
+      await add(
+        call,
+        [29, 31].map((days) => ago(days, { id: `a=bad${days}`, error: 'x' })),
+      );
+      for (let days = 115; days > 100; days--) {
+        await add(call, [ago(days, { task: 'n', id: `n@${days}.1`, cron: '@daily', error: days < 114 ? 'x' : '' })]);
+      }
+      const kept = [101, 102, 103, 104, 105, 106, 107, 108, 109, 110, 114].map((days) => `n@${days}.1`);
+      expect(await prunedIds(call, { successMs: 7 * DAY_MS, failureMs: 30 * DAY_MS })).toEqual([
+        'a=ok6',
+        'a=bad29',
+        ...kept,
+      ]);
+      expect(await prunedIds(call, { count: 0, bytes: 0 })).toEqual(kept);
+    });
+
+    it.each([{ count: 6 }, { bytes: 1_650 }])(
+      'with %o, successes and logs do not push out a few failures',
+      async (limits) => {
+        const call = opened(await locate());
+        const at = (minutes: number) => ({ task: 'a', id: `a=${minutes}`, endedMs: NOW_MS - minutes * MINUTE_MS });
+        await add(call, [{ ...at(99), error: 'x' }, ...[10, 11, 12, 13, 14, 15, 16, 17].map(at)]);
+        await call('appendLogs', [{ executionId: 'a=17', token: 1, sequence: 1, atMs: 1e12 * 2, text: '' }]);
+        await call('appendLogs', [
+          { executionId: 'a=10', token: 1, sequence: 1, atMs: NOW_MS - HOUR_MS, text: 'x'.repeat(9_999) },
+        ]);
+        expect(await prunedIds(call, limits)).toEqual(['a=10', 'a=11', 'a=12', 'a=13', 'a=14', 'a=99']);
+        const logs = [await call('listLogs', 'a=10'), await call('listLogs', 'a=17')];
+        expect(logs.map(({ length }) => length)).toEqual(['count' in limits ? 1 : 0, 0]);
+      },
+    );
+
+    it("a run's log includes its steps, and loses its middle when it is too long", async () => {
+      const call = opened(await locate());
+      const chunk = (sequence: number, executionId = 'a=1') => ({
+        executionId,
+        token: 2 ** 50,
+        sequence,
+        atMs: 1,
+        text: 'x'.repeat(250_000),
+      });
+      await call(
+        'appendLogs',
+        [1, 2, 3, 4, 5, 6, 6].map((sequence) => chunk(sequence)),
+      );
+      await call('appendLogs', [chunk(1, 'a=1+step'), chunk(1, 'a=10')]);
+      expect((await call('listLogs', 'a=1')).map(({ lastSequence }) => lastSequence).sort()).toEqual([1, 6]);
+      const { chunks } = await call('readLogs', { executionId: 'a=1', token: 2 ** 50, after: 0, maxBytes: 800_000 });
+      expect(chunks).toEqual([chunk(1), chunk(4), chunk(5)]);
+    });
+
+    it("another cluster's archive is refused", async () => {
+      const location = await locate();
+      await opened(location)('coverage');
+      await expect(opened({ ...location, cluster: 'other' })('coverage')).rejects.toThrow('belongs to the cluster "c"');
+    });
+  },
+);
+
+it.runIf(hasPostgresql)('after a crash of PostgreSQL, one call fails and the next one reconnects', async () => {
+  const call = opened(await inPostgresql());
+  await add(call, [{ task: 'a', id: 'a=1', endedMs: NOW_MS }]);
+  await server.crash();
+  await expect(call('find', 'a=1')).rejects.toThrow('PostgreSQL (archive.url)');
+  expect(await call('find', 'a=1')).toMatchObject({ state: 'SUCCEEDED' });
+});
+
+it('a damaged file is moved away and replaced', async () => {
+  const location = await inSqlite();
+  writeFileSync(location.file, 'not a database'.repeat(999));
+  const call = opened(location);
+  await expect(call('coverage')).rejects.toThrow(`renamed to ${location.file}.damaged`);
+  expect(await call('coverage')).toEqual({ revision: 0, endedMs: 0, gaps: [] });
+});
