@@ -33,9 +33,11 @@ export class DurableTestFailed extends Error {
 
 function formatFailure({ repeat, title, problems, outcome }: TrialFailure): string {
   const { state, result, reason, undo, effects } = outcome;
+  const detail = state === 'SUCCEEDED' ? `with the result ${shown(result)}` : (reason ?? '');
+  const isSaid = problems.some((problem) => state === 'PENDING' && problem.includes(detail));
   const lines = [
     ...problems.flatMap((problem) => problem.trimEnd().split('\n')),
-    `Run: ${state}, ${state === 'SUCCEEDED' ? `with the result ${shown(result)}` : reason}${undo ? ` (${undo})` : ''}`,
+    `Run: ${state}${isSaid ? '' : `, ${detail}`}${undo ? ` (${undo})` : ''}`,
     `Effects: ${inspect(effects, { breakLength: Infinity, compact: true, maxArrayLength: EFFECTS_SHOWN })}`,
     ...Object.entries(repeat).map(([option, value]) => `To repeat only this trial, pass ${option}: ${shown(value)}.`),
   ];

@@ -176,6 +176,11 @@ describe('checkDeploy', () => {
     expect(failures).toMatchObject([{ problems: ['The run is FAILED only if the code changes while it runs.'] }]);
   });
 
+  test('rejects new code that has renamed the function', async () => {
+    const to: DefineDurable<unknown, unknown> = (scheduler) => scheduler.durable('renamed', (input: unknown) => input);
+    await expect(checkDeploy({ from, to })).rejects.toThrow('the new code has no function "main"');
+  });
+
   test('does not blame the deploy for an effect that any crash repeats', async () => {
     await expect(checkDeploy({ from: versionWith(screen), to: versionWith(screen) })).resolves.toBeDefined();
   });

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
 import { describeJournal } from '../../service/durable/describe-journal.js';
 import type { Append } from '../../service/durable/port.js';
 import { labelOf, type JournalRecord } from '../../service/durable/records.js';
@@ -37,7 +38,7 @@ export interface Trial<Result = unknown> {
 }
 
 /** These limits end a trial of a function that never ends. */
-const WRITES_MAX = 100_000;
+const WORK_MAX = 100_000;
 const TIMERS_MAX = 200_000;
 
 /** In a step, the signal that is aborted when the step's worker crashes. */
@@ -49,6 +50,7 @@ export function runTrial<Input, Result>(
   test: DurableTest<Input, Result>,
   plan: TrialPlan<Input> = {},
 ): Promise<Trial<Result>> {
+  ignoreFakeTimers();
   const runner = new TrialRunner(test as DurableTest<unknown, unknown>, plan);
   const { next } = plan;
   return withDeployment(define, runner.effect, (first) =>
@@ -68,6 +70,7 @@ class TrialRunner {
   readonly #records: Trial['records'][number][] = [];
   /** The inbox id of each signal that has been sent, by its index in the test. */
   readonly #signalIds = new Map<number, string>();
+  #workLeft = WORK_MAX;
   #hasCrashed = false;
   #problem: string | undefined;
   #warning: string | undefined;
@@ -92,6 +95,10 @@ class TrialRunner {
 
   async run(first: Deployment, then: Deployment): Promise<Trial> {
     const { main } = first;
+    if (!then.definitions.has(main))
+      throw new TypeError(
+        `the new code has no function "${main}", so its unfinished runs would wait forever; keep that name registered`,
+      );
     const input = await definitionIn(first, main).store(this.test.input);
     const finished = new Promise<void>((resolve, reject) => ([this.#finish, this.#fail] = [resolve, reject]));
     const worker = this.#newWorker(() => (this.#hasCrashed ? then : first));
@@ -126,7 +133,7 @@ class TrialRunner {
       delayMs,
       neverSuspends,
       resumingWorkers,
-      definitionOf: (taskId) => definitionIn(deployed(), taskId),
+      definitionOf: (taskId) => (this.#countWork(), definitionIn(deployed(), taskId)),
       crashesAt: (side, run, append) => this.#crashesAt(side, run, append),
       aroundStep: (attempt, lost) => workerOfStep.run(lost, () => this.#handlers.track(attempt)),
       warn: (reason) => (this.#warning ??= reason),
@@ -156,13 +163,17 @@ class TrialRunner {
   #crashesAt(side: 'before' | 'after', writer: MemoryRun, { records }: Append): boolean {
     if (side === 'before') this.#writes.push(describeWrite(records) + (writer.parent ? ` in ${writer.taskId}` : ''));
     else this.#records.push(...records.map((record) => ({ ...record, writer })));
-    if (this.#writes.length > WRITES_MAX) {
-      this.#problem ??= `the run has not ended after ${WRITES_MAX} journal writes; set a shorter durationMs`;
-      this.#finish();
-    }
+    if (side === 'before') this.#countWork();
     const crashes = this.plan.crashes?.includes(`${side} write ${this.#writes.length}`) === true;
     this.#hasCrashed ||= crashes;
     return crashes;
+  }
+
+  /** A loop can write or continue as new forever without moving the clock. */
+  #countWork(): void {
+    if (this.#workLeft-- > 0) return;
+    this.#problem ??= `the run has not ended after ${WORK_MAX} writes and executions; let it sleep, and set a short durationMs`;
+    this.#finish();
   }
 
   #outcomeOf(run: MemoryRun): TrialOutcome {
