@@ -109,7 +109,7 @@ class Execution {
   }
 
   async #inTurn(parts: Program[]): Promise<unknown[]> {
-    const values = [];
+    const values: unknown[] = [];
     for (const part of parts) values.push(await this.evaluate(part));
     return values;
   }

@@ -145,7 +145,7 @@ describe('waits', () => {
   test('a resumed execution does not deliver a signal that another worker has consumed', async () => {
     const { outcome } = await trialOf(
       async (run) => {
-        const votes = [];
+        const votes: unknown[] = [];
         for (let round = 0; round < 3; round++) {
           await run.sleep('round', { ms: 10 });
           votes.push(await run.waitFor('vote', { timeoutMs: 0 }));
@@ -207,7 +207,9 @@ describe('promises that are not steps', () => {
   });
 });
 
-test.each<[(run: Record<string, (...args: unknown[]) => unknown>) => unknown, string]>([
+type Method = 'step' | 'sleep' | 'waitFor' | 'call' | 'continueAsNew';
+
+test.each<[(run: Record<Method, (...args: unknown[]) => unknown>) => unknown, string]>([
   [(run) => run.step(() => 1), 'run.step: the first argument must be a name of 1 to 120 characters'],
   [(run) => run.step('a', Promise.resolve()), 'run.step("a"): the second argument must be a function, got an object'],
   [(run) => run.step('a', () => 1, { retries: 3 }), 'there is no option "retries"; the options are retry, timeoutMs'],

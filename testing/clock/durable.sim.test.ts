@@ -82,7 +82,7 @@ test('a long run that waits briefly is resumed without a replay, and leaves the 
   const task = scheduler.durable('loop', async (_input: null, run) => {
     executions++;
     for (let index = 0; index < 64; index++) await run.step('item', () => index);
-    const votes = [];
+    const votes: unknown[] = [];
     for (let index = 0; index < 3; index++) votes.push(await run.waitFor('vote', { timeoutMs: 1_000 }));
     await run.sleep('long', { ms: DAY_MS });
     return { votes: votes.filter(Boolean) };
