@@ -8,6 +8,7 @@ const HELP = `Measures how a backlog of waiting tasks affects throughput, memory
 
   --pending N,N,...  numbers of waiting tasks (10000,100000)
   --held             waiting tasks are due but held by a limit, instead of delayed by days
+  --tenant           like --held, but the waiting tasks have one fairness key, and the running tasks 100 others
   --queued           running tasks have three priorities and ten limits
   --in-flight N      tasks submitted and without a result yet; there are 48 slots (50)
   --prefetch N       total prefetch of all members (0)
@@ -22,6 +23,7 @@ const { values } = parseArgs({
   options: {
     pending: { type: 'string', default: '10000,100000' },
     held: { type: 'boolean', default: false },
+    tenant: { type: 'boolean', default: false },
     queued: { type: 'boolean', default: false },
     'in-flight': { type: 'string', default: '50' },
     prefetch: { type: 'string', default: '0' },
@@ -80,7 +82,7 @@ function planOfFlags(): Plan {
     coordinator,
     nodes,
     pending,
-    waiting: values.held ? 'held' : 'delayed',
+    waiting: values.tenant ? 'tenant' : values.held ? 'held' : 'delayed',
     inputBytes,
     seconds,
     inFlight,

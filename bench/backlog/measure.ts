@@ -90,7 +90,13 @@ async function measureWork(
 ): Promise<Omit<Figures, 'pending' | 'memoryBytes' | keyof Deaths>> {
   const first = cluster.members[0]!;
   const runFor = (lengthSeconds: number): Promise<[number, number | undefined]> => {
-    const order = { kind: 'run', inFlight, atOnce: isQueued ? inFlight : undefined, seconds: lengthSeconds } as const;
+    const order = {
+      kind: 'run',
+      inFlight,
+      atOnce: isQueued ? inFlight : undefined,
+      hasTenants: waiting === 'tenant',
+      seconds: lengthSeconds,
+    } as const;
     return Promise.all([runOnAll(cluster, order), control && runOnAll(control, order)]);
   };
   await runFor(WARM_UP_SECONDS);

@@ -10,9 +10,11 @@ const HOUR_MS = 3_600_000;
 const SUBMITTED_TOGETHER = 5_000;
 const PROBE_EVERY_MS = 50;
 const PROBES_MAX = 2_400;
+const TENANTS = 100;
 const WAITING = {
   delayed: { delayMs: 100 * HOUR_MS },
   held: { limit: { key: 'mail', starts: 1, perMs: 24 * HOUR_MS } },
+  tenant: { limit: { key: 'mail', starts: 1, perMs: 24 * HOUR_MS }, fairnessKey: 'big' },
 };
 
 const [, , configuration = '{}'] = process.argv;
@@ -35,12 +37,21 @@ async function fill({ from, count, waiting, inputBytes }: Extract<Order, { kind:
   }
 }
 
-async function tasksPerSecond({ inFlight, seconds, atOnce }: Extract<Order, { kind: 'run' }>): Promise<number> {
+async function tasksPerSecond({
+  inFlight,
+  seconds,
+  atOnce,
+  hasTenants,
+}: Extract<Order, { kind: 'run' }>): Promise<number> {
   const untilMs = performance.now() + 1000 * seconds;
   let done = 0;
   const submitOn = async (): Promise<void> => {
     while (performance.now() < untilMs) {
-      await (await now.submit(null, atOnce === undefined ? {} : priorityAndLimitOf(done, atOnce))).result();
+      const options = {
+        ...(atOnce !== undefined && priorityAndLimitOf(done, atOnce)),
+        ...(hasTenants && { fairnessKey: `small-${done % TENANTS}` }),
+      };
+      await (await now.submit(null, options)).result();
       done += 1;
     }
   };

@@ -1,8 +1,8 @@
 /**
  * Why the backlog's tasks wait: they are due in a few days (`delayed`), or they are due now but blocked by a limit
- * (`held`).
+ * (`held`). With `tenant`, they are blocked in the same way, and have a fairness key.
  */
-export type Waiting = 'delayed' | 'held';
+export type Waiting = 'delayed' | 'held' | 'tenant';
 
 /** A command for a member. Each command returns one number. */
 export type Order =
@@ -15,7 +15,13 @@ export type Order =
       readonly inputBytes: number;
     }
   /** Keeps `inFlight` tasks in flight, with priorities and limits if `atOnce` is set. Returns tasks per second. */
-  | { readonly kind: 'run'; readonly inFlight: number; readonly seconds: number; readonly atOnce: number | undefined }
+  | {
+      readonly kind: 'run';
+      readonly inFlight: number;
+      readonly seconds: number;
+      readonly atOnce: number | undefined;
+      readonly hasTenants: boolean;
+    }
   /** Submits tasks at short intervals until one has a result. Returns the number submitted. */
   | { readonly kind: 'probe' }
   /** Runs the garbage collector. Returns the process id. */

@@ -174,9 +174,27 @@ export function finishedMsOf(key: string): number {
   return Number(key.slice(KEYS.ended.length, KEYS.ended.length + TIME_DIGITS));
 }
 
-/** The queue prefix for a limit, a priority and a set of eligible workers. The limit key `-` means no limit. */
-export function queuePrefix(limitKey: string, priority: number, routeClass = ''): string {
-  return `${KEYS.queued}${limitKey === '' ? '-' : limitKey}${routeClass === '' ? '' : '|'}${routeClass}/${priority}/`;
+type Fairness = { readonly fairnessKey?: string; readonly fairnessWeight?: number };
+
+const NO_FAIRNESS: Fairness = Object.freeze({});
+
+/**
+ * The queue prefix for a limit, a priority, a set of eligible workers and a fairness key. The limit key `-` means no
+ * limit.
+ */
+export function queuePrefix(limitKey: string, priority: number, routeClass = '', fairness = NO_FAIRNESS): string {
+  const { fairnessKey, fairnessWeight = 1 } = fairness;
+  const ofClass = routeClass === '' ? '' : `|${routeClass}`;
+  const ofKey = fairnessKey === undefined ? '' : `*${fairnessWeight}*${fairnessKey}`;
+  return `${KEYS.queued}${limitKey === '' ? '-' : limitKey}${ofClass}${ofKey}/${priority}/`;
+}
+
+/** The fairness key and weight in a prefix built by `queuePrefix`. */
+export function fairnessOfQueue(queue: string): Fairness {
+  const at = queue.lastIndexOf('*');
+  if (at < 0) return NO_FAIRNESS;
+  const fairnessWeight = Number(queue.slice(queue.indexOf('*') + 1, at)) || 1;
+  return { fairnessKey: queue.slice(at + 1, -'/5/'.length), fairnessWeight };
 }
 
 const ORDER_QUEUES = `${KEYS.queued}-|^`;

@@ -25,7 +25,8 @@ export function awaitsOrderKey({ task, holdsOrderKey }: Execution): boolean {
 /** The run as it is once it has the lock. Its position in the queue may be a future time, but the run is due now. */
 export function holdingOrderKey(execution: Execution, nowMs: number): Execution {
   if (!awaitsOrderKey(execution)) return execution;
-  return { ...execution, notBeforeMs: Math.min(execution.notBeforeMs, nowMs), holdsOrderKey: true };
+  // V8 is much slower at spreading an object and then adding fields.
+  return Object.assign({}, execution, { notBeforeMs: Math.min(execution.notBeforeMs, nowMs), holdsOrderKey: true });
 }
 
 /**
@@ -38,7 +39,7 @@ export function takingOrderKey(run: Execution, transaction: Transaction, isNew =
   const lock = orderLockOf(queue);
   const end = isNew ? endOfQueue(queue) : queuedKey(queue, run.notBeforeMs, run.executionId);
   return {
-    compare: [...transaction.compare, isAbsent(lock), { ...isAbsent(queue), end }],
+    compare: [...transaction.compare, isAbsent(lock), isEmpty(queue, end)],
     then: [...transaction.then, put(lock, run.executionId)],
     else: transaction.else,
   };
@@ -52,7 +53,11 @@ export function unlockOrderKey(task: TaskDefinition): readonly Operation[] {
 
 /** Holds if the queue has no run at or after the position `fromMs`. */
 export function endsBefore(queue: string, fromMs: number): Compare {
-  return { ...isAbsent(queue + inKey(fromMs)), end: endOfQueue(queue) };
+  return isEmpty(queue + inKey(fromMs), endOfQueue(queue));
+}
+
+function isEmpty(key: string, end: string): Compare {
+  return { key, target: 'create', operator: '=', operand: 0, end };
 }
 
 /** Reads the last key of the queue, if `endsBefore` does not hold. */

@@ -125,6 +125,11 @@ export function mayHaveBreakerOrBudget(text: string): boolean {
   return /"(?:breaker|retryBudget)":/.test(text);
 }
 
+/** Checks a packed run without unpacking it. False means that it has no priority and no fairness key. */
+export function mayHavePriorityOrFairness(text: string): boolean {
+  return /"(?:priority|fairnessKey)":/.test(text);
+}
+
 function taskRow(task: TaskDefinition): TaskRow {
   const { id, schedule, executor } = task;
   return [

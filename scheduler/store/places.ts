@@ -97,18 +97,17 @@ export function placeOf(execution: Execution): string {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
   }
   if (claim !== null) return `${workPrefix(claim.worker)}${executionId}`;
-  const { priority = DEFAULT_PRIORITY, limit } = task;
+  const { priority = DEFAULT_PRIORITY, limit, fairnessKey } = task;
   const routeClass = queueClassOf(execution);
-  if (priority === DEFAULT_PRIORITY && limit === undefined && routeClass === '')
+  if (priority === DEFAULT_PRIORITY && (limit ?? fairnessKey) === undefined && routeClass === '')
     return dueKey(notBeforeMs, executionId);
   const limitKey = limit?.retryBudget !== undefined && awaitsRetry(execution) ? retriesOfLimit(limit.key) : limit?.key;
-  return queuedKey(queuePrefix(limitKey ?? '', priority, routeClass), notBeforeMs, executionId);
+  return queuedKey(queuePrefix(limitKey ?? '', priority, routeClass, task), notBeforeMs, executionId);
 }
 
 function queueClassOf({ task, isSetAside, hasOwnQueue }: Execution): string {
-  const flow = task.fairnessKey === undefined ? '' : `*${task.fairnessKey}`;
-  if (hasOwnQueue === true) return `${routeClassOf(task)}.${runIdOf(task.id)}${flow}`;
-  return isSetAside === true || isRouted(task) || flow !== '' ? routeClassOf(task) + flow : '';
+  if (hasOwnQueue === true) return `${routeClassOf(task)}.${runIdOf(task.id)}`;
+  return isSetAside === true || isRouted(task) ? routeClassOf(task) : '';
 }
 
 /** Creates a run unless an open or finished run has the same id. */

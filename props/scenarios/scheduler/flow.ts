@@ -11,8 +11,8 @@ import { withItems } from '../../scheduler/workloads/operator.js';
 import { simulateSnoozes } from '../../scheduler/workloads/tasks/stubborn-tasks.js';
 import { onAnyCoordinator, withOptions } from './any-coordinator.js';
 
-const FAULT_MS = 10_000;
-const HEAL_MS = 22_000;
+const FAULT_MS = 8_000;
+const HEAL_MS = 21_000;
 
 /** Tests order keys, debounce and fairness on workers with few slots. */
 function flowScenario(coordinator: Coordinator['name']): Scenario {

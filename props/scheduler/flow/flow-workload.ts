@@ -65,12 +65,14 @@ export function drawOrdered(random: Random, faultMs: number): readonly WorkItem[
 export function drawDebounced(random: Random, faultMs: number): readonly WorkItem[] {
   const debounceMs = pick(random, [20, 200, 800]);
   const maxWait = oneIn(random, 3) ? {} : { debounceMaxWaitMs: debounceMs + random.between(0, 300) };
+  // The attempts take long enough for submissions to arrive while they run.
+  const simulate = { ...brief('debounced').simulate, minDurationMs: 200, maxDurationMs: 600 };
   const id = pick(random, ['debounced', 'acme:debounced']);
   return drawTimes(random, 14, faultMs).map((atMs, index) => {
     const input = `debounced-${index}`;
     const executor = { kind: 'function', name: 'simulated', input } as const;
     const dedupeKey = pick(random, ['a', 'a', 'b']);
-    return submission(atMs, input, brief(id, { executor, dedupeKey, debounceMs, ...maxWait }));
+    return submission(atMs, input, brief(id, { executor, simulate, dedupeKey, debounceMs, ...maxWait }));
   });
 }
 

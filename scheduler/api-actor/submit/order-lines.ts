@@ -19,8 +19,9 @@ const GROUP_BYTES = BATCH_BYTES / 2;
 
 function lineOf({ orderLines }: ApiState, { execution }: CreateContinuation): OrderLine {
   const queue = orderQueueOf(execution.task)!;
-  const line = orderLines.get(queue) ?? { queue, waiting: [], conflicted: [], inFlight: 0, nextMs: 0 };
-  orderLines.set(queue, line);
+  let line = orderLines.get(queue);
+  if (line === undefined)
+    orderLines.set(queue, (line = { queue, waiting: [], conflicted: [], inFlight: 0, nextMs: 0 }));
   return line;
 }
 
@@ -29,7 +30,8 @@ export function goFirst(state: ApiState, submission: CreateContinuation): Create
   const line = lineOf(state, submission);
   if (line.inFlight > 0) return undefined;
   line.inFlight = 1;
-  return { ...submission, inOrder: { fromMs: submission.execution.notBeforeMs, isAlone: true } };
+  // V8 is much slower at spreading an object and then adding fields.
+  return Object.assign({}, submission, { inOrder: { fromMs: submission.execution.notBeforeMs, isAlone: true } });
 }
 
 /** Adds a submission to its line. Returns the submissions to write now. */
@@ -39,7 +41,7 @@ export function joinLine(
   further: FurtherWrites,
 ): readonly CreateContinuation[] {
   const line = lineOf(state, submission);
-  line.waiting.push({ ...submission, inOrder: { fromMs: 0, isAlone: true, further } });
+  line.waiting.push(Object.assign({}, submission, { inOrder: { fromMs: 0, isAlone: true, further } }));
   return takeGroup(state, line);
 }
 
@@ -67,8 +69,10 @@ export function orderedWriteSettled(
 function takeGroup({ orderLines }: ApiState, line: OrderLine): readonly CreateContinuation[] {
   const { waiting, conflicted } = line;
   if (line.inFlight > 0) return [];
-  conflicted.sort((left, right) => left.execution.notBeforeMs - right.execution.notBeforeMs);
-  waiting.unshift(...conflicted.splice(0));
+  if (conflicted.length > 0)
+    waiting.unshift(
+      ...conflicted.splice(0).sort((left, right) => left.execution.notBeforeMs - right.execution.notBeforeMs),
+    );
   if (waiting[0] === undefined) {
     orderLines.delete(line.queue);
     return [];

@@ -26,9 +26,11 @@ export function createUnlessKeyIsHeld(
   holderId?: string,
 ): void {
   const { execution, replyTo, triesLeft } = submission;
+  // After a conflict, a run with an order key joins its line again.
+  const { inOrder: _formerPlace, ...again } = submission;
   if (triesLeft === 0) return askToRetry(context, submission);
   const records = keysOf(execution).map((key): Operation => ({ kind: 'get', key }));
-  const lookup: KeyContinuation = { kind: 'dedupe', replyTo, submission: { ...submission, triesLeft: triesLeft - 1 } };
+  const lookup: KeyContinuation = { kind: 'dedupe', replyTo, submission: { ...again, triesLeft: triesLeft - 1 } };
   const reads = [...records, ...conflictReads(execution)];
   if (holderId === undefined) return readStore(context, store, reads, lookup);
   reads.push({ kind: 'get', key: openKey(holderId), keysOnly: true });

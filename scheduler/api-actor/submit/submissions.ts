@@ -130,8 +130,7 @@ export function submissionSettled(context: ApiContext, state: ApiState, settled:
   if (submission.isDebounced && !debouncedRunSettled(context, state, settled)) return;
   if (submission.inOrder) {
     const { isSettled, next } = orderedWriteSettled(state, settled);
-    const { inOrder: _left, ...outOfLine } = submission;
-    if (isSettled) finishSubmission(context, state, outOfLine, settled);
+    if (isSettled) finishSubmission(context, state, submission, settled);
     return createInOrder(context, state, next);
   }
   const duplicates = takeDuplicates(state, submission);
@@ -165,5 +164,6 @@ function finishSubmission(
   const ending = scheduleRemoval(submission, schedule, clusterMs(context, state));
   // The planner is still applying the previous schedule change, or this write has conflicted too often.
   if (triesLeft === 0 || ending === undefined) return askToRetry(context, submission);
-  createQueued(context, state, { ...submission, triesLeft: triesLeft - 1, slotFrom: null }, ending);
+  const { inOrder: _formerPlace, ...again } = submission;
+  createQueued(context, state, { ...again, triesLeft: triesLeft - 1, slotFrom: null }, ending);
 }

@@ -1,11 +1,11 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { addKey, emptyKeys, keysWithin, removeKey, type SortedKeys } from '../../../protocols/store/index.js';
 import { assert } from '../../../runtime/assert.js';
-import type { Execution } from '../../model/execution/records.js';
 import { DEFAULT_PRIORITY } from '../../model/fields.js';
 import { LIMITS } from '../../model/limits.js';
 import { namespaceOf } from '../../model/namespaces/names.js';
-import { inKey, isOrderQueue, isQueueOfClass, TIME_DIGITS } from '../../store/keys.js';
+import { fairnessOfQueue, inKey, isOrderQueue, isQueueOfClass, lastPartOf, TIME_DIGITS } from '../../store/keys.js';
+import { mayHavePriorityOrFairness } from '../../store/packed-execution.js';
 import { decodePlaced, type StoredPlaced } from '../../store/places.js';
 import {
   charge,
@@ -29,7 +29,7 @@ import {
  * a slot therefore takes about the same time, however many queues are blocked.
  */
 
-/** The cached start of a queue. A queue holds the waiting runs with the same priority, limit and matching workers. */
+/** The cached start of a queue. A queue holds the waiting runs with the same priority, limit, fairness key and matching workers, or those with the same order key. */
 export interface Queue {
   /** Sorted by key. Excludes runs that are being assigned. */
   entries: KeyValue[];
@@ -126,8 +126,7 @@ function reposition(queues: Queues, prefix: string, queue: Queue, gate: string):
   queue.head = '';
   queue.atGate = gate === '' ? 'passed' : 'held';
   if (queue.firstKey !== '') {
-    const run = isQueueOfClass(prefix) ? firstPlaced(queue)?.value.execution : undefined;
-    const flow = run === undefined ? flowOf(prefix.at(-2)!) : flowOfRun(queues, run);
+    const flow = flowOfFirst(queues, prefix, queue);
     setFlow(queues, queue, flow, gate || gateBefore);
     // A malformed time counts as due, so that it cannot block the queue.
     const keyMs = Number(queue.firstKey.slice(prefix.length, prefix.length + TIME_DIGITS)) || 0;
@@ -143,10 +142,20 @@ function reposition(queues: Queues, prefix: string, queue: Queue, gate: string):
   if (atGate === 'released' && gateBefore !== gate) releaseFirst(queues, gateBefore, before.charAt(0));
 }
 
-function flowOfRun({ weights }: Queues, { task }: Execution): Flow {
-  const { id, priority = DEFAULT_PRIORITY, fairnessKey, fairnessWeight } = task;
-  const namespace = namespaceOf(id);
-  return flowOf(String(priority), namespace, fairnessKey, weights.get(namespace), fairnessWeight);
+/** The prefix gives a queue's flow. Only an order queue can hold runs of several flows. */
+function flowOfFirst({ weights }: Queues, prefix: string, queue: Queue): Flow {
+  const namespace = isQueueOfClass(prefix) ? namespaceOf(lastPartOf(queue.firstKey)) : '';
+  const { value } = queue.entries[0]!;
+  const needsRun = isOrderQueue(prefix) && (typeof value !== 'string' || mayHavePriorityOrFairness(value));
+  const task = needsRun ? firstPlaced(queue)?.value.execution.task : undefined;
+  const { fairnessKey, fairnessWeight } = task ?? fairnessOfQueue(prefix);
+  return flowOf(
+    String(task?.priority ?? prefix.at(-2)),
+    namespace,
+    fairnessKey,
+    weights.get(namespace),
+    fairnessWeight,
+  );
 }
 
 /** Makes a queue a member of `flow`, both among the due queues and at `gate`. */
