@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { batched, PermanentFailure, Snooze, type Handler, type Run, type Scheduler } from './index.js';
 import { BACKENDS, testScheduler } from './open-schedulers.fixture.js';
 
@@ -33,6 +33,22 @@ describe.each(BACKENDS)('%s', (_backend, settingsOf) => {
     await expect(task.submit(0, { orderKey: 'a', delayMs: 5 })).rejects.toThrow(
       'orderKey: applies only to a submission',
     );
+  });
+
+  it('a waiting durable run keeps its order key, and heldBack() explains each kind of wait', async () => {
+    const scheduler = await open(2);
+    const review = scheduler.durable('review', (_input: null, run) => run.waitFor<string>('verdict'));
+    const task = scheduler.handle('ship', () => 'shipped');
+    const later = scheduler.handle('later', () => null, { debounceMs: 60_000 });
+    await scheduler.start();
+    const first = await review.submit(null, { orderKey: 'o1' });
+    await vi.waitFor(async () => expect(await first.heldBack()).toContain('verdict'), { timeout: 20_000 });
+    const second = await task.submit(null, { orderKey: 'o1' });
+    await (await task.submit(null, { orderKey: 'o2' })).result();
+    expect(await second.heldBack()).toBe(`held back by order key o1: the earlier run ${first.id} has not ended`);
+    expect(await (await later.submit(null)).heldBack()).toMatch(/^debounced: due at .* postpones it$/);
+    await first.signal('verdict', 'approved');
+    expect(await resultsOf([first, second])).toEqual(['approved', 'shipped']);
   });
 
   it('a fairness key and a namespace do not wait behind the backlog of another key', async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { runInline } from '../../../sim/index.js';
-import { schedulerFlowEtcdScenario, schedulerFlowLeaseScenario, schedulerFlowRaftScenario } from './flow.js';
+import { schedulerFlowEtcdScenario, schedulerFlowLeaseScenario, schedulerFlowRaftScenario } from './limits.js';
 
 test.each([
   [schedulerFlowRaftScenario, 1],

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { inThread, Scheduler, type Handler } from './index.js';
+import { inThread, Scheduler, type Handler } from '../index.js';
 
 const WAIT = { timeout: 60_000 };
 const folder = mkdtempSync(join(tmpdir(), 'orrery-threads-'));

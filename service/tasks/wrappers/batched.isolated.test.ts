@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { batched, type BatchContext } from './batched.js';
-import type { TaskContext } from './handler.js';
+import type { TaskContext } from '../handler.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

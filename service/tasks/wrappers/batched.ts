@@ -1,6 +1,6 @@
-import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
-import type { Plain } from '../../runtime/schema/data.js';
-import type { TaskContext } from './handler.js';
+import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
+import type { Plain } from '../../../runtime/schema/data.js';
+import type { TaskContext } from '../handler.js';
 
 /** When a batch is complete. */
 export interface BatchOptions {

@@ -1,6 +1,6 @@
 import { pathToFileURL } from 'node:url';
-import { HEAP_MEGABYTES } from '../config/executor-defaults.js';
-import { ThreadPool, type CallContext } from '../executors/threads/thread-pool.js';
+import { HEAP_MEGABYTES } from '../../config/executor-defaults.js';
+import { ThreadPool, type CallContext } from '../../executors/threads/thread-pool.js';
 
 export interface ThreadOptions {
   /** A thread whose heap exceeds this is terminated, and its attempt fails. 16 to 65,536. Default 512. */
