@@ -4,7 +4,7 @@ import { median } from '../medians.js';
 
 const SUBMISSIONS_PER_CALL = 1_000;
 const RUNS_IN_FLIGHT = 5;
-const ROUNDS = 3;
+const WARM_UP_RUNS = 30;
 const TIMEOUT_MS = 120_000;
 
 export interface SleepFigures {
@@ -13,7 +13,7 @@ export interface SleepFigures {
   readonly usedSlots: number;
 }
 
-/** Puts `count` runs to sleep after one step each, and measures what they hold. Needs `--expose-gc` to be exact. */
+/** Puts `count` runs to sleep after one step each, and measures what they hold. Needs `--expose-gc`. */
 export async function measureSleep(scheduler: Scheduler, count: number): Promise<SleepFigures> {
   const task = scheduler.durable('sleeper', async (order: number, run) => {
     await run.step('charge', () => order);
@@ -39,51 +39,37 @@ export async function measureSleep(scheduler: Scheduler, count: number): Promise
   };
 }
 
-export interface StepFigures {
-  readonly steps: number;
-  readonly stepCpuUs: number;
-  /** The CPU time from a signal to the end of the run, which includes one replay of all its steps. */
-  readonly resumeCpuMs: number;
-}
-
-/** Measures runs of each length in turn, with the same number of steps in total. Returns the medians. */
-export async function measureSteps(scheduler: Scheduler, lengths: readonly number[]): Promise<StepFigures[]> {
-  const task = scheduler.durable('counter', async ({ steps, waits }: { steps: number; waits: boolean }, run) => {
+/** The median CPU time of a step, in µs, in runs of each length. The lengths take turns, with equally many steps. */
+export async function measureSteps(
+  scheduler: Scheduler,
+  lengths: readonly number[],
+  rounds: number,
+): Promise<number[]> {
+  const task = scheduler.durable('counter', async (steps: number, run) => {
     for (let index = 0; index < steps; index++) await run.step('count', () => index);
-    if (waits) await run.waitFor('end');
   });
-  const stepsPerLane = Math.max(...lengths);
-  const measure = async (steps: number): Promise<StepFigures> => {
-    const runs = Math.ceil(stepsPerLane / steps);
+  const stepCpuUs = async (steps: number, runsPerLane: number): Promise<number> => {
     const lane = async (): Promise<void> => {
-      for (let n = 0; n < runs; n++) await (await task.submit({ steps, waits: false })).result();
+      for (let n = 0; n < runsPerLane; n++) await (await task.submit(steps)).result();
     };
-    const allUs = await cpuUs(() => Promise.all(Array.from({ length: RUNS_IN_FLIGHT }, lane)));
-    const waiting = await task.submit({ steps, waits: true });
-    await until(async () => (await waiting.heldBack()) !== undefined);
-    const resumeUs = await cpuUs(() => waiting.signal('end').then(() => waiting.result()));
-    return { steps, stepCpuUs: allUs / (RUNS_IN_FLIGHT * runs * steps), resumeCpuMs: resumeUs / 1000 };
+    const before = process.cpuUsage();
+    await Promise.all(Array.from({ length: RUNS_IN_FLIGHT }, lane));
+    const { user, system } = process.cpuUsage(before);
+    return (user + system) / (RUNS_IN_FLIGHT * runsPerLane * steps);
   };
-  const rounds: StepFigures[] = [];
-  for (let round = 0; round < ROUNDS; round++) for (const steps of lengths) rounds.push(await measure(steps));
-  return lengths.map((steps) => {
-    const medianOf = (figure: keyof StepFigures): number =>
-      median(rounds.filter((round) => round.steps === steps).map((round) => round[figure]))!;
-    return { steps, stepCpuUs: medianOf('stepCpuUs'), resumeCpuMs: medianOf('resumeCpuMs') };
-  });
-}
-
-async function cpuUs(work: () => Promise<unknown>): Promise<number> {
-  const before = process.cpuUsage();
-  await work();
-  const { user, system } = process.cpuUsage(before);
-  return user + system;
+  await stepCpuUs(100, WARM_UP_RUNS);
+  const all = lengths.map((): number[] => []);
+  for (let round = 0; round < rounds; round++) {
+    for (const [index, steps] of lengths.entries())
+      all[index]!.push(await stepCpuUs(steps, Math.ceil(Math.max(...lengths) / steps)));
+  }
+  return all.map((figures) => median(figures)!);
 }
 
 /** Waits for the last runs to be suspended and for a snapshot in progress, and then collects the garbage. */
 async function memory(): Promise<NodeJS.MemoryUsage> {
   for (let round = 0; round < 3; round++) {
-    await wait(globalThis.gc === undefined ? 0 : 1_000);
+    await wait(1_000);
     globalThis.gc?.();
   }
   return process.memoryUsage();

@@ -33,7 +33,7 @@ Examples:
   orrery task stats --since 7d --sort slowdown --config n1.yaml      tasks that are slower than the week before
   orrery task show report@1768471200000.1 --config n1.yaml           show one run with all its attempts
   orrery task logs report --follow --config n1.yaml                  print the output of its latest run
-  orrery task signal order~o17 review --payload true --config n1.yaml   send a signal to a durable run
+  orrery task signal order~o17 review --config n1.yaml               send a signal to a durable run
   orrery task cancel report=nightly --config n1.yaml
   orrery task pause report --config n1.yaml                          hold its runs until "task resume report"
   orrery task list --json --config n1.yaml | jq '.open[].executionId'

@@ -198,12 +198,15 @@ test('an invalid child fails only its call, and a forced cancellation skips the 
     const keep = (error: unknown) => error instanceof StepFailed && errors.push(error.message);
     await run.call('workflow', workflow, null).catch(keep);
     await run.call('options', defineTask('slow', { timeoutMs: -1 }), null).catch(keep);
+    await run.call('large', defineTask('echo'), '"'.repeat(260_000)).catch(keep);
     await run.waitFor('never');
   });
   await scheduler.start();
   const run = await parent.submit(null);
   await waitsFor(run, 'signal "never"');
-  expect(errors).toEqual([expect.stringContaining('submit it in a step'), expect.stringContaining('timeoutMs')]);
+  expect(errors).toEqual(
+    ['submit it in a step', 'timeoutMs', 'pass a reference'].map((part) => expect.stringContaining(part)),
+  );
   await run.cancel({ force: true });
   expect(await run.state()).toBe('CANCELLED');
   expect(undo).not.toHaveBeenCalled();

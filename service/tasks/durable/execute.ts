@@ -1,7 +1,13 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { performance, wallClockMs } from '../../../runtime/node/real-time.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { childRunId, validateChild, type DurableEnd, type DurableWork } from '../../../scheduler/durable/index.js';
+import {
+  childRunId,
+  DURABLE_LIMITS,
+  validateChild,
+  type DurableEnd,
+  type DurableWork,
+} from '../../../scheduler/durable/index.js';
 import { jsonLength, type TaskDefinition } from '../../../scheduler/model/index.js';
 import type { DurableFunction } from '../../durable/context.js';
 import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../../durable/port.js';
@@ -90,10 +96,11 @@ async function outcomeOf(
     append: (append) => journal.append(append),
     async prepareChild(request) {
       const task = await handler.defineChild(request, work.executionId);
-      const error = validateChild(work.executionId, task);
-      if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
       const child = { step: request.step, task };
-      return { ...child, taskId: task.id, runId: childRunId(scope, request.step, task.id), length: jsonLength(child) };
+      const length = jsonLength(child);
+      const error = validateChild(work.executionId, task) ?? validateChildLength(length);
+      if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
+      return { ...child, taskId: task.id, runId: childRunId(scope, request.step, task.id), length };
     },
     warn: (reason) => host.warn('durable-function-misused', work, reason),
     isDraining: () => handler.isClosing(),
@@ -103,6 +110,13 @@ async function outcomeOf(
     runDurable(handler.durable, input as never, port, options));
   if (outcome.type === 'suspended' && outcome.resumption !== undefined) suspended.keep(scope, outcome.resumption);
   return outcome;
+}
+
+function validateChildLength(length: number): string | undefined {
+  // An append puts brackets around its children.
+  const lengthMax = DURABLE_LIMITS.childrenLength - 2;
+  if (length <= lengthMax) return undefined;
+  return `the child has ${length} characters of JSON, and the limit is ${lengthMax}; pass a reference to the data instead`;
 }
 
 /**
