@@ -40,9 +40,12 @@ test('the lines add up to the output, however it is split and whenever sending f
   );
 });
 
-test('a flood is cut down to its head and its tail before it is sent', async () => {
+test.each([1, 50])('a flood in %i writes is cut down to its head and its tail before it is sent', async (writes) => {
   const { buffer, sent, lines } = bufferWith();
-  buffer.open(ATTEMPT).write('stdout', `first\n${'y\n'.repeat(100_000)}last\n`);
+  const log = buffer.open(ATTEMPT);
+  log.write('stdout', 'first\n');
+  for (let write = 0; write < writes; write++) log.write('stdout', 'y\n'.repeat(100_000 / writes));
+  log.write('stdout', 'last\n');
   await buffer.flush();
   expect(lines().length).toBeLessThan(31_000);
   expect([lines()[0]!.text, lines().at(-1)!.text]).toEqual(['first', 'last']);

@@ -14,11 +14,26 @@ const UNSENT_LENGTH = 32_000_000;
 
 type OpenChunk = { readonly firstLine: number; readonly lines: WrittenLine[]; length: number };
 
+/** Output that has not been split into lines yet. */
+type Piece = { readonly atMs: number; readonly stream: LogStream; readonly text: string; readonly lineCount: number };
+
+function lengthOfPiece({ text, lineCount }: Piece): number {
+  return text.length + lineCount * (LOG_LIMITS.lineOverhead - 1);
+}
+
+function countLines(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) count++;
+  return count;
+}
+
 /** Splits the output of one attempt into lines. Until they are taken, it keeps the head and the tail. */
 export class AttemptLog {
   readonly #partial = new Map<LogStream, { readonly text: string; readonly sinceMs: number }>();
   readonly #head: OpenChunk[] = [];
   readonly #tail: OpenChunk[] = [];
+  readonly #pieces: Piece[] = [];
+  #piecesLength = 0;
   #tailLength = 0;
   #totalLength = 0;
   #lineCount = 0;
@@ -33,20 +48,16 @@ export class AttemptLog {
   }
 
   write(stream: LogStream, text: string): void {
-    const atMs = Math.floor(wallClockMs());
-    const before = this.#partial.get(stream);
-    const lines = ((before?.text ?? '') + text).split(/\r?\n/);
-    const last = lines.pop()!;
-    for (const line of lines) this.#add({ atMs, stream, text: this.#addFullParts(atMs, stream, line) });
-    const rest = this.#addFullParts(atMs, stream, last);
-    const sinceMs = lines.length === 0 ? (before?.sinceMs ?? atMs) : atMs;
-    if (rest === '') this.#partial.delete(stream);
-    else this.#partial.set(stream, { text: rest, sinceMs });
+    const piece = { atMs: Math.floor(wallClockMs()), stream, text, lineCount: countLines(text) };
+    if (this.#totalLength < HEAD_LENGTH) this.#split(piece);
+    else this.#postpone(piece);
     this.written(this);
   }
 
   /** Removes and returns the lines that are ready to be sent. */
   take(): readonly LogChunk[] {
+    for (const piece of this.#pieces.splice(0)) this.#split(piece);
+    this.#piecesLength = 0;
     for (const [stream, { text, sinceMs }] of this.#partial) {
       if (Math.abs(wallClockMs() - sinceMs) < PARTIAL_MS) continue;
       this.#partial.delete(stream);
@@ -55,6 +66,30 @@ export class AttemptLog {
     this.#tailLength = 0;
     const chunks = [...this.#head.splice(0), ...this.#tail.splice(0)];
     return chunks.map(({ firstLine, lines }) => ({ ...this.id, firstLine, lines }));
+  }
+
+  /** Most of a flood is dropped, and splitting all of it into lines would block the event loop. */
+  #postpone(piece: Piece): void {
+    this.#pieces.push(piece);
+    this.#piecesLength += lengthOfPiece(piece);
+    while (this.#piecesLength - lengthOfPiece(this.#pieces[0]!) >= TAIL_LENGTH) {
+      const dropped = this.#pieces.shift()!;
+      this.#piecesLength -= lengthOfPiece(dropped);
+      this.#lineCount += Math.max(1, dropped.lineCount);
+      this.#partial.delete(dropped.stream);
+      this.#tail.length = this.#tailLength = 0;
+    }
+  }
+
+  #split({ atMs, stream, text }: Piece): void {
+    const before = this.#partial.get(stream);
+    const lines = ((before?.text ?? '') + text).split(/\r?\n/);
+    const last = lines.pop()!;
+    for (const line of lines) this.#add({ atMs, stream, text: this.#addFullParts(atMs, stream, line) });
+    const rest = this.#addFullParts(atMs, stream, last);
+    const sinceMs = lines.length === 0 ? (before?.sinceMs ?? atMs) : atMs;
+    if (rest === '') this.#partial.delete(stream);
+    else this.#partial.set(stream, { text: rest, sinceMs });
   }
 
   /** Adds the start of an overlong line as partial lines, and returns the rest. */
