@@ -42,7 +42,7 @@ function withResults(
   // Successes were not recorded before cluster version 12, so an older schedule may have had one.
   const version = entries.get(KEYS.clusterVersion);
   const isRecorded = clusterVersionOf(version?.value ?? null) >= VERSION_12 && createRevision > version!.modRevision;
-  if (!isRecorded && results.lastResult === undefined) return { ...shown, successDueMs: known.nextMs };
+  if (!isRecorded && results.lastResult === undefined) return { ...known, successDueMs: known.nextMs };
   const sinceMs = Math.max(startMs, results.lastSuccess?.endedMs ?? 0);
   const dueMs = nextTickOf(calendar, known.task.schedule as CronSchedule, sinceMs) ?? known.nextMs;
   return { ...shown, successDueMs: dueMs };

@@ -224,7 +224,7 @@ export const scheduleResultsFields = {
   /** The schedule's run that ended last. Runs that were cancelled before they started do not count. */
   lastResult: t.optional(scheduleResultType),
   lastSuccess: t.optional(t.object(successFields)),
-  /** The number of runs that have failed since the last success. Absent if a released version responds. */
+  /** The number of runs that have failed since the last success. Absent if it is unknown. */
   consecutiveFailures: t.optional(t.int),
 };
 const scheduleResultsType = t.object(scheduleResultsFields);
