@@ -40,7 +40,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-flow-lease': { module: 'scheduler/limits', export: 'schedulerFlowLeaseScenario' },
   'scheduler-flow-etcd': { module: 'scheduler/limits', export: 'schedulerFlowEtcdScenario' },
   'scheduler-stopping': { module: 'scheduler/stopping', export: 'schedulerStoppingScenario' },
-  'scheduler-notifications': { module: 'scheduler/notifications', export: 'schedulerNotificationsScenario' },
+  'scheduler-notifications': { module: 'scheduler/stopping', export: 'schedulerNotificationsScenario' },
   'scheduler-remote-raft': { module: 'scheduler/remote', export: 'schedulerRemoteRaftScenario' },
   'scheduler-remote-lease': { module: 'scheduler/remote', export: 'schedulerRemoteLeaseScenario' },
   'scheduler-remote-etcd': { module: 'scheduler/remote', export: 'schedulerRemoteEtcdScenario' },

@@ -40,6 +40,7 @@ export class ArchivePart implements NodePart, NodeArchive {
   readonly find: NodeArchive['find'] = (id) => this.#use((archive) => archive.find(id));
   readonly series: NodeArchive['series'] = (query) => this.#use((archive) => archive.series(query));
   readonly taskStats: NodeArchive['taskStats'] = (query) => this.#use((archive) => archive.taskStats(query));
+  readonly lastSuccesses: NodeArchive['lastSuccesses'] = (limit) => this.#use(({ ask }) => ask('lastSuccesses', limit));
   readonly readJournal: NodeArchive['readJournal'] = (id, from) => this.#use(({ ask }) => ask('readJournal', id, from));
   readonly appendLogs: NodeArchive['appendLogs'] = (chunks) => this.#use(({ call }) => call('appendLogs', chunks));
   readonly listLogs: NodeArchive['listLogs'] = (id) => this.#use(({ ask }) => ask('listLogs', id));

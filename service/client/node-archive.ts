@@ -74,6 +74,8 @@ export type TaskStats = Outcomes & {
   readonly lastFailure: { readonly executionId: string; readonly endedMs: number; readonly reason: string } | null;
 };
 
+export type LastSuccess = { readonly task: string; readonly endedMs: number };
+
 export type TaskStatsPage = { readonly tasks: readonly TaskStats[]; readonly total: number };
 
 /** `gaps` is present only if there is one. */
@@ -97,6 +99,8 @@ export interface NodeArchive extends LogArchive {
   series(query: SeriesQuery): Promise<WithGaps<{ readonly buckets: readonly Bucket[] }>>;
   /** Rejects if the archive is unavailable. */
   taskStats(query: TaskStatsQuery): Promise<WithGaps<TaskStatsPage>>;
+  /** The `limit` tasks that have succeeded most recently. Rejects if the archive is unavailable. */
+  lastSuccesses(limit: number): Promise<readonly LastSuccess[]>;
   /** Yields the records that a backup needs to restore the archive. */
   backupRecords(): AsyncIterable<ArchiveRecord>;
 }

@@ -5,6 +5,7 @@ import { loadPrometheus, ScrapedMetrics } from '../metrics/scraped-metrics.js';
 import { raftMetrics } from '../metrics/raft-metrics.js';
 import { schedulerMetrics } from '../metrics/scheduler-metrics.js';
 import { resultMetrics, type ResultSources } from '../metrics/result-metrics.js';
+import { archiveOf } from '../client/node-archive.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
 import { DEFAULT_MAX_METRIC_TASKS } from '../config/http-defaults.js';
 import { allSchedules } from '../definitions/declared-schedules.js';
@@ -35,7 +36,7 @@ export function metricsPart(
         nodeMetrics(metrics, node, findOutage);
         const sources: ResultSources = {
           schedules: () => allSchedules((request) => (client ??= new SchedulerClient(node, findOutage)).ask(request)),
-          lastSuccesses: async () => undefined,
+          lastSuccesses: async (limit) => archiveOf(node)?.lastSuccesses(limit),
         };
         resultMetrics(metrics, sources, maxTasks);
       },

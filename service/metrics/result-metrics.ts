@@ -1,5 +1,6 @@
 import { performance, wallClockMs } from '../../runtime/node/real-time.js';
 import type { KnownSchedule } from '../../scheduler/requests/index.js';
+import type { LastSuccess } from '../client/node-archive.js';
 import { settledWithin } from '../client/settled-within.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
 
@@ -8,8 +9,6 @@ const READ_TIMEOUT_MS = 2_000;
 /** A reading is reused for this many times its duration, so that thousands of schedules do not slow the node down. */
 const REUSE_FACTOR = 50;
 const REUSE_MAX_MS = 60_000;
-
-export type LastSuccess = { readonly task: string; readonly endedMs: number };
 
 export interface ResultSources {
   /** Resolves with undefined if the store does not respond. */

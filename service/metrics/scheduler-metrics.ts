@@ -1,5 +1,6 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { SchedulerObservation } from '../../scheduler/index.js';
+import { DEFAULT_MAX_METRIC_TASKS } from '../config/http-defaults.js';
 import { AttemptMetrics } from './attempt-metrics.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
 import { TaskMetrics } from './task-metrics.js';
@@ -33,7 +34,10 @@ function countersOf(metrics: ScrapedMetrics) {
  * Scheduler metrics, computed from this node's events. Each event is counted on only one node, so the metrics can be
  * summed across nodes.
  */
-export function schedulerMetrics(metrics: ScrapedMetrics, maxTasks: number): (record: ObservedRecord) => void {
+export function schedulerMetrics(
+  metrics: ScrapedMetrics,
+  maxTasks = DEFAULT_MAX_METRIC_TASKS,
+): (record: ObservedRecord) => void {
   const counters = countersOf(metrics);
   const is = { planner: 0, dispatcher: 0 };
   let version = 0;

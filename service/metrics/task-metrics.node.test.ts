@@ -33,5 +33,8 @@ test('the cap on task labels keeps the schedule that is overdue, and its results
   const due = await samples(node, 'orrery_schedule_success_due_timestamp_seconds');
   expect(Object.keys(due)).toEqual(['unwell']);
   expect(1000 * due['unwell']!).toBeLessThan(restartedMs);
-  expect(await samples(node, 'orrery_task_last_success_timestamp_seconds')).toMatchObject({ unwell: 0 });
+  // The archive supplies the task that is not among the selected schedules.
+  await expect
+    .poll(() => samples(node, 'orrery_task_last_success_timestamp_seconds'), WAIT)
+    .toEqual({ unwell: 0, healthy: expect.any(Number) });
 });

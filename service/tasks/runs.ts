@@ -6,7 +6,7 @@ import type { Connection } from './connection.js';
 import { sendSignal, type SignalOptions } from './durable/signals.js';
 import { TaskFailed } from './errors.js';
 import { retryRun, unwrapReply, type Accepted } from './requests.js';
-import type { LogOptions, RunLogLine } from './run-logs.js';
+import type { LogOptions, RunLogLine } from './reporting/run-logs.js';
 import { requireKnown } from './task-options.js';
 import { decodedResult, decodeValue } from '../values/decode.js';
 
@@ -131,7 +131,7 @@ export class Runs {
   }
 
   async *#logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {
-    yield* (await import('./run-logs.js')).readRunLogs(this.client, this.clock, id, options);
+    yield* (await import('./reporting/run-logs.js')).readRunLogs(this.client, this.clock, id, options);
   }
 
   async #progress<Value>(executionId: string): Promise<RunProgress<Value> | undefined> {

@@ -25,7 +25,7 @@ import { readCrontabLine, type CrontabLine } from '../../runtime/cron/crontab.js
 import { withoutUndefined } from '../client/without-undefined.js';
 import { timeZoneWarning } from '../definitions/time-zone-warning.js';
 import { TaskRejected } from './errors.js';
-import { FAILURE_OPTIONS, notificationFrom, type FailureOptions } from './failure-options.js';
+import { FAILURE_OPTIONS, notificationFrom, type FailureOptions } from './reporting/failure-options.js';
 import { t } from '../../runtime/schema/schema.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';

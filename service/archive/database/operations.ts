@@ -9,7 +9,7 @@ import { recordOf } from './records.js';
 import { findRun, insertRuns } from './runs.js';
 import { readRuns, searchRuns } from './search.js';
 import type { Database } from './sql.js';
-import { readSeries, readTaskStats } from './statistics.js';
+import { readLastSuccesses, readSeries, readTaskStats } from './statistics.js';
 
 /** Finished runs as the store holds them, in parallel arrays, which are the cheapest form to send to a thread. */
 export type StoredRuns = {
@@ -73,6 +73,7 @@ export const OPERATIONS = {
   readJournal,
   series: readSeries,
   taskStats: readTaskStats,
+  lastSuccesses: readLastSuccesses,
   appendLogs,
   listLogs,
   readLogs,

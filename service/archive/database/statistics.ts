@@ -2,6 +2,7 @@ import { reasonOf } from '../../../scheduler/model/index.js';
 import {
   MINUTES_KEPT_MS,
   type Bucket,
+  type LastSuccess,
   type SeriesQuery,
   type TaskStats,
   type TaskStatsPage,
@@ -130,4 +131,16 @@ async function statsOf(db: Database, row: TaskRow, range: TimeRange): Promise<Ta
         ? null
         : { executionId: failure.executionId, endedMs: failure.finishedMs, reason: last ? reasonOf(last) : '' },
   };
+}
+
+/** Finds the tasks in the daily rollups, because grouping the runs would read all of them. */
+export function readLastSuccesses(db: Database, limit: number): Promise<readonly LastSuccess[]> {
+  return db.query<LastSuccess>(
+    `SELECT * FROM (
+       SELECT scope AS task,
+         (SELECT max(ended_ms) FROM orrery_runs WHERE task = scope AND state = 'SUCCEEDED') AS "endedMs"
+       FROM orrery_rollups WHERE size_ms = ? AND is_task = 1 AND succeeded > 0 GROUP BY scope) AS tasks
+     WHERE "endedMs" IS NOT NULL ORDER BY "endedMs" DESC LIMIT ?`,
+    [ROLLUP_SIZES_MS[0], limit],
+  );
 }

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { inThread, Snooze, TaskRejected, type LogOptions, type Run, type RunLogLine } from './index.js';
-import { BACKENDS, temporaryFolder, testScheduler } from './open-schedulers.fixture.js';
+import { inThread, Snooze, TaskRejected, type LogOptions, type Run, type RunLogLine } from '../index.js';
+import { BACKENDS, temporaryFolder, testScheduler } from '../open-schedulers.fixture.js';
 
 async function linesOf(run: Run<unknown>, options?: LogOptions): Promise<RunLogLine[]> {
-  const lines = [];
+  const lines: RunLogLine[] = [];
   for await (const line of run.logs(options)) lines.push(line);
   return lines;
 }
@@ -62,7 +62,7 @@ describe.each(BACKENDS)('%s', (_name, settings) => {
     });
     await scheduler.start();
     const run = await hung.submit(null);
-    const seen = [];
+    const seen: string[] = [];
     for await (const { text } of run.logs({ follow: true })) {
       if (seen.push(text) > 1) continue;
       await run.cancel();

@@ -1,9 +1,9 @@
-import type { LogLine, LogStream } from '../run-logs/lines.js';
-import { logPages } from '../run-logs/pages.js';
-import type { Clock } from './clock.js';
-import type { Connection } from './connection.js';
-import { TaskRejected } from './errors.js';
-import { requireKnown } from './task-options.js';
+import type { LogLine, LogStream } from '../../run-logs/lines.js';
+import { logPages } from '../../run-logs/pages.js';
+import type { Clock } from '../clock.js';
+import type { Connection } from '../connection.js';
+import { TaskRejected } from '../errors.js';
+import { requireKnown } from '../task-options.js';
 
 export interface LogOptions {
   /** Keeps yielding new lines until the run has finished. Default false. */

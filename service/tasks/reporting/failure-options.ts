@@ -1,4 +1,4 @@
-import type { Retry, Route } from '../../scheduler/index.js';
+import type { Retry, Route } from '../../../scheduler/index.js';
 import {
   DEFAULT_SIMULATE,
   FIELDS,
@@ -6,8 +6,8 @@ import {
   functionCall,
   type HttpRequest,
   type Notification,
-} from '../../scheduler/model/index.js';
-import { TaskRejected } from './errors.js';
+} from '../../../scheduler/model/index.js';
+import { TaskRejected } from '../errors.js';
 
 /** The request that reports a failure. */
 export interface FailureRequest {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { RunFailure } from './index.js';
-import { BACKENDS, testScheduler } from './open-schedulers.fixture.js';
+import type { RunFailure } from '../index.js';
+import { BACKENDS, testScheduler } from '../open-schedulers.fixture.js';
 
 const ONCE = { retry: { maxAttempts: 1 } };
 
