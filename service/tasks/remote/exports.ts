@@ -10,6 +10,7 @@ export { defineTask, type TaskSpec } from '../task-spec.js';
 export type { Task } from '../task.js';
 export type { Run, RunProgress, RunState } from '../runs.js';
 export type { InitialSignal, SignalOptions } from '../durable/signals.js';
+export type { LogOptions, RunLogLine } from '../reporting/run-logs.js';
 export type { ListedRun, RunFilter } from '../listed-runs.js';
 export type { ScheduleOptions, SubmitOptions, TaskOptions } from '../task-options.js';
 export { SchedulerUnavailable, TaskFailed, TaskRejected } from '../errors.js';
