@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import type { Execution } from '../../scheduler/index.js';
 import { writeArchive } from '../../service/archive/runs.fixture.js';
 import { singleNodeConfig } from '../../service/config/config.js';
@@ -20,6 +20,11 @@ const TOKENS = [
   { name: 'acme', role: 'operator', namespace: 'acme' },
 ] as const;
 type Token = (typeof TOKENS)[number]['name'];
+
+/** Makes the page send the token as its password, as a browser does after its password prompt. */
+export function logIn(page: Page, token: Token): Promise<void> {
+  return page.setExtraHTTPHeaders({ authorization: `Basic ${btoa(`:${token}`)}` });
+}
 
 /** A single-node cluster in this process that serves the dashboard. */
 export class DashboardNode {
@@ -74,18 +79,11 @@ export class DashboardNode {
     await this.api(`tasks?submission=${submission}`, { tasks: tasks.map((task) => ({ schedule: 'now', ...task })) });
   }
 
-  /** Opens an empty page that logs in with this token, as a user does with the browser's password prompt. */
-  newPage(browser: Browser, token: Token, options: BrowserContextOptions = {}): Promise<Page> {
-    const httpCredentials = { username: '', password: token };
-    const viewport = { width: 1400, height: 900 };
-    return browser.newPage({
-      baseURL: this.origin,
-      httpCredentials,
-      viewport,
-      locale: 'en-US',
-      timezoneId: 'UTC',
-      ...options,
-    });
+  /** Opens an empty page that is logged in as an operator. */
+  async newPage(browser: Browser, viewport: { width: number; height: number }): Promise<Page> {
+    const page = await browser.newPage({ baseURL: this.origin, viewport, locale: 'en-US', timezoneId: 'UTC' });
+    await logIn(page, 'on-call');
+    return page;
   }
 
   async stop(): Promise<void> {

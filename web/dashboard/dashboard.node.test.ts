@@ -5,7 +5,7 @@ import type { Execution } from '../../scheduler/index.js';
 import { finishedRun } from '../../service/archive/runs.fixture.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
-import { DashboardNode } from './dashboard-node.fixture.js';
+import { DashboardNode, logIn } from './dashboard-node.fixture.js';
 import { DAY_MS, HOUR_MS } from './page/format.js';
 
 const hasBrowser = findBrowser() !== undefined;
@@ -16,6 +16,7 @@ if (!hasBrowser)
 const HOSTILE = '<img src=x onerror=alert(1)>\u0007\u202e';
 const SHOWN = '<img src=x onerror=alert(1)>\\u0007\\u202e';
 
+const DESKTOP = { width: 1000, height: 600 };
 const POLL = { interval: 120 };
 const gate = new EventTarget();
 
@@ -66,21 +67,8 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
   const node = new DashboardNode();
   let browser: Browser;
   let page: Page;
-  /** Exceptions, policy violations, alerts, and requests to other hosts. */
+  /** Exceptions, alerts, forbidden requests, and violations of the policy that blocks requests to other hosts. */
   const complaints: string[] = [];
-
-  async function logIn(token: Parameters<DashboardNode['newPage']>[1]): Promise<Page> {
-    const opened = await node.newPage(browser, token);
-    opened.setDefaultTimeout(60_000);
-    opened.on('pageerror', (error) => complaints.push(String(error)));
-    opened.on('dialog', (dialog) => complaints.push(dialog.message()));
-    opened.on('request', (request) => request.url().startsWith(node.origin) || complaints.push(request.url()));
-    opened.on(
-      'console',
-      (message) => /Content Security Policy|403/.test(message.text()) && complaints.push(message.text()),
-    );
-    return opened;
-  }
 
   beforeAll(async () => {
     const ago = (ms: number) => ({ endedMs: Date.now() - ms });
@@ -103,7 +91,14 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     });
     for (const submission of ['a', 'b'])
       await node.submit(submission, { id: 'approval', run: { function: 'approval' } });
-    page = await logIn('on-call');
+    page = await node.newPage(browser, DESKTOP);
+    page.setDefaultTimeout(60_000);
+    page.on('pageerror', (error) => complaints.push(String(error)));
+    page.on('dialog', (dialog) => complaints.push(dialog.message()));
+    page.on(
+      'console',
+      (message) => /Content Security Policy|403/.test(message.text()) && complaints.push(message.text()),
+    );
   });
   afterEach(async () => {
     expect(await page.locator('main img').count()).toBe(0);
@@ -116,7 +111,16 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await node.stop();
   });
 
-  const open = (view: string) => page.goto(`/#/${view}`);
+  /** Waits for a frame, because only the URL's fragment changes and the previous view is still on the page. */
+  async function open(view: string): Promise<void> {
+    await page.goto(`/#/${view}`);
+    await page.evaluate('new Promise(requestAnimationFrame)');
+  }
+  async function switchTo(token: Parameters<typeof logIn>[1]): Promise<void> {
+    // Leave the page first, so that it does not poll the previous token's routes with the new token.
+    await page.goto('/health/live');
+    await logIn(page, token);
+  }
   const text = (locator: Locator) => expect.poll(() => locator.innerText(), POLL);
   const card = (name: string | RegExp) => page.getByRole('region', { name, exact: true });
   const note = (name: string) => page.getByRole('note', { name });
@@ -338,10 +342,12 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
   });
 
   it('works with the keyboard alone', async () => {
-    await open('limits');
-    await page.keyboard.type('gr');
-    await text(heading()).toBe('Runs');
-    await page.keyboard.type('/later');
+    await open('cluster');
+    await page.keyboard.type('gl');
+    await text(heading()).toBe('Limits');
+    await page.keyboard.press('/');
+    await page.locator('[type=search]:focus').waitFor();
+    await page.keyboard.type('later');
     await listed().toEqual(['acme:later', 'later'].map(() => expect.stringMatching(/later$/)));
     await page.getByLabel('Select all').focus();
     await page.keyboard.type('jjkx');
@@ -368,7 +374,29 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
         "[document.documentElement, ...document.querySelectorAll('.table')].some((box) => box.scrollWidth > box.clientWidth)";
       expect([view, await page.evaluate(overflows)]).toEqual([view, false]);
     }
-    await page.setViewportSize({ width: 1400, height: 900 });
+    await page.setViewportSize(DESKTOP);
+  });
+
+  it('still names failures without an archive, and reports missing runs and log lines', async () => {
+    const line = { executionId: 'greet=s', attempt: 1, atMs: 0, stream: 'stdout' };
+    const lines = [
+      { ...line, text: 'one ', isPartial: true, omittedBefore: 7 },
+      { ...line, text: 'line' },
+    ];
+    const gaps = [{ fromMs: 0, toMs: Date.UTC(2030, 0), reason: 'the disk was full' }];
+    await page.route('**/history/tasks?*', (route) => route.fulfill({ status: 503, body: 'no archive' }));
+    await page.route('**/history/series?*', (route) =>
+      route.fulfill({ json: { bucketMs: 60_000, buckets: [], gaps } }),
+    );
+    await page.route('**/logs?*', (route) =>
+      route.fulfill({ json: { lines, next: '', hasMore: false, isFinished: true, unreachable: ['n2'] } }),
+    );
+    await open('?range=1h');
+    await text(card('Failing tasks')).toMatch(/flow\s+Failed/);
+    await text(note('The history is incomplete')).toMatch(/before Jan 1, .* may be missing: the disk was full/);
+    await open('runs/greet=s');
+    await text(card('Logs')).toMatch(/n2 did not respond.*7 lines omitted.*one line/s);
+    await page.unrouteAll();
   });
 
   it('explains an unknown run and an unknown view', async () => {
@@ -379,28 +407,27 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
   });
 
   it('offers no action to a reader', async () => {
-    const reader = await logIn('support');
+    await switchTo('support');
     for (const view of ['runs', 'runs/later=s', 'runs/broken=s', 'tasks/annual', 'schedules', 'limits']) {
-      await reader.goto(`/#/${view}`);
-      await reader.waitForSelector('main:has(.card):not(:has(.skeleton))');
-      const controls = await reader.locator('main :is(button:not([aria-expanded]), [type=checkbox])').count();
+      await open(view);
+      await page.waitForSelector('main:has(.card):not(:has(.skeleton))');
+      const controls = await page.locator('main :is(button:not([aria-expanded]), [type=checkbox])').count();
       expect([view, controls]).toEqual([view, 0]);
     }
-    await reader.close();
   });
 
   it('shows only its namespace to a namespace token', async () => {
-    const tenant = await logIn('acme');
+    await switchTo('acme');
     for (const view of ['', 'runs', 'tasks', 'limits', 'runs/acme:later=s']) {
-      await tenant.goto(`/#/${view}`);
-      await text(tenant.locator('main:not(:has(.skeleton))')).toContain('acme:');
-      expect(await tenant.locator('body').innerText()).not.toMatch(/broken|payroll|Cluster|img.*Open/);
+      await open(view);
+      await text(page.locator('main:not(:has(.skeleton))')).toContain('acme:');
+      expect(await page.locator('body').innerText()).not.toMatch(/broken|payroll|Cluster|img.*Open/);
     }
-    await tenant.getByRole('button', { name: 'Cancel run' }).waitFor();
-    await tenant.close();
+    await page.getByRole('button', { name: 'Cancel run' }).waitFor();
   });
 
   it('keeps the last data, with a warning, when the node is down', async () => {
+    await switchTo('on-call');
     await open('schedules');
     await listed().toContain('annual');
     await node.stop();

@@ -40,7 +40,7 @@ const [folder, ...chosen] = process.argv.slice(2);
 const node = await startShop();
 const browser = await launchChromium();
 try {
-  const page = await node.newPage(browser, 'on-call');
+  const page = await node.newPage(browser, { width: 1400, height: 900 });
   await page.route('**/queue-depth?*', (route) => route.fulfill({ json: queueDepth() }));
   await take(page, VIEWS.overview, join(PACKAGE_ROOT, 'docs/images/dashboard.png'));
   for (const [name, view] of Object.entries(VIEWS)) {

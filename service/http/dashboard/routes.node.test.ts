@@ -7,6 +7,7 @@ const node = new ServedNode();
 const TASKS = `tasks:
   - { id: later, schedule: { delay: 1h }, run: { function: count, input: 1 } }
   - { id: keyed, schedule: now, dedupeKey: once, run: { function: count, input: 1 } }
+  - { id: debounced, schedule: now, dedupeKey: k, debounce: 1h, run: { function: count } }
   - { id: nightly, schedule: { cron: '0 3 29 2 *' }, run: { function: count, input: 1 } }
   - { id: flow, schedule: { delay: 1h }, steps: [{ id: only, run: { function: count } }] }
 `;
@@ -61,13 +62,17 @@ it('cancels and retries each run of a list, and a repeated retry has no further 
   );
 });
 
-it.each(['keyed~once', 'nightly', 'later=s'])('starts a new run from %s with another input', async (id) => {
-  const { executionId, isDuplicate } = await call('operator', `tasks/${id}/run`, { input: { day: 7 } });
-  expect(isDuplicate).toBe(false);
-  const { task } = await call('reader', `tasks/${executionId}`);
-  expect(task).toMatchObject({ schedule: { kind: 'now' }, executor: { input: { day: 7 } } });
-  expect((await call('operator', 'schedules/nightly')).definition.executor.input).toBe(1);
-});
+it.each(['keyed~once', 'debounced=s', 'nightly', 'later=s'])(
+  'starts a new run from %s with another input',
+  async (id) => {
+    const { executionId, isDuplicate } = await call('operator', `tasks/${id}/run`, { input: { day: 7 } });
+    expect(isDuplicate).toBe(false);
+    const { task, notBeforeMs, createdMs } = await call('reader', `tasks/${executionId}`);
+    expect(notBeforeMs).toBe(createdMs);
+    expect(task).toMatchObject({ schedule: { kind: 'now' }, executor: { input: { day: 7 } } });
+    expect((await call('operator', 'schedules/nightly')).definition.executor.input).toBe(1);
+  },
+);
 
 it.each([
   ['operator', 'bulk/retry', '{', /^400 the body is not JSON/],

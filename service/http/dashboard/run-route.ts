@@ -23,12 +23,10 @@ export function runRoute(client: () => SchedulerClient): DescribedRoute {
       if ('status' in found) return found;
       const task = input === undefined ? found : withInput(found, input);
       if (typeof task === 'string') return plainText(400, task);
-      // With the earlier run's key, the new run would be dropped as a duplicate.
-      const { dedupeForMs: _forMs, dedupeWhileOpen: _whileOpen, ...unkeyed } = task;
       return schedulerReply(client(), {
         type: 'submit',
         submissionId: submission,
-        task: { ...unkeyed, dedupeKey: '', schedule: { kind: 'now' } },
+        task: { ...withoutKey(task), schedule: { kind: 'now' } },
         keepsSchedule: true,
       });
     },
@@ -44,6 +42,18 @@ async function findDefinition(client: SchedulerClient, id: string): Promise<Task
   const found = resultOf(reply, 'schedules')?.schedules[0] ?? resultOf(reply, 'shown')?.execution;
   const missing = isSchedule ? `schedule ${id}; pass the id of one of the task's runs` : `run ${id}`;
   return found?.task ?? plainText(404, `there is no ${missing}`);
+}
+
+/** With the earlier run's dedupe key, the new run would be dropped as a duplicate, or debounced. */
+function withoutKey(task: TaskDefinition): TaskDefinition {
+  const {
+    dedupeForMs: _forMs,
+    dedupeWhileOpen: _whileOpen,
+    debounceMs: _ms,
+    debounceMaxWaitMs: _maxMs,
+    ...rest
+  } = task;
+  return { ...rest, dedupeKey: '' };
 }
 
 /** Returns the task with another input, or the reason why it cannot take that input. */

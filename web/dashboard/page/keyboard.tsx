@@ -43,10 +43,12 @@ function focusRow(step: 1 | -1): void {
   links[current < 0 ? 0 : current + step]?.focus();
 }
 
+/** Focuses the view's search box. A view without one leads to the search of runs. */
 function focusSearch(): void {
   const search = document.querySelector<HTMLElement>('[type=search]');
-  if (search === null) location.assign(href('runs'));
-  else search.focus();
+  if (search !== null) return search.focus();
+  addEventListener('hashchange', () => requestAnimationFrame(focusSearch), { once: true });
+  location.assign(href('runs'));
 }
 
 type HelpProps = { readonly destinations: readonly Destination[]; readonly onClose: () => void };

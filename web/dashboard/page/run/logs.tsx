@@ -41,10 +41,14 @@ function appended(known: readonly LogLine[], added: readonly LogLine[]): LogLine
     const last = lines.at(-1);
     const continues =
       last?.isPartial && last.stream === line.stream && sourceOf(last) === sourceOf(line) && !line.omittedBefore;
-    if (continues) lines[lines.length - 1] = { ...line, atMs: last.atMs, text: last.text + line.text };
+    if (continues) lines[lines.length - 1] = joined(last, line);
     else lines.push(line);
   }
   return lines.length > KEPT_LINES ? cutToKept(lines) : lines;
+}
+
+function joined({ isPartial: _isPartial, ...start }: LogLine, { text, isPartial }: LogLine): LogLine {
+  return { ...start, text: start.text + text, ...(isPartial && { isPartial }) };
 }
 
 function cutToKept(lines: readonly LogLine[]): LogLine[] {

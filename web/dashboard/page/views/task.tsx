@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { useRef } from 'preact/hooks';
 import { usePausedTasks, useRun, useRuns, useSeries } from '../api/queries.js';
 import { rangeOrDefault } from '../api/ranges.js';
 import { RangePicker } from '../components/filters.js';
@@ -17,8 +18,10 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   const scheduleQuery = useSchedule(name);
   const schedule = scheduleQuery.error?.status === 404 ? undefined : scheduleQuery.data;
   const isPaused = usePausedTasks({ name }).data?.names.includes(name) ?? false;
-  // A task without a schedule has no stored definition, except in its runs.
-  const latestId = runs.data?.tasks.find(({ task }) => task === name)?.executionId;
+  // A task without a schedule has no stored definition, except in its runs. Newer runs are ignored, so that the
+  // input does not change while the user reviews it.
+  const pinned = useRef<string>();
+  const latestId = (pinned.current ??= runs.data?.tasks.find(({ task }) => task === name)?.executionId);
   const latest = useRun(latestId ?? '', latestId !== undefined && scheduleQuery.error?.status === 404).data;
   const definition = schedule?.definition ?? latest?.task;
   const actions = (
@@ -46,7 +49,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
       </Card>
       {definition && (
         <details class="card">
-          <summary>{schedule ? 'Definition' : 'Definition of the latest run'}</summary>
+          <summary>{schedule ? 'Definition' : 'Definition of a recent run'}</summary>
           <Json value={definition} />
         </details>
       )}
