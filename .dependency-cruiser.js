@@ -231,7 +231,7 @@ export default {
       exportsFields: ['exports'],
       conditionNames: ['types', 'import', 'node', 'default'],
       // Each import is tried with every extension, and the default list is long.
-      extensions: ['.js', '.ts', '.d.ts'],
+      extensions: ['.js', '.ts', '.tsx', '.d.ts'],
       cachedInputFileSystem: { cacheDuration: 600_000 },
     },
   },

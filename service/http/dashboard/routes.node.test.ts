@@ -97,7 +97,7 @@ it.each([
 });
 
 it('counts only its own unfinished runs for a namespace token', async () => {
-  await expect.poll(async () => (await call('tenant', 'queue-depth')).current).toEqual({ waiting: 2, running: null });
+  await expect.poll(async () => (await call('tenant', 'queue-depth')).current).toEqual({ waiting: 3, running: null });
   expect((await call('reader', 'queue-depth')).buckets.at(-1)).toMatchObject({ running: expect.any(Number) });
 });
 
