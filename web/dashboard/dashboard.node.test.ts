@@ -1,67 +1,17 @@
-import { once } from 'node:events';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Execution } from '../../scheduler/index.js';
-import { finishedRun } from '../../service/archive/runs.fixture.js';
-import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
 import { DashboardNode, logIn } from './dashboard-node.fixture.js';
-import { DAY_MS, HOUR_MS } from './page/format.js';
+import { DAY_MS } from './page/format.js';
+import { gate, HOSTILE, LATER, SHOWN, startWithSamples } from './samples.fixture.js';
 
 const hasBrowser = findBrowser() !== undefined;
 if (!hasBrowser)
   console.warn('skipping the dashboard tests: chromium is not installed; set CHROMIUM to use another browser');
 
-/** Markup, a bell and a character that reverses the text after it, and how the dashboard must show them. */
-const HOSTILE = '<img src=x onerror=alert(1)>\u0007\u202e';
-const SHOWN = '<img src=x onerror=alert(1)>\\u0007\\u202e';
-
 const DESKTOP = { width: 1000, height: 600 };
 const POLL = { interval: 120 };
-const gate = new EventTarget();
-
-const FUNCTIONS: Readonly<Record<string, TaskFunction>> = {
-  echo: (input) => input,
-  fail(_input, { progress }) {
-    progress('page 7');
-    throw new Error(HOSTILE);
-  },
-  async chatty(_input, { log }) {
-    log.info(`\u001b[31mred\u001b[0m ${HOSTILE}`);
-    await once(gate, 'open');
-    log.error('the second line');
-  },
-};
-
-const ECHO = { run: { function: 'echo', input: { note: HOSTILE } } };
-const FAIL = { run: { function: 'fail' }, retry: { maxAttempts: 1 } };
-const LATER = { schedule: { delay: '3h' }, ...ECHO };
-const NEW_YEAR = { schedule: { cron: '0 3 1 1 *' } };
-
-const TASKS = [
-  {
-    id: 'broken',
-    ...FAIL,
-    retry: { maxAttempts: 2, initial: '1ms' },
-    limit: { key: HOSTILE, breaker: { failures: 2, pause: '1h' } },
-  },
-  { id: 'greet', ...ECHO, attributes: { customer: 'c17' } },
-  { id: 'chatty', run: { function: 'chatty' } },
-  { id: 'render', route: { labels: ['gpu'] }, ...ECHO },
-  { id: 'annual', ...NEW_YEAR, ...FAIL },
-  { id: 'obsolete', ...NEW_YEAR, ...ECHO },
-  { id: 'later', ...LATER },
-  { id: 'acme:later', ...LATER },
-  { id: 'acme:pages', ...ECHO, rollout: { stable: 'v1', versions: [{ name: 'v2', ...ECHO, weight: 100 }] } },
-  {
-    id: 'flow',
-    steps: [
-      { id: 'last', after: ['first', 'shop'], ...ECHO },
-      { id: 'first', ...ECHO },
-      { id: 'shop', after: 'first', forEach: ['Wien'], steps: [{ id: 'load', ...FAIL }] },
-    ],
-  },
-];
 
 describe.skipIf(!hasBrowser)('the dashboard', () => {
   const node = new DashboardNode();
@@ -71,26 +21,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
   const complaints: string[] = [];
 
   beforeAll(async () => {
-    const ago = (ms: number) => ({ endedMs: Date.now() - ms });
-    await node.archive([
-      finishedRun({ task: 'payroll', state: 'FAILED', ...ago(5 * DAY_MS), durationMs: 100, error: `bank: ${HOSTILE}` }),
-      finishedRun({ task: 'export', state: 'SUCCEEDED', ...ago(36 * HOUR_MS), durationMs: 10_000 }),
-      finishedRun({ task: 'export', state: 'SUCCEEDED', ...ago(12 * HOUR_MS), durationMs: 40_000 }),
-      ...Array.from({ length: 60 }, (_, n) =>
-        finishedRun({ task: 'bulk', state: 'SUCCEEDED', ...ago(3 * HOUR_MS + n), durationMs: 5 }),
-      ),
-    ]);
-    [browser] = await Promise.all([launchChromium(), node.start(FUNCTIONS)]);
-    await node.submit('s', ...TASKS);
-    await node.api('quotas/acme?open=50&atOnce=3', '');
-    await node.startWorker((worker) => {
-      worker.durable('approval', async (_input: unknown, run) => {
-        await run.step('<b>draft</b>', () => HOSTILE);
-        return run.waitFor('review');
-      });
-    });
-    for (const submission of ['a', 'b'])
-      await node.submit(submission, { id: 'approval', run: { function: 'approval' } });
+    [browser] = await Promise.all([launchChromium(), startWithSamples(node)]);
     page = await node.newPage(browser, DESKTOP);
     page.setDefaultTimeout(60_000);
     page.on('pageerror', (error) => complaints.push(String(error)));
@@ -195,7 +126,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await text(card('Timeline')).toMatch(/Queued.*Attempt 1.*Failed on n1.*Attempt 2/s);
     expect(await card('Timeline').innerText()).toContain(SHOWN);
     await note('Why it failed').locator('summary').click();
-    await text(note('Why it failed')).toMatch(/ at .*dashboard\.node\.test/);
+    await text(note('Why it failed')).toMatch(/ at .*samples\.fixture/);
     await text(card('Progress of attempt 2')).toContain('"page 7"');
     await open('runs/acme:pages=s');
     await text(card('Timeline')).toContain('Attempt 1 (v2)');
