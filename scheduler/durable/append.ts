@@ -17,7 +17,6 @@ import { CANCEL_CHILD, CANCEL_MESSAGE, putMarker } from '../store/inbox.js';
 import { idKeys, inboxKey, journalKey, openKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
 import { putInPlace, type StoredPlaced } from '../store/places.js';
-import { orderQueueOf } from '../store/order-keys.js';
 
 type Append = JournalCallOf<'append'>;
 
@@ -101,26 +100,27 @@ function validateChanges(parent: Execution, { consume = [], children = [], cance
     const error =
       step.length > stepLength
         ? `the name has more than ${stepLength} characters`
-        : (validateChild(parent.executionId, task) ?? validateOrderKey(parent, task));
+        : validateChild(parent.executionId, parent.task.orderKey, task);
     if (error !== undefined) return `the child of step ${JSON.stringify(step.slice(0, 100))} is invalid: ${error}`;
   }
   return validateLength('children', jsonLength(children), childrenLength);
 }
 
 /** A worker's token may not allow submissions, so a child can only call a function, within its parent's namespace. */
-export function validateChild(parentId: string, task: TaskDefinition): string | undefined {
+export function validateChild(
+  parentId: string,
+  parentOrderKey: string | undefined,
+  task: TaskDefinition,
+): string | undefined {
   const namespace = namespaceOf(parentId);
   const works = [task, task.onFailure ?? task, ...(task.rollout?.versions ?? [])];
   if (works.some(({ executor }) => executor.kind !== 'function')) return 'a child must call a function';
   if (task.schedule.kind === 'cron' || task.dedupeKey !== '') return 'a child cannot have a schedule or a dedupe key';
   if (task.debounceMs !== undefined) return 'a child cannot be debounced; submit the task from a step instead';
+  if (task.orderKey !== undefined && task.orderKey === parentOrderKey && namespaceOf(task.id) === namespace)
+    return `a child with its parent's order key, ${task.orderKey}, could never start; give it another key or none`;
   if (namespace !== '' && namespaceOf(task.id) !== namespace) return `${task.id} is not in namespace ${namespace}`;
   return findDefinitionFault(task, null);
-}
-
-function validateOrderKey(parent: Execution, task: TaskDefinition): string | undefined {
-  if (task.orderKey === undefined || orderQueueOf(task) !== orderQueueOf(parent.task)) return undefined;
-  return `a child with its parent's order key, ${task.orderKey}, could never start; give it another key or none`;
 }
 
 function validateLength(subject: string, length: number, lengthMax: number): string | undefined {

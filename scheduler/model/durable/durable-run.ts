@@ -57,7 +57,8 @@ export function scopeOf({ executionId, createdMs, continued = 0 }: Execution): s
 
 export function durableWorkOf(execution: Execution, startedMs: number): DurableWork {
   const isFirstStart = execution.attempt === 1 && execution.snooze === undefined;
-  return { scope: scopeOf(execution), isFirstStart, startedMs };
+  const { orderKey } = execution.task;
+  return { scope: scopeOf(execution), isFirstStart, startedMs, ...(orderKey !== undefined && { orderKey }) };
 }
 
 /** The steps of a durable function have their own timeouts. Only the deadline of a workflow limits its attempt. */

@@ -82,6 +82,8 @@ export const durableWorkType = t.object({
   isFirstStart: t.bool,
   /** The cluster time at which the attempt started. */
   startedMs: t.int,
+  /** The run's order key, which its children cannot have. */
+  orderKey: t.optional(t.string),
 });
 export type DurableWork = Infer<typeof durableWorkType>;
 

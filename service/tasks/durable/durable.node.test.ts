@@ -198,14 +198,15 @@ test('an invalid child fails only its call, and a forced cancellation skips the 
     const keep = (error: unknown) => error instanceof StepFailed && errors.push(error.message);
     await run.call('workflow', workflow, null).catch(keep);
     await run.call('options', defineTask('slow', { timeoutMs: -1 }), null).catch(keep);
+    await run.call('ordered', defineTask('next', { orderKey: 'account' }), null).catch(keep);
     await run.call('large', defineTask('echo'), '"'.repeat(260_000)).catch(keep);
     await run.waitFor('never');
   });
   await scheduler.start();
-  const run = await parent.submit(null);
+  const run = await parent.submit(null, { orderKey: 'account' });
   await waitsFor(run, 'signal "never"');
   expect(errors).toEqual(
-    ['submit it in a step', 'timeoutMs', 'pass a reference'].map((part) => expect.stringContaining(part)),
+    ['submit it in a step', 'timeoutMs', 'order key', 'pass a reference'].map((part) => expect.stringContaining(part)),
   );
   await run.cancel({ force: true });
   expect(await run.state()).toBe('CANCELLED');

@@ -98,7 +98,7 @@ async function outcomeOf(
       const task = await handler.defineChild(request, work.executionId);
       const child = { step: request.step, task };
       const length = jsonLength(child);
-      const error = validateChild(work.executionId, task) ?? validateChildLength(length);
+      const error = validateChild(work.executionId, work.durable.orderKey, task) ?? validateChildLength(length);
       if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
       return { ...child, taskId: task.id, runId: childRunId(scope, request.step, task.id), length };
     },
