@@ -53,7 +53,8 @@ async function applyQuota(
   const result = await client.ask({ verb: 'set-quota', namespace, quota });
   if (json === true) output.print(JSON.stringify(result, null, 2));
   else if (result.type === 'rejected') output.note(`the quota of ${namespace} was not changed: ${result.reason}`);
-  else output.print(renderTable(output, HEADS, [rowOf(namespace, quota)]));
+  else
+    output.print(renderTable(output, [...HEADS, 'WEIGHT'], [[...rowOf(namespace, quota), String(quota.weight ?? 1)]]));
   return result.type === 'quota-set' ? EXIT.fine : REFUSED;
 }
 
