@@ -39,6 +39,13 @@ test('a debounced run is postponed up to its maximum wait, and a resent submissi
   expect(submit('6')).toBe('a=6');
 });
 
+test('a debounced submission does not join a run that has started', () => {
+  const node = new Node();
+  node.submit('1', { debounceMs: 10 });
+  node.passMs(200, 20);
+  expect([node.show('a=1').execution.state, node.submit('2', { debounceMs: 10 })]).toEqual(['RUNNING', 'a=2']);
+});
+
 test('an ordered run goes behind one that a faster clock has written', () => {
   const node = new Node();
   const ahead = execution('a=ahead', 'PENDING', 9e12);
