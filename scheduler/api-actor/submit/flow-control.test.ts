@@ -80,7 +80,7 @@ test('a quota that rejects a run does not block its order key or debounce key', 
 });
 
 test('an older cluster version and gossip refuse flow control with the reason', () => {
-  const node = new Node(VERSION_11, { stayAtVersion: VERSION_11 });
+  const node = new Node(VERSION_11);
   const options = [{ orderKey: 'k' }, { fairnessKey: 'k' }, { debounceMs: 10 }];
   for (const fields of options) expect(node.submit('1', fields)).toContain('needs cluster version 12');
   expect(node.request({ type: 'set-quota', namespace: 'acme', quota: { weight: 2 } })).toMatchObject({
