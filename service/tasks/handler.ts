@@ -5,7 +5,7 @@ import { withSignal } from '../executors/function/lazy-signal.js';
 import type { ProgressContext } from '../executors/progress.js';
 import type { RunLogger } from '../executors/run-logger.js';
 
-/** The second argument of a handler. `Checkpoint` is the type of the values that the handler passes to `progress`. */
+/** What a handler knows about its attempt. `Checkpoint` is the type of the values that the handler passes to `progress`. */
 export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpoint> {
   /**
    * Aborted when the attempt times out, is cancelled, or loses its lease. The handler should then stop. A handler that
@@ -23,10 +23,17 @@ export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpo
   readonly attempt: number;
   /** For a run started by a schedule, the time when it was due. Otherwise undefined. */
   readonly dueAt: Date | undefined;
-  /** Writes to the log of the run. */
-  readonly log: RunLogger;
   /** For a sharded task: this shard's index, starting at 0, and the number of shards. */
   readonly shard?: Shard | undefined;
+}
+
+/**
+ * The second argument of a handler. `log` is not part of `TaskContext`, so a test can build a `TaskContext` without a
+ * logger.
+ */
+export interface HandlerContext<Checkpoint = Plain> extends TaskContext<Checkpoint> {
+  /** Writes to the log of the run. */
+  readonly log: RunLogger;
 }
 
 /**
@@ -41,16 +48,22 @@ export type Handler<Input, Result, Checkpoint = Plain> = (
   context: TaskContext<Checkpoint>,
 ) => Result | Promise<Result>;
 
+/** A `Handler` that may also use `log`. */
+export type LoggingHandler<Input, Result, Checkpoint = Plain> = (
+  input: Input,
+  context: HandlerContext<Checkpoint>,
+) => Result | Promise<Result>;
+
 /** Checks at run time what TypeScript checks at compile time, for applications written in JavaScript. */
 export function requireHandler(name: string, handler: unknown): void {
   if (typeof handler !== 'function') throw new TypeError(`"${name}" needs a function as its handler`);
 }
 
-export function taskFunctionOf(handler: Handler<never, unknown, never>): TaskFunction {
-  return (input, context) => handler(input as never, taskContextOf(context) as TaskContext<never>);
+export function taskFunctionOf(handler: LoggingHandler<never, unknown, never>): TaskFunction {
+  return (input, context) => handler(input as never, taskContextOf(context) as HandlerContext<never>);
 }
 
-export function taskContextOf(context: FunctionContext): TaskContext {
+export function taskContextOf(context: FunctionContext): HandlerContext {
   const { idempotencyKey, fencingToken, attempt, nominalMs } = context;
   const fields = {
     idempotencyKey,

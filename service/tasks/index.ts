@@ -15,6 +15,7 @@ export type {
   EachOptions,
   Ends,
   PlannedStep,
+  LoggingStepHandler,
   StepHandler,
   StepOptions,
   WorkflowOptions,
@@ -51,7 +52,7 @@ export type { ServiceInstance } from '../../scheduler/requests/index.js';
 export { Versions, type RolloutOptions, type VersionOptions } from './versions.js';
 export type { FailureOptions, FailureRequest } from './reporting/failure-options.js';
 export type { RunFailure } from '../../scheduler/model/index.js';
-export type { Handler, TaskContext } from './handler.js';
+export type { Handler, HandlerContext, LoggingHandler, TaskContext } from './handler.js';
 export type { LimitOptions, RetryOptions, ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
 export type { Quota, Route, StartLimit, TickOutcome } from '../../scheduler/index.js';
 export { PermanentFailure, RetryLater, SchedulerUnavailable, TaskFailed, TaskRejected } from './errors.js';

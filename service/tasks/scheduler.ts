@@ -12,7 +12,7 @@ import { durableFunctionOf, type DurableOptions } from './durable/register.js';
 import { sendRequest, pagesOf } from './requests.js';
 import { AttemptEvents, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
-import { requireHandler, taskFunctionOf, type Handler } from './handler.js';
+import { requireHandler, taskFunctionOf, type LoggingHandler } from './handler.js';
 import { nodeClock } from './backend/node-clock.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
@@ -102,7 +102,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** Registers the handler of a task from `defineTask`, which provides the name, the types and the options. */
   handle<Input, Result, Parsed, Checkpoint = Plain>(
     spec: TaskSpec<Input, Result, Parsed>,
-    handler: Handler<NoInfer<Parsed>, NoInfer<Result>, Checkpoint>,
+    handler: LoggingHandler<NoInfer<Parsed>, NoInfer<Result>, Checkpoint>,
   ): Task<Input, Stored<Result>>;
   /**
    * Registers the handler of a task, and returns the task for submitting and scheduling. It can be called before or
@@ -116,7 +116,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    */
   handle<Schema extends StandardSchemaV1, Result, Checkpoint = Plain>(
     name: string,
-    handler: Handler<StandardSchemaV1.InferOutput<Schema>, Result, Checkpoint>,
+    handler: LoggingHandler<StandardSchemaV1.InferOutput<Schema>, Result, Checkpoint>,
     options: TaskOptions & SchemaOption<Schema>,
   ): Task<StandardSchemaV1.InferInput<Schema>, Stored<Awaited<Result>>>;
   /**
@@ -131,10 +131,14 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    */
   handle<Input, Result, Checkpoint = Plain>(
     name: string,
-    handler: Handler<Input, Result, Checkpoint> & SurvivesStorage<Input>,
+    handler: LoggingHandler<Input, Result, Checkpoint> & SurvivesStorage<Input>,
     options?: TaskOptions,
   ): Task<Input, Stored<Awaited<Result>>>;
-  handle(task: string | AnySpec, handler: Handler<never, unknown, never>, given?: TaskOptions): Task<unknown, unknown> {
+  handle(
+    task: string | AnySpec,
+    handler: LoggingHandler<never, unknown, never>,
+    given?: TaskOptions,
+  ): Task<unknown, unknown> {
     const { name, options, schema } = readTask(task, given);
     requireHandler(name, handler);
     this.#register(name, parsingInput(schema, taskFunctionOf(handler)));

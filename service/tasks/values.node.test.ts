@@ -201,6 +201,18 @@ test('the types describe stored values, and generic wrappers still compile', () 
     .step('b', ['a'], (_money, { a }) => typeof a.format);
 
   const define = <I, R>(on: Scheduler, handler: Handler<I, R>): Task<I, Awaited<R>> => on.handle('any', handler);
+  // Applications call their handlers in tests, with a context that has only the members of the second release.
+  expectTypeOf<keyof Parameters<Handler<null, void>>[1]>().toEqualTypeOf<
+    | 'signal'
+    | 'idempotencyKey'
+    | 'fencingToken'
+    | 'attempt'
+    | 'dueAt'
+    | 'shard'
+    | 'progress'
+    | 'heartbeat'
+    | 'checkpoint'
+  >();
   const refer = <I, R>(on: Scheduler): Task<I, { rows: R[] }> => on.task<I, { rows: R[] }>('any');
   const find = <R>(on: Scheduler, id: string): Run<R> => on.run<R>(id);
   const chain = <I, R>(on: Scheduler, first: (input: I) => R, second: (found: Awaited<R>) => string) =>

@@ -1,7 +1,7 @@
 import type { AttemptOptions, DurableFunction } from '../../service/durable/context.js';
 import { declaredTasks } from '../../service/tasks/declared-tasks.js';
 import { stepDefaultsOf } from '../../service/tasks/durable/register.js';
-import type { Handler, TaskContext } from '../../service/tasks/handler.js';
+import type { LoggingHandler, HandlerContext } from '../../service/tasks/handler.js';
 import { parsingInput, validInput } from '../../service/tasks/input.js';
 import type { Scheduler } from '../../service/tasks/scheduler.js';
 import type { TaskOptions } from '../../service/tasks/task-options.js';
@@ -27,7 +27,10 @@ export async function withDeployment<Input, Result>(
     const definitions = new Map<string, Definition>();
     const durables = new Set<string>();
     record(scheduler, 'handle', (name, handler, base, options) => {
-      definitions.set(name, { ...base, durable: asDurable(name, handler as Handler<unknown, unknown>, options) });
+      definitions.set(name, {
+        ...base,
+        durable: asDurable(name, handler as LoggingHandler<unknown, unknown>, options),
+      });
     });
     record(scheduler, 'durable', (name, durable, base, stepDefaults) => {
       durables.add(name);
@@ -55,10 +58,14 @@ function record(scheduler: Scheduler, method: 'handle' | 'durable', recorder: Re
 }
 
 /** A task behaves like a durable function with one step: it has the same retries, timeout and cancellation. */
-function asDurable(name: string, handler: Handler<unknown, unknown>, options: AttemptOptions): Definition['durable'] {
+function asDurable(
+  name: string,
+  handler: LoggingHandler<unknown, unknown>,
+  options: AttemptOptions,
+): Definition['durable'] {
   const ignore = (): void => undefined;
   const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
   const unused = { log, progress: ignore, heartbeat: ignore, checkpoint: undefined, dueAt: undefined };
   return (input, run) =>
-    run.step(name, (step) => handler(input, { ...step, ...unused } satisfies TaskContext), options);
+    run.step(name, (step) => handler(input, { ...step, ...unused } satisfies HandlerContext), options);
 }

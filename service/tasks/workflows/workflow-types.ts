@@ -1,4 +1,4 @@
-import type { TaskContext } from '../handler.js';
+import type { HandlerContext, TaskContext } from '../handler.js';
 import type { TaskOptions } from '../task-options.js';
 import type { FIELDS } from '../../../scheduler/model/index.js';
 
@@ -23,6 +23,13 @@ export type StepHandler<Input, Before, Returned> = (
   input: Input,
   before: Before,
   context: TaskContext,
+) => Returned | Promise<Returned>;
+
+/** A `StepHandler` that may also use `log`. */
+export type LoggingStepHandler<Input, Before, Returned> = (
+  input: Input,
+  before: Before,
+  context: HandlerContext,
 ) => Returned | Promise<Returned>;
 
 /** The ids of the steps that return arrays. */
@@ -56,7 +63,7 @@ export interface StepOptions<Input, Returned> extends Omit<TaskOptions, RunLevel
    * been compensated. `returned` is the step's result, or undefined if it was too large or the step's outcome is
    * unknown. A compensation is retried, so it must be idempotent, and it must succeed when the step had no effect.
    */
-  readonly undo?: (input: Input, returned: Returned | undefined, context: TaskContext) => unknown;
+  readonly undo?: (input: Input, returned: Returned | undefined, context: HandlerContext) => unknown;
   /**
    * Options for `undo`. Omitted options, and omitted fields of `retry`, are inherited from the step. `heartbeatMs` is
    * never inherited.

@@ -11,7 +11,7 @@ import type { Route, Schedule, TaskDefinition } from '../../../scheduler/index.j
 import type { TaskFunction } from '../../executors/function/function-executor.js';
 import { TaskRejected } from '../errors.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
-import { requireHandler, taskContextOf, type TaskContext } from '../handler.js';
+import { requireHandler, taskContextOf, type HandlerContext } from '../handler.js';
 import { submitTask } from '../requests.js';
 import type { Run } from '../runs.js';
 import { conditionOf, type StepCondition } from './step-conditions.js';
@@ -46,7 +46,7 @@ import type {
   RunLevelOption,
   PlannedStep,
   Results,
-  StepHandler,
+  LoggingStepHandler,
   StepOptions,
   WorkflowOptions,
 } from './workflow-types.js';
@@ -114,7 +114,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   step<const Id extends string, Returned, Before extends keyof StepResults & string = never>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Pick<StepResults, Before>, Returned>,
+    handler: LoggingStepHandler<Parsed, Pick<StepResults, Before>, Returned>,
     options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
   ): With<Input, Parsed, StepResults, Skippable, Id, Before, Kept<Returned>> {
     return this.#addFunction({ id, after }, handler, options);
@@ -128,7 +128,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     id: Id,
     after: readonly Before[],
     condition: NoInfer<StepCondition<Pick<StepResults, Before>>>,
-    handler: StepHandler<Parsed, Pick<StepResults, Before>, Returned>,
+    handler: LoggingStepHandler<Parsed, Pick<StepResults, Before>, Returned>,
     options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
   ): With<Input, Parsed, StepResults, Skippable | Id, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, if: conditionOf(condition) }, handler, options);
@@ -138,7 +138,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   join<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Results<Pick<StepResults, Before>, Skippable>, Returned>,
+    handler: LoggingStepHandler<Parsed, Results<Pick<StepResults, Before>, Skippable>, Returned>,
     options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
   ): With<Input, Parsed, StepResults, Skippable, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, when: 'not-failed' }, handler, options);
@@ -153,7 +153,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   onFailure<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Ends<Pick<StepResults, Before>>, Returned>,
+    handler: LoggingStepHandler<Parsed, Ends<Pick<StepResults, Before>>, Returned>,
     options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
   ): With<Input, Parsed, StepResults, Skippable | Id, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, when: 'failed' }, handler, options, endsOf);
@@ -163,7 +163,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   always<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Ends<Pick<StepResults, Before>>, Returned>,
+    handler: LoggingStepHandler<Parsed, Ends<Pick<StepResults, Before>>, Returned>,
     options: StepOptions<Parsed, Kept<NoInfer<Returned>>> = {},
   ): With<Input, Parsed, StepResults, Skippable, Id, never, Kept<Returned>> {
     return this.#addFunction({ id, after, when: 'always' }, handler, options, endsOf);
@@ -179,7 +179,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     handler: (
       element: ElementOf<StepResults[Over]>,
       input: Parsed,
-      context: TaskContext,
+      context: HandlerContext,
     ) => Returned | Promise<Returned>,
     options: EachOptions = {},
   ): With<Input, Parsed, StepResults, Skippable, Id, Over, Kept<Returned>[]> {
@@ -202,7 +202,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     handler: (
       input: Parsed,
       before: Pick<StepResults, Before>,
-      context: TaskContext & { readonly shard: Shard },
+      context: HandlerContext & { readonly shard: Shard },
     ) => Returned | Promise<Returned>,
     options: Omit<TaskOptions, RunLevelOption> = {},
   ): With<Input, Parsed, StepResults, Skippable, Id, Before, Kept<Returned>[]> {
@@ -213,7 +213,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   broadcast<const Id extends string, Returned, Before extends keyof StepResults & string = never>(
     id: Id,
     after: readonly Before[],
-    handler: StepHandler<Parsed, Pick<StepResults, Before>, Returned>,
+    handler: LoggingStepHandler<Parsed, Pick<StepResults, Before>, Returned>,
     options: BroadcastOptions & Omit<TaskOptions, RunLevelOption> = {},
   ): With<Input, Parsed, StepResults, Skippable, Id, Before, Readonly<Record<string, Kept<Returned>>>> {
     const [fanOut, taskOptions] = broadcastOf(options);
@@ -320,7 +320,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     argumentOf = resultsOf,
   ): never {
     requireHandler(position.id, handler);
-    const call = handler as StepHandler<unknown, unknown, unknown>;
+    const call = handler as LoggingStepHandler<unknown, unknown, unknown>;
     const work: TaskFunction = (input, context) =>
       call(input, argumentOf(position.after, context), taskContextOf(context));
     return this.#add(functionPart(position, work, options));

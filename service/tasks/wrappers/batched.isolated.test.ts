@@ -1,13 +1,16 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { batched, type BatchContext } from './batched.js';
-import type { TaskContext } from '../handler.js';
+import type { HandlerContext } from '../handler.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-function attempt(): { context: TaskContext; abort: () => void } {
+function attempt(): { context: HandlerContext; abort: () => void } {
   const controller = new AbortController();
-  return { context: { signal: controller.signal } as TaskContext, abort: () => controller.abort(new Error('aborted')) };
+  return {
+    context: { signal: controller.signal } as HandlerContext,
+    abort: () => controller.abort(new Error('aborted')),
+  };
 }
 
 function recording(options: { maxSize: number; maxWaitMs: number }) {

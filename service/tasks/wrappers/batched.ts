@@ -1,6 +1,6 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { TaskContext } from '../handler.js';
+import type { HandlerContext } from '../handler.js';
 
 /** When a batch is complete. */
 export interface BatchOptions {
@@ -16,7 +16,7 @@ export interface BatchOptions {
 /** The second argument of a batch handler. */
 export interface BatchContext<Checkpoint = Plain> {
   /** The context of each run, in the order of the inputs. It has the run's idempotency key, token and signal. */
-  readonly runs: readonly TaskContext<Checkpoint>[];
+  readonly runs: readonly HandlerContext<Checkpoint>[];
   /** Aborted once every attempt in the batch has been aborted. */
   readonly signal: AbortSignal;
 }
@@ -32,7 +32,7 @@ export type BatchHandler<Input, Element, Checkpoint = Plain> = (
 
 interface Item<Input, Checkpoint> {
   readonly input: Input;
-  readonly context: TaskContext<Checkpoint>;
+  readonly context: HandlerContext<Checkpoint>;
   readonly resolve: (element: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -54,7 +54,7 @@ const RANGES = { maxSize: [1, 1_024], maxWaitMs: [0, 3_600_000] } as const;
 export function batched<Input, Element, Checkpoint = Plain>(
   handler: BatchHandler<Input, Element, Checkpoint>,
   options: BatchOptions,
-): (input: Input, context: TaskContext<Checkpoint>) => Promise<Exclude<Awaited<Element>, Error>> {
+): (input: Input, context: HandlerContext<Checkpoint>) => Promise<Exclude<Awaited<Element>, Error>> {
   if (typeof handler !== 'function') throw new TypeError('batched: the first argument must be the handler function');
   requireOptions(options);
   const { maxSize, maxWaitMs } = options;
