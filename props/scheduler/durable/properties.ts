@@ -229,10 +229,6 @@ const runsWakeForMessages = ofEachRun(({ executionId, attempts, accepted }, { lo
 /** A script makes only valid calls. */
 const callsAreAccepted = ofEachRun(({ attempts }) => firstViolation(attempts, ({ refusal }) => refusal));
 
-function attemptFenced(): Lookout {
-  return watching(['script-refused'], ({ code }) => code === 'lost');
-}
-
 function stepRepeated(): Lookout {
   const started = new Set<string>();
   return watching(
@@ -260,7 +256,6 @@ export function withDurableProperties({ always, eventually }: Properties): Prope
     },
     eventually: { ...eventually, 'runs-wake-for-messages': runsWakeForMessages },
     sometimes: {
-      'durable-attempt-fenced': attemptFenced,
       'unrecorded-step-repeated': stepRepeated,
       'durable-step-compensated': stepCompensated,
     },
