@@ -15,7 +15,7 @@ const KEYS_MAX = 1_024;
 /** A page ends after the key that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
 
-export type JournalPage = { readonly records: readonly Plain[]; readonly next?: JournalCursor };
+type JournalPage = { readonly records: readonly Plain[]; readonly next?: JournalCursor };
 
 export function readJournal(executionId: string, { from, size }: JournalCursor): Operation {
   const limit = Math.min(Math.max(1, size), KEYS_MAX);

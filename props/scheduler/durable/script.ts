@@ -39,7 +39,7 @@ export type Action =
   | { readonly kind: 'wait'; readonly untilMs?: number; readonly childId?: string; readonly holdsSlot?: boolean }
   | { readonly kind: 'succeeded' | 'failed' | 'cancelled' | 'continued' };
 
-export interface ScriptState {
+interface ScriptState {
   readonly script: readonly Instruction[];
   readonly scope: string;
   readonly records: readonly ScriptRecord[];
