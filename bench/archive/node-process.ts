@@ -107,6 +107,9 @@ async function measureLoad(count: number): Promise<Figures> {
     planner.ask('planner', { type: 'prune-now' });
     await wait(100);
   }
+  // The pass continues after the count has dropped.
+  while (running.node.stateOf('retention', ({ rounds }: { rounds: Map<string, unknown> }) => rounds.size) !== 0)
+    await wait(20);
   return { runUs, removeUs: (mainThreadUs() - startUs) / (STORE_COUNT + count - (await finishedInStore())) };
 }
 

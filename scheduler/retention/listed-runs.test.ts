@@ -16,13 +16,15 @@ const NOW_MS = 100_000_000;
 const MINUTE_MS = 60_000;
 
 class History extends SingleNode {
-  readonly #reads: { scans: number };
+  readonly #reads: { scans: number; markers: number };
 
   constructor(options: Partial<SchedulerOptions>) {
-    const reads = { scans: 0 };
+    const reads = { scans: 0, markers: 0 };
     const counting = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
       if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) reads.scans++;
+      const { then = [] } = message as { then?: readonly Operation[] };
+      if (context.sender.endsWith(RETENTION_ACTOR)) reads.markers += then.filter(({ kind }) => kind === 'put').length;
       handle(context);
     });
     super(counting, {
@@ -46,6 +48,9 @@ class History extends SingleNode {
     this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', includesRollouts: true, ...request } as Message);
     this.passMs(200, 5);
     return this.#reads.scans > 0;
+  }
+  get markersWritten(): number {
+    return this.#reads.markers;
   }
   ids(prefix: string = KEYS.doneExecutions): readonly string[] {
     return this.read(prefix).map(({ key }) => lastPartOf(key));
@@ -123,3 +128,11 @@ it.each(['the archive has read them', 'the archive has not responded for 30 s'])
     expect(history.read(KEYS.pruned)[0]!.value).toEqual({ revision: modRevision, endedMs: NOW_MS - 40 * MINUTE_MS });
   },
 );
+
+it('runs whose markers would exceed dedupeKeyCount are deleted without one', () => {
+  const history = new History({ retentionCount: 1, dedupeKeyCount: 2 });
+  for (const ago of [50, 40, 30, 20, 10]) history.end(`a~${ago}`, ago);
+  history.prune();
+  expect(history.ids()).toEqual(['a~10', 'a~20', 'a~30']);
+  expect(history.markersWritten).toBe(2);
+});

@@ -13,11 +13,15 @@ export const ENTRIES_PER_BATCH = 25;
 
 /**
  * Builds the operation that deletes an entry of the index of finished runs, and the runs that it lists. `leavesRuns` is
- * true if some of them need a dedupe marker. Those runs stay for the scan of `done/`, which writes the markers.
+ * true if some of them need a dedupe marker. Those runs stay for the scan of `done/`, which writes the markers. Without
+ * `needsMarkers`, all runs are deleted.
  */
-export function removalOfListed(entry: KeyValue): { readonly removal: Operation; readonly leavesRuns: boolean } {
+export function removalOfListed(
+  entry: KeyValue,
+  needsMarkers: boolean,
+): { readonly removal: Operation; readonly leavesRuns: boolean } {
   const listed = endedRunsIn(entry);
-  const runs = listed.filter(({ executionId }) => !isToBeRemembered(executionId));
+  const runs = listed.filter(({ executionId }) => !needsMarkers || !isToBeRemembered(executionId));
   const keys = runs.map(({ executionId }) => doneKey(executionId));
   const durableIds = runs.flatMap(({ executionId, isDurable }) => (isDurable ? executionId : []));
   // The scan may have deleted a listed run already, and a newer run may have taken its id.

@@ -19,7 +19,9 @@ const DEFINITION = 'definition-';
  * one-off requests never repeat.
  */
 export function isToBeRemembered(executionId: string): boolean {
-  if (runIdOf(executionId) !== executionId) return false;
+  // Retention asks this for every run, and most have neither kind of id.
+  const mayBe = executionId.includes('~') || executionId.includes(DEFINITION);
+  if (!mayBe || runIdOf(executionId) !== executionId) return false;
   const id = taskIdOf(executionId);
   return (
     executionId.startsWith(dedupedExecutionId(id, '')) || executionId.startsWith(submittedExecutionId(id, DEFINITION))

@@ -20,28 +20,32 @@ import {
 import { plainEqual } from '../../protocols/store/index.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
 import type { SchedulerOptions } from '../options.js';
-import { expiringKeyIn } from '../store/expiring-key.js';
-import { finishedMsOf, KEYS, lastPartOf, openKey } from '../store/keys.js';
-import { isAbsent, isUnchanged, put } from '../store/operations.js';
+import { finishedMsOf, KEYS } from '../store/keys.js';
+import { put } from '../store/operations.js';
 import { packExecution } from '../store/packed-execution.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.js';
-import { decode, decodeCursor, tickType, type Execution } from '../model/execution/records.js';
-import { endedMsOf, isEnded } from '../store/schedule.js';
-import { deleteResults } from '../store/schedule-results.js';
+import type { Execution } from '../model/execution/records.js';
 import { executionIn } from '../store/stored-execution.js';
-import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } from './age-sample.js';
+import {
+  newAgeSample,
+  addToSample,
+  sampleBefore,
+  shareBefore,
+  startOfNewest,
+  startWithin,
+  type AgeSample,
+} from './age-sample.js';
 import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
 import { assert } from '../../runtime/assert.js';
-import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
 import { newReminder, remindPlanner, scanFinished, startReminder, storeChanged, type Reminder } from './reminder.js';
 import { endedRunsIn, retainedBytesOf } from '../store/ended-runs.js';
 import { ENTRIES_PER_BATCH, removalOfListed } from './listed-runs.js';
 import { longestPage, pauseAfterMs } from './pace.js';
 import { noteExpiry, RECORDS, type Records, type Round } from './round.js';
-import { deleteInbox } from '../store/inbox.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
 import { observed } from '../observations.js';
 import type { PrunedRuns } from '../store/pruned-runs.js';
+import { ifUnchanged, removalOfOther } from './other-records.js';
 
 export const retentionRequests = messages('retention-request', {
   /**
@@ -82,6 +86,8 @@ interface RetentionState {
   readonly rounds: Map<Records, Round>;
   /** The cutoff from the last scan: runs that ended before this time exceed `retentionCount` or `retentionBytes`. */
   roomFromMs: number;
+  /** The runs in the index that will leave a dedupe marker, as the last scan of the index has seen them. */
+  keyed: AgeSample;
   /** The last complete scan of the finished runs themselves: its planner, its time, and when the next one is due. */
   lastScan: { readonly guard: Compare; readonly atMs: number; readonly dueMs: number } | null;
   readonly reminder: Reminder;
@@ -115,6 +121,7 @@ export const retention: Actor<RetentionState, RetentionMessage, SchedulerOptions
     store: newStoreClient(options.store),
     rounds: new Map(),
     roomFromMs: 0,
+    keyed: newAgeSample(),
     lastScan: null,
     reminder: newReminder(),
     pruned: { revision: 0, endedMs: 0 },
@@ -167,8 +174,9 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
   const rollouts = { includesRollouts, scheduledRollouts: new Set<string>() };
   const { retentionMs, retentionLeastMs } = state.options;
   const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
-  const kept = { executionsMs: newAgeSample(), keysMs: newAgeSample() };
-  const from = { executionsMs, keysMs };
+  const kept = { executionsMs: newAgeSample(), keysMs: newAgeSample(), keyedMs: newAgeSample() };
+  const keyedMs = startOfNewest(sampleBefore(state.keyed, executionsMs), state.options.dedupeKeyCount);
+  const from = { executionsMs, keysMs, keyedMs };
   const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
   const changing = { changes: [], transactionsInFlight: 0, hasFailed: false };
   const round: Round = {
@@ -257,6 +265,7 @@ function endRound(context: RetentionContext, state: RetentionState, round: Round
   const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
   const { executionsMs: executions, keysMs: keys } = kept;
   state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
+  if (round.readsIndex) state.keyed = kept.keyedMs;
   const keysFromMs = startOfNewest(keys, dedupeKeyCount);
   const oldFromMs = nowMs - retentionLeastMs;
   const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
@@ -303,35 +312,19 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   proceed(context, state, round);
 }
 
-/** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
-function removalOfOther({ options }: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
-  const { key } = entry;
-  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(round, entry, options.retentionLeastMs);
-  // Keep the record of a removed schedule this long. It blocks late duplicates of the registration, and must outlive
-  // the schedule's tick records.
-  const keptMs = Math.max(options.dedupeKeyMs, options.retentionMs);
-  if (key.startsWith(KEYS.schedules)) return removalOfEnded(round, entry, keptMs);
-  if (key.startsWith(KEYS.rollouts)) {
-    if (round.scheduledRollouts.has(lastPartOf(key))) return undefined;
-    noteExpiry(round, rolloutExpiryMs(entry, keptMs));
-    return changeOfIdleRollout(entry, round.nowMs, keptMs);
-  }
-  const tick = decode(tickType, entry)?.value;
-  if (tick !== undefined) noteExpiry(round, tick.recordedMs + options.retentionMs);
-  const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
-  return isOld ? { kind: 'delete', key } : undefined;
-}
-
 /** Returns an operation that deletes an entry of the index and the runs that it lists, if they have expired. */
 function changeOfListed(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
   const finishedMs = finishedMsOf(entry.key);
   if (finishedMs >= round.from.executionsMs) {
-    for (const { bytes } of endedRunsIn(entry)) addToSample(round.kept.executionsMs, finishedMs, bytes);
+    for (const { executionId, bytes } of endedRunsIn(entry)) {
+      addToSample(round.kept.executionsMs, finishedMs, bytes);
+      if (isToBeRemembered(executionId)) addToSample(round.kept.keyedMs, finishedMs);
+    }
     noteExpiry(round, finishedMs + state.options.retentionMs);
     round.listedFromRevision = Math.min(round.listedFromRevision, entry.modRevision);
     return undefined;
   }
-  const { removal, leavesRuns } = removalOfListed(entry);
+  const { removal, leavesRuns } = removalOfListed(entry, finishedMs >= round.from.keyedMs);
   if (leavesRuns) state.lastScan = null;
   notePruned(state, entry, finishedMs);
   return removal;
@@ -363,33 +356,6 @@ function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue)
 function notePruned(state: RetentionState, { modRevision }: KeyValue, finishedMs: number): void {
   const { revision, endedMs } = state.pruned;
   state.pruned = { revision: Math.max(revision, modRevision), endedMs: Math.max(endedMs, finishedMs) };
-}
-
-function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
-  const key = expiringKeyIn(entry);
-  if (key === undefined) return undefined;
-  noteExpiry(round, key.untilMs + keptMs);
-  if (key.untilMs > round.nowMs - keptMs) return undefined;
-  const removals = [removalOf(entry), ...(key.hasInbox === true ? [deleteInbox(key.executionId)] : [])];
-  return ifUnchanged(entry, removals, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
-}
-
-function removalOfEnded(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
-  const cursor = decodeCursor(entry)?.value;
-  if (cursor === undefined) return undefined;
-  if (cursor.task.rollout !== undefined && !isEnded(cursor)) round.scheduledRollouts.add(cursor.task.rollout.name);
-  noteExpiry(round, endedMsOf(cursor) + keptMs);
-  if (endedMsOf(cursor) >= round.nowMs - keptMs) return undefined;
-  return ifUnchanged(entry, [removalOf(entry), ...deleteResults(cursor.task.id)]);
-}
-
-function removalOf({ key }: KeyValue): Operation {
-  return { kind: 'delete', key };
-}
-
-/** Writes only if the key is unchanged, because a submission can reuse it between the read and the write. */
-function ifUnchanged(entry: KeyValue, then: readonly Operation[], conditions: readonly Compare[] = []): Operation {
-  return { kind: 'txn', compare: [isUnchanged(entry.key, entry.modRevision), ...conditions], then, else: [] };
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */

@@ -9,8 +9,11 @@ import type { AgeSample } from './age-sample.js';
 export const RECORDS = Object.freeze(['executions', 'others'] as const);
 export type Records = (typeof RECORDS)[number];
 
-/** Cutoff times for deletion. `executionsMs` applies to finished runs, and `keysMs` applies to dedupe markers. */
-type Bounds = { readonly executionsMs: number; readonly keysMs: number };
+/**
+ * Cutoff times for deletion. `executionsMs` applies to finished runs, and `keysMs` applies to dedupe markers. `keyedMs` applies
+ * to listed runs that would leave a marker. An earlier one leaves none, because enough later ones are deleted with it.
+ */
+type Bounds = { readonly executionsMs: number; readonly keysMs: number; readonly keyedMs: number };
 
 /** One scan through a group of records. */
 export type Round = {

@@ -175,7 +175,9 @@ export class Follower {
       );
       await drain();
     }
-    const gap = this.#gapBetween(cursor, await feed.pruned());
+    const pruned = await feed.pruned();
+    // Another member may have advanced a shared archive meanwhile.
+    const gap = this.#gapBetween(await call('coverage'), pruned);
     await call('append', { ids: [], values: [] }, wallClockMs(), {
       from: cursor.revision,
       to: revision,

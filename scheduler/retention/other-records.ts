@@ -1,0 +1,65 @@
+import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { SchedulerOptions } from '../options.js';
+import { expiringKeyIn } from '../store/expiring-key.js';
+import { KEYS, lastPartOf, openKey } from '../store/keys.js';
+import { isAbsent, isUnchanged } from '../store/operations.js';
+import { decode, decodeCursor, tickType } from '../model/execution/records.js';
+import { endedMsOf, isEnded } from '../store/schedule.js';
+import { deleteResults } from '../store/schedule-results.js';
+import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
+import { noteExpiry, type Round } from './round.js';
+import { deleteInbox } from '../store/inbox.js';
+
+/** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
+export function removalOfOther(
+  { options }: { readonly options: SchedulerOptions },
+  round: Round,
+  entry: KeyValue,
+): Operation | undefined {
+  const { key } = entry;
+  if (key.startsWith(KEYS.expiringKeys)) return removalOfExpired(round, entry, options.retentionLeastMs);
+  // Keep the record of a removed schedule this long. It blocks late duplicates of the registration, and must outlive
+  // the schedule's tick records.
+  const keptMs = Math.max(options.dedupeKeyMs, options.retentionMs);
+  if (key.startsWith(KEYS.schedules)) return removalOfEnded(round, entry, keptMs);
+  if (key.startsWith(KEYS.rollouts)) {
+    if (round.scheduledRollouts.has(lastPartOf(key))) return undefined;
+    noteExpiry(round, rolloutExpiryMs(entry, keptMs));
+    return changeOfIdleRollout(entry, round.nowMs, keptMs);
+  }
+  const tick = decode(tickType, entry)?.value;
+  if (tick !== undefined) noteExpiry(round, tick.recordedMs + options.retentionMs);
+  const isOld = tick !== undefined && tick.recordedMs < round.nowMs - options.retentionMs;
+  return isOld ? { kind: 'delete', key } : undefined;
+}
+
+function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
+  const key = expiringKeyIn(entry);
+  if (key === undefined) return undefined;
+  noteExpiry(round, key.untilMs + keptMs);
+  if (key.untilMs > round.nowMs - keptMs) return undefined;
+  const removals = [removalOf(entry), ...(key.hasInbox === true ? [deleteInbox(key.executionId)] : [])];
+  return ifUnchanged(entry, removals, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
+}
+
+function removalOfEnded(round: Round, entry: KeyValue, keptMs: number): Operation | undefined {
+  const cursor = decodeCursor(entry)?.value;
+  if (cursor === undefined) return undefined;
+  if (cursor.task.rollout !== undefined && !isEnded(cursor)) round.scheduledRollouts.add(cursor.task.rollout.name);
+  noteExpiry(round, endedMsOf(cursor) + keptMs);
+  if (endedMsOf(cursor) >= round.nowMs - keptMs) return undefined;
+  return ifUnchanged(entry, [removalOf(entry), ...deleteResults(cursor.task.id)]);
+}
+
+function removalOf({ key }: KeyValue): Operation {
+  return { kind: 'delete', key };
+}
+
+/** Writes only if the key is unchanged, because a submission can reuse it between the read and the write. */
+export function ifUnchanged(
+  entry: KeyValue,
+  then: readonly Operation[],
+  conditions: readonly Compare[] = [],
+): Operation {
+  return { kind: 'txn', compare: [isUnchanged(entry.key, entry.modRevision), ...conditions], then, else: [] };
+}
