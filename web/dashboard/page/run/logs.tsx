@@ -9,7 +9,8 @@ import { Card, Code, Empty, Loaded, Notice } from '../components/layout.js';
 import { formatClock, formatCount, formatFullTime, plural, splitDetail, withoutColours } from '../format.js';
 import { useLocation } from '../location.js';
 
-const PAGE_LINES = 5_000;
+const PAGE_LINES = 10_000;
+const PAGES_PER_RENDER = 10;
 /** The page keeps the newest lines, and renders them a part at a time. */
 const KEPT_LINES = 100_000;
 const RENDERED_LINES = 1_000;
@@ -23,8 +24,10 @@ function useLog(executionId: string): ApiQuery<LogPage> {
       const known = queryClient.getQueryData<LogPage>(queryKey);
       // If a member was unreachable, its lines may come before the cursor.
       const base = known?.unreachable.length === 0 || known?.hasMore ? known : undefined;
-      const page = await get<LogPage>(path`tasks/${executionId}/logs`, { after: base?.next, limit: PAGE_LINES });
-      return { ...page, lines: appended(base?.lines ?? [], page.lines) };
+      let log = await withNextPage(executionId, base);
+      // Rendering after every page would make a long log slow to open.
+      for (let pages = 1; log.hasMore && pages < PAGES_PER_RENDER; pages++) log = await withNextPage(executionId, log);
+      return log;
     },
     refetchInterval({ state: { data } }) {
       if (data === undefined || (data.unreachable.length > 0 && !data.hasMore)) return 5_000;
@@ -32,6 +35,11 @@ function useLog(executionId: string): ApiQuery<LogPage> {
     },
     structuralSharing: false,
   });
+}
+
+async function withNextPage(executionId: string, log: LogPage | undefined): Promise<LogPage> {
+  const page = await get<LogPage>(path`tasks/${executionId}/logs`, { after: log?.next, limit: PAGE_LINES });
+  return { ...page, lines: appended(log?.lines ?? [], page.lines) };
 }
 
 /** Appends lines. A line that had no newline yet is joined with its continuation. */

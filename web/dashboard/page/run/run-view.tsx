@@ -8,7 +8,7 @@ import { Card, Code, Empty, Facts, Json, Loaded, Page } from '../components/layo
 import { CANCEL_WARNING, RunAction, type Accepted } from '../components/run-actions.js';
 import { Badge } from '../components/state.js';
 import { Absolute, Elapsed } from '../components/time.js';
-import { formatDuration } from '../format.js';
+import { formatDuration, withoutColours } from '../format.js';
 import { href, runHref, taskHref, useLocation } from '../location.js';
 import { DurableSteps, SignalAction } from './durable.js';
 import { Logs } from './logs.js';
@@ -125,7 +125,15 @@ function Input({ run: { task, element } }: Props): VNode {
   );
 }
 
-function Result({ run: { state, result, progress } }: Props): VNode {
+function Result({ run: { task, state, result, progress } }: Props): VNode {
+  const { exitCode, output } = (result ?? {}) as { readonly exitCode?: number; readonly output?: unknown };
+  if (['shell', 'script'].includes(task.executor.kind) && typeof output === 'string') {
+    return (
+      <Card title="Result" aside={<span class="muted">Exit code {exitCode}</span>}>
+        {output === '' ? <Empty>No output.</Empty> : <Code text={withoutColours(output)} />}
+      </Card>
+    );
+  }
   if (result === null && progress !== undefined) {
     return (
       <Card title={`Progress of attempt ${progress.attempt}`}>
