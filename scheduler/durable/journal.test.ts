@@ -48,7 +48,7 @@ it('an invalid append is refused with the reason, and has no effect', () => {
   const child = (task: object) => ({ children: [{ step: 's', task: { ...MAIL, ...task } }] });
   const cases = [
     [{ records: [] }, 'at least one record'],
-    [{ at: 100_000 }, 'continue the run as new'],
+    [{ at: 500_000 }, 'continue the run as new'],
     [{ records: ['x'.repeat(300_000)] }, 'the limit is 300000'],
     [{ consume: Array.from({ length: 26 }, String) }, 'the limit is 25'],
     [{ consume: ['../j/000000'] }, 'not a valid message id'],
@@ -161,10 +161,37 @@ it('a failed function is not retried, and `retry-run` starts it again with an em
   const member = new DurableMember();
   const work = member.start('a');
   member.call(work, { kind: 'append', at: 0, records: [1] });
-  member.end(work, { kind: 'failed', undo: 'UNDO_FAILED' }, 'no stock');
-  expect(member.show('order=a')).toMatchObject({ state: 'FAILED', undo: { state: 'UNDO_FAILED', outcome: 'failed' } });
+  member.end(work, { kind: 'failed', undo: 'UNDONE' }, 'no stock');
+  expect(member.show('order=a')).toMatchObject({ state: 'FAILED', undo: { state: 'UNDONE', outcome: 'failed' } });
   member.request({ type: 'retry-run', executionId: 'order=a', submissionId: 'b' });
   expect(member.attemptOf('order=b')?.durable?.isFirstStart).toBe(true);
+});
+
+it('a run that resumes a failed compensation reads the old journal, until retention deletes it', () => {
+  const member = new DurableMember(3, undefined, { retentionMs: 5_000, retentionLeastMs: 1_000 });
+  const retry = (executionId: string, submissionId: string) =>
+    member.attemptOf(
+      (member.request({ type: 'retry-run', executionId, submissionId }) as { executionId: string }).executionId,
+    )!;
+  const first = member.start('a');
+  member.call(first, { kind: 'append', at: 0, records: [1] });
+  member.end(first, { kind: 'failed', undo: 'UNDO_FAILED' }, 'no stock');
+  const archived = member.show('order=a');
+  const forced = retry('order=a', 'b');
+  member.request({ type: 'cancel', executionId: forced.executionId, force: true });
+  const work = retry(forced.executionId, 'c');
+  expect(work.durable).toMatchObject({ scope: first.durable!.scope, compensates: 'order=a' });
+  expect(member.call(work, { kind: 'read', ofRetriedRun: true })()).toMatchObject({ records: [1] });
+
+  member.end(work, { kind: 'suspended', seen: 0 });
+  member.skipMs(130_000);
+  member.signal(work.executionId, 'wake');
+  member.passMs(2_000, 50);
+  const reason = expect.stringContaining('has deleted the journal');
+  const late = member.attemptOf(work.executionId)!;
+  expect(member.call(late, { kind: 'read', ofRetriedRun: true })()).toMatchObject({ code: 'invalid', message: reason });
+  const again = { type: 'retry-run', executionId: 'order=a', submissionId: 'd', archived } as const;
+  expect(member.request(again)).toMatchObject({ type: 'not-retried', reason });
 });
 
 it('shutdowns and lost workers use up no attempts', () => {

@@ -2,6 +2,7 @@ import type { KeyValue, Operation, OperationResult } from '../../protocols/coord
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
+import { mayHaveHappened } from '../model/execution/attempt-effect.js';
 import { reasonOf } from '../model/execution/execution.js';
 import { decode, type Execution } from '../model/execution/records.js';
 import { hashOf } from '../model/user-key.js';
@@ -53,7 +54,10 @@ export function childEndOf(after: Execution): StoredMessage | undefined {
   const value = isTooLong
     ? { value: { notKept: `the result has more than ${DURABLE_LIMITS.signalLength} characters of JSON` } }
     : storedValue(result, resultTypes);
-  return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, state, error, ...value } };
+  // A durable child compensates its own steps, which know whether they are in doubt.
+  const isInDoubt = state === 'FAILED' && after.task.durable !== true && history.some(mayHaveHappened);
+  const outcome = { state, error, ...value, ...(isInDoubt && { mayHaveHappened: true }) };
+  return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, ...outcome } };
 }
 
 export function sendChildEnd(parentId: string, childId: string, message: StoredMessage): readonly Operation[] {

@@ -19,6 +19,7 @@ export function resumedCompensationId(run: Execution): string | undefined {
   return resumesCompensation(run) ? submittedExecutionId(run.task.id, compensationRetryId(run)) : undefined;
 }
 
-export function resumesCompensation({ task, undo }: Execution): boolean {
-  return task.executor.kind === 'workflow' && undo?.state === 'UNDO_FAILED';
+export function resumesCompensation({ undo, resumes }: Execution): boolean {
+  // A durable run that was to resume a compensation can be cancelled before it has done so.
+  return undo === undefined ? resumes !== undefined : undo.state === 'UNDO_FAILED';
 }

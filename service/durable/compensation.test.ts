@@ -3,6 +3,7 @@ import type { Effect } from '../../testing/durable/options.js';
 import { DAY_MS, delay, fail, ONCE, trialOf } from '../../testing/durable/trial.fixture.js';
 import { runTrial } from '../../testing/durable/trial.js';
 import type { DurableContext, DurableStepOptions, StepContext } from './context.js';
+import { TestJournal } from './port.fixture.js';
 
 /** Returns a version of `run.step` whose compensation is an effect. */
 function sagaOf(run: DurableContext, effect: Effect) {
@@ -101,4 +102,39 @@ test('a function that returns aborts the losers of a race, and compensates nothi
   }, {});
   expect(problem).toBeUndefined();
   expect(outcome).toMatchObject({ result: 'too late', undo: undefined, effects: ['step aborted', 'child aborted'] });
+});
+
+test('a resumed compensation repeats the one that failed, and those whose steps were still running', async () => {
+  const journal = new TestJournal();
+  const effects: string[] = [];
+  let isDown = true;
+  const durable = async (run: DurableContext) => {
+    const step = sagaOf(run, (effect) => effects.push(effect) > 0);
+    await step('first');
+    await run.step('failing', () => 1, { ...ONCE, undo: () => (isDown ? fail('down') : effects.push('undo failing')) });
+    await step('done');
+    await step('stuck');
+  };
+  const ended = { type: 'ended', kind: 'step', atMs: 0 } as const;
+  const error = { name: 'TimeoutError', message: 'timed out' };
+  journal.records.push(...['first', 'failing', 'done'].map((step) => ({ ...ended, step, value: 1 })));
+  journal.records.push({ ...ended, step: 'stuck', error, mayHaveHappened: true, isStillRunning: true });
+  expect(await journal.execute(durable)).toMatchObject({ type: 'failed', undo: { state: 'UNDO_FAILED' } });
+  expect(effects.splice(0)).toEqual(['undo stuck: undefined', 'undo done: 1']);
+
+  isDown = false;
+  journal.records.push({ type: 'undo-resumed', runId: 'retry' });
+  for (let replay = 0; replay < 2; replay++)
+    expect(await journal.execute(durable)).toMatchObject({ type: 'failed', undo: { state: 'UNDONE' } });
+  expect(effects).toEqual(['undo stuck: undefined', 'undo failing', 'undo first: 1']);
+});
+
+test('a child that has timed out is compensated', async () => {
+  const { outcome } = await runTrial((scheduler, effect) => {
+    const slow = scheduler.handle('slow', (_input: null) => delay(50), { ...ONCE, timeoutMs: 5 });
+    return scheduler.durable('main', (_input: null, run: DurableContext) =>
+      run.call('slow', slow, null, { undo: () => effect('undo slow') }),
+    );
+  }, {});
+  expect(outcome).toMatchObject({ state: 'FAILED', effects: ['undo slow'] });
 });

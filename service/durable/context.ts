@@ -170,7 +170,7 @@ export interface DurableContext {
   /**
    * Guards a change to the function, so that unfinished runs survive the deploy. Returns false in a run that had
    * already passed this place with the old code, and true otherwise. A run always gets the same answer for a name.
-   * Delete the call and the old branch when no such run is left.
+   * A run that gets true pauses on a worker with the old code. To remove the patch, use `deprecatePatch`.
    *
    * @example
    * ```ts
@@ -178,6 +178,12 @@ export interface DurableContext {
    * ```
    */
   patched(name: string): boolean;
+
+  /**
+   * Replaces `patched` once no run needs the old branch. Delete this call too when the runs that `patched` returned
+   * true for have ended.
+   */
+  deprecatePatch(name: string): void;
 
   /**
    * True once the journal has 10,000 records or 4 million characters of JSON. A run fails at 50,000 records or 16

@@ -28,7 +28,7 @@ describe('a deploy', () => {
     expect([journal.records.length, work.mock.calls.length]).toEqual([2, 0]);
   });
 
-  test('with a patch applies only to runs that have not passed it, and the patch can be deleted later', async () => {
+  test('with a patch applies only to runs that have not passed it', async () => {
     const patched = async (run: DurableContext) => (run.patched('p') && (await run.step('new', () => 0)), old(run));
     const [before, after] = [new TestJournal(), new TestJournal()];
     await before.execute(old);
@@ -39,7 +39,34 @@ describe('a deploy', () => {
       ['a', 'b'],
       ['new', 'a', 'b'],
     ]);
-    expect((await after.execute(async (run) => (await run.step('new', work), old(run)))).type).toBe('suspended');
+  });
+
+  test('with a patch keeps old workers from taking a patched run down the old branch', async () => {
+    const waitsFirst = (guard: (run: DurableContext) => boolean) => async (run: DurableContext) => {
+      const isNew = guard(run);
+      await run.sleep('a', { ms: 1 });
+      return run.step(isNew ? 'new' : 'old', () => isNew);
+    };
+    const [unpatched, patched] = [waitsFirst(() => false), waitsFirst((run) => run.patched('p'))];
+    const [journal, later] = [new TestJournal(), { nowMs: () => 2_000 }];
+    await journal.execute(patched);
+    const reason = expect.stringContaining('run.deprecatePatch("p")');
+    expect(await journal.execute(unpatched, later)).toMatchObject({ type: 'paused', reason });
+    expect(await journal.execute(patched, later)).toEqual({ type: 'returned', value: true });
+  });
+
+  test('can remove a patch in two stages, while workers of the previous stage are still running', async () => {
+    const patched = async (run: DurableContext) => (run.patched('p') && (await run.step('new', () => 0)), old(run));
+    const removed = (run: DurableContext) => run.step('new', () => 0).then(() => old(run));
+    const deprecated = (run: DurableContext) => (run.deprecatePatch('p'), removed(run));
+    for (const versions of [
+      [patched, deprecated],
+      [deprecated, patched, removed],
+      [removed, deprecated],
+    ]) {
+      const journal = new TestJournal();
+      for (const version of versions) expect((await journal.execute(version)).type).toBe('suspended');
+    }
   });
 
   test('that adds a random id does not change the later ones', async () => {

@@ -50,7 +50,8 @@ export class Launcher {
     if (body.kind === 'child-ended' && body.state !== 'SUCCEEDED') {
       const value = { runId: body.executionId, state: body.state };
       const error = { name: 'TaskFailed', message: body.error, value };
-      outcome = { error, ...(body.state === 'CANCELLED' && { mayHaveHappened: true }) };
+      const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
+      outcome = { error, ...(isInDoubt && { mayHaveHappened: true }) };
     }
     this.writer.add(this.#ended(operation, outcome), { consume: message.id });
   }

@@ -12,6 +12,8 @@ import {
 } from '../../testing/durable/trial.fixture.js';
 import type { DurableContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
+import { Snooze } from '../executors/function/snooze.js';
+import { runTrial } from '../../testing/durable/trial.js';
 
 /* The mistakes and failures that are typical of replayed code. Orrery prevents each one, or reports it. */
 
@@ -174,4 +176,22 @@ test('a worker that has lost the run cannot record its step, and does not start 
   // The successor runs while the first worker is inside its step.
   const stale = await journal.execute(order(() => journal.execute(order(() => 'successor')).then(() => 'stale')));
   expect([stale.type, shipped, journal.records.length]).toEqual(['interrupted', ['successor'], 2]);
+});
+
+test('a child gets its input as it was at the call, even if the function then changes the object', async () => {
+  const { outcome } = await runTrial((scheduler) => {
+    const echo = scheduler.handle('echo', ({ page }: { page: number }) => page);
+    return scheduler.durable('main', (_input: null, run: DurableContext) => {
+      const query = { page: 0 };
+      return Promise.all([1, 2].map((page) => run.call('echo', echo, Object.assign(query, { page }))));
+    });
+  }, {});
+  expect(outcome.result).toEqual([1, 2]);
+});
+
+test('a step that throws Snooze fails immediately, and names the alternatives', async () => {
+  const { outcome } = await trialOf((run, effect) =>
+    run.step('poll', () => (effect('polled'), Promise.reject(new Snooze({ ms: 1 })))),
+  );
+  expect(outcome).toMatchObject({ effects: ['polled'], reason: expect.stringContaining('run.sleep()') });
 });

@@ -37,6 +37,11 @@ export function mismatchReason(recorded: string, open: Iterable<Operation>, end:
   return `the code does not match the journal: the journal has ${recorded} next, but the function ${actual}; deploy the code that started the run, and guard the change with run.patched()`;
 }
 
+export function missingPatchReason(name: string): string {
+  const quoted = JSON.stringify(name);
+  return `the code does not match the journal: the run has patch ${quoted}, but the function does not; deploy code that calls run.patched(${quoted}) or run.deprecatePatch(${quoted})`;
+}
+
 export function lateCallReason(operation: Operation): string {
   return `the function called ${labelOf(operation)} after it awaited a promise that a replay cannot repeat; ${WRAP_IT}`;
 }

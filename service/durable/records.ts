@@ -54,6 +54,9 @@ export type Stopped = {
   readonly reason: string;
 };
 
+/** The run takes the new branch of a patch. Only code that knows the patch may continue, unless it is deprecated. */
+export type Patch = { readonly type: 'patch'; readonly name: string; readonly isDeprecated?: true };
+
 /** One entry of a run's journal. */
 export type JournalRecord =
   | Started
@@ -62,7 +65,9 @@ export type JournalRecord =
   | Stopped
   | { readonly type: 'child-cancelled'; readonly child: string }
   | { readonly type: 'value'; readonly key: string; readonly value: number | string }
-  | { readonly type: 'patch'; readonly name: string };
+  | Patch
+  /** The run `runId` has copied this journal from a run whose compensation failed, and continues to compensate. */
+  | { readonly type: 'undo-resumed'; readonly runId: string };
 
 /** The id of the `count`th step with this name, such as `poll` or `poll#2`. A `#` in the name is doubled. */
 export function stepIdOf(name: string, count: number): string {

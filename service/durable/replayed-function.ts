@@ -3,7 +3,7 @@ import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
 import { runUserCode } from '../process/user-code.js';
 import { Operation, type Request } from './operation.js';
-import { stepIdOf, type Ended, type JournalRecord } from './records.js';
+import { stepIdOf, type Ended, type JournalRecord, type Patch } from './records.js';
 import type { ContextHost } from './run-context.js';
 
 export type FunctionEnd =
@@ -42,6 +42,8 @@ export class ReplayedFunction implements ContextHost {
   #length = 0;
   readonly #nameCounts = new Map<string, number>();
   readonly #values = new Map<string, number | string>();
+  readonly #storedPatches = new Set<string>();
+  /** The results of the function's calls of `patched` and `deprecatePatch`. */
   readonly #patches = new Map<string, boolean>();
   /** The length of the journal when the attempt started, not counting values and patches at its end. */
   #storedRecords = 0;
@@ -57,7 +59,7 @@ export class ReplayedFunction implements ContextHost {
     this.#storedRecords = this.#records + stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch') + 1;
     for (const record of stored) {
       if (record.type === 'value') this.#values.set(record.key, record.value);
-      else if (record.type === 'patch') this.#patches.set(record.name, true);
+      else if (record.type === 'patch') this.#storedPatches.add(record.name);
     }
   }
 
@@ -123,13 +125,19 @@ export class ReplayedFunction implements ContextHost {
     return value;
   }
 
-  patched(name: string): boolean {
+  patched(name: string, isDeprecated: boolean): boolean {
     const known = this.#patches.get(name);
     if (known !== undefined) return known;
-    const isPatched = !this.isReplaying;
+    const isStored = this.#storedPatches.has(name);
+    const isPatched = isStored || !this.isReplaying;
     this.#patches.set(name, isPatched);
-    if (isPatched) this.listener.decided({ type: 'patch', name });
+    if (isPatched && !isStored) this.listener.decided({ type: 'patch', name, ...(isDeprecated && { isDeprecated }) });
     return isPatched;
+  }
+
+  /** Whether the function has passed this patch without a call, so that it may be on the old branch. */
+  lacksPatch({ name, isDeprecated }: Patch): boolean {
+    return isDeprecated !== true && !this.#patches.has(name);
   }
 
   continueAsNew(input: StoredValue): void {

@@ -1,6 +1,7 @@
 import { LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
 import type { RunLogger } from '../executors/run-logger.js';
 import { ownerOfRunningCode } from '../process/user-code.js';
+import { decodeValue } from '../values/decode.js';
 import { encodeValue } from '../values/encode.js';
 import {
   policyOver,
@@ -25,7 +26,7 @@ export interface ContextHost {
   nowMs(): number;
   /** Returns the value that the journal has for this call, or else makes and records one. */
   recorded<Value extends number | string>(method: string, make: () => Value): Value;
-  patched(name: string): boolean;
+  patched(name: string, isDeprecated: boolean): boolean;
   continueAsNew(input: StoredValue): void;
 }
 
@@ -61,7 +62,8 @@ export function runContextOf(attachment: Attachment, host: ContextHost, defaults
     now: () => (requireOutsideStep('now'), new Date(host.nowMs())),
     random: () => (requireOutsideStep('random'), host.recorded('random', randomness().random)),
     uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness().uuid)),
-    patched: (name) => (placeOf('patched', name), host.patched(name)),
+    patched: (name) => (placeOf('patched', name), host.patched(name, false)),
+    deprecatePatch: (name) => (placeOf('deprecatePatch', name), void host.patched(name, true)),
     get shouldContinueAsNew() {
       return host.shouldContinueAsNew;
     },
@@ -135,5 +137,17 @@ function callRequest(
   requireOptions(place, options, CALL_OPTIONS);
   const { priority } = options;
   const undo = undoOf(place, options, defaults);
-  return { kind: 'call', target, input, options: priority === undefined ? {} : { priority }, undo };
+  return { kind: 'call', target, input: copyOf(input), options: priority === undefined ? {} : { priority }, undo };
+}
+
+/** The child is created after the function's turn, and the function may have changed the object by then. */
+function copyOf(input: unknown): unknown {
+  if (typeof input !== 'object') return input;
+  try {
+    const { value, types } = encodeValue(input, 'input', LIMITS.inputDepth);
+    return decodeValue(value, types);
+  } catch {
+    // The creation of the child reports the error, and records it.
+    return input;
+  }
 }

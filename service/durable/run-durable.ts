@@ -12,11 +12,13 @@ import {
   lateCallReason,
   limitReason,
   mismatchReason,
+  missingPatchReason,
   notAwaitedReason,
   stuckReason,
   waitReason,
 } from './reasons.js';
-import { labelOf, type Ended, type JournalRecord, type Retrying, type Started, type Stopped } from './records.js';
+import { labelOf } from './records.js';
+import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from './records.js';
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { Waits, type ReadyWait } from './waits.js';
@@ -187,7 +189,7 @@ class Execution {
   async #applyAll(records: readonly JournalRecord[]): Promise<void> {
     let count = 0;
     for (const record of records) {
-      while ('step' in record && this.#isElsewhere()) await this.#awaitElsewhere();
+      while (('step' in record || this.#lacksPatch(record)) && this.#isElsewhere()) await this.#awaitElsewhere();
       if (++count % RECORDS_PER_TURN === 0) await nextTurn();
       if (this.#isOver()) return;
       const turn = this.#apply(record);
@@ -204,8 +206,14 @@ class Execution {
       this.#mismatch(labelOf(record));
     } else if (record.type === 'stopped') this.#applyStop(record);
     else if (record.type === 'child-cancelled') this.#cancelled.add(record.child);
+    else if (record.type === 'undo-resumed') this.#compensations.resume();
+    else if (this.#lacksPatch(record)) this.#pause(missingPatchReason(record.name));
     else this.#decisions.delete(record);
     return undefined;
+  }
+
+  #lacksPatch(record: JournalRecord): record is Patch {
+    return record.type === 'patch' && this.#function.lacksPatch(record);
   }
 
   #operationOf({ step, kind }: Started | Retrying | Ended): Operation | undefined {

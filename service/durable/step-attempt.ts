@@ -1,6 +1,7 @@
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import { PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
 import { withSignal } from '../executors/function/lazy-signal.js';
+import { resultOfSnooze } from '../executors/function/snooze.js';
 import { adviceOfError } from '../executors/retry-advice.js';
 import { runUserCode, thrownText, type CodeOwner } from '../process/user-code.js';
 import type { StepContext } from './context.js';
@@ -13,6 +14,13 @@ export type AttemptEnd =
 
 /** Why an attempt is aborted. */
 type AbortReason = RecordedError & { readonly name: 'TimeoutError' | 'AbortError' };
+
+const SNOOZED: AttemptEnd = {
+  failure: {
+    error: { name: 'TypeError', message: 'a step cannot snooze; throw RetryLater, or call run.sleep() between steps' },
+  },
+  advice: { classes: [PERMANENT_FAILURE] },
+};
 
 /** One call of a step's function. An aborted attempt ends when the function returns, or after the grace period. */
 export class StepAttempt implements CodeOwner {
@@ -97,6 +105,7 @@ export class StepAttempt implements CodeOwner {
   #threw(thrown: unknown): void {
     const reason = this.#abortReason;
     if (reason !== undefined) this.#end({ failure: { error: reason, mayHaveHappened: true }, advice: {} });
+    else if (resultOfSnooze(thrown) !== undefined) this.#end(SNOOZED);
     else this.#end({ failure: { error: recordError(thrown) }, advice: adviceOfError(thrown) });
   }
 

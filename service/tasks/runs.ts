@@ -77,7 +77,8 @@ export interface Run<Result> {
   signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void>;
   /**
    * Repeats a finished run as a new run with a new idempotency key. Pass `input` to replace the input. A workflow
-   * continues from the step that failed. Rejects with `TaskRejected` if the run is unfinished or no longer stored.
+   * continues from the step that failed. If a compensation has failed, the new run only resumes the compensation.
+   * Rejects with `TaskRejected` if the run is unfinished or no longer stored.
    */
   retry(changes?: { readonly input?: unknown }): Promise<Run<Result>>;
 }

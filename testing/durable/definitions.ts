@@ -29,6 +29,7 @@ export async function withDeployment<Input, Result>(
     record(scheduler, 'handle', (name, handler, base, options) => {
       definitions.set(name, {
         ...base,
+        isTask: true,
         durable: asDurable(name, handler as LoggingHandler<unknown, unknown>, options),
       });
     });

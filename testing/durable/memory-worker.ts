@@ -22,6 +22,8 @@ import { MemoryRun, type RunEnd, type Submission } from './memory-run.js';
 /** A function that the worker can execute. */
 export interface Definition extends Pick<ExecutionOptions, 'stepDefaults'> {
   readonly durable: DurableFunction<unknown, unknown>;
+  /** Set for a plain task, which runs as a function with one step. */
+  readonly isTask?: true;
   /** Validates and encodes an input. */
   store(input: unknown): Promise<StoredValue>;
   /** Applies the schema to a stored input. */
@@ -227,6 +229,9 @@ export class MemoryWorker {
               state: end.type === 'failed' ? 'FAILED' : 'CANCELLED',
               error: end.reason.split('\n', 1)[0]!,
               value: null,
+              mayHaveHappened:
+                this.hooks.definitionOf(run.taskId).isTask === true &&
+                run.records.some((record) => 'mayHaveHappened' in record),
             } as const);
       this.send(run.parent.run, { kind: 'child-ended', executionId: run.id, step: run.parent.step, ...outcome });
     }

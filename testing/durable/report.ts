@@ -23,9 +23,12 @@ export class DurableTestFailed extends Error {
 
   /** @internal */
   constructor(summary: string, failures: readonly TrialFailure[]) {
+    // One mistake often fails every later trial in the same way.
+    const problems = failures.map((failure) => failure.problems.join());
+    const reported = failures.filter((_, at) => problems.indexOf(problems[at]!) === at).slice(0, FAILURES_SHOWN);
     const more =
-      failures.length > FAILURES_SHOWN ? [`${failures.length - FAILURES_SHOWN} more are in error.failures.`] : [];
-    super([summary, ...failures.slice(0, FAILURES_SHOWN).map(formatFailure), ...more].join('\n\n'));
+      failures.length > reported.length ? [`error.failures has ${failures.length - reported.length} more.`] : [];
+    super([summary, ...reported.map(formatFailure), ...more].join('\n\n'));
     // Test runners print enumerable fields, which would bury the report.
     Object.defineProperty(this, 'failures', { value: failures });
   }

@@ -3,6 +3,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
+import { JOURNAL_DELETED, scopeOf } from '../../model/durable/durable-run.js';
 import { newExecution } from '../../model/execution/execution.js';
 import { runIdOf, submittedExecutionId } from '../../model/execution/ids.js';
 import { foundIn, readExecution } from '../../store/operations.js';
@@ -22,8 +23,8 @@ import type { RetryContinuation } from '../continuations.js';
 import { resumedCompensationId, resumesCompensation } from '../../workflows/resumed-compensation.js';
 
 /**
- * Retries a finished run as a new run. A workflow keeps its completed steps. A workflow whose compensation failed
- * resumes the compensation. A durable function starts again with an empty journal.
+ * Retries a finished run as a new run. A workflow keeps its completed steps. A durable function starts again with an
+ * empty journal. If the compensation of either has failed, the new run only resumes the compensation.
  */
 export function retryRun(context: ApiContext, state: ApiState, request: RequestOf<'retry-run'>): void {
   const { inputTypes, ...untyped } = request;
@@ -48,6 +49,8 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const stored = done === undefined ? undefined : executionIn(done)?.value;
   const run = stored === undefined || isRememberedKey(stored) ? query.archived : stored;
   if (run === undefined) return refuse(NO_FINISHED_RUN);
+  const resumesJournal = run.task.durable === true && resumesCompensation(run);
+  if (resumesJournal && run !== stored) return refuse(JOURNAL_DELETED);
   const task = correctedTask(run, query);
   const reason =
     validateRequest(run, task, query) ?? findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
@@ -57,7 +60,8 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
   const nextId = resumedCompensationId(run) ?? submittedExecutionId(task.id, submissionId);
   const next = newExecution({ executionId: nextId, task, generation, ...times });
-  const execution = task.executor.kind === 'workflow' ? resumedWorkflow(next, run) : next;
+  let execution = resumesJournal ? resumedJournal(next, run) : next;
+  if (task.executor.kind === 'workflow') execution = resumedWorkflow(next, run);
   const { trace, failure } = run;
   createManualRun(context, state, request, { ...execution, ...(trace && { trace }), ...(failure && { failure }) });
 }
@@ -79,6 +83,16 @@ function resumedWorkflow(next: Execution, { task, undo, steps = [] }: Execution)
     : { ...next, steps: stepsToRetry(next.task, steps, task) };
 }
 
+/** The replay that finds the compensations needs the same function and input as the failed run. */
+function resumedJournal(next: Execution, run: Execution): Execution {
+  const { executionId, createdMs, undo, resumes, task } = run;
+  return {
+    ...next,
+    task: { ...next.task, executor: task.executor, durable: true },
+    resumes: (undo === undefined && resumes) || { executionId, createdMs, scope: scopeOf(run) },
+  };
+}
+
 function validateRequest(run: Execution, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
   const isWorkflow = run.task.executor.kind === 'workflow';
   if (run.stepsBefore !== undefined)
@@ -95,7 +109,12 @@ function validateRequest(run: Execution, task: TaskDefinition, { input }: Reques
   if (input !== undefined && withOwnInput !== undefined) {
     return `version ${withOwnInput.name} would not get this input; pass a corrected definition instead`;
   }
-  const left = resumesCompensation(run) ? findForgottenStep(run, task) : undefined;
+  if (!resumesCompensation(run)) return undefined;
+  if (!isWorkflow)
+    return input === undefined
+      ? undefined
+      : 'a retry only resumes the compensation of this run; retry it without an input';
+  const left = findForgottenStep(run, task);
   return left === undefined
     ? undefined
     : `step ${left} still has to be compensated, but the definition of ${task.id} no longer has an undo for it`;

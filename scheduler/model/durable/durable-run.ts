@@ -18,6 +18,9 @@ export interface Wait {
   readonly untilMs?: number;
 }
 
+export const JOURNAL_DELETED =
+  'the compensation cannot be resumed, because the store has deleted the journal of the failed run; compensate the remaining steps by hand';
+
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 300_000;
 
@@ -51,14 +54,21 @@ export function woken(execution: Execution, atMs: number): Execution {
 }
 
 /** Includes the creation time, because a run with a dedupe key can reuse the id of a deleted run. */
-export function scopeOf({ executionId, createdMs, continued = 0 }: Execution): string {
-  return `${executionId}.${createdMs.toString(36)}.${continued}`;
+export function scopeOf({ executionId, createdMs, continued = 0, resumes }: Execution): string {
+  return resumes?.scope ?? `${executionId}.${createdMs.toString(36)}.${continued}`;
 }
 
 export function durableWorkOf(execution: Execution, startedMs: number): DurableWork {
-  const isFirstStart = execution.attempt === 1 && execution.snooze === undefined;
-  const { orderKey } = execution.task;
-  return { scope: scopeOf(execution), isFirstStart, startedMs, ...(orderKey !== undefined && { orderKey }) };
+  const { attempt, snooze, resumes, task } = execution;
+  const isFirstStart = attempt === 1 && snooze === undefined;
+  const { orderKey } = task;
+  return {
+    scope: scopeOf(execution),
+    isFirstStart,
+    startedMs,
+    ...(orderKey !== undefined && { orderKey }),
+    ...(resumes !== undefined && { compensates: resumes.scope.split('.').slice(0, -2).join('.') }),
+  };
 }
 
 /** The steps of a durable function have their own timeouts. Only the deadline of a workflow limits its attempt. */

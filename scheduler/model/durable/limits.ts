@@ -3,8 +3,8 @@ export const DURABLE_LIMITS = Object.freeze({
   /** A function must finish, or continue as new, before its journal has this many records or is this long. */
   records: 50_000,
   journalLength: 16_000_000,
-  /** The worker refuses appends beyond this many records. The room above `records` is for compensations. */
-  recordsWithCompensations: 100_000,
+  /** The worker refuses appends beyond this many records. Each step can add a compensation and its retries. */
+  recordsWithCompensations: 500_000,
   /** The records of one append. */
   appendLength: 300_000,
   /** The definitions of one append's children, with their inputs. */

@@ -17,6 +17,8 @@ const messageBodies = {
     value: t.plain,
     types: t.optional(t.plain),
     error: t.string,
+    /** The child has failed, but an attempt may have had its effect. */
+    mayHaveHappened: t.optional(t.bool),
   },
   /** Cancellation was requested. This message cannot be consumed, so every later attempt sees it too. */
   cancel: { reason: t.string },
@@ -45,7 +47,12 @@ const callFields = { executionId: t.string, fencingToken: t.int, callId: t.int }
 /** An attempt may have one call of each kind in flight. */
 export const journalCallType = t.variants({
   /** Reads a page of the journal, by default the first. Reply: `records`. */
-  read: { ...callFields, cursor: t.optional(journalCursorType) },
+  read: {
+    ...callFields,
+    cursor: t.optional(journalCursorType),
+    /** Reads the journal of the run whose compensation this run resumes. */
+    ofRetriedRun: t.optional(t.bool),
+  },
   /** Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`. */
   inbox: { ...callFields, after: t.int, wait: t.bool },
   /** Adds at least one record to a journal that has `at` records. All changes are one transaction. Reply: `appended`. */
@@ -84,6 +91,8 @@ export const durableWorkType = t.object({
   startedMs: t.int,
   /** The run's order key, which its children cannot have. */
   orderKey: t.optional(t.string),
+  /** Set if the run resumes a failed compensation: the id of the run that executed the steps. */
+  compensates: t.optional(t.string),
 });
 export type DurableWork = Infer<typeof durableWorkType>;
 

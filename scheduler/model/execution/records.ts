@@ -151,6 +151,11 @@ export const executionType = t.object({
   parent: t.optional(t.object({ executionId: t.string, step: t.string })),
   /** For a durable run: how many times it has continued as new. Since cluster version 12. */
   continued: t.optional(t.int),
+  /**
+   * For a durable run that resumes a failed compensation: the run whose journal it copies, and that journal's scope.
+   * Since cluster version 12.
+   */
+  resumes: t.optional(t.object({ executionId: t.string, createdMs: t.int, scope: t.string })),
   /** For a durable run: the approximate size of its journal when it last stopped. Since cluster version 12. */
   journalBytes: t.optional(t.int),
 });

@@ -1,11 +1,15 @@
+import type { Operation } from '../../../protocols/coordinator/index.js';
 import { MERGE, readStore, type Outcome, type Settled } from '../../../protocols/recipes/client/client.js';
 import { flushLane, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { appendTransaction, whyNotAppended } from '../../durable/append.js';
+import { JOURNAL_DELETED } from '../../model/durable/durable-run.js';
 import type { JournalCall, JournalCallOf } from '../../model/durable/protocol.js';
+import type { Execution } from '../../model/execution/records.js';
 import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js';
-import { openKey } from '../../store/keys.js';
+import { doneKey, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
+import { executionIn } from '../../store/stored-execution.js';
 import { attemptTimeMs } from '../attempt/machine.js';
 import { holdInboxCalls, inboxProbed, inboxRead } from './inbox-calls.js';
 import { attemptOfCall, idOf, refuse, refuseAsLost, sendReplies } from './journal-replies.js';
@@ -30,7 +34,7 @@ export function takeCalls(context: RunnerContext, state: RunnerState, calls: rea
     if (attempt === undefined) refuseAsLost(state, call);
     else if (attempt.execution.task.durable !== true) refuse(state, call, 'the run is not durable');
     else if (call.kind === 'append') append(context, state, attempt, call);
-    else if (call.kind === 'read') read(context, state, call);
+    else if (call.kind === 'read') read(context, state, attempt, call);
     else inboxCalls.push(call);
   }
   // The executor has already collected the calls of one tick.
@@ -88,9 +92,19 @@ function appendSettled(
   state.journal.replies.push({ kind: 'appended', ...idOf(call) });
 }
 
-function read(context: RunnerContext, state: RunnerState, call: JournalCallOf<'read'>): void {
+/** The earlier run whose journal the call reads, if it does not read the attempt's own. */
+function sourceOf({ execution }: AssignedAttempt, call: JournalCallOf<'read'>): Execution['resumes'] {
+  return call.ofRetriedRun === true ? execution.resumes : undefined;
+}
+
+function read(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt, call: JournalCallOf<'read'>): void {
   const { executionId, cursor = FIRST_CURSOR } = call;
-  const reads = [readJournal(executionId, cursor), { kind: 'get', key: openKey(executionId), keysOnly: true } as const];
+  const source = sourceOf(attempt, call);
+  const reads: Operation[] = [
+    readJournal(source?.executionId ?? executionId, cursor),
+    { kind: 'get', key: openKey(executionId), keysOnly: true },
+  ];
+  if (source !== undefined) reads.push({ kind: 'get', key: doneKey(source.executionId) });
   readStore(context, state.store, reads, { kind: 'journal', step: 'journal', call });
 }
 
@@ -101,11 +115,15 @@ function readSettled(
   call: JournalCallOf<'read'>,
   outcome: Outcome,
 ): void {
-  if (outcome.kind === 'failed') return read(context, state, call);
+  if (outcome.kind === 'failed') return read(context, state, attempt, call);
   const { executionId, cursor = FIRST_CURSOR } = call;
-  if (outcome.results.map(foundIn)[1]?.modRevision !== attempt.assignment.revision) return refuseAsLost(state, call);
-  const page = journalPageIn(executionId, cursor, outcome.results);
+  const [, open, done] = outcome.results.map(foundIn);
+  if (open?.modRevision !== attempt.assignment.revision) return refuseAsLost(state, call);
+  const source = sourceOf(attempt, call);
+  // Retention deletes a journal together with its run, and another run can then take the id.
+  if (source?.createdMs !== (done && executionIn(done)?.value.createdMs)) return refuse(state, call, JOURNAL_DELETED);
+  const page = journalPageIn(source?.executionId ?? executionId, cursor, outcome.results);
   if (page === undefined) return refuse(state, call, `the journal is damaged after record ${cursor.from}`);
-  attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(page.records);
+  if (source === undefined) attempt.journalBytes = (attempt.journalBytes ?? 0) + plainSizeBytes(page.records);
   state.journal.replies.push({ kind: 'records', ...idOf(call), ...page });
 }

@@ -1,7 +1,12 @@
 import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { InboxMessage, JournalCursor, JournalReply } from '../../../scheduler/durable/index.js';
-import type { TaskDefinition, WorkInput } from '../../../scheduler/model/index.js';
+import {
+  DURABLE_LIMITS,
+  type InboxMessage,
+  type JournalCursor,
+  type JournalReply,
+} from '../../../scheduler/durable/index.js';
+import { jsonLength, type TaskDefinition, type WorkInput } from '../../../scheduler/model/index.js';
 import type { Append, PreparedChild } from '../../durable/port.js';
 import type { JournalRecord } from '../../durable/records.js';
 import type { JournalLink, JournalRequest } from '../../executors/function/journal-link.js';
@@ -45,6 +50,22 @@ export class AttemptJournal {
     await Promise.all([this.#loadRecords(from), this.#loadMessages()]);
   }
 
+  /** Copies the journal of the run whose compensation this run resumes. An earlier attempt may have copied a part. */
+  async copyRetriedJournal(): Promise<void> {
+    const runId = this.work.executionId;
+    if (this.records.some((record) => record.type === 'undo-resumed' && record.runId === runId)) return;
+    const all = [...(await this.#read(0, { ofRetriedRun: true })), { type: 'undo-resumed', runId } as const];
+    while (this.#recordCount < all.length) {
+      let end = this.#recordCount;
+      for (let length = 1; end < all.length; end++) {
+        length += jsonLength(all[end]!) + 1;
+        if (length > DURABLE_LIMITS.appendLength) break;
+      }
+      await this.append({ records: all.slice(this.#recordCount, end), consume: [], children: [], cancel: [] });
+    }
+    this.records = all;
+  }
+
   subscribe(listener: (message: InboxMessage) => void): void {
     for (const message of this.#loadedMessages.splice(0)) listener(message);
     if (this.#isClosed) return;
@@ -81,15 +102,23 @@ export class AttemptJournal {
   }
 
   async #loadRecords(from: number): Promise<void> {
+    this.records = await this.#read(from);
+    this.#recordCount = from + this.records.length;
+  }
+
+  async #read(from: number, options?: { readonly ofRetriedRun: true }): Promise<JournalRecord[]> {
     const pages: (readonly Plain[])[] = [];
     let cursor: JournalCursor | undefined = from === 0 ? undefined : { from, size: FIRST_PAGE };
     do {
-      const page: ReplyOf<'records'> = await this.#call<'records'>({ kind: 'read', ...(cursor && { cursor }) });
+      const page: ReplyOf<'records'> = await this.#call<'records'>({
+        kind: 'read',
+        ...options,
+        ...(cursor && { cursor }),
+      });
       pages.push(page.records);
       cursor = page.next;
     } while (cursor !== undefined);
-    this.records = pages.flat() as unknown as readonly JournalRecord[];
-    this.#recordCount = from + this.records.length;
+    return pages.flat() as unknown as JournalRecord[];
   }
 
   async #loadMessages(): Promise<void> {

@@ -63,13 +63,14 @@ async function outcomeOf(
   { work, host, aroundStep }: DurableAttempt,
   journal: AttemptJournal,
 ): Promise<Outcome> {
-  const { scope, isFirstStart } = work.durable;
+  const { scope, isFirstStart, compensates } = work.durable;
   const nowMs = clockOf(work.durable);
   const suspended = (handler.suspended ??= new SuspendedExecutions());
-  const resumption = suspended.take(scope);
+  const resumption = compensates === undefined ? suspended.take(scope) : undefined;
   let input: unknown = given;
   try {
     if (!isFirstStart) await journal.load(resumption?.recordCount ?? 0);
+    if (compensates !== undefined) await journal.copyRetriedJournal();
   } catch (error) {
     return { type: 'interrupted', error };
   }
@@ -82,7 +83,7 @@ async function outcomeOf(
     return { type: 'paused', reason: `the schema no longer accepts the ${thrownText(error)}`, seen: journal.seen };
   }
   const port: DurablePort<Child> = {
-    runId: work.executionId,
+    runId: compensates ?? work.executionId,
     idempotencyKey: scope,
     fencingToken: work.fencingToken,
     isResumed: !isFirstStart,
