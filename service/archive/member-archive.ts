@@ -136,7 +136,13 @@ export class MemberArchive {
   async find(executionId: string): Promise<Execution | undefined> {
     if (await this.#isRedundant()) return undefined;
     await settledWithin(Promise.resolve(this.open()?.opened), QUERY_TIMEOUT_MS);
-    return this.ask('find', executionId).catch(() => undefined);
+    try {
+      return await this.ask('find', executionId);
+    } catch (error) {
+      // If the store has never deleted a run, it is right that there is no such run.
+      if (this.#absence !== undefined || (await this.#prunedMs()) === undefined) return undefined;
+      throw error;
+    }
   }
 
   async series(query: SeriesQuery): ReturnType<NodeArchive['series']> {

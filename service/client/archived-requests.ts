@@ -37,8 +37,22 @@ export async function list(
 
 export async function show(ask: Ask, archive: NodeArchive, request: RequestOf<'show'>): Promise<SchedulerReply> {
   const reply = await ask(request);
-  const execution = lacksRun(reply) ? await archive.find(request.executionId) : undefined;
-  return execution === undefined ? reply : { ok: true, result: { type: 'shown', execution } };
+  if (!lacksRun(reply)) return reply;
+  return archive
+    .find(request.executionId)
+    .then(
+      (execution) => (execution === undefined ? reply : { ok: true, result: { type: 'shown', execution } }),
+      unreadable,
+    );
+}
+
+/** A caller must not conclude that a run does not exist, only because the archive is down. */
+function unreadable({ message }: Error): SchedulerReply {
+  return {
+    ok: false,
+    error: `the run is not in the store, and the archive cannot be read: ${message}`,
+    mayHaveHappened: false,
+  };
 }
 
 function lacksRun(reply: SchedulerReply): boolean {
@@ -47,12 +61,21 @@ function lacksRun(reply: SchedulerReply): boolean {
 }
 
 export async function retry(ask: Ask, archive: NodeArchive, request: RequestOf<'retry-run'>): Promise<SchedulerReply> {
-  const { executionId, submissionId } = request;
+  const { executionId } = request;
   const reply = await ask(request);
   if (!reply.ok || reply.result.type !== 'not-retried' || !lacksRun(await ask({ type: 'show', executionId })))
     return reply;
+  return (await retryArchived(ask, archive, request).catch(unreadable)) ?? reply;
+}
+
+async function retryArchived(
+  ask: Ask,
+  archive: NodeArchive,
+  request: RequestOf<'retry-run'>,
+): Promise<SchedulerReply | undefined> {
+  const { executionId, submissionId } = request;
   const archived = await archive.find(executionId);
-  if (archived === undefined) return reply;
+  if (archived === undefined) return undefined;
   const resumedId = resumedCompensationId(archived);
   if (resumedId === undefined) return ask({ ...request, archived });
   // A compensation may be resumed only once, and the store may have forgotten that it was.

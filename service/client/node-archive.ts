@@ -88,7 +88,7 @@ export interface NodeArchive extends LogArchive {
    * must search the store too. Never rejects.
    */
   search(query: SearchQuery): Promise<WithGaps<RunPage> & { readonly isCurrent: boolean }>;
-  /** The newest run with this id. Resolves with undefined if there is none, or if the archive is unavailable. */
+  /** The newest run with this id. Rejects if the archive cannot be read, and may have the run. */
   find(executionId: string): Promise<Execution | undefined>;
   /** A page of the journal of a durable run, from the record with the index `from`. Rejects if the archive is unavailable. */
   readJournal(
