@@ -14,7 +14,10 @@ import type { SchedulerAnswer, SchedulerRequest } from './messages.js';
 export const BATCH_MAX = 1_000;
 
 export const batchRequests = messages('batch-request', {
-  /** Stands for one `submit` per run, of `task` with the run's input. If `task` has keys, the run's keys replace them. Response: `submitted-many`. */
+  /**
+   * Stands for one `submit` per run, of `task` with the run's input. If `task` has keys, the run's keys replace them.
+   * Response: `submitted-many`.
+   */
   'submit-many': {
     task: taskDefinitionType,
     keepsSchedule: t.bool,

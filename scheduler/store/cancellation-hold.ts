@@ -15,9 +15,8 @@ import { childEndOf, messagesOnEnd, sendChildEnd } from './inbox.js';
 /*
  * Cancelling a run takes effect in the store immediately, but its handler may take a while to stop. Meanwhile a
  * placeholder (a "hold") stays under the worker's key prefix. The attempt therefore keeps its slot and still counts
- * against limits, and the run keeps its order key.
- * A workflow step ends only when its hold is deleted, so compensation never overlaps the handler
- * (decision 0029).
+ * against limits, and the run keeps its order key. A workflow step ends only when its hold is deleted, so compensation
+ * never overlaps the handler (decision 0029).
  */
 
 const holdType = t.object({

@@ -4,7 +4,8 @@ import { watching } from '../../watching.js';
 import { noteSubmission, precedes, SUBMISSION_EVENTS, submissionsWhere } from './submission-times.js';
 
 /**
- * Checks that a debounced run gets the last input that was accepted for it. The input of each submission must be its id.
+ * Checks that a debounced run gets the last input that was accepted for it. The input of each submission must be its
+ * id.
  */
 export function lastInputRuns(setup: Setup): Monitor {
   const submissions = submissionsWhere(setup, ({ debounceMs }) => debounceMs !== undefined);

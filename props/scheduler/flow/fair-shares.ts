@@ -25,7 +25,8 @@ interface Tenant {
 
 /**
  * Checks the bound of weighted fair queuing. Over any period in which two tenants both have waiting runs, their numbers
- * of starts `a` and `b` satisfy |a / weightA - b / weightB| <= 1 / weightA + 1 / weightB. The check covers the time from
+ * of starts `a` and `b` satisfy |a / weightA - b / weightB| <= 1 / weightA + 1 / weightB. The check covers the time
+ * from
  * `fromMs` on, when the cluster is healthy. Under faults, the dispatcher may not know of a run, or may spend a turn on
  * an assignment that the store rejects.
  */

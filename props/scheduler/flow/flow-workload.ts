@@ -77,8 +77,8 @@ export function drawDebounced(random: Random, faultMs: number): readonly WorkIte
 }
 
 /**
- * Submits a backlog for each of three tenants, one tenant after the other. The tenants are namespaces, fairness keys, or
- * fairness keys under one limit. A few runs arrive during the faults, and the rest after the cluster has recovered.
+ * Submits a backlog for each of three tenants, one tenant after the other. The tenants are namespaces, fairness keys,
+ * or fairness keys under one limit. A few runs arrive during the faults, and the rest after the cluster has recovered.
  */
 export function drawTenants(random: Random, faultMs: number): readonly WorkItem[] {
   const kind = pick(random, ['namespaces', 'keys', 'limited keys']);

@@ -18,8 +18,8 @@ interface Given {
 
 /**
  * Checks that the dispatcher orders the runs within one transaction by priority, and the runs of one tenant (a
- * namespace and fairness key) by due time. Order across transactions is not checked, because the dispatcher learns of new
- * runs with a delay. A run is exempt if it was assigned at creation, because it never waited in a queue.
+ * namespace and fairness key) by due time. Order across transactions is not checked, because the dispatcher learns of
+ * new runs with a delay. A run is exempt if it was assigned at creation, because it never waited in a queue.
  */
 export function moreUrgentFirst(setup: Setup): Monitor {
   const tasks = tasksOf(setup);

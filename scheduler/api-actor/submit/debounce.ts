@@ -15,9 +15,9 @@ import { accept, createQueued, scheduleRemoval } from './create.js';
 import { keysOf, RETRY_WINDOW_MS } from './reusable-keys.js';
 
 /*
- * A debounced submission replaces the definition of the waiting run that holds its key, and postpones that run. If there
- * is no such run, it creates one. As for other reusable keys, a record per submission makes a resent request harmless:
- * it cannot bring back an older input.
+ * A debounced submission replaces the definition of the waiting run that holds its key, and postpones that run. If
+ * there is no such run, it creates one. As for other reusable keys, a record per submission makes a resent request
+ * harmless: it cannot bring back an older input.
  *
  * The submissions with one key wait in a line and are handled a group at a time. This keeps their order, and a group
  * writes only its last input.

@@ -9,8 +9,8 @@ import type { ApiState, OrderLine } from '../state.js';
 
 /*
  * Keeps the submissions with one order key in their order of arrival. The API actor writes one group of them at a time,
- * and the rest wait in a line. The runs of a group get consecutive positions, and all require that the queue ends before
- * the first position. If it does not, the group is written again after the queue's last run.
+ * and the rest wait in a line. The runs of a group get consecutive positions, and all require that the queue ends
+ * before the first position. If it does not, the group is written again after the queue's last run.
  */
 
 /** A group should fit in one batch. If it is split, its second part conflicts with the first and is written again. */

@@ -29,7 +29,10 @@ import {
  * a slot therefore takes about the same time, however many queues are blocked.
  */
 
-/** The cached start of a queue. A queue holds the waiting runs with the same priority, limit, fairness key and matching workers, or those with the same order key. */
+/**
+ * The cached start of a queue. A queue holds the waiting runs with the same priority, limit, fairness key and matching
+ * workers, or those with the same order key.
+ */
 export interface Queue {
   /** Sorted by key. Excludes runs that are being assigned. */
   entries: KeyValue[];

@@ -41,7 +41,8 @@ const RANGES = { maxSize: [1, 1_024], maxWaitMs: [0, 3_600_000] } as const;
 
 /**
  * Creates a handler that collects the inputs that arrive in this process, and passes them to `handler` in batches. Each
- * input remains a run of its own, with its own result, retries and timeout. The timeout includes the wait for the batch.
+ * input remains a run of its own, with its own result, retries and timeout. The timeout includes the wait for the
+ * batch.
  *
  * @throws TypeError if `handler` is not a function.
  * @throws RangeError if an option is missing or out of range.
