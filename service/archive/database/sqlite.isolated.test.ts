@@ -27,13 +27,15 @@ it("the archive leaves the end of the disk to the node's log", async () => {
 
 it('a write that fills the disk leaves nothing behind, and succeeds later', async () => {
   const db = await emptyDatabase();
-  const batch = runs(500);
-  await db.query('PRAGMA max_page_count = 30');
+  const batch = runs(1_000);
+  await db.query('PRAGMA max_page_count = 60');
   await expect(OPERATIONS.copy(db, batch, 0)).rejects.toThrow('disk is full');
   expect((await OPERATIONS.search(db, { limit: 1 })).runs).toEqual([]);
   await db.query('PRAGMA max_page_count = 30000');
   await OPERATIONS.copy(db, batch, 0);
-  expect(await OPERATIONS.series(db, { fromMs: 0, toMs: 1, bucketMs: 86_400_000 })).toMatchObject([{ succeeded: 500 }]);
+  expect(await OPERATIONS.series(db, { fromMs: 0, toMs: 1, bucketMs: 86_400_000 })).toMatchObject([
+    { succeeded: 1_000 },
+  ]);
 });
 
 it.each([
