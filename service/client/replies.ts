@@ -1,5 +1,8 @@
 import type { SchedulerAnswer } from '../../scheduler/requests/index.js';
 
+/** The timeout of a request. The scheduler times out sooner, so callers get its more specific error. */
+export const REQUEST_TIMEOUT_MS = 20_000;
+
 export interface RequestFailure {
   readonly ok: false;
   readonly error: string;

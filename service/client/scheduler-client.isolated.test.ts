@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Message } from '../../runtime/schema/data.js';
 import type { ClientMessage } from '../../runtime/node/index.js';
-import { REQUEST_TIMEOUT_MS, SchedulerClient } from './scheduler-client.js';
+import { REQUEST_TIMEOUT_MS } from './replies.js';
+import { SchedulerClient } from './scheduler-client.js';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 
 let asked: Message[];

@@ -20,11 +20,9 @@ import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
 import { list, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
-import type { RequestFailure, SchedulerReply } from './replies.js';
+import { REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
 import { askTraced } from './traced-request.js';
 
-/** The timeout of a request. The scheduler times out sooner, so callers get its more specific error. */
-export const REQUEST_TIMEOUT_MS = 20_000;
 /** The delay before a retry when the cluster is unavailable and the request definitely had no effect. */
 const RETRY_MS = 200;
 const OUTAGE_POLL_MS = 500;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
-import { REQUEST_TIMEOUT_MS } from '../client/scheduler-client.js';
+import { REQUEST_TIMEOUT_MS } from '../client/replies.js';
 import { controlPath } from './control-path.js';
 import {
   MAX_LINE_BYTES,
