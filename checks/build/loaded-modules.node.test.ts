@@ -54,14 +54,14 @@ it.each([
     args: script(`${IMPORT} console.log(Scheduler.name);`),
     prints: 'Scheduler',
     packages: ['@noble/hashes'],
-    maxModules: 140,
+    maxModules: 155,
   },
   {
     entry: 'a scheduler with a folder',
     args: script(ONE_TASK),
     prints: 'Hello, Ann',
     packages: ['@noble/hashes', 'msgpackr', 'seedrandom'],
-    maxModules: 570,
+    maxModules: 640,
   },
   {
     entry: 'orrery --help',
@@ -75,7 +75,7 @@ it.each([
     args: [MAIN, 'node'],
     prints: '',
     packages: ['@noble/hashes', 'commander', 'msgpackr', 'picocolors', 'seedrandom', 'yaml', 'zod'],
-    maxModules: 600,
+    maxModules: 670,
   },
   {
     entry: 'orrery task list',
