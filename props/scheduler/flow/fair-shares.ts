@@ -44,6 +44,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
     return tenants.get(`${kind} ${name}`) ?? tenants.set(`${kind} ${name}`, fresh).get(`${kind} ${name}`);
   };
   const weights = new Map<string, number>();
+  const dueMs = new Map<string, number>();
   return {
     ...watching(['execution-changed', 'dispatcher-active', 'operator-answered'], (fact, { atUs }) => {
       if (fact.type === 'dispatcher-active') fromMs = Math.max(fromMs, atUs / 1000 + LOAD_MS);
@@ -57,6 +58,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
         // Ordered and debounced runs wait for other reasons. Their starts still count against their tenant.
         const isReady = state === 'PENDING' && version === 1 && (task?.orderKey ?? task?.debounceMs) === undefined;
         if (isReady && !tenant.waitingSinceMs.has(executionId)) tenant.waitingSinceMs.set(executionId, atUs / 1000);
+        if (isReady) dueMs.set(executionId, fact.notBeforeMs);
         if (state !== 'RUNNING') return undefined;
         if (!seenMs.has(revision)) seenMs.set(revision, atUs / 1000);
         tenant.startedAt.set(executionId, Math.min(revision, tenant.startedAt.get(executionId) ?? Infinity));
@@ -68,10 +70,30 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
       const all = [...tenants.values()];
       for (const tenant of all) if (tenant.kind === 'namespace') tenant.weight = weights.get(tenant.name) ?? 1;
       const revisions = [...seenMs].filter(([, atMs]) => atMs >= fromMs).sort(([left], [right]) => left - right);
+      waitUntilDue(all, dueMs, new Map(revisions));
       const pairs = all.flatMap((ahead) => all.filter(({ kind }) => kind === ahead.kind).map((one) => [ahead, one]));
       return pairs.map(([ahead, behind]) => findLead(ahead!, behind!, revisions)).find((lead) => lead !== undefined);
     },
   };
+}
+
+/**
+ * A member whose cluster time is ahead writes runs that are not yet due for the dispatcher. Those runs count as waiting
+ * only once they are due. Each start of a queued run gives a lower bound for the dispatcher's time.
+ */
+function waitUntilDue(
+  tenants: readonly Tenant[],
+  dueMs: ReadonlyMap<string, number>,
+  seenMs: ReadonlyMap<number, number>,
+): void {
+  const offsets = tenants.flatMap(({ startedAt }) =>
+    [...startedAt].map(([id, revision]) => (dueMs.get(id) ?? -Infinity) - (seenMs.get(revision) ?? Infinity)),
+  );
+  const offsetMs = Math.max(...offsets);
+  if (offsetMs === -Infinity) return;
+  for (const { waitingSinceMs } of tenants) {
+    for (const [id, sinceMs] of waitingSinceMs) waitingSinceMs.set(id, Math.max(sinceMs, dueMs.get(id)! - offsetMs));
+  }
 }
 
 /** Finds a period in which `behind` always had a waiting run, and `ahead` got more starts than the bound allows. */
