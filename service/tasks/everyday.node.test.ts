@@ -97,7 +97,9 @@ test('concurrency sets the slots, and a limit without a key belongs to its task'
 test('history is honoured, and unknown or unusable settings are warned about', async () => {
   const history = { hours: 72, count: 1, days: 3 };
   const settings = { folder: temporaryFolder(), history, concurrency: '4', connection: { password: 'secret' } };
-  expect(configOf(settings as never).config).toMatchObject({ slots: 32, history: { hours: 72, count: 10_000 } });
+  const { config } = configOf(settings as never);
+  expect(config).toMatchObject({ slots: 32, history: { hours: 72 } });
+  expect(config.history.count).toBeUndefined();
   const { scheduler, warnings } = testScheduler(settings);
   await scheduler.start();
   expect(warnings.map(({ event, setting }) => `${event} ${String(setting)}`)).toEqual(

@@ -142,7 +142,7 @@ test('a failed workflow is one dead letter, with the reason', async () => {
   expect(dead).toMatchObject([{ id: run.id, reason: expect.stringContaining('no file') as string }]);
 });
 
-test.each([undefined, 'failed'])('rejects listing runs in the state %s', async (state) => {
+test.each([null, 'failed'])('rejects listing runs in the state %s', async (state) => {
   await expect(allOf(scheduler.runs({ state } as never))).rejects.toThrow('state: expected one of PENDING, RUNNING');
 });
 

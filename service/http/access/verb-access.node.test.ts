@@ -60,6 +60,7 @@ const VERBS: Readonly<Record<string, Row>> = {
   ],
   result: [[...READERS, ...PRODUCERS], 'own', run],
   'held-back': [[...READERS, ...PRODUCERS], 'own', run],
+  logs: [[...READERS, ...PRODUCERS], 'own', run],
   cancel: [OPERATORS, 'own', run],
   list: [READERS, 'own', (namespace) => ({ limit: 1, namespace })],
   'task-stats': [READERS, 'own', (namespace) => ({ fromMs: 0, toMs: 1, sort: 'name', limit: 1, offset: 0, namespace })],
@@ -142,6 +143,8 @@ it('a producer or worker is refused on every other route of the API', async () =
   expect(open.sort()).toEqual([
     'get tasks/{id}',
     'get tasks/{id}/held-back',
+    'get tasks/{id}/log-stream',
+    'get tasks/{id}/logs',
     'get tasks/{id}/steps',
     'get workflows/{id}',
     'post requests',
@@ -149,6 +152,7 @@ it('a producer or worker is refused on every other route of the API', async () =
     'post tasks/{id}/retry',
     'post tasks/{id}/signal',
     'post worker',
+    'post worker/logs',
     'post workflows/{id}/retry',
   ]);
 });
