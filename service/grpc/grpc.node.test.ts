@@ -105,7 +105,9 @@ describe.skipIf(!hasPrograms('the API by gRPC', 'openssl'))('a client generated 
       ['ListSchedules', {}, 'schedules'],
       ['ListMembers', {}, 'members'],
     ] as const) {
-      expect(await call(method, request)).toEqual(JSON.parse(await download(path), (_, value) => value ?? undefined));
+      const overHttp = JSON.parse(await download(path), (_, value) => value ?? undefined);
+      // In protobuf, an absent list is an empty one.
+      expect(await call(method, request)).toEqual(method === 'ListTasks' ? { gaps: [], ...overHttp } : overHttp);
     }
     expect(await call('ShowStatus')).toMatchObject({ serves: true, nodes: [{ node: 'n1' }] });
     expect(await call('ShowSchedule', { task: 'report', count: 2 })).toMatchObject({ upcomingMs: { length: 2 } });
