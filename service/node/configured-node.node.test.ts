@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../examples/cluster/free-port.js';
 import { readConfig } from '../config/config.js';
@@ -15,5 +16,5 @@ test('a request that is waiting for the cluster fails when its node stops', asyn
   const node = await startConfiguredNode(readConfig(file), { log: () => undefined, halted: () => undefined });
   const reply = node.ask({ verb: 'list', limit: 1 });
   await node.stop();
-  expect(await Promise.race([reply, Promise.resolve('still waiting')])).toMatchObject({ ok: false });
+  expect(await Promise.race([reply, setImmediate('still waiting')])).toMatchObject({ ok: false });
 }, 60_000);

@@ -21,7 +21,10 @@ const SETTINGS = `
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const DAMAGED = new Set([11, 26]);
 
-export type SqliteLibrary = typeof Sqlite;
+/** The package is optional, so the published declarations must not name its types. */
+export interface SqliteLibrary {
+  readonly DatabaseSync: unknown;
+}
 
 export function loadSqlite(): SqliteLibrary {
   try {
@@ -46,7 +49,7 @@ export class SqliteDatabase implements Database {
     // Inputs may hold secrets. SQLite gives its other files the same mode.
     closeSync(openSync(file, 'a', 0o600));
     this.#inode = statSync(file).ino;
-    this.#connection = new library.DatabaseSync(file, { timeout: 5_000 });
+    this.#connection = new (library as typeof Sqlite).DatabaseSync(file, { timeout: 5_000 });
     try {
       this.#connection.exec(SETTINGS);
     } catch (error) {
