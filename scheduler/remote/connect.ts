@@ -55,11 +55,7 @@ export function connect(
   const settings = { slots: request.slots, offer: request.offer };
   if (request.type === 'resume') {
     const { session, epoch, attempts } = request;
-    const connecting = { session, epoch, requester, settings, attempts };
-    return readStore(context, state.store, [{ kind: 'get', key: sessionKey(session) }], {
-      kind: 'read-session',
-      connecting,
-    });
+    return readSession(context, state, { session, epoch, requester, settings, attempts });
   }
   // The member chooses the id, so that a delayed duplicate of this request cannot revive a session that has ended.
   const { name, leaseMs = SESSION_LIMITS.leaseMsDefault } = request;
@@ -72,6 +68,11 @@ export function connect(
     Math.max(store.askTimeoutMs, leaseMs / 5),
     askTag.make({ for: 'grant', connecting, leaseMs }),
   );
+}
+
+function readSession(context: SessionsContext, { store }: SessionsState, connecting: Connecting): void {
+  const read = { kind: 'get', key: sessionKey(connecting.session) } as const;
+  readStore(context, store, [read], { kind: 'read-session', connecting });
 }
 
 export function leaseGranted(
@@ -148,6 +149,9 @@ export function sessionWritten(
   outcome: Outcome,
 ): void {
   if (outcome.kind === 'failed') return storeFailed(context, state, connecting);
+  // A slow member may have written a resume that the worker has abandoned. Refusing the newer one would send the worker
+  // back to that member, again and again. The next read refuses it only if its epoch is no longer the highest.
+  if (outcome.kind === 'lost' && connecting.epoch > 1) return readSession(context, state, connecting);
   if (outcome.kind === 'lost' || (state.sessions.get(connecting.session)?.revision ?? 0) > outcome.revision)
     return fail(context, state, connecting, 'moved', `session ${connecting.session} has changed; resume it again`);
   state.connecting--;

@@ -91,3 +91,11 @@ test('the member ends an attempt whose worker ignores the timeout', () => {
   });
   expect(member.show()).toMatchObject({ execution: { history: [{ outcome: 'timed-out' }] } });
 });
+
+test('a resume succeeds although an abandoned one with a lower epoch is written first', () => {
+  const member = new Member();
+  const { session } = member.open();
+  const resume = { type: 'resume', session, attempts: [], slots: 1, offer: {} };
+  member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request: { ...resume, epoch: 2 } } as Message);
+  expect(member.request({ ...resume, epoch: 3 })).toMatchObject({ type: 'session', epoch: 3 });
+});
