@@ -15,7 +15,7 @@ const SESSIONS = 200;
 const PAUSE_MS = 2_000;
 
 const { values } = parseArgs({
-  options: { 'runs-per-second': { type: 'string', default: '160' }, 'lease-ms': { type: 'string', default: '15000' } },
+  options: { 'runs-per-second': { type: 'string', default: '48' }, 'lease-ms': { type: 'string', default: '15000' } },
 });
 const [runsPerSecond = 0] = wholeNumbers('runs-per-second', values['runs-per-second'], 8, 4_000);
 const [leaseMs = 0] = wholeNumbers('lease-ms', values['lease-ms'], 1_000, 60_000);
