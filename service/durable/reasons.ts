@@ -5,7 +5,7 @@ import { labelOf } from './records.js';
 import type { FunctionEnd } from './replayed-function.js';
 import { StepFailed } from './step-failed.js';
 
-/* The texts that explain why a run has failed, or is waiting or paused. */
+/* The messages that explain why a run has failed, is waiting or is paused. */
 
 const NAMED_MAX = 3;
 const WRAP_IT = 'await only the methods of run, and move other async work into run.step()';

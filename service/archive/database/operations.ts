@@ -24,7 +24,7 @@ export type Advance = {
   /** The revision of the caller's last advance. If the archive is behind it, the archive has lost data. */
   readonly from: number;
   readonly to: number;
-  /** The newest end time among runs that were appended without an advance. */
+  /** The newest end time among runs that were appended without moving the archive's cursor. */
   readonly endedMs?: number;
   readonly gap?: Gap | undefined;
 };
