@@ -1,11 +1,11 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { execution, SingleNode, withCoordinatorHandlers } from '../single-node.fixture.js';
 import { withEndListed } from '../store/ended-runs.js';
-import { doneKey, KEYS, lastPartOf } from '../store/keys.js';
+import { doneKey, endedKey, KEYS, lastPartOf } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { executionIn } from '../store/stored-execution.js';
 import { isRememberedKey } from './remembered-key.js';
@@ -16,15 +16,16 @@ const NOW_MS = 100_000_000;
 const MINUTE_MS = 60_000;
 
 class History extends SingleNode {
-  readonly #reads: { scans: number; markers: number };
+  readonly #reads: { scans: number; markers: number; deletions: number };
 
   constructor(options: Partial<SchedulerOptions>) {
-    const reads = { scans: 0, markers: 0 };
+    const reads = { scans: 0, markers: 0, deletions: 0 };
     const counting = withCoordinatorHandlers(raftCoordinator, (handle, context, message) => {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
       if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) reads.scans++;
       const { then = [] } = message as { then?: readonly Operation[] };
       if (context.sender.endsWith(RETENTION_ACTOR)) reads.markers += then.filter(({ kind }) => kind === 'put').length;
+      for (const change of then) if (change.kind === 'txn') reads.deletions += change.then.length - 1;
       handle(context);
     });
     super(counting, {
@@ -44,10 +45,17 @@ class History extends SingleNode {
   /** Runs retention, and returns whether it read the runs themselves. */
   prune(minutesLater = 0, leader = 'first'): boolean {
     this.#reads.scans = 0;
-    const request = { guard: isAbsent(leader), nowMs: NOW_MS + minutesLater * MINUTE_MS, readsIndex: true };
-    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', includesRollouts: true, ...request } as Message);
+    this.requestPrune(minutesLater, leader);
     this.passMs(200, 5);
     return this.#reads.scans > 0;
+  }
+  requestPrune(minutesLater = 0, leader = 'first'): void {
+    const request = { guard: isAbsent(leader), nowMs: NOW_MS + minutesLater * MINUTE_MS, readsIndex: true };
+    this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', includesRollouts: true, ...request } as Message);
+  }
+  /** Counts the deletions of listed runs that have been sent to the store. */
+  get runsDeleted(): number {
+    return this.#reads.deletions;
   }
   get markersWritten(): number {
     return this.#reads.markers;
@@ -135,4 +143,35 @@ it('runs whose markers would exceed dedupeKeyCount are deleted without one', () 
   history.prune();
   expect(history.ids()).toEqual(['a~10', 'a~20', 'a~30']);
   expect(history.markersWritten).toBe(2);
+});
+
+describe('with 20,000 expired runs, listed 20 to an entry', () => {
+  /** The number of runs that each disk write deletes, if the disk is synced every `syncMs`. */
+  function deletedPerWrite(syncMs: number): readonly number[] {
+    const history = new History({ retentionMs: MINUTE_MS });
+    const finishedMs = NOW_MS - 2 * MINUTE_MS;
+    for (let entry = 0; entry < 1_000; entry++) {
+      const ids = Array.from({ length: 20 }, (_, n) => `a=${entry}.${n}`);
+      const listing = put(endedKey(finishedMs, ids[0]!), ids.map((id) => `1 ${id}\n`).join(''));
+      history.write([...ids.map((id) => put(doneKey(id), '')), listing]);
+    }
+    history.requestPrune();
+    const counts = [history.runsDeleted];
+    while (history.runsDeleted < 20_000 && counts.length < 1_000) {
+      const before = history.runsDeleted;
+      history.passMs(syncMs, syncMs);
+      counts.push(history.runsDeleted - before);
+    }
+    history.passMs(syncMs, syncMs);
+    expect(history.ids()).toEqual([]);
+    return counts;
+  }
+
+  it('a node with fast writes deletes 100 at a time, so that tasks are not delayed', () => {
+    expect(Math.max(...deletedPerWrite(1))).toBe(100);
+  });
+
+  it('a node with slow writes still deletes 15,000 a second', () => {
+    expect(20_000 / ((deletedPerWrite(40).length * 40) / 1000)).toBeGreaterThan(15_000);
+  });
 });

@@ -6,12 +6,6 @@ import { isToBeRemembered } from './remembered-key.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
 
 /**
- * The maximum number of index entries that one transaction removes. An entry lists up to 20 runs, and deleting them
- * blocks the event loop of every member.
- */
-export const ENTRIES_PER_BATCH = 25;
-
-/**
  * Builds the operation that deletes an entry of the index of finished runs, and the runs that it lists. `leavesRuns` is
  * true if some of them need a dedupe marker. Those runs stay for the scan of `done/`, which writes the markers. Without
  * `needsMarkers`, all runs are deleted.

@@ -1,6 +1,9 @@
+import type { Operation } from '../../protocols/coordinator/index.js';
+
 /*
- * Processing a page blocks the event loop for about 7 µs per record, so pages are small while the node and its store
- * are idle. On a busy node pages are large, because small pages could not keep up with the rate at which runs finish.
+ * Reading a record blocks the event loop for about 7 µs, and deleting it blocks every member for about 15 µs. Retention
+ * therefore takes small steps while the node and its store are idle. On a busy node the steps are large, because small
+ * ones could not keep up with the rate at which runs finish.
  */
 
 const PAUSE_MS_MIN = 5;
@@ -20,4 +23,33 @@ export function pauseAfterMs(records: number): number {
 /** Returns the maximum size of the next page. `lateMs`, the wait for the last page, indicates how busy the node is. */
 export function longestPage(lateMs: number): number {
   return Math.max(PAUSE_MS_MIN * READ_PER_MS, Math.floor(lateMs * READ_PER_LATE_MS));
+}
+
+/** A transaction is full at this many operations, nested ones included. */
+const BATCH_OPERATIONS = 100;
+/** The deletion rate that retention keeps up when writes are slow. It is about twice the rate at which runs can finish. */
+const DELETED_PER_MS = 24;
+const BATCHES_MAX = 50;
+
+/** Returns how many transactions to send together, given how long the previous ones took. */
+export function batchesAfter(waitedMs: number): number {
+  return Math.min(BATCHES_MAX, Math.max(1, Math.ceil((waitedMs * DELETED_PER_MS) / BATCH_OPERATIONS)));
+}
+
+export function fillsBatch(changes: readonly Operation[]): boolean {
+  return indexThatFillsBatch(changes) >= 0;
+}
+
+/** The number of changes that go into the next transaction. */
+export function batchLength(changes: readonly Operation[]): number {
+  const last = indexThatFillsBatch(changes);
+  return last < 0 ? changes.length : last + 1;
+}
+
+function indexThatFillsBatch(changes: readonly Operation[]): number {
+  let operations = 0;
+  return changes.findIndex((change) => {
+    operations += change.kind === 'txn' ? 1 + change.then.length : 1;
+    return operations >= BATCH_OPERATIONS;
+  });
 }

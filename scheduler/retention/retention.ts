@@ -39,8 +39,8 @@ import { forgottenMs, isRememberedKey, isToBeRemembered, rememberedKey } from '.
 import { assert } from '../../runtime/assert.js';
 import { newReminder, remindPlanner, scanFinished, startReminder, storeChanged, type Reminder } from './reminder.js';
 import { endedRunsIn, retainedBytesOf } from '../store/ended-runs.js';
-import { ENTRIES_PER_BATCH, removalOfListed } from './listed-runs.js';
-import { longestPage, pauseAfterMs } from './pace.js';
+import { removalOfListed } from './listed-runs.js';
+import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
 import { noteExpiry, RECORDS, type Records, type Round } from './round.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
 import { observed } from '../observations.js';
@@ -95,12 +95,6 @@ interface RetentionState {
   pruned: PrunedRuns;
 }
 
-const BATCH_SIZE = 100;
-/**
- * Maximum number of transactions in flight. With only one, runs could finish faster than they are deleted, because each
- * transaction waits for a disk write.
- */
-const IN_FLIGHT_MAX = 10;
 /** Under heavy load, retention tolerates this fraction of excess finished runs before it starts an extra scan. */
 const SURPLUS_UNDER_LOAD = 1 / 4;
 /**
@@ -178,7 +172,7 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
   const keyedMs = startOfNewest(sampleBefore(state.keyed, executionsMs), state.options.dedupeKeyCount);
   const from = { executionsMs, keysMs, keyedMs };
   const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
-  const changing = { changes: [], transactionsInFlight: 0, hasFailed: false };
+  const changing = { changes: [], transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
   const round: Round = {
     of,
     guard,
@@ -201,12 +195,12 @@ function startRound(context: RetentionContext, state: RetentionState, start: Rou
 /** Sends the pending writes if they fill a batch or the scan is finished. Otherwise reads the next page. */
 function proceed(context: RetentionContext, state: RetentionState, round: Round): void {
   const { changes, reading } = round;
-  if (reading !== undefined && changes.length < batchSizeOf(round)) return readAfterPause(context, state, round);
+  if (reading !== undefined && !fillsBatch(changes)) return readAfterPause(context, state, round);
   if (changes.length === 0) return endRound(context, state, round);
   if (round.archive === 'unasked') return askArchive(context, round);
   round.waitsSinceMs = context.nowMs();
   do changeBatch(context, state, round);
-  while (changes.length >= batchSizeOf(round) && round.transactionsInFlight < IN_FLIGHT_MAX);
+  while (fillsBatch(changes) && round.transactionsInFlight < round.transactionsMax);
 }
 
 /** Lets the archive read the finished runs before any is deleted. */
@@ -216,16 +210,12 @@ function askArchive(context: RetentionContext, round: Round): void {
   context.setTimer('archive', ARCHIVE_TIMEOUT_MS, { type: 'archive-ready' });
 }
 
-function batchSizeOf({ readsIndex }: Round): number {
-  return readsIndex ? ENTRIES_PER_BATCH : BATCH_SIZE;
-}
-
 function changeBatch(context: RetentionContext, state: RetentionState, round: Round): void {
   const { of, guard, changes } = round;
   round.transactionsInFlight++;
   // The gossip coordinator does not support nested transactions.
   const flatUpTo = state.options.assigns ? -1 : changes.findIndex(({ kind }) => kind === 'txn');
-  const then = changes.splice(0, flatUpTo < 0 ? batchSizeOf(round) : Math.min(Math.max(flatUpTo, 1), BATCH_SIZE));
+  const then = changes.splice(0, Math.min(batchLength(changes), flatUpTo < 0 ? Infinity : Math.max(flatUpTo, 1)));
   const [inner] = then;
   // `includesRollouts` stands for cluster version 12.
   const noted = round.archive === 'ready' && round.includesRollouts ? [put(KEYS.pruned, state.pruned)] : [];
@@ -293,6 +283,7 @@ function onStore(context: RetentionContext, state: RetentionState, event: StoreE
   if (kind === 'page') return pageSettled(context, state, round, settled);
   round.hasFailed ||= settled.kind === 'failed' || (kind === 'change' && settled.kind === 'lost');
   if (--round.transactionsInFlight > 0) return;
+  round.transactionsMax = batchesAfter(context.nowMs() - round.waitsSinceMs);
   if (round.hasFailed) state.rounds.delete(of);
   else proceed(context, state, round);
 }

@@ -45,6 +45,8 @@ export type Round = {
   /** The writes that have not been sent yet. */
   changes: Operation[];
   transactionsInFlight: number;
+  /** How many transactions may be sent together. See `batchesAfter`. */
+  transactionsMax: number;
   /** True if the planner lost its leadership or the store failed. The next request starts a new scan. */
   hasFailed: boolean;
   readonly kept: { readonly [K in keyof Bounds]: AgeSample };

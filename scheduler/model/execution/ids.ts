@@ -62,8 +62,8 @@ export function stepTaskId(taskId: string, stepId: string): string {
 
 /** For a step, the id of its workflow run. Any other id is returned unchanged. */
 export function runIdOf(executionId: string): string {
-  const [runId = ''] = executionId.split('+', 1);
-  return runId;
+  const end = executionId.indexOf('+');
+  return end < 0 ? executionId : executionId.slice(0, end);
 }
 
 const DECLARED_PREFIX = 'definition-';
