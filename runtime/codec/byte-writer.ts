@@ -1,4 +1,4 @@
-const FIRST_BYTES = 16 * 1024;
+const FIRST_BYTES = 1024;
 /** A buffer that has grown beyond this size is released after use. */
 const KEPT_BYTES = 1024 * 1024;
 /** If at least this fraction of the buffer is used, the buffer itself is returned to the caller instead of a copy. */

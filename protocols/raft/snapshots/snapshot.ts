@@ -15,8 +15,7 @@ export function makeSnapshot(
   head: Omit<SnapshotHead, 'size' | 'session'>,
 ): Snapshot {
   const plain = { machine: (machine.toImage ?? stateToPlain)(replica.machine), ...imageWithoutMachine(replica) };
-  // Copy the bytes, because the codec returns a view of a larger buffer.
-  const image = new RecordCodec().encodePlain(plain).slice();
+  const image = new RecordCodec().encodePlain(plain);
   // On Node 20, a spread followed by new fields creates new hidden classes on every call.
   return { head: Object.assign({}, head, { size: image.length, session: sessionOf(head, digestOf(image)) }), image };
 }

@@ -1,4 +1,4 @@
-import { assert } from '../../assert.js';
+import { AssertionFailure } from '../../assert.js';
 
 /** Valid `Disk` file names. They cannot escape the directory or be hidden files. */
 const FILE_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
@@ -9,8 +9,9 @@ export function isFileName(name: string): boolean {
 
 /** File names come from code, so an invalid one is a bug. */
 export function assertFileName(name: string): void {
+  if (isFileName(name)) return;
   const rule = 'use up to 128 letters, digits, ".", "_" or "-", starting with a letter or digit';
-  assert(FILE_NAME.test(name), `${JSON.stringify(name)} is not a valid file name: ${rule}`);
+  throw new AssertionFailure(`${JSON.stringify(name)} is not a valid file name: ${rule}`);
 }
 
 /** A `.tmp` file is never read. It is committed by renaming it. */
