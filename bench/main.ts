@@ -35,6 +35,16 @@ const TITLES: Readonly<Record<string, string>> = {
 
 const PLACEMENTS = 'placements';
 
+const HELP = `Measures the simulator and the checkers. Name sections to run only those:
+${[...Object.keys(SECTIONS), PLACEMENTS].join(', ')}.
+
+  --against BUILD  a commit or a built clone for the release section; may be repeated (default: ${LAST_RELEASE})
+  --rounds N       alternating rounds in the release section (default: 3)
+  --seeds N        seeds of \`hunt raft\` in the release section; scheduler-raft gets a fifth (default: 100)
+  --json           print one JSON document
+
+The benchmarks exploration, papers and connectivity run only if they are the first argument.`;
+
 async function measurePlacements(log: Log): Promise<readonly PlacementFigures[]> {
   const measured: PlacementFigures[] = [];
   for (const work of [0, 1_000, 3_000, 10_000, 30_000, 100_000]) {
@@ -98,12 +108,14 @@ async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     options: {
       json: { type: 'boolean', default: false },
+      help: { type: 'boolean', short: 'h', default: false },
       against: { type: 'string', multiple: true, default: [LAST_RELEASE] },
       rounds: { type: 'string', default: '3' },
       seeds: { type: 'string', default: '100' },
     },
     allowPositionals: true,
   });
+  if (values.help) return console.log(HELP);
   const asked = sectionsAsked(positionals);
   const [rounds = 0] = wholeNumbers('rounds', values.rounds, 1, 99);
   const [seeds = 0] = wholeNumbers('seeds', values.seeds, 1, 10_000);
