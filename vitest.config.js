@@ -18,7 +18,8 @@ const EXAMPLES = 'examples/[0-9]*/*.test.ts';
 const LAYERS = [
   { name: 'node', include: ['**/*.node.test.ts'], isolate: false },
   { name: 'isolated', include: ['**/*.isolated.test.ts', EXAMPLES], isolate: true },
-  { name: 'sim', include: ['**/*.sim.test.ts'], isolate: false },
+  // Simulations make mostly short-lived objects, which a larger young generation collects more cheaply.
+  { name: 'sim', include: ['**/*.sim.test.ts'], isolate: false, execArgv: ['--max-semi-space-size=64'] },
   {
     name: 'unit',
     include: ['**/*.test.ts'],

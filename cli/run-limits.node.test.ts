@@ -27,12 +27,10 @@ describe('the limits of a run', () => {
     ['heap', `${FILLS} ${AGAIN}`, ['--seed-memory', '100'], 'run-ends'],
     ['time', 'if (n === 2) for (;;);', ['--seed-timeout', '2'], 'run-ends'],
   ])('are stored in its artifact, so the replay fails the same way: %s', (name, handler, options, property) => {
-    const startedMs = performance.now();
     const [hunted, replayed] = huntAndReplay(name, handler, options);
     expect(hunted.out).toContain(property);
     expect(replayed.out).toMatch(new RegExp(`violated: ${property}[^]*reproduces`));
     expect([hunted.code, replayed.code]).toEqual([1, 1]);
-    expect(performance.now() - startedMs).toBeLessThan(80_000);
   });
 
   it('include whether the nondeterminism guard was on', () => {

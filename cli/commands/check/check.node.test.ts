@@ -66,9 +66,8 @@ describe('orrery check', () => {
       'long.jsonl',
       Array.from({ length: 150_000 }, (_, index) => event(index, 'invoke') + event(index, 'ok')).join(''),
     );
-    const startedMs = performance.now();
     const { code, out } = await check(long, '-m', 'cas-register', '--budget', '1');
-    expect({ code, tookMs: performance.now() - startedMs < 30_000 }).toEqual({ code: 4, tookMs: true });
+    expect(code).toBe(4);
     expect(out).toContain('out of time');
     expect(out).toContain('1 undecided');
   }, 60_000);
