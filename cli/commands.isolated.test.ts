@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { InspectorClient } from './inspector-client.fixture.js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { sized } from '../checks/vitest/long-run.fixture.js';
 import { runHere, type EndedCommand } from '../dist/cli/command-line.fixture.js';
 import { huntDocument } from './commands/hunt/document.fixture.js';
 
@@ -309,6 +310,8 @@ describe('nondeterminism', () => {
     expect(stdout).toMatch(place);
     // Some of these seeds also violate a property, but nondeterminism takes precedence.
     expect(code).toBe(3);
+    // The other ways to run a seed share the guard, so `npm test` tries them with one synchronous and one asynchronous escape.
+    if (!sized(['Date.now()', 'a promise'].includes(what), true)) return;
     const threads = await orrery('hunt', file, '--seeds', '1', '--placement', 'threads');
     expect(threads.stdout).toMatch(place);
     expect(threads.code).toBe(3);
@@ -320,7 +323,7 @@ describe('nondeterminism', () => {
 
   it('that the guard misses is found by the second run, with the first differing step', async () => {
     const leaking = userScenario('leaking', 'context.observe({ type: "called", times: ++calls });', '');
-    const hunted = await orrery('hunt', leaking, '--seeds', '1..3');
+    const hunted = await orrery('hunt', leaking, '--seeds', '1..3', '--workers', '1');
     expect(hunted.stdout).toMatch(
       /run twice, the seed gave the fingerprints [0-9a-f]{16} and [0-9a-f]{16}: an earlier run in the same process left state/,
     );
@@ -328,10 +331,10 @@ describe('nondeterminism', () => {
     const verified = await orrery('replay', leaking, '--seed', '1', '--verify');
     expect(verified.stdout).toContain('first difference: step n1:1');
     expect(verified.code).toBe(3);
-    expect((await orrery('hunt', leaking, '--seeds', '2..2')).code).toBe(3);
-    expect((await orrery('hunt', leaking, '--seeds', '2..2', '--no-verify')).code).toBe(0);
+    expect((await orrery('hunt', leaking, '--seeds', '2..2', '--workers', '1')).code).toBe(3);
+    expect((await orrery('hunt', leaking, '--seeds', '2..2', '--workers', '1', '--no-verify')).code).toBe(0);
     // Without --verify, only every tenth seed is run twice.
-    expect((await orrery('hunt', userScenario('sound', '', ''), '--seeds', '12', '--verify')).code).toBe(0);
+    expect((await orrery('hunt', userScenario('sound', '', ''), '--seeds', sized('3', '12'), '--verify')).code).toBe(0);
   });
 });
 

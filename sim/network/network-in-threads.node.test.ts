@@ -64,9 +64,14 @@ it('all network faults combined behave the same in threads as inline', async () 
 
 it.each([
   ['clog', 'reset'],
-  ['clog', 'half-open'],
-  ['hold', 'reset'],
   ['hold', 'half-open'],
+  ...sized(
+    [],
+    [
+      ['clog', 'half-open'],
+      ['hold', 'reset'],
+    ],
+  ),
 ])('if a %s ends when a %s starts, the held messages are lost in every placement', async (keeping, breaking) => {
   // One fault ends at the instant when the other starts. Try both orders.
   for (const [first, second] of [[keeping, breaking] as const, [breaking, keeping] as const]) {

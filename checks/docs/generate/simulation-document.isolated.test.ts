@@ -26,7 +26,7 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'docs/simulation/tutorial.md': [
     /movedOnce at step \w+:\d+/,
     /\tparameters\nslow-disk-\d+\t.*\ncrash-\d+\t.*\n {2}movedOnce/,
-    /\nok transfers: 400 seeds/,
+    /\nok transfers: 200 seeds/,
     /reproduces/,
   ],
   'docs/simulation/actors.md': [],

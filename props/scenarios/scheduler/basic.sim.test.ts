@@ -71,7 +71,8 @@ describe.each(scenarios.map((scenario) => [scenario.name, scenario] as const))('
     expect(unreached(results)).toEqual([]);
   });
 
-  test('runs the tasks of a definitions file', () => {
+  // The test of `orrery compare` runs this file on the other coordinators.
+  test('runs the tasks of a definitions file', { tags: scenario === schedulerEtcdScenario ? [] : ['long'] }, () => {
     const tasks = readDefinitionsFile('examples/tasks.yaml', calendar);
     const result = run(scenario, 1, { tasks, copies: 2 });
     expect(result.violations).toEqual([]);
