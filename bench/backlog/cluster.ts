@@ -16,16 +16,13 @@ export interface ClusterPlan {
   readonly nodes: number;
   /** The number of tasks to prefetch, summed over all members. */
   readonly prefetch: number;
-  /** Extra input bytes for each waiting task. */
-  readonly inputBytes: number;
 }
 
 const STORE = 'store';
 const SLOTS = 48;
 /**
- * The value of Raft's `maxStateBytes` when `--input-bytes` is given. The default limit assumes that the state takes
- * much more space on the heap than in a snapshot. Long input strings take about the same space in both, so a higher
- * limit is safe.
+ * Raft's `maxStateBytes`. With a 4 GB heap, the default is too low for large inputs, and for a million runs with a limit
+ * and a fairness key plus two minutes of finished runs. Waiting runs stay outside the heap, so a higher limit is safe here.
  */
 const STATE_BYTES = 1_500_000_000;
 /** The flags that docs/operating/cluster.md recommends. */
@@ -58,12 +55,12 @@ export class Cluster {
     return { kill: () => etcd.kill(), start: () => etcd.start().then(() => etcd.untilHealthy()) };
   }
 
-  async start({ coordinator, nodes: memberCount, prefetch, inputBytes }: ClusterPlan): Promise<void> {
+  async start({ coordinator, nodes: memberCount, prefetch }: ClusterPlan): Promise<void> {
     if (coordinator === 'etcd')
       this.#etcd = await startEtcd({ folder: join(this.#directory, 'etcd'), flags: ETCD_FLAGS });
     const stores = coordinator === 'lease' ? [STORE] : [];
     const etcd = this.#etcd && { endpoints: this.#etcd.endpoints };
-    const coordinatorOptions = coordinator === 'raft' && inputBytes > 0 ? { maxStateBytes: STATE_BYTES } : undefined;
+    const coordinatorOptions = coordinator === 'raft' ? { maxStateBytes: STATE_BYTES } : undefined;
     const work = { slots: SLOTS / memberCount, prefetch: Math.floor(prefetch / memberCount) };
     const shared = { cluster: 'backlog', coordinator, coordinatorOptions, stores, etcd, ...work };
     const ids = [...Array.from({ length: memberCount }, (_, n) => `n${n + 1}`), ...stores];

@@ -7,6 +7,8 @@ export interface Plan extends ClusterPlan {
   /** The backlog sizes, in ascending order. */
   readonly pending: readonly number[];
   readonly waiting: Waiting;
+  /** Extra input bytes for each waiting task. */
+  readonly inputBytes: number;
   /**
    * How many seconds to measure for: first without a backlog, then for each backlog size. If the list has too few
    * values, the last one is reused.
