@@ -27,10 +27,12 @@ export interface Store {
    */
   readonly entries: Map<string, KeyValue>;
   /**
-   * The entries that are kept in encoded chunks (pages), in key order and without overlap. `entries.ts` reads the pages
+   * The entries that are kept in encoded chunks (pages), by last key. Pages do not overlap. `entries.ts` reads the pages
    * together with `entries`.
    */
-  readonly pages: Page[];
+  readonly pages: Map<string, Page>;
+  /** The keys of `pages`. */
+  readonly pageEnds: SortedKeys;
   /** The total number of entries in pages. */
   pagedCount: number;
   /** Superseded versions by key, oldest first; no list is empty. */
@@ -130,7 +132,8 @@ export function emptyStore(limits: Partial<StoreLimits> = {}): Store {
     compactedRevision: 0,
     keys: emptyKeys(),
     entries: new Map(),
-    pages: [],
+    pages: new Map(),
+    pageEnds: emptyKeys(),
     pagedCount: 0,
     past: new Map(),
     pastKeys: emptyKeys(),

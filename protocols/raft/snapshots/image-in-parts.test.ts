@@ -81,8 +81,8 @@ describe('the snapshot of a paged store', () => {
     const leader = leaderWithSnapshot();
     for (const member of [leader, leader.crashed()]) {
       const { pages } = storeOf(member);
-      expect(pages.length).toBeGreaterThan(2);
-      for (const { bytes } of pages) expect(member.state.snapshot?.parts?.includes(bytes)).toBe(true);
+      expect(pages.size).toBeGreaterThan(2);
+      for (const { bytes } of pages.values()) expect(member.state.snapshot?.parts?.includes(bytes)).toBe(true);
       expect(imageOfStore(storeOf(member))).toEqual(imageOfStore(storeOf(leader)));
     }
   });

@@ -102,7 +102,7 @@ it.each([
     head,
   );
   const replica = replicaOf(machine, snapshot)!;
-  expect((replica.machine as Store).pages).toHaveLength(pages);
+  expect((replica.machine as Store).pages.size).toBe(pages);
   const started = machine.inParts!.begin(replica.machine as Store);
   const writing = startImage(
     started.image,

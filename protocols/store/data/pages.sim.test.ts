@@ -14,6 +14,7 @@ import {
   type Store,
   type StoreCommand,
 } from '../index.js';
+import { entryOf } from './entries.js';
 import { addPage, decodePage, PAGE_BYTES, pageOf } from './pages.js';
 import type { Page } from '../store.js';
 
@@ -103,12 +104,12 @@ it('gives the same results and snapshots as a store without pages', () => {
 it('keeps unchanged entries as pages despite scans and inserts between them', () => {
   const store = filled(1);
   takeSnapshot(store);
-  const before = [...store.pages];
+  const before = [...store.pages.values()];
   readStore(store, [{ kind: 'range', prefix: '', limit: 0 }]);
   applyCommand(store, txn(put(keyOf(101), 'light')));
   expect([...store.entries.keys()]).toEqual([keyOf(101)]);
   takeSnapshot(store);
-  expect(before.filter((page) => !store.pages.includes(page))).toHaveLength(1);
+  expect(before.filter((page) => store.pages.get(page.lastKey) !== page)).toHaveLength(1);
   expect(store.entries.size).toBe(0);
 });
 
@@ -122,3 +123,10 @@ it.each([[['a', 'b\ufffd', 'b\ufffd']], [['a', 'b\ufffd', 'b\ue000']]])(
     expect(store.keys.blocks.flat()).toEqual([...new Set(keys)].sort());
   },
 );
+
+it('keeps two old pages whose last keys were encoded as the same key', () => {
+  const store = emptyStore();
+  const fields = { value: '', createRevision: 1, modRevision: 1, version: 1, leaseId: '' };
+  for (const keys of [['a', 'b\ufffd'], ['b\ufffd']]) addPage(store, pageOf(keys.map((key) => ({ key, ...fields }))));
+  expect(entryOf(store, 'a')).toMatchObject({ key: 'a' });
+});

@@ -4,7 +4,17 @@ import type { KeyValue } from '../../coordinator/index.js';
 import { packEntry, unpackEntry, type PackedEntry } from '../packing/packed-entry.js';
 import { skimPage } from '../packing/skimmed-page.js';
 import { plainSizeBytes } from '../../../runtime/schema/plain-value.js';
-import { addKey, addKeys, isWithin, leastOf, removeKeys, type Span } from './sorted-keys.js';
+import {
+  addKey,
+  addKeys,
+  firstKeyFrom,
+  isWithin,
+  keysFrom,
+  leastOf,
+  removeKey,
+  removeKeys,
+  type Span,
+} from './sorted-keys.js';
 import type { Page, Store } from '../store.js';
 
 /*
@@ -70,7 +80,11 @@ export function decodePage({ bytes }: Page): KeyValue[] {
 
 /** Adds a page whose entries are not yet in the store. */
 export function addPage(store: Store, page: Page): void {
-  store.pages.splice(pageIndexFrom(store, page.firstKey), 0, page);
+  // Two pages of an earlier release can end in the same key. See `openPage`.
+  const clashing = store.pages.get(page.lastKey);
+  if (clashing !== undefined) openPage(store, clashing);
+  store.pages.set(page.lastKey, page);
+  addKey(store.pageEnds, page.lastKey);
   store.pagedCount += page.keyHashes.length;
 }
 
@@ -84,7 +98,8 @@ export function sealPage(store: Store, page: Page, entries: readonly KeyValue[])
 
 /** Decodes a page, and replaces the page in the store with the decoded entries. */
 export function openPage(store: Store, page: Page): void {
-  store.pages.splice(pageIndexFrom(store, page.firstKey), 1);
+  store.pages.delete(page.lastKey);
+  removeKey(store.pageEnds, page.lastKey);
   store.pagedCount -= page.keyHashes.length;
   const entries = decodePage(page);
   const keys = copyString(entries.map(({ key }) => key));
@@ -99,7 +114,8 @@ export function openPage(store: Store, page: Page): void {
 
 /** Returns the first page with a key at or after `key`. */
 export function pageFrom(store: Store, key: string): Page | undefined {
-  return store.pages[pageIndexFrom(store, key)];
+  const lastKey = firstKeyFrom(store.pageEnds, key);
+  return lastKey === undefined ? undefined : store.pages.get(lastKey);
 }
 
 /** Returns the page that holds a key. A rare hash collision can give a false positive. */
@@ -111,8 +127,8 @@ export function pageWith(store: Store, key: string): Page | undefined {
 /** The pages that may hold keys in the given range, in order. */
 export function* pagesWithin(store: Store, span: Span): Generator<Page> {
   const least = leastOf(span);
-  for (let index = pageIndexFrom(store, least); index < store.pages.length; index++) {
-    const page = store.pages[index]!;
+  for (const lastKey of keysFrom(store.pageEnds, least)) {
+    const page = store.pages.get(lastKey)!;
     if (page.firstKey >= least && !isWithin(span, page.firstKey)) return;
     yield page;
   }
@@ -120,15 +136,4 @@ export function* pagesWithin(store: Store, span: Span): Generator<Page> {
 
 export function isAllWithin(span: Span, { firstKey, lastKey }: Page): boolean {
   return isWithin(span, firstKey) && isWithin(span, lastKey);
-}
-
-function pageIndexFrom({ pages }: Store, key: string): number {
-  let low = 0;
-  let high = pages.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (pages[middle]!.lastKey < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

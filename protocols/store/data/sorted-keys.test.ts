@@ -5,7 +5,9 @@ import {
   addKeys,
   countWithin,
   emptyKeys,
+  firstKeyFrom,
   isWithin,
+  keysFrom,
   keysWithin,
   removeKey,
   removeKeys,
@@ -37,6 +39,9 @@ it('behaves like a sorted set', () => {
         });
         expect(keysWithin(keys, span)).toEqual(sorted);
         expect(keysWithin(keys, span, 3)).toEqual(sorted.slice(0, 3));
+        const later = [...model].sort().filter((key) => key >= from);
+        expect([...keysFrom(keys, from)]).toEqual(later);
+        expect(firstKeyFrom(keys, from)).toBe(later[0]);
         expect(countWithin(keys, span)).toBe(sorted.length);
         expect([...model].sort().filter((key) => isWithin(span, key))).toEqual(sorted);
         expect(keys.blocks.every((block) => block.length > 0 && block.length <= 512)).toBe(true);

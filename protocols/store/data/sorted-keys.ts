@@ -45,6 +45,22 @@ function blockOf(keys: SortedKeys, key: string): number {
   return low;
 }
 
+/** Returns the smallest key that is at least `key`. */
+export function firstKeyFrom(keys: SortedKeys, key: string): string | undefined {
+  const block = keys.blocks[blockOf(keys, key)];
+  return block?.[lowerBound(block, key)];
+}
+
+/** Yields the keys that are at least `key`, in order. The set must not change meanwhile. */
+export function* keysFrom(keys: SortedKeys, key: string): Generator<string> {
+  const first = blockOf(keys, key);
+  for (let blockIndex = first; blockIndex < keys.blocks.length; blockIndex++) {
+    const block = keys.blocks[blockIndex] as string[];
+    for (let index = blockIndex === first ? lowerBound(block, key) : 0; index < block.length; index++)
+      yield at(block, index);
+  }
+}
+
 /** Adds a key unless it is already present. */
 export function addKey(keys: SortedKeys, key: string): void {
   if (keys.blocks.length === 0) {
