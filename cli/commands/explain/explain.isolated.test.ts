@@ -52,13 +52,13 @@ describe('orrery explain', () => {
   });
 
   it('prints one row per event with --brief', async () => {
-    const { stdout } = await orrery('explain', 'small.json', '--brief');
+    const { stdout } = await orrery('explain', artifact, '--brief');
     expect(stdout).toMatch(/account observes moved [^]*: crash on \w+[^]*! \w+\/account observes moved .*\nUse --full/);
     expect(stdout.split('\n').length).toBeLessThanOrEqual(31);
   });
 
   it('writes the explanation as JSON', async () => {
-    const { stdout } = await orrery('explain', 'small.json', '--budget-s', '20', '--json', '-');
+    const { stdout } = await orrery('explain', artifact, '--budget-s', '20', '--json', '-');
     const { story, violation } = explained.parse(JSON.parse(stdout));
     expect(story.length).toBeLessThanOrEqual(20);
     expect(story).toContainEqual(
