@@ -310,7 +310,7 @@ describe('nondeterminism', () => {
     expect(stdout).toMatch(place);
     // Some of these seeds also violate a property, but nondeterminism takes precedence.
     expect(code).toBe(3);
-    // The other ways to run a seed share the guard, so `npm test` tries them with one synchronous and one asynchronous escape.
+    // Threads and replays use the same guard. `npm test` checks them for two of these calls, and `test:long` for all.
     if (!sized(['Date.now()', 'a promise'].includes(what), true)) return;
     const threads = await orrery('hunt', file, '--seeds', '1', '--placement', 'threads');
     expect(threads.stdout).toMatch(place);
