@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { VERSION_12 } from '../../scheduler/model/index.js';
+import { NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { generateToken, hashOf, writeTokenList } from '../../service/http/access/token-list.js';
 import { Cluster, MAIN } from '../../testing/cluster/cluster.js';
 import { freePort } from '../../testing/cluster/free-port.js';
@@ -45,7 +45,7 @@ export class ServedCluster {
 
   /** Waits until all members are serving. */
   leader(): Promise<string> {
-    return this.processes.untilServing(VERSION_12);
+    return this.processes.untilServing(NEWEST_VERSION);
   }
 
   /** Runs a trial and prints its problems. Keeps the logs and sets the exit code if there are any. */

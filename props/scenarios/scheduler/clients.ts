@@ -1,6 +1,5 @@
 import type { Random } from '../../../runtime/ports.js';
 import { UPGRADER_ACTOR } from '../../../scheduler/upgrade/index.js';
-import { NEWEST_VERSION } from '../../../scheduler/model/index.js';
 import type { Scenario, Setup } from '../../../sim/index.js';
 import { simulatedProperties } from '../../scheduler/index.js';
 import { withListProperties } from '../../scheduler/clients/listings.js';
@@ -69,7 +68,7 @@ function setup(random: Random, idle: Setup, newest: Cluster): Setup {
     ...drawQueries(random, cluster, commands),
     ...drawAdministration(random, cluster),
   ]);
-  if (version === 'old') return withParams(busy, { newestVersion: pick(random, [1, 1, 3, 6, 9, NEWEST_VERSION - 1]) });
+  if (version === 'old') return withParams(busy, { newestVersion: pick(random, [1, 1, 3, 6, 9, 11, 12]) });
   return version === 'late' ? upgradingLate(random, busy, cluster) : busy;
 }
 
