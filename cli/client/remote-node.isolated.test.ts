@@ -2,7 +2,7 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { readBackupFile } from '../../service/backup/backup-file.js';
 import { hasPrograms } from '../../service/etcd/etcd-cluster.fixture.js';
-import type { Role } from '../../service/control/roles.js';
+import type { Role } from '../../service/client/roles.js';
 import { ServedNode, tokenOf } from '../../service/http/served-node.fixture.js';
 import { runHere } from '../command-line.fixture.js';
 import { remoteNode } from './remote-node.js';

@@ -21,27 +21,12 @@ import { isTracing } from '../tracing/spans.js';
 import { list, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
 import { REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
+import { isWrite, rowOf } from './request-table.js';
 import { askTraced } from './traced-request.js';
 
 /** The delay before a retry when the cluster is unavailable and the request definitely had no effect. */
 const RETRY_MS = 200;
 const OUTAGE_POLL_MS = 500;
-
-const READ_ONLY: ReadonlySet<Waiting['request']['type']> = new Set([
-  'show',
-  'list',
-  'read-journal',
-  'read-inbox',
-  'schedules',
-  'ticks',
-  'quotas',
-  'paused-tasks',
-  'outbox-rows',
-  'workers',
-  'rollouts',
-  'instances',
-  'choose-instance',
-]);
 
 export type { RequestFailure, SchedulerReply };
 
@@ -230,7 +215,9 @@ export class SchedulerClient {
 
   #fail(questionId: number, reason: string): void {
     const waiting = this.#take(questionId);
-    waiting?.reply(failure(reason, !READ_ONLY.has(waiting.request.type)));
+    if (waiting === undefined) return;
+    const { type } = waiting.request;
+    waiting.reply(failure(reason, type === 'submit-many' || isWrite(rowOf(type).kind)));
   }
 
   #take(questionId: number): Waiting | undefined {

@@ -3,19 +3,14 @@ import { z } from 'zod';
 import { isNodeId } from '../../runtime/actor/address.js';
 import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import {
-  LAST_TICKS_MAX,
   registrationType,
-  SCHEDULE_CHANGES,
   signalType,
-  TASK_CHANGES,
-  VERSION_CHANGES,
   type Registration,
   type SchedulerAnswer,
   type Signal,
 } from '../../scheduler/requests/index.js';
 import {
   BALANCINGS,
-  EXECUTION_STATES,
   FULL_ID_FORM,
   HASH_KEY_LENGTH,
   ID_FORM,
@@ -35,11 +30,11 @@ import {
 import { issueMessage } from '../parsing/issue-message.js';
 import { isCursor } from '../run-logs/cursor.js';
 import { LOG_LIMITS, type LogPage } from '../run-logs/lines.js';
-import { ANY_ROLE, FOLLOWS_RUNS, SUBMITS_RUNS, type NeededRole } from './roles.js';
+import { REQUESTS, rowOf, type FieldTypes, type Verb } from '../client/request-table.js';
 import { decodeLine } from './wire.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
-import { TASK_ORDERS, type TaskStatsPage, type WithGaps } from '../client/node-archive.js';
+import type { TaskStatsPage, WithGaps } from '../client/node-archive.js';
 import type { Listed } from '../client/run-search.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
@@ -59,6 +54,12 @@ const task = checkedBy<TaskDefinition>(taskDefinitionType, 'task');
 const registration = checkedBy<Registration>(registrationType, 'registration');
 const signal = checkedBy<Signal>(signalType, 'signal');
 const plain = z.custom<Plain>((value) => findNotPlain(value, 'input') === undefined, 'must be plain JSON data');
+const requestId = z.union([z.int(), z.string().max(100)]);
+const absolutePath = z.string().min(1).max(4096).refine(isAbsolute, 'must be an absolute path');
+const trace = z
+  .looseObject({})
+  .transform(traceIn)
+  .pipe(z.custom<TraceHeaders>(Boolean, 'has no well-formed traceparent or baggage'));
 const simpleId = z.string().refine(isTaskId, ID_FORM);
 
 export const nodeName = z.string().refine(isNodeId, 'not a valid node name');
@@ -110,158 +111,54 @@ function checkedBy<T>(type: { check(value: unknown, name: string): string | unde
   });
 }
 
-function request<Verb extends string, Fields extends z.ZodRawShape>(verb: Verb, fields: Fields) {
-  return z.strictObject({ id: z.union([z.int(), z.string().max(100)]), verb: z.literal(verb), ...fields });
+const FIELD_TYPES: FieldTypes = {
+  z,
+  shortText,
+  simpleId,
+  taskId,
+  nodeName,
+  namespaceName,
+  absolutePath,
+  timeMs,
+  plain,
+  task,
+  trace,
+  signal,
+  registration,
+  quota,
+  searchedAttributes,
+  LOG_FIELDS,
+  SEARCH_FIELDS,
+  LISTING_FIELDS,
+  CHOICE_FIELDS,
+};
+
+type Rows = typeof REQUESTS;
+type RequestOf<Name extends Verb> = Name extends unknown
+  ? z.infer<z.ZodObject<{ id: typeof requestId; verb: z.ZodLiteral<Name> } & ReturnType<Rows[Name]['fields']>>>
+  : never;
+type ControlVerb = { [Name in Verb]: Rows[Name] extends { isStreamOnly: true } ? never : Name }[Verb];
+
+function schemaOf<Name extends Verb>(verbs: readonly Name[]): z.ZodType<RequestOf<Name>> {
+  const [first, ...others] = verbs.map((verb) =>
+    z.strictObject({ id: requestId, verb: z.literal(verb), ...rowOf(verb).fields(FIELD_TYPES) }),
+  );
+  return z.discriminatedUnion('verb', [first!, ...others]) as z.ZodType as z.ZodType<RequestOf<Name>>;
 }
 
-const controlRequest = z.discriminatedUnion('verb', [
-  request('submit', {
-    submissionId: shortText,
-    task,
-    trace: z
-      .looseObject({})
-      .transform(traceIn)
-      .pipe(z.custom<TraceHeaders>(Boolean, 'has no well-formed traceparent or baggage'))
-      .optional(),
-    keepsSchedule: z.boolean().optional(),
-    signal: signal.optional(),
-  }),
-  request('submit-row', { submissionId: shortText, task, outbox: shortText, epoch: z.int().min(0) }),
-  request('outbox-rows', { outbox: shortText, after: shortText.optional() }),
-  request('forget-rows', { outbox: shortText, rows: z.array(shortText) }),
-  request('cancel', { executionId: shortText, force: z.boolean().optional() }),
-  request('signal', { executionId: shortText, signal }),
-  request('read-journal', {
-    executionId: shortText,
-    cursor: z.strictObject({ from: z.int().min(0), size: z.int().min(1) }).optional(),
-  }),
-  request('read-inbox', { executionId: shortText, after: z.int().min(0).optional() }),
-  request('show', { executionId: shortText }),
-  request('logs', { executionId: shortText, ...LOG_FIELDS }),
-  request('list', {
-    limit: z.int().min(1).max(1000),
-    state: z.enum(EXECUTION_STATES).optional(),
-    task: taskId.optional(),
-    before: z.strictObject({ atMs: z.int(), executionId: z.string().max(300) }).optional(),
-    workflows: z.boolean().optional(),
-    namespace: namespaceName.optional(),
-    ...SEARCH_FIELDS,
-    attributes: searchedAttributes.optional(),
-    fromMs: timeMs.optional(),
-    toMs: timeMs.optional(),
-  }),
-  request('task-stats', {
-    fromMs: timeMs,
-    toMs: timeMs,
-    name: SEARCH_FIELDS.name,
-    namespace: namespaceName.optional(),
-    sort: z.enum(TASK_ORDERS),
-    limit: z.int().min(1).max(1000),
-    offset: z.int().min(0),
-  }),
-  request('schedules', {
-    limit: z.int().min(1).max(1000),
-    after: taskId.optional(),
-    task: taskId.optional(),
-    namespace: namespaceName.optional(),
-  }),
-  request('ticks', { taskId, limit: z.int().min(1).max(LAST_TICKS_MAX) }),
-  request('rollouts', { name: taskId.optional(), after: taskId.optional() }),
-  request('change-version', {
-    name: taskId,
-    version: simpleId,
-    change: z.enum(VERSION_CHANGES),
-    force: z.boolean().optional(),
-  }),
-  request('register-instance', { registration }),
-  request('deregister-instance', { service: simpleId, instance: simpleId }),
-  request('instances', LISTING_FIELDS),
-  request('choose-instance', { service: simpleId, ...CHOICE_FIELDS }),
-  request('set-quota', { namespace: namespaceName, quota }),
-  request('quotas', { namespace: namespaceName.optional(), after: namespaceName.optional() }),
-  request('workers', {}),
-  request('change-task', { name: taskId, change: z.enum(TASK_CHANGES) }),
-  request('paused-tasks', { name: taskId.optional(), namespace: namespaceName.optional(), after: taskId.optional() }),
-  request('change-schedule', { taskId, change: z.enum(SCHEDULE_CHANGES) }),
-  request('backfill-schedule', { taskId, afterMs: z.int(), endMs: z.int() }),
-  request('run-schedule', { taskId, submissionId: shortText }),
-  request('retry-run', {
-    executionId: shortText,
-    submissionId: shortText,
-    task: task.optional(),
-    input: plain.optional(),
-    inputTypes: plain.optional(),
-  }),
-  request('status', {}),
-  request('diagnose', {}),
-  request('change-members', {
-    add: nodeName.optional(),
-    remove: nodeName.optional(),
-    asLearner: z.boolean().optional(),
-  }),
-  request('hand-over', { to: nodeName.optional() }),
-  request('backup', { file: z.string().min(1).max(4096).refine(isAbsolute, 'must be an absolute path') }),
-]);
-export type ControlRequest = z.infer<typeof controlRequest>;
+const VERBS = Object.keys(REQUESTS) as readonly Verb[];
+export const CONTROL_VERBS = VERBS.filter((verb): verb is ControlVerb => rowOf(verb).isStreamOnly !== true);
+/** The schemas are built on first use. The CLI loads this file too, and needs neither. */
+let controlRequest: z.ZodType<ControlRequest> | undefined;
+let streamRequest: z.ZodType<StreamRequest> | undefined;
 
+export type ControlRequest = RequestOf<ControlVerb>;
 /** The requests of a remote application, which arrive as a stream of lines. */
-const streamRequest = z.discriminatedUnion('verb', [
-  ...controlRequest.options,
-  request('hello', {}),
-  request('result', { executionId: shortText }),
-  request('held-back', { executionId: shortText }),
-]);
-export type StreamRequest = z.infer<typeof streamRequest>;
+export type StreamRequest = RequestOf<Verb>;
 export type StreamRequestBody = WithoutId<StreamRequest>;
 
 /** The URL prefix for remote clients. A client appends the command name (`verb`) and posts its request there. */
 export const REMOTE_PATH = '/control/v1/';
-
-/** The minimum role for each command over HTTP. Null means that the command works only on the local socket. */
-export const REMOTE_ROLES: Readonly<Record<ControlRequest['verb'], NeededRole | null>> = Object.freeze({
-  status: 'monitor',
-  diagnose: 'monitor',
-  show: FOLLOWS_RUNS,
-  logs: FOLLOWS_RUNS,
-  'read-journal': FOLLOWS_RUNS,
-  'read-inbox': FOLLOWS_RUNS,
-  list: 'reader',
-  'task-stats': 'reader',
-  workers: 'reader',
-  quotas: 'reader',
-  'paused-tasks': 'reader',
-  schedules: 'reader',
-  ticks: 'reader',
-  submit: SUBMITS_RUNS,
-  signal: SUBMITS_RUNS,
-  'submit-row': SUBMITS_RUNS,
-  'outbox-rows': SUBMITS_RUNS,
-  'forget-rows': SUBMITS_RUNS,
-  cancel: 'operator',
-  rollouts: 'reader',
-  'change-version': 'operator',
-  // A worker resolves the services that its HTTP tasks call.
-  instances: ['reader', 'worker'] as const,
-  'choose-instance': ['reader', 'worker'] as const,
-  'register-instance': 'operator',
-  'deregister-instance': 'operator',
-  'change-task': 'operator',
-  'change-schedule': 'operator',
-  'backfill-schedule': 'operator',
-  'run-schedule': 'operator',
-  'retry-run': SUBMITS_RUNS,
-  'change-members': 'admin',
-  'hand-over': 'admin',
-  'set-quota': 'admin',
-  backup: null,
-});
-
-export const STREAM_ROLES: Readonly<Record<StreamRequest['verb'], NeededRole | null>> = Object.freeze({
-  ...REMOTE_ROLES,
-  hello: ANY_ROLE,
-  result: FOLLOWS_RUNS,
-  'held-back': FOLLOWS_RUNS,
-});
 
 /** A request without its id, which the client assigns. */
 export type ControlRequestBody = WithoutId<ControlRequest>;
@@ -285,11 +182,11 @@ export type ControlResponse = { readonly id: number | string | null } & ControlR
 type InvalidRequest = { readonly id: number | string | null; readonly fault: string };
 
 export function parseRequest(line: string): ControlRequest | InvalidRequest {
-  return parseLine(controlRequest, line);
+  return parseLine((controlRequest ??= schemaOf(CONTROL_VERBS)), line);
 }
 
 export function parseStreamRequest(line: string): StreamRequest | InvalidRequest {
-  return parseLine(streamRequest, line);
+  return parseLine((streamRequest ??= schemaOf(VERBS)), line);
 }
 
 function parseLine<Request>(schema: z.ZodType<Request>, line: string): Request | InvalidRequest {

@@ -3,14 +3,9 @@ import { Agent as SecureAgent } from 'node:https';
 import { sleep as wait } from '../../runtime/node/real-time.js';
 import { readBody } from '../parsing/read-body.js';
 import { ControlError, MAX_RESPONSE_BYTES, requireSendable, timeoutMsOf } from './control-client.js';
-import {
-  REMOTE_PATH,
-  REMOTE_ROLES,
-  type ControlRequestBody,
-  type ControlReply,
-  type ControlResult,
-} from './control-protocol.js';
-import { isForChanges } from './roles.js';
+import { REMOTE_PATH, type ControlRequestBody, type ControlReply, type ControlResult } from './control-protocol.js';
+import { rowOf } from '../client/request-table.js';
+import { isForChanges } from '../client/roles.js';
 
 /** A node's HTTP address and credentials. `ca` is a PEM string that replaces the default trusted CAs. */
 export type RemoteNode = { readonly url: URL; readonly token: string | undefined; readonly ca: string | undefined };
@@ -34,7 +29,7 @@ export class RemoteClient {
 
   async ask(query: ControlRequestBody): Promise<ControlResult> {
     const { verb } = query;
-    const role = REMOTE_ROLES[verb];
+    const { role } = rowOf(verb);
     if (role === null)
       throw new ControlError("this command works only on the node's own machine, with --config", false);
     const isChange = isForChanges(role);

@@ -1,5 +1,5 @@
 import type { DescribedRoute } from '../http/api/described-route.js';
-import { describeRole } from '../control/roles.js';
+import { describeRole } from '../client/roles.js';
 import { plainText, roleFor, type Reply, type Route } from '../http/route.js';
 import { requestFields, responseFields, type Field } from './fields.js';
 

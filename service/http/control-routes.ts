@@ -1,4 +1,5 @@
-import { parseRequest, REMOTE_PATH, REMOTE_ROLES } from '../control/control-protocol.js';
+import { rowOf } from '../client/request-table.js';
+import { CONTROL_VERBS, parseRequest, REMOTE_PATH } from '../control/control-protocol.js';
 import type { ControlVerbs } from '../control/control-verbs.js';
 import { jsonReply, plainText, type RouteRequest, type Reply, type Route } from './route.js';
 import { namesIn } from './access/audit.js';
@@ -10,7 +11,8 @@ import { authorizeRequest, visibleReply } from './access/verb-access.js';
  * read.
  */
 export function controlRoutes(verbs: () => ControlVerbs): readonly Route[] {
-  return Object.entries(REMOTE_ROLES).flatMap(([verb, role]): Route[] => {
+  return CONTROL_VERBS.flatMap((verb): Route[] => {
+    const { role } = rowOf(verb);
     if (role === null) return [];
     const awaitsChange: Route['awaitsChange'] = ({ body }) => verb === 'instances' && 'unlike' in parseRequest(body);
     const path = `${REMOTE_PATH}${verb}`;

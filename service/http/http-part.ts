@@ -6,7 +6,7 @@ import type { NodePart } from '../lifecycle/node-part.js';
 import type { Gate } from './access/gate.js';
 import { Listener, peerOf, REQUEST_MS, type Site } from './listener.js';
 import { EVENTS_TYPE, findRoute, maxBodyBytesOf, plainText, type FoundRoute, type Reply, type Route } from './route.js';
-import { ANY_ROLE } from '../control/roles.js';
+import { ANY_ROLE } from '../client/roles.js';
 import { LINES_TYPE } from '../control/wire.js';
 import { isUtf8 } from 'node:buffer';
 import { readBytes } from '../parsing/read-body.js';

@@ -1,7 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
-import type { Caller, NeededRole } from '../control/roles.js';
+import type { Caller, NeededRole } from '../client/roles.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
 import { jsonOf } from '../values/json.js';
 

@@ -6,7 +6,7 @@ import { singleNodeConfig, type NodeConfig } from '../config/config.js';
 import { startConfiguredNode, type ConfiguredNode } from '../node/configured-node.js';
 import type { ConfigChanges } from '../lifecycle/reload.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
-import { ROLES, type Role } from '../control/roles.js';
+import { ROLES, type Role } from '../client/roles.js';
 import { hashOf, writeTokenList } from './access/token-list.js';
 
 export const tokenOf = (role: Role): string => `the-token-of-the-${role}`;

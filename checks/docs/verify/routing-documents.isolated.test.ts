@@ -81,7 +81,7 @@ it('a task is paused and resumed from the command line and over HTTP', async () 
 it('a tenant pauses and lists only its own tasks', async () => {
   await orrery('task pause export --namespace zeta');
   expect(await asTenant('task resume zeta:export')).toContain('confined');
-  expect(await asTenant('task pause count')).toContain('confined');
+  expect(await asTenant('task pause export')).toContain('paused');
   expect((await node.fetch(tenantToken, 'tasks/acme:export/pause', '')).status).toBe(200);
   expect(await asTenant('task paused')).toBe('acme:export\n');
   for (const [query, names] of [

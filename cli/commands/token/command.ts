@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { ROLES } from '../../../service/control/roles.js';
+import { ROLES } from '../../../service/client/roles.js';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import type { CreateFlags, TokenFlags } from './run-token.js';
 import { namespaceValue } from '../../client/flags.js';

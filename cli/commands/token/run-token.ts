@@ -1,6 +1,6 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { ID_FORM, isTaskId } from '../../../scheduler/model/index.js';
-import type { Role } from '../../../service/control/roles.js';
+import type { Role } from '../../../service/client/roles.js';
 import {
   generateToken,
   hashOf,

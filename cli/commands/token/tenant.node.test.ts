@@ -65,7 +65,8 @@ it.each(['diff', 'preview'])("%s rejects another tenant's file", async (verb) =>
 
 it('a tenant sees fully qualified task ids', async () => {
   expect((await asTenant('task submit tasks.yaml')).stdout).toMatch(/^acme:nightly\t/m);
-  expect((await asTenant('schedule pause nightly')).stderr).toContain('ids start with "acme:"');
+  expect((await asTenant('schedule pause nightly')).stdout).toContain('paused');
+  expect((await asTenant('schedule pause zeta:nightly')).stderr).toContain('ids start with "acme:"');
 });
 
 it.each([

@@ -1,5 +1,5 @@
 import type { StreamRequestBody } from '../../control/control-protocol.js';
-import type { Caller } from '../../control/roles.js';
+import type { Caller } from '../../client/roles.js';
 import type { Log } from '../../log/log.js';
 
 const LOGGED_LENGTH = 300;

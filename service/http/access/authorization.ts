@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { findInsecurity } from '../../../runtime/node/index.js';
 import { plainText, roleFor, type Reply, type Route } from '../route.js';
-import { describeRole, includesRole, type Caller } from '../../control/roles.js';
+import { describeRole, includesRole, type Caller } from '../../client/roles.js';
 import { LINES_TYPE } from '../../control/wire.js';
 import type { Tokens } from './tokens.js';
 

@@ -5,7 +5,7 @@ import type { Log } from '../../log/log.js';
 import { maxBodyBytesOf, plainText, roleFor, type RouteRequest, type Reply, type Route } from '../route.js';
 import { identify, refusalOf, type AccessRules } from './authorization.js';
 import { ConcurrencyLimit, RateLimit } from './client-limits.js';
-import { isForChanges, type Caller } from '../../control/roles.js';
+import { isForChanges, type Caller } from '../../client/roles.js';
 import { audit } from './audit.js';
 import { confineRequest } from './namespace-scope.js';
 import { RECHECK_MS, Revocations } from './revocations.js';

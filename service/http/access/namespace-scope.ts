@@ -1,4 +1,5 @@
-import { inNamespace, namespaceOf, qualified } from '../../../scheduler/model/index.js';
+import { inNamespace, namespaceOf, qualified, type TaskDefinition } from '../../../scheduler/model/index.js';
+import { rowOf, type FieldScope } from '../../client/request-table.js';
 import { REMOTE_PATH, type StreamRequestBody, type ControlReply } from '../../control/control-protocol.js';
 import { plainText, type RouteRequest, type Reply, type Route } from '../route.js';
 
@@ -40,47 +41,29 @@ export function confineRequest({ path, remote }: Route, asked: RouteRequest): Ro
 
 /** Restricts a control request to a namespace. Undefined if the request targets anything outside that namespace. */
 export function confineControlRequest(request: StreamRequestBody, namespace: string): StreamRequestBody | undefined {
-  if (isOneOf(request, 'hello', 'status', 'diagnose', 'workers')) return request;
-  if (isOneOf(request, 'submit')) return confineSubmission(request, namespace);
-  if (isOneOf(request, 'submit-row', 'outbox-rows', 'forget-rows')) {
-    if (!['', namespace].includes(namespaceOf(request.outbox))) return undefined;
-    const own = { ...request, outbox: qualified(namespace, request.outbox) };
-    return own.verb === 'submit-row' ? confineSubmission(own, namespace) : own;
+  const { scope } = rowOf(request.verb);
+  if (scope === undefined) return undefined;
+  const confined: Record<string, unknown> = { ...request };
+  for (const [field, rule] of Object.entries(scope)) {
+    // A request without its optional name covers all names, so only a filter can confine it.
+    if (rule !== 'filter' && confined[field] === undefined && Object.values(scope).includes('filter')) continue;
+    confined[field] = confineField(confined[field], rule, namespace);
+    if (confined[field] === undefined) return undefined;
   }
-  if (isOneOf(request, 'paused-tasks') && request.name !== undefined) {
-    return namespaceOf(request.name) === namespace ? request : undefined;
-  }
-  if (isOneOf(request, 'list', 'task-stats', 'schedules', 'quotas', 'paused-tasks')) {
-    return (request.namespace ?? namespace) === namespace ? { ...request, namespace } : undefined;
-  }
-  if (isOneOf(request, 'show', 'logs', 'read-journal', 'read-inbox', 'result', 'held-back', 'cancel', 'retry-run')) {
-    return namespaceOf(request.executionId) === namespace ? request : undefined;
-  }
-  if (isOneOf(request, 'signal')) {
-    // A client derives the run id from a task's name and a key, and need not know the namespace of its token.
-    const isOwn = ['', namespace].includes(namespaceOf(request.executionId));
-    return isOwn ? { ...request, executionId: qualified(namespace, request.executionId) } : undefined;
-  }
-  if (isOneOf(request, 'rollouts', 'change-version', 'change-task')) {
-    return namespaceOf(request.name ?? '') === namespace ? request : undefined;
-  }
-  const isOfSchedule = isOneOf(request, 'ticks', 'change-schedule', 'backfill-schedule', 'run-schedule');
-  return isOfSchedule && namespaceOf(request.taskId) === namespace ? request : undefined;
+  return confined as StreamRequestBody;
 }
 
-function confineSubmission(
-  request: Extract<StreamRequestBody, { verb: 'submit' | 'submit-row' }>,
-  namespace: string,
-): StreamRequestBody | undefined {
-  const isOwn = ['', namespace].includes(namespaceOf(request.task.id));
-  return isOwn ? { ...request, task: inNamespace(request.task, namespace) } : undefined;
+function confineField(value: unknown, rule: FieldScope, namespace: string): unknown {
+  if (rule === 'filter') return (value ?? namespace) === namespace ? namespace : undefined;
+  if (value === undefined) return undefined;
+  if (rule === 'id') return namespaceOf(value as string) === namespace ? value : undefined;
+  if (rule === 'name') return confineName(value as string, namespace);
+  const task = value as TaskDefinition;
+  return confineName(task.id, namespace) === undefined ? undefined : inNamespace(task, namespace);
 }
 
-function isOneOf<Verb extends StreamRequestBody['verb']>(
-  request: StreamRequestBody,
-  ...verbs: readonly Verb[]
-): request is Extract<StreamRequestBody, { verb: Verb }> {
-  return verbs.includes(request.verb as Verb);
+function confineName(name: string, namespace: string): string | undefined {
+  return ['', namespace].includes(namespaceOf(name)) ? qualified(namespace, name) : undefined;
 }
 
 /** Adds the caller's namespace to a status response. In a `Diagnosis`, hides the limit keys of other namespaces. */

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { clearInterval, setInterval } from '../../../runtime/node/real-time.js';
-import type { Caller } from '../../control/roles.js';
+import type { Caller } from '../../client/roles.js';
 import type { Reply } from '../route.js';
 
 /** A revoked token keeps its access for at most this long. */

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { FileFaultsError } from '../../parsing/yaml-text.js';
 import { damagedValue } from '../../fuzz/damage.fixture.js';
-import { ROLES } from '../../control/roles.js';
+import { ROLES } from '../../client/roles.js';
 import { hashOf, readTokenList, writeTokenList, type ListedToken } from './token-list.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'orrery-tokens-'));

@@ -5,7 +5,7 @@ import { ID_FORM, isNamespace, isTaskId, NAMESPACE_FORM } from '../../../schedul
 import type { SourceNode } from '../../../scheduler/definitions/index.js';
 import { positionOf, readSource, valueOf, type Path } from '../../parsing/source-text.js';
 import { FileFaultsError, WHOLE_FILE } from '../../parsing/yaml-text.js';
-import { ROLES } from '../../control/roles.js';
+import { ROLES } from '../../client/roles.js';
 
 export const MAX_TOKENS = 1_000;
 const MAX_FILE_BYTES = 1024 * 1024;

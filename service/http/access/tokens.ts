@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { Log } from '../../log/log.js';
-import { includesRole, type Caller, type Role } from '../../control/roles.js';
+import { includesRole, type Caller, type Role } from '../../client/roles.js';
 import { hashOf, readTokenList } from './token-list.js';
 
 type Grant = { readonly caller: Caller; readonly expiresMs: number };

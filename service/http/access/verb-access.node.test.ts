@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { REMOTE_ROLES, STREAM_ROLES } from '../../control/control-protocol.js';
-import { ROLES, type Role } from '../../control/roles.js';
+import { REQUESTS, rowOf, type Verb } from '../../client/request-table.js';
+import { ROLES, type Role } from '../../client/roles.js';
 import { postLines, postWorker, taskOf } from '../remote/line-client.fixture.js';
 import { ServedNode, tokenOf } from '../served-node.fixture.js';
 import { hashOf, readTokenList, writeTokenList } from './token-list.js';
@@ -93,7 +93,8 @@ async function isAllowed(token: string, request: { readonly verb: string; readon
   const [line] = await postLines(node.url(), token, [request]);
   expect(line).not.toMatchObject({ refusal: 'invalid' });
   const allowed = line?.['refusal'] !== 'forbidden';
-  if (REMOTE_ROLES[request.verb as keyof typeof REMOTE_ROLES]) {
+  const { role, isStreamOnly } = rowOf(request.verb as Verb);
+  if (role !== null && !isStreamOnly) {
     const response = await node.fetch(token, `/control/v1/${request.verb}`, JSON.stringify({ id: 0, ...request }));
     expect(response.status !== 403, await response.text()).toBe(allowed);
   }
@@ -106,7 +107,7 @@ async function rolesThat(may: (token: string) => Promise<boolean>): Promise<Read
 }
 
 it('the table has a row for every verb', () => {
-  expect(Object.keys(VERBS).sort()).toEqual(Object.keys(STREAM_ROLES).sort());
+  expect(Object.keys(VERBS).sort()).toEqual(Object.keys(REQUESTS).sort());
 });
 
 it.each(Object.entries(VERBS))(
@@ -118,6 +119,24 @@ it.each(Object.entries(VERBS))(
     expect(await isAllowed(TENANT, requestIn('zeta'))).toBe(tenant === 'always');
   },
 );
+
+it("a name without a prefix means the same in all of a tenant's requests", async () => {
+  const file = "tasks: [{ id: weekly, schedule: { cron: '0 3 1 1 *' }, run: { function: count } }]";
+  for (const token of [TENANT, tokenOf('admin')]) await node.fetch(token, 'tasks', file);
+  const ask = async (token: string, request: object) => (await postLines(node.url(), token, [request]))[0]!['result'];
+  for (const request of [
+    { verb: 'change-schedule', taskId: 'weekly', change: 'pause' },
+    { verb: 'run-schedule', taskId: 'weekly', submissionId: 's' },
+    { verb: 'change-task', name: 'weekly', change: 'pause' },
+    { verb: 'paused-tasks', name: 'weekly' },
+    { verb: 'schedules', limit: 1, task: 'weekly' },
+  ])
+    expect(JSON.stringify(await ask(TENANT, request))).toContain('"acme:weekly"');
+  expect(await ask(tokenOf('admin'), { verb: 'schedules', limit: 1, task: 'weekly' })).toMatchObject({
+    schedules: [{ isPaused: false }],
+  });
+  expect(await isAllowed(TENANT, { verb: 'rollouts' })).toBe(false);
+});
 
 it.each(['open', 'resume', 'heartbeat', 'poll', 'report', 'close'])('only workers may send %s', async (type) => {
   const may = async (token: string) => (await postWorker(node.url(), token, { type })).status !== 403;

@@ -1,6 +1,7 @@
 import type { TaskDefinition } from '../../../scheduler/model/index.js';
-import { STREAM_ROLES, type StreamRequestBody } from '../../control/control-protocol.js';
-import { describeRole, includesRole, type Caller } from '../../control/roles.js';
+import { rowOf } from '../../client/request-table.js';
+import type { StreamRequestBody } from '../../control/control-protocol.js';
+import { describeRole, includesRole, type Caller } from '../../client/roles.js';
 import { withoutEnvValues } from './hidden-values.js';
 import { confineControlRequest, outsideOf } from './namespace-scope.js';
 
@@ -10,7 +11,7 @@ export function authorizeRequest<Request extends StreamRequestBody>(
   caller: Caller,
 ): Request | string {
   const { name, role, namespace } = caller;
-  const needed = STREAM_ROLES[request.verb];
+  const needed = rowOf(request.verb).role;
   if (needed === null) return `${request.verb} works only on the node's own control socket`;
   if (!includesRole(role, needed)) {
     return `${request.verb} needs the role ${describeRole(needed)}, and the token ${name} has the role ${role}`;

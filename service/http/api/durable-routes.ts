@@ -13,7 +13,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest, Signal } from '../../../scheduler/requests/index.js';
 import type { RequestFailure, SchedulerClient } from '../../client/scheduler-client.js';
-import { FOLLOWS_RUNS, SUBMITS_RUNS } from '../../control/roles.js';
+import { FOLLOWS_RUNS, SUBMITS_RUNS } from '../../client/roles.js';
 import { readSteps } from '../../durable/read-steps.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonReply, plainText, type Reply, type RouteRequest } from '../route.js';

@@ -1,6 +1,6 @@
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { explainRun } from '../../control/held-back.js';
-import { FOLLOWS_RUNS } from '../../control/roles.js';
+import { FOLLOWS_RUNS } from '../../client/roles.js';
 import { jsonReply, plainText, type Reply } from '../route.js';
 import { failureReply } from './responses.js';
 import { heldBackResponse } from './response-schemas.js';

@@ -4,7 +4,7 @@ import { sleep } from '../../../runtime/node/real-time.js';
 import { isIn } from '../../../scheduler/model/index.js';
 import { LOG_FIELDS } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
-import { FOLLOWS_RUNS } from '../../control/roles.js';
+import { FOLLOWS_RUNS } from '../../client/roles.js';
 import { lengthOfChunk, LOG_LIMITS, LOG_STREAMS, type LogPage, type LogQuery } from '../../run-logs/lines.js';
 import { logsOf } from '../../run-logs/node-logs.js';
 import { logPages } from '../../run-logs/pages.js';

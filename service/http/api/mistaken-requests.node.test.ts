@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import type { Role } from '../../control/roles.js';
+import type { Role } from '../../client/roles.js';
 import { ServedNode, tokenOf } from '../served-node.fixture.js';
 import type { TaskList } from './response-schemas.js';
 

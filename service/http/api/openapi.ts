@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { describeRole } from '../../control/roles.js';
+import { describeRole } from '../../client/roles.js';
 import { LINES_TYPE } from '../../control/wire.js';
 import { BYTES_TYPE, EVENTS_TYPE, jsonReply, roleFor, type Reply, type Route } from '../route.js';
 import { namesInPath, type DescribedRoute, type Description } from './described-route.js';

@@ -1,7 +1,7 @@
 import type { Execution } from '../../../scheduler/index.js';
 import { stepsOf } from '../../client/workflow-steps.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
-import { FOLLOWS_RUNS, includesRole } from '../../control/roles.js';
+import { FOLLOWS_RUNS, includesRole } from '../../client/roles.js';
 import { jsonReply, plainText, type Reply } from '../route.js';
 import { schedulerReply, failureReply } from './responses.js';
 import {

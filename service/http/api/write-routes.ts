@@ -29,7 +29,7 @@ import {
 } from './response-schemas.js';
 import { postRoute, queryCount, type DescribedRoute, type Description } from './described-route.js';
 import { namespaceName } from '../../control/control-protocol.js';
-import { SUBMITS_RUNS } from '../../control/roles.js';
+import { SUBMITS_RUNS } from '../../client/roles.js';
 import { findForbiddenSchedule, submitOptionsOf } from '../access/verb-access.js';
 
 export const onceQuery = z.strictObject({

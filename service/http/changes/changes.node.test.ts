@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Role } from '../../control/roles.js';
+import type { Role } from '../../client/roles.js';
 import { grantRoles, ServedNode, tokenOf } from '../served-node.fixture.js';
 import type { Change } from './change.js';
 import { MAX_WAITING_CHANGES, Subscription } from './subscription.js';

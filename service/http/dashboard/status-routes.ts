@@ -3,7 +3,7 @@ import { isIn } from '../../../scheduler/model/index.js';
 import { readOpenBreakers } from '../../client/node-queries.js';
 import { namespaceName } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
-import { includesRole, ROLES } from '../../control/roles.js';
+import { includesRole, ROLES } from '../../client/roles.js';
 import { getRoute, type DescribedRoute } from '../api/described-route.js';
 import { cached } from '../api/response-cache.js';
 import { jsonReply, plainText } from '../route.js';

@@ -1,5 +1,5 @@
 import { clearInterval, nextTick, setInterval } from '../../../runtime/node/real-time.js';
-import type { Caller } from '../../control/roles.js';
+import type { Caller } from '../../client/roles.js';
 import type { RateLimit } from '../access/client-limits.js';
 
 export const SWEEP_MS = 1_000;

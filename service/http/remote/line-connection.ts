@@ -2,7 +2,7 @@ import { Duplex } from 'node:stream';
 import { clearTimeout, nextTick, setImmediate, setTimeout } from '../../../runtime/node/real-time.js';
 import { MAX_LINE_BYTES } from '../../control/control-protocol.js';
 import { LineReader } from '../../control/lines.js';
-import type { Caller } from '../../control/roles.js';
+import type { Caller } from '../../client/roles.js';
 import { encodeLine, KEEP_ALIVE_MS, type FailureLine, type Refusal } from '../../control/wire.js';
 import { SWEEP_MS, type Connection, type ConnectionPool } from './connection-pool.js';
 

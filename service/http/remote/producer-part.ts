@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { ControlVerbs } from '../../control/control-verbs.js';
-import { ANY_ROLE } from '../../control/roles.js';
+import { ANY_ROLE } from '../../client/roles.js';
 import { RunResults } from '../../control/run-results.js';
 import { LINES_TYPE, MAX_BATCH_LINES, REQUESTS_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';

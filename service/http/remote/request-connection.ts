@@ -1,13 +1,9 @@
 import { submittedExecutionId } from '../../../scheduler/model/index.js';
-import {
-  parseStreamRequest,
-  STREAM_ROLES,
-  type ControlReply,
-  type StreamRequest,
-} from '../../control/control-protocol.js';
+import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
+import { rowOf } from '../../client/request-table.js';
 import { explainRun } from '../../control/held-back.js';
-import { isForChanges, type Caller } from '../../control/roles.js';
+import { isForChanges, type Caller } from '../../client/roles.js';
 import type { ResultListener, RunResults } from '../../control/run-results.js';
 import type { FailureLine, Refusal } from '../../control/wire.js';
 import type { Log } from '../../log/log.js';
@@ -38,7 +34,6 @@ type RequestOf<Verb> = Extract<StreamRequest, { verb: Verb }>;
 /** A response can hold one record of up to 1 MB, or a page of them. Fewer such requests may be in flight. */
 const RECORD_WEIGHT = 16;
 const PAGE_WEIGHT = 256;
-const PAGED: ReadonlySet<StreamRequest['verb']> = new Set(['list', 'logs', 'schedules', 'held-back']);
 /** A request also weighs 1 for each of these many characters. */
 const LENGTH_PER_WEIGHT = 16 * 1024;
 
@@ -73,7 +68,7 @@ export class RequestConnection extends LineConnection {
     }
     if (request.verb === 'result') return this.#awaitResult(request);
     if (request.verb === 'instances' && request.unlike !== undefined) return this.#awaitInstances(request);
-    const ownWeight = isSubmission(request) ? 1 : PAGED.has(request.verb) ? PAGE_WEIGHT : RECORD_WEIGHT;
+    const ownWeight = isSubmission(request) ? 1 : rowOf(request.verb).isPaged ? PAGE_WEIGHT : RECORD_WEIGHT;
     const weight = ownWeight + Math.floor(line.length / LENGTH_PER_WEIGHT);
     this.occupy(weight);
     this.#respond(request.id, this.#execute(request), () => this.release(weight));
@@ -165,7 +160,7 @@ export class RequestConnection extends LineConnection {
   }
 
   #audit({ id: _id, ...request }: StreamRequest, status: number): void {
-    if (!isForChanges(STREAM_ROLES[request.verb] ?? 'admin')) return;
+    if (!isForChanges(rowOf(request.verb).role ?? 'admin')) return;
     audit(this.services.log, this.caller, { ...this.source, status }, { verb: request.verb, ...namesIn(request) });
   }
 }

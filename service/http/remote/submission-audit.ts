@@ -1,5 +1,5 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
-import type { Caller } from '../../control/roles.js';
+import type { Caller } from '../../client/roles.js';
 import { REQUESTS_PATH } from '../../control/wire.js';
 import type { Log } from '../../log/log.js';
 import { audit } from '../access/audit.js';

@@ -4,41 +4,8 @@ import type { SchedulerReply } from '../../client/scheduler-client.js';
 import type { LogPage, LogQuery } from '../../run-logs/lines.js';
 import { closedBefore, type Connection, type EndedRun } from '../connection.js';
 import { randomSubmissionIds, unwrapReply } from '../requests.js';
-import type { RequestKind, RequestQueue } from './request-queue.js';
-
-/** The type makes every new request choose how it is retried. */
-const KINDS: Readonly<Record<SchedulerRequest['type'], RequestKind>> = Object.freeze({
-  show: 'read',
-  list: 'read',
-  'read-journal': 'read',
-  'read-inbox': 'read',
-  schedules: 'read',
-  ticks: 'read',
-  quotas: 'read',
-  'paused-tasks': 'read',
-  'outbox-rows': 'read',
-  workers: 'read',
-  rollouts: 'read',
-  instances: 'read',
-  'choose-instance': 'read',
-  // These carry a submission id, which the cluster deduplicates.
-  submit: 'idempotent',
-  signal: 'idempotent',
-  'submit-row': 'idempotent',
-  'retry-run': 'idempotent',
-  'run-schedule': 'idempotent',
-  // These set a value.
-  'forget-rows': 'idempotent',
-  'set-quota': 'idempotent',
-  'change-task': 'idempotent',
-  'register-instance': 'idempotent',
-  // A repeat of these would get a different response.
-  cancel: 'once',
-  'change-schedule': 'once',
-  'backfill-schedule': 'once',
-  'change-version': 'once',
-  'deregister-instance': 'once',
-});
+import { rowOf } from '../../client/request-table.js';
+import type { RequestQueue } from './request-queue.js';
 
 type ResultResponse =
   | ({ readonly type: 'succeeded' } & TypedResult)
@@ -52,7 +19,7 @@ export class RemoteConnection implements Connection {
   constructor(protected readonly queue: RequestQueue) {}
 
   ask({ type: verb, ...fields }: SchedulerRequest): Promise<SchedulerReply> {
-    const kind = verb === 'instances' && 'unlike' in fields ? 'watch' : KINDS[verb];
+    const kind = verb === 'instances' && 'unlike' in fields ? 'watch' : rowOf(verb).kind;
     return this.queue.call({ verb, ...fields }, kind) as Promise<SchedulerReply>;
   }
 

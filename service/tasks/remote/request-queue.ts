@@ -1,19 +1,12 @@
 import { failOver, newFailover, type Failover } from '../../../scheduler/remote-client/index.js';
 import { encodeLine, KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH, type FailureLine } from '../../control/wire.js';
+import type { RequestKind } from '../../client/request-table.js';
 import type { Clock } from '../clock.js';
 import { MemberRequest, type Failure } from './member-request.js';
 import type { Cluster } from './settings.js';
 import type { Transport } from './transport.js';
 
 export type Outcome = { readonly ok: true; readonly result: object } | ({ readonly ok: false } & Failure);
-
-/**
- * How a request is sent and retried:
- * - `read` has no effect.
- * - `idempotent` is resent even if it may have taken effect, which `once` is not.
- * - `watch` is a read that the member holds until something happens. It has no timeout.
- */
-export type RequestKind = 'read' | 'idempotent' | 'once' | 'watch';
 
 interface Call {
   readonly id: number;

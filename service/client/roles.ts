@@ -19,6 +19,8 @@ export type NeededRole = Role | readonly Role[];
 export const ANY_ROLE: NeededRole = Object.freeze(['monitor', 'producer', 'worker'] as const);
 export const SUBMITS_RUNS: NeededRole = Object.freeze(['operator', 'producer'] as const);
 export const FOLLOWS_RUNS: NeededRole = Object.freeze(['reader', 'producer'] as const);
+/** A worker resolves the services that its HTTP tasks call. */
+export const RESOLVES_SERVICES: NeededRole = Object.freeze(['reader', 'worker'] as const);
 
 /** The sender of a request. `name` is the name of its access token, or a placeholder such as `(this machine)`. */
 export type Caller = {
