@@ -21,11 +21,12 @@ export class StoreReader {
   #hasStarted = false;
   #again: NodeJS.Timeout | undefined;
 
-  /** `changed` receives every change under `prefix`, in order, once `follow` has resolved. */
+  /** `changed` receives every change under `prefix`, in order, once `follow` has resolved and until `ended` is called. */
   constructor(
     node: Pick<RunningNode, 'connect'>,
     private readonly changed: (events: readonly WatchEvent[]) => void,
     private readonly prefix = '',
+    private readonly ended: () => void = () => undefined,
   ) {
     this.#client = node.connect((questionId, message) => {
       const answered = this.#answers.get(questionId);
@@ -107,7 +108,8 @@ export class StoreReader {
     this.#hasStarted = true;
     if (event.type === 'watch-ended') {
       this.#lost = new Error(`cannot watch the cluster's store (${event.error}); try again`);
-      return this.#awaited?.end(this.#lost);
+      this.#awaited?.end(this.#lost);
+      return this.ended();
     }
     // In `watch-started`, `revision` is the first revision still to come, so subtract 1.
     this.#receivedRevision = event.type === 'watch-started' ? event.revision - 1 : event.revision;

@@ -1,180 +1,285 @@
-import type { KeyValue, WatchEvent } from '../../protocols/coordinator/index.js';
+import { COORDINATOR_ACTOR, type KeyValue, type WatchEvent } from '../../protocols/coordinator/index.js';
+import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import type { RunningNode } from '../../runtime/node/index.js';
-import { clearInterval, setInterval } from '../../runtime/node/real-time.js';
-import { isTerminal } from '../../scheduler/index.js';
-import type { Execution, TypedResult } from '../../scheduler/model/index.js';
+import { clearTimeout, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
+import { isTerminal, submittedExecutionId, type Execution, type TaskDefinition } from '../../scheduler/model/index.js';
+import { isRememberedKey } from '../../scheduler/retention/index.js';
 import { executionIn, KEYS, lastPartOf } from '../../scheduler/store/index.js';
 import { StoreReader } from '../backup/store-reader.js';
-import type { RequestFailure, SchedulerClient } from '../client/scheduler-client.js';
+import { SchedulerClient } from '../client/scheduler-client.js';
+import type { NodePart } from '../lifecycle/node-part.js';
+import { inNodeContext } from '../process/async-context.js';
+import type { ControlReply } from './control-protocol.js';
 
-/** A run that succeeded and has no steps is reported without its record, which holds the whole input. */
-export type RunResult =
-  | ({ readonly type: 'succeeded' } & TypedResult)
-  | { readonly type: 'shown'; readonly execution: Execution | null };
+export interface ResultListener {
+  /** The last call. `run` is null if there is no such run. If `isShared`, other listeners get the same object. */
+  ended(run: Execution | null, isShared: boolean): void;
+  /** Called when the run cannot be read. Unless `isFinal`, the node tries again until the listener is removed. */
+  failed(error: string, isFinal: boolean): void;
+}
 
-export type ResultReply = { readonly ok: true; readonly result: RunResult } | RequestFailure;
+type Node = Pick<RunningNode, 'connect' | 'deadLetterCounts'>;
 
-/** Receives a function that decodes the reply. A slow client's replies stay encoded, and are shared with others. */
-export type ResultListener = (reply: () => ResultReply) => void;
-
-/** A run that was submitted through this node while it watched the store. The watch cannot miss the run's end. */
-export interface SubmittedRun {
-  /** Set once the store has created the run. */
-  isCreated: boolean;
+/** What the current watch knows of a run. */
+interface KnownRun {
+  /** Set if the run was open after the watch had started. The watch then cannot miss its end. */
+  wasOpen: boolean;
+  /** The record of the finished run, if nobody has asked for it yet. */
   entry: KeyValue | undefined;
 }
 
-const CHECK_MS = 1_000;
-/** The watch is closed after this many checks have found no listener. */
-const IDLE_CHECKS = 30;
-/** One awaited run is read again after this many checks, to detect a watch that has stopped without notice. */
-const CHECKS_PER_PROBE = 10;
-/** Between one and two times this many submitted runs are remembered. */
-const SUBMITTED_MAX = 16_384;
-/** A longer record is read again on request, and not kept in memory. */
-const KEPT_LENGTH = 1_024;
+const READS_IN_FLIGHT = 64;
+const RETRY_MS = 500;
+/** The watch is closed after this many changes in which nobody waited. A timer would keep an idle node awake. */
+const IDLE_CHANGES = 10_000;
+/** Known runs take between one and two times this much memory. A run that has been forgotten is read again. */
+const KNOWN_BYTES = 8 * 1024 * 1024;
+const BYTES_PER_RUN = 128;
+const KEPT_LENGTH = 16 * 1024;
+const STOPPED = 'the node has stopped';
 
-/** Notifies listeners when runs finish, through whichever member. All listeners share one watch of the store. */
+/**
+ * Notifies callers when runs finish, through whichever member. All callers share one watch of the store. A run is read
+ * when somebody starts to wait for it, and after that only if the watch breaks.
+ */
 export class RunResults {
-  readonly #listeners = new Map<string, Set<ResultListener>>();
-  readonly #store: StoreReader;
-  readonly #following: Promise<void>;
-  readonly #timer = setInterval(() => this.#check(), CHECK_MS).unref();
-  #submitted = new Map<string, SubmittedRun>();
-  #submittedEarlier = new Map<string, SubmittedRun>();
-  #state: 'starting' | 'watching' | 'ended' = 'starting';
-  #checks = 0;
-  #idleChecks = 0;
+  readonly #listeners = new ShortLivedMap<string, Set<ResultListener>>();
+  readonly #client: SchedulerClient;
+  readonly #time = virtualTime();
+  /** The awaited runs that are still to be read, in order. */
+  readonly #unread = new Set<string>();
+  /** A new iterator would have to skip the deleted entries every time. */
+  #nextUnread: Iterator<string, undefined> | undefined;
+  readonly #unreadable = new Set<string>();
+  #reads = 0;
+  #watch: StoreReader | undefined;
+  #isWatching = false;
+  #known = new Map<string, KnownRun>();
+  #knownEarlier = new Map<string, KnownRun>();
+  #knownBytes = 0;
+  #idleChanges = 0;
+  #droppedMessages = 0;
+  #retryTimer: NodeJS.Timeout | undefined;
 
-  constructor(
-    node: Pick<RunningNode, 'connect'>,
-    private readonly scheduler: Pick<SchedulerClient, 'ask'>,
-    private readonly findOutage: () => string | undefined,
-  ) {
-    this.#store = new StoreReader(node, (events) => this.#changed(events), KEYS.doneExecutions);
-    this.#following = this.#store.follow().then(
-      () => void (this.#state === 'starting' && (this.#state = 'watching')),
-      ({ message }: Error) => this.end(message),
-    );
+  constructor(private readonly node: Node) {
+    this.#client = new SchedulerClient(node);
   }
 
-  get hasEnded(): boolean {
-    return this.#state === 'ended';
+  get isAwaited(): boolean {
+    return this.#listeners.size > 0;
   }
 
-  /** Call this before submitting a run with a new id. Listening for that run then needs no read of the store. */
-  track(executionId: string): SubmittedRun | undefined {
-    if (this.#state !== 'watching') return undefined;
-    if (this.#submitted.size >= SUBMITTED_MAX) [this.#submittedEarlier, this.#submitted] = [this.#submitted, new Map()];
-    const run: SubmittedRun = { isCreated: false, entry: undefined };
-    this.#submitted.set(executionId, run);
-    return run;
+  /** Whether an awaited run is still to be read. */
+  get isReading(): boolean {
+    return this.#reads + this.#unread.size > 0;
   }
 
-  /**
-   * Calls the listener once: when the run has finished, if it does not exist, or if the watch fails. Returns a promise
-   * if the run has to be read first, which resolves after that read.
-   */
-  listen(executionId: string, listener: ResultListener): Promise<void> | undefined {
-    this.#idleChecks = 0;
+  /** Call this right after sending a submission. If it creates a run, waiting for that run needs no read. */
+  track(
+    { task, submissionId }: { readonly task: TaskDefinition; readonly submissionId: string },
+    reply: Promise<ControlReply>,
+  ): void {
+    if (!this.#isWatching || task.dedupeKey !== '') return;
+    const executionId = submittedExecutionId(task.id, submissionId);
+    const run = this.#remember(executionId, { wasOpen: false, entry: undefined });
+    void reply.then((sent) => {
+      run.wasOpen =
+        sent.ok &&
+        sent.result.type === 'accepted' &&
+        sent.result.executionId === executionId &&
+        !sent.result.isDuplicate;
+    });
+  }
+
+  /** The listener may be called before this returns. */
+  listen(executionId: string, listener: ResultListener): void {
+    if (this.#client.isClosed) return listener.failed(STOPPED, true);
+    this.#idleChanges = 0;
     this.#listeners.set(executionId, (this.#listeners.get(executionId) ?? new Set()).add(listener));
     const run = this.#find(executionId);
-    if (run?.isCreated !== true) return this.#following.then(() => this.#read(executionId)).then(() => undefined);
-    if (run.entry !== undefined) this.#finished(executionId, run.entry);
-    return undefined;
+    if (run?.wasOpen !== true) this.#queueRead(executionId);
+    else if (run.entry !== undefined) this.#finished(executionId, run.entry);
   }
 
   unlisten(executionId: string, listener: ResultListener): void {
     const listeners = this.#listeners.get(executionId);
-    if (listeners?.delete(listener) === true && listeners.size === 0) this.#listeners.delete(executionId);
+    if (listeners?.delete(listener) !== true || listeners.size > 0) return;
+    this.#listeners.delete(executionId);
+    this.#unread.delete(executionId);
   }
 
-  /** Closes the watch, and reports a failure to all listeners. */
-  end(error: string): void {
-    if (this.hasEnded) return;
-    this.#state = 'ended';
-    clearInterval(this.#timer);
-    this.#store.close();
-    this.#submitted.clear();
-    this.#submittedEarlier.clear();
-    for (const executionId of this.#listeners.keys()) this.#notify(executionId, () => failure(error));
+  /** Replaces a watch that may have missed a change, and reads all awaited runs again. */
+  restart(): void {
+    this.#closeWatch();
+    for (const executionId of this.#listeners.keys()) this.#unread.add(executionId);
+    if (this.isAwaited) this.#retryLater();
   }
 
-  #find(executionId: string): SubmittedRun | undefined {
-    return this.#submitted.get(executionId) ?? this.#submittedEarlier.get(executionId);
+  close(): void {
+    clearTimeout(this.#retryTimer);
+    this.#closeWatch();
+    this.#client.close();
+    this.#unread.clear();
+    for (const executionId of this.#listeners.keys()) {
+      this.#fail(executionId, STOPPED, true);
+      this.#listeners.delete(executionId);
+    }
+  }
+
+  /** Passes a run's record to its listeners. If the record is not the whole run, `show` provides the rest. */
+  #finished(executionId: string, entry: KeyValue): void {
+    this.#forget(executionId);
+    const run = executionIn(entry)?.value;
+    if (run === undefined || isRememberedKey(run)) this.#queueRead(executionId);
+    else this.#notify(executionId, run);
+  }
+
+  #notify(executionId: string, run: Execution | null): void {
+    const listeners = this.#listeners.get(executionId);
+    if (listeners === undefined) return;
+    this.#listeners.delete(executionId);
+    this.#unread.delete(executionId);
+    for (const listener of listeners) listener.ended(run, listeners.size > 1);
+  }
+
+  #fail(executionId: string, error: string, isFinal = false): void {
+    for (const listener of this.#listeners.get(executionId) ?? []) listener.failed(error, isFinal);
+  }
+
+  #queueRead(executionId: string): void {
+    this.#unread.add(executionId);
+    inNodeContext(this.#time, () => this.#proceed());
+  }
+
+  #proceed(): void {
+    if (this.#watch === undefined && this.#retryTimer === undefined && this.isAwaited) this.#openWatch();
+    while (this.#isWatching && this.#reads < READS_IN_FLIGHT && this.#unread.size > 0) {
+      const executionId = (this.#nextUnread ??= this.#unread.values()).next().value!;
+      this.#unread.delete(executionId);
+      void this.#read(executionId);
+    }
+    if (this.#unread.size === 0) this.#nextUnread = undefined;
+  }
+
+  async #read(executionId: string): Promise<void> {
+    // The end of the run, or of the watch, removes this entry. So a late response cannot mark a finished run as open.
+    const known = this.#remember(executionId, { wasOpen: false, entry: undefined });
+    this.#reads++;
+    const reply = await this.#client.ask({ type: 'show', executionId });
+    this.#reads--;
+    const run = reply.ok && reply.result.type === 'shown' ? reply.result.execution : undefined;
+    if (run === undefined) this.#readFailed(executionId, reply.ok ? `cannot read ${executionId}` : reply.error);
+    else if (run === null || isTerminal(run.state)) this.#notify(executionId, run);
+    else known.wasOpen = true;
+    this.#proceed();
+  }
+
+  #readFailed(executionId: string, error: string): void {
+    this.#fail(executionId, error);
+    if (!this.#listeners.has(executionId)) return;
+    this.#unreadable.add(executionId);
+    this.#retryLater();
+  }
+
+  #retryLater(): void {
+    this.#retryTimer ??= setTimeout(() => {
+      this.#retryTimer = undefined;
+      for (const executionId of this.#unreadable) if (this.#listeners.has(executionId)) this.#unread.add(executionId);
+      this.#unreadable.clear();
+      this.#proceed();
+    }, RETRY_MS).unref();
+  }
+
+  #openWatch(): void {
+    const watch = new StoreReader(
+      this.node,
+      (events) => this.#changed(events),
+      KEYS.doneExecutions,
+      () => this.restart(),
+    );
+    this.#watch = watch;
+    this.#droppedMessages = this.#countDropped();
+    watch.follow().then(
+      () => {
+        this.#isWatching ||= this.#watch === watch;
+        this.#proceed();
+      },
+      ({ message }: Error) => {
+        if (this.#watch !== watch) return;
+        for (const executionId of this.#listeners.keys()) this.#fail(executionId, message);
+        this.restart();
+      },
+    );
+  }
+
+  #closeWatch(): void {
+    this.#watch?.close();
+    this.#watch = undefined;
+    this.#isWatching = false;
+    this.#known.clear();
+    this.#knownEarlier.clear();
+    this.#knownBytes = 0;
   }
 
   #changed(events: readonly WatchEvent[]): void {
     for (const { kind, entry } of events) {
       const executionId = lastPartOf(entry.key);
-      const run = this.#find(executionId);
-      const isKept = kind === 'put' && run !== undefined && !this.#listeners.has(executionId) && isShort(entry);
-      if (isKept) run.entry = entry;
-      else if (run !== undefined && !this.#submitted.delete(executionId)) this.#submittedEarlier.delete(executionId);
-      if (kind === 'put') this.#finished(executionId, entry);
+      if (kind === 'put' && this.#listeners.has(executionId)) this.#finished(executionId, entry);
+      else this.#keepOrForget(executionId, entry);
     }
+    // A full mailbox drops messages. The messages in it arrive later, so this check always follows a loss.
+    if (this.#countDropped() !== this.#droppedMessages) this.restart();
+    else if (!this.isAwaited && (this.#idleChanges += events.length) >= IDLE_CHANGES) this.#closeWatch();
   }
 
-  #finished(executionId: string, entry: KeyValue): void {
-    this.#notify(executionId, () => {
-      const execution = executionIn(entry)?.value;
-      return execution === undefined
-        ? failure(`this node cannot decode the record of ${executionId}; use another member`)
-        : replyFor(execution);
-    });
+  #countDropped(): number {
+    return this.node.deadLetterCounts.get('mailbox-full') ?? 0;
   }
 
-  /** Reads a run, and notifies its listeners unless it is still open. Resolves with true if it found their result. */
-  async #read(executionId: string): Promise<boolean> {
-    if (!this.#listeners.has(executionId)) return false;
-    const reply = await this.scheduler.ask({ type: 'show', executionId });
-    if (!reply.ok) this.#notify(executionId, () => reply);
-    if (!reply.ok || reply.result.type !== 'shown') return false;
-    const { execution } = reply.result;
-    if (execution !== null && !isTerminal(execution.state)) return false;
-    return this.#notify(executionId, () => replyFor(execution));
+  /** A short run can finish before its caller asks for the result. */
+  #keepOrForget(executionId: string, entry: KeyValue): void {
+    const run = this.#find(executionId);
+    if (run === undefined) return;
+    this.#forget(executionId);
+    if (typeof entry.value !== 'string' || entry.value.length > KEPT_LENGTH) return;
+    run.entry = entry;
+    this.#remember(executionId, run, 2 * entry.value.length);
   }
 
-  #notify(executionId: string, reply: () => ResultReply): boolean {
-    const listeners = this.#listeners.get(executionId);
-    if (listeners === undefined) return false;
-    this.#listeners.delete(executionId);
-    for (const listener of listeners) listener(reply);
-    return true;
+  #find(executionId: string): KnownRun | undefined {
+    return this.#known.get(executionId) ?? this.#knownEarlier.get(executionId);
   }
 
-  #check(): void {
-    const outage = this.findOutage();
-    if (outage !== undefined) return this.end(outage);
-    if (this.#listeners.size === 0 && ++this.#idleChecks >= IDLE_CHECKS) return this.end('no result is awaited');
-    if (this.#state !== 'watching') return;
-    this.#store.waitForRevision(-Infinity).catch(({ message }: Error) => this.end(message));
-    if (++this.#checks % CHECKS_PER_PROBE === 0) void this.#probe();
+  #remember(executionId: string, run: KnownRun, recordBytes = 0): KnownRun {
+    if (this.#knownBytes >= KNOWN_BYTES)
+      [this.#knownEarlier, this.#known, this.#knownBytes] = [this.#known, new Map(), 0];
+    this.#knownBytes += BYTES_PER_RUN + executionId.length + recordBytes;
+    this.#known.set(executionId, run);
+    return run;
   }
 
-  /** Reads the awaited runs in turn. The runtime drops messages when a mailbox is full, and restarts failed actors. */
-  async #probe(): Promise<void> {
-    const [oldest] = this.#listeners;
-    if (oldest === undefined) return;
-    const [executionId, listeners] = oldest;
-    this.#listeners.delete(executionId);
-    this.#listeners.set(executionId, listeners);
-    if (await this.#read(executionId)) this.end("this node's watch of the store has missed a change; ask again");
+  #forget(executionId: string): void {
+    this.#known.delete(executionId);
+    this.#knownEarlier.delete(executionId);
   }
 }
 
-function isShort({ value }: KeyValue): boolean {
-  return (typeof value === 'string' || value instanceof Uint8Array) && value.length <= KEPT_LENGTH;
+const ofNode = new WeakMap<Node, RunResults>();
+
+/** The results of a node, which its embedded and remote callers share. */
+export function resultsOf(node: Node): RunResults {
+  if (!ofNode.has(node)) ofNode.set(node, new RunResults(node));
+  return ofNode.get(node)!;
 }
 
-function replyFor(execution: Execution | null): ResultReply {
-  if (execution?.state !== 'SUCCEEDED' || execution.steps !== undefined) {
-    return { ok: true, result: { type: 'shown', execution } };
-  }
-  const { result, resultTypes } = execution;
-  return { ok: true, result: { type: 'succeeded', result, ...(resultTypes !== undefined && { resultTypes }) } };
-}
-
-function failure(error: string): RequestFailure {
-  return { ok: false, error, mayHaveHappened: false };
+export function resultsPart(): NodePart {
+  let results: RunResults | undefined;
+  return {
+    started: (node) => void (results = resultsOf(node)),
+    noticed(event) {
+      // A restarted coordinator has forgotten its watches.
+      if (event.type === 'actor-failed' && event.actor.endsWith(COORDINATOR_ACTOR)) results?.restart();
+    },
+    close: async () => results?.close(),
+  };
 }

@@ -6,6 +6,7 @@ import { CertificateFiles, peerCertificatesPart } from '../certificates/certific
 import { HealingPart } from '../self-healing/healing-part.js';
 import type { ControlRequestBody, ControlReply } from '../control/control-protocol.js';
 import { ControlVerbs } from '../control/control-verbs.js';
+import { resultsPart } from '../control/run-results.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { NodeLogs } from '../run-logs/node-logs.js';
 import { schedulerPart } from './scheduler-part.js';
@@ -203,7 +204,7 @@ async function clusterPartsOf(
   hasHalted: () => boolean,
   archive?: ArchivePart,
 ): Promise<readonly NodePart[]> {
-  const parts: NodePart[] = [];
+  const parts: NodePart[] = [resultsPart()];
   const coordinator = await loadCoordinator(config);
   const etcd = config.etcd && { settings: config.etcd, ...(await import('../etcd/etcd-part.js')) };
   if (config.stores.includes(config.node)) parts.push(storePart(coordinator, config, log));

@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import { nextTick } from '../../runtime/node/real-time.js';
-import type { AttemptOutcome, ExecutionState } from '../../scheduler/index.js';
+import type { AttemptOutcome, Execution, ExecutionState } from '../../scheduler/index.js';
+import { settledWithin } from '../client/settled-within.js';
 import { inCleanContext } from '../process/async-context.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { isError, thrownText } from '../process/user-code.js';
@@ -43,6 +44,8 @@ const EVENTS = ['completed', 'retrying', 'failed'] as const;
  * cancelled attempts never report their end.
  */
 const DETAILS_MAX = 4_096;
+/** A result waits at most this long for its event, because the response to a write can be lost. */
+const REPORT_MS = 1_000;
 
 /** Emits an event each time this process writes an attempt's outcome to the store. Events are in write order. */
 export class AttemptEvents {
@@ -50,6 +53,8 @@ export class AttemptEvents {
   readonly #details = new Map<string, { readonly attempt: number; readonly details: AttemptDetails }>();
   /** Set while an event waits for a store read. Later events are chained to this promise, to keep their order. */
   #queue: Promise<void> | undefined;
+  /** The finished runs whose callers wait for a call of `stored`. */
+  readonly #awaited = new Map<string, { readonly stored: Promise<void>; resolve(): void }>();
 
   constructor(private readonly emitter: EventEmitter<SchedulerEvents>) {}
 
@@ -73,17 +78,15 @@ export class AttemptEvents {
   }
 
   /**
-   * Emits the event for an attempt whose outcome has been stored, and then calls `then`.
+   * Emits the event for an attempt whose outcome has been stored.
    * @param read Provides the details if the handler did not decide the outcome, as after a timeout.
    */
-  stored(end: AttemptEnd, state: ExecutionState, read: () => Promise<AttemptDetails>, then: () => void): void {
+  stored(end: AttemptEnd, state: ExecutionState, read: () => Promise<AttemptDetails>): void {
     const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
     const known = this.#take(end);
-    if (this.emitter.listenerCount(event) === 0) return then();
-    const emit = (details: AttemptDetails): void => {
-      this.#emit(event, { ...end, ...details });
-      then();
-    };
+    this.#awaited.get(end.runId)?.resolve();
+    if (this.emitter.listenerCount(event) === 0) return;
+    const emit = (details: AttemptDetails): void => this.#emit(event, { ...end, ...details });
     if (known !== undefined && this.#queue === undefined) return emit(known);
     const details = known ?? read();
     const queue: Promise<void> = Promise.all([details, this.#queue]).then(([found]) => {
@@ -91,6 +94,23 @@ export class AttemptEvents {
       emit(found);
     });
     this.#queue = queue;
+  }
+
+  /** Calls `then` after this process has emitted the event of a finished run, if the run has one here. */
+  afterEventOf(run: Execution | null, then: () => void): void {
+    const afterQueue = (): void => void (this.#queue?.then(then) ?? then());
+    const last = run?.history.at(-1);
+    const isByHandler = last?.outcome === 'succeeded' || last?.outcome === 'failed';
+    if (run === null || !isByHandler || this.#details.get(run.executionId)?.attempt !== last.attempt)
+      return afterQueue();
+    // The watch of the store was faster than the response to this process's own write.
+    const runId = run.executionId;
+    if (!this.#awaited.has(runId)) {
+      let resolve!: () => void;
+      const stored = settledWithin(new Promise<void>((given) => (resolve = given)), REPORT_MS);
+      this.#awaited.set(runId, { resolve, stored: stored.then(() => void this.#awaited.delete(runId)) });
+    }
+    void this.#awaited.get(runId)!.stored.then(afterQueue);
   }
 
   #keep(runId: string, attempt: number, details: AttemptDetails): void {

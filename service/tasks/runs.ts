@@ -85,11 +85,9 @@ export interface Run<Result> {
 
 /** Creates `Run` handles. */
 export class Runs {
-  /** @param created Called with the id of a run that is certainly new. */
   constructor(
     private readonly client: () => Connection,
     private readonly clock: Clock,
-    private readonly created: (runId: string) => void = () => undefined,
   ) {}
 
   /** Like `of`, for an id from the application. Throws TypeError. */
@@ -119,9 +117,8 @@ export class Runs {
     };
   }
 
-  /** Returns the handle of a run that was just submitted. Without a deduplication key the run is certainly new. */
-  submitted<Result>({ executionId, isDuplicate }: Accepted, hasKey: boolean): Run<Result> {
-    if (!hasKey) this.created(executionId);
+  /** Returns the handle of a run that was just submitted. */
+  submitted<Result>({ executionId, isDuplicate }: Accepted): Run<Result> {
     return this.of(executionId, isDuplicate);
   }
 

@@ -85,7 +85,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     this.#factory = backendOf(settings);
     const { time } = this.#factory;
     const client = (): Backend => this.#connected();
-    this.#runs = new Runs(client, nodeClock(time), (runId) => this.#backend?.created?.(runId));
+    this.#runs = new Runs(client, nodeClock(time));
     this.services = new Services(() => this.#connected(this.#closing !== undefined), time);
     // Reading a definitions file needs the YAML parser, which most applications never load.
     this.schedules = new Schedules(client, this.#runs, async (file) =>

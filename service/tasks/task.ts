@@ -94,14 +94,11 @@ export class Task<Input, Result> extends Submittable {
    * ```
    */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result>> {
-    const { key = '', transaction } = options;
+    const { transaction } = options;
     const defined = this.#define(input, options);
     const task = 'then' in defined ? await defined : defined;
     if (transaction !== undefined) return (await submitInTransaction<Result>(this.submitter, transaction, [task]))[0]!;
-    return this.submitter.runs.submitted(
-      await submitTask(this.submitter.client, task),
-      key !== '' || task.debounceMs !== undefined,
-    );
+    return this.submitter.runs.submitted(await submitTask(this.submitter.client, task));
   }
 
   /**
@@ -122,10 +119,7 @@ export class Task<Input, Result> extends Submittable {
     const task = await this.#define(input, options);
     if ((options as SubmitOptions).transaction !== undefined)
       throw new TaskRejected('transaction: the outbox cannot hold a signal; submit the run, and signal it later');
-    return runs.submitted(
-      await submitTask(client, task, stored),
-      task.dedupeKey !== '' || task.debounceMs !== undefined,
-    );
+    return runs.submitted(await submitTask(client, task, stored));
   }
 
   /**

@@ -42,8 +42,6 @@ export class MemoryHost implements SchedulerHost {
   readonly handlers: RunningHandlers;
   readonly driver: TimeDriver;
   readonly scope: HandlerScope;
-  /** The node reports the end of every run, so polling is only a fallback. */
-  readonly maxPollMs = Infinity;
   readonly #disk: SimulatedDisk;
   readonly #generation: number;
   /** Emits the reason of each pause of a durable run, under the id of the run. */
@@ -80,8 +78,7 @@ export class MemoryHost implements SchedulerHost {
         functions.set(name, this.#noticingPauses(this.handlers.tracking(work)));
     };
     track();
-    // With a journal setting, the node observes every change of a run. That wakes `result()` when a workflow ends.
-    const node = await startHostedNode({ ...config, journal: 'written' }, { ...options, functions }, (runtime) =>
+    const node = await startHostedNode(config, { ...options, functions }, (runtime) =>
       startMemoryNode(runtime, this.#disk, `${this.seed}/${this.#generation}`),
     );
     const functionsAdded = (): void => {

@@ -3,6 +3,7 @@ import { historyReaderOf } from '../../props/tasks/history-reader.js';
 import type { Program } from '../../runtime/actor/actor.js';
 import type { Random } from '../../runtime/ports.js';
 import { LIMITS, NEWEST_VERSION } from '../../scheduler/model/index.js';
+import { changeRelayActor } from '../../service/backup/change-relay.js';
 import { DEFAULT_ABORT_GRACE_MS } from '../../service/config/executor-defaults.js';
 import { WorkerOffer } from '../../service/node/worker-offer.js';
 import { thrownText } from '../../service/process/user-code.js';
@@ -73,6 +74,7 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
   const programs: Readonly<Record<string, Program>> = {
     worker: (node) => [
       ...schedulerRaftScenario.programs['member']!(node, memberParams(workers)),
+      changeRelayActor,
       { name: 'history', definition: historyReader, params: null },
       applicationProcess(main, { env: envOf(node), restart: options.restart }, { workers, isWorker: true, maxWaitMs }),
     ],

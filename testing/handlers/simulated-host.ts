@@ -1,11 +1,11 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { LocalClients } from '../../runtime/node/local-clients.js';
-import { inVirtualTime, type VirtualTime, type VirtualTimer } from '../../runtime/node/real-time.js';
+import { inVirtualTime, sleep, type VirtualTime, type VirtualTimer } from '../../runtime/node/real-time.js';
 import { checkedResult, noWork } from '../../runtime/node/work-results.js';
 import type { WorkPort, WorkResult } from '../../runtime/ports.js';
 import { SCHEDULER_ACTOR, schedulerObservation, type SchedulerRequest } from '../../scheduler/index.js';
-import { NEWEST_VERSION, RUNNER_ACTOR } from '../../scheduler/model/index.js';
+import { isTerminal, NEWEST_VERSION, RUNNER_ACTOR, type Execution } from '../../scheduler/model/index.js';
 import { askActor, readOpenBreakers } from '../../service/client/node-queries.js';
 import { SchedulerClient } from '../../service/client/scheduler-client.js';
 import type { NodeConfig } from '../../service/config/config.js';
@@ -13,6 +13,7 @@ import type { ControlReply, ControlRequestBody } from '../../service/control/con
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import type { ConfiguredNode, ConfiguredNodeOptions } from '../../service/node/configured-node.js';
 import { schedulerPart } from '../../service/node/scheduler-part.js';
+import { closedBefore } from '../../service/tasks/connection.js';
 import type { NodeClient, SchedulerHost } from '../../service/tasks/embedded/host.js';
 import { submissionIds } from '../../service/tasks/requests.js';
 import type { Process } from '../../sim/process/process.js';
@@ -38,6 +39,8 @@ export type ActorOutput = (receivers: Receivers) => void;
 
 /** A result reaches the actors this late, so that a fault can fall between a handler's last line and its report. */
 const RESULT_DELAY_US = 2_000;
+const POLL_MIN_MS = 20;
+const POLL_MAX_MS = 2_000;
 
 /** Runs a `Scheduler` in a simulated process. The executors are the production ones, and the kernel runs the actors. */
 export class SimulatedHost implements SchedulerHost {
@@ -93,6 +96,10 @@ export class SimulatedHost implements SchedulerHost {
     return Object.assign(new SchedulerClient(node), { nextSubmissionId: submissionIds(prefix) });
   }
 
+  pollRun(client: NodeClient, runId: string): Promise<Execution | null> | undefined {
+    return this.membership.isWorker ? undefined : pollThroughRelay(client, runId);
+  }
+
   async #startWorker(node: RunningNode, given: NodeConfig, options: ConfiguredNodeOptions): Promise<Started> {
     const { host } = this.process.system;
     // A node that has peers never acts as a sole node, which is what the simulated actors assume too.
@@ -142,7 +149,10 @@ export class SimulatedHost implements SchedulerHost {
 
   /** The library needs nothing else from a node that has no folder, port or certificates. */
   #localNode(): RunningNode {
-    const node: Pick<RunningNode, 'connect'> = { connect: (answered, name) => this.#clients.connect(answered, name) };
+    const node: Pick<RunningNode, 'connect' | 'deadLetterCounts'> = {
+      connect: (answered, name) => this.#clients.connect(answered, name),
+      deadLetterCounts: new Map(),
+    };
     return node as RunningNode;
   }
 
@@ -164,6 +174,17 @@ export class SimulatedHost implements SchedulerHost {
 interface Started {
   functionsAdded(this: void): void;
   stop(): Promise<void>;
+}
+
+/** A client program has no store, and its relay passes on only requests and their responses. */
+async function pollThroughRelay(client: NodeClient, executionId: string): Promise<Execution | null> {
+  for (let pauseMs = POLL_MIN_MS; !client.isClosed; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
+    const reply = await client.ask({ type: 'show', executionId });
+    const run = reply.ok && reply.result.type === 'shown' ? reply.result.execution : undefined;
+    if (run === null || (run !== undefined && isTerminal(run.state))) return run;
+    await sleep(pauseMs);
+  }
+  throw closedBefore(executionId);
 }
 
 /** Answers the control requests of `run.heldBack()`, which reads only these fields of a status and a diagnosis. */

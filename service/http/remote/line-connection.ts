@@ -28,8 +28,8 @@ export abstract class LineConnection extends Duplex implements Connection {
   #chunkBytes = 0;
   #weight = 0;
   #output = '';
-  /** Messages that are not built until the client can take them. */
-  readonly #deferred: (() => object)[] = [];
+  /** Requests that start again when the client can take their responses. */
+  readonly #deferred: (() => void)[] = [];
   #isBackedUp = false;
   #isWaiting = false;
   #hasInputEnded = false;
@@ -72,7 +72,6 @@ export abstract class LineConnection extends Duplex implements Connection {
     if (!this.#isBackedUp) return;
     this.#isBackedUp = false;
     nextTick(() => {
-      while (!this.#isBackedUp && this.#deferred.length > 0) this.send(this.#deferred.pop()!());
       this.#flush();
       this.proceed();
     });
@@ -86,14 +85,14 @@ export abstract class LineConnection extends Duplex implements Connection {
 
   /** Processes the waiting lines, as far as the limits allow. */
   proceed(): void {
-    for (let count = 0; this.#linesRead < this.#lines.length; count++) {
+    for (let count = 0; this.#hasWork; count++) {
       if (this.#isClosing || this.#isWaiting || this.#isBackedUp || this.#weight >= MAX_WEIGHT) return;
       if (count === LINES_PER_TURN) return this.#wait(setImmediate);
       if (!this.pool.hasRoomFor(this)) return;
       const delayMs = this.pool.countMessage(this.caller);
       if (delayMs > 0) return this.#wait((resume) => setTimeout(resume, delayMs).unref());
-      const line = this.#lines[this.#linesRead++]!;
-      if (line !== '' && line !== '\r') this.receive(line);
+      if (this.#deferred.length > 0) this.#deferred.pop()!();
+      else this.#receiveLine();
     }
     this.#discardLines();
   }
@@ -123,10 +122,10 @@ export abstract class LineConnection extends Duplex implements Connection {
     if (!this.#isClosing) this.#append(encodeLine(message));
   }
 
-  /** Like `send`, for a message that no limit on requests accounts for. Such messages may be reordered. */
-  protected sendWhenReadable(message: () => object): void {
-    if (this.#isBackedUp) this.#deferred.push(message);
-    else this.send(message());
+  /** Calls `start` once the client reads again, within the limits on requests. */
+  protected defer(start: () => void): void {
+    this.#deferred.push(start);
+    this.#wait(nextTick);
   }
 
   /** Counts work against the limits of this connection and of the node, until `release` is called. */
@@ -138,7 +137,16 @@ export abstract class LineConnection extends Duplex implements Connection {
   protected release(weight: number): void {
     this.#weight -= weight;
     this.pool.release(weight);
-    if (this.#linesRead < this.#lines.length) this.#wait(nextTick);
+    if (this.#hasWork) this.#wait(nextTick);
+  }
+
+  get #hasWork(): boolean {
+    return this.#linesRead < this.#lines.length || this.#deferred.length > 0;
+  }
+
+  #receiveLine(): void {
+    const line = this.#lines[this.#linesRead++]!;
+    if (line !== '' && line !== '\r') this.receive(line);
   }
 
   #wait(schedule: (resume: () => void) => unknown): void {

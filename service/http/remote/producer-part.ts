@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { ANY_ROLE } from '../../client/roles.js';
-import { RunResults } from '../../control/run-results.js';
 import { LINES_TYPE, MAX_BATCH_LINES, REQUESTS_PATH } from '../../control/wire.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import type { Log } from '../../log/log.js';
@@ -39,12 +38,11 @@ export class ProducerPart implements NodePart, RequestServices {
     response: responseLine,
     handle: (asked) => this.#serveBatch(asked),
   });
-  #results: RunResults | undefined;
   #isStopping = false;
 
   constructor(
     readonly verbs: () => ControlVerbs,
-    private readonly findOutage: () => string | undefined,
+    readonly findOutage: () => string | undefined,
     readonly log: Log,
     rate: RateLimit,
   ) {
@@ -52,20 +50,9 @@ export class ProducerPart implements NodePart, RequestServices {
     this.submissions = new SubmissionAudit(log);
   }
 
-  results(): RunResults {
-    if (this.#results?.hasEnded === false) return this.#results;
-    const { node, scheduler } = this.verbs();
-    return (this.#results = new RunResults(node, scheduler, this.findOutage));
-  }
-
-  lastResults(): RunResults | undefined {
-    return this.#results;
-  }
-
   /** Sends the clients to other members before this node leaves the cluster. */
   endWork(): void {
     this.#isStopping = true;
-    this.#results?.end(STOPPING);
     this.pool.hangUp(STOPPING);
     this.submissions.flush();
   }

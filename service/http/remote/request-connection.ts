@@ -1,10 +1,10 @@
-import { submittedExecutionId } from '../../../scheduler/model/index.js';
+import type { Execution } from '../../../scheduler/model/index.js';
 import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { rowOf } from '../../client/request-table.js';
 import { explainRun } from '../../control/held-back.js';
 import { isForChanges, type Caller } from '../../client/roles.js';
-import type { ResultListener, RunResults } from '../../control/run-results.js';
+import { resultsOf, type ResultListener } from '../../control/run-results.js';
 import type { FailureLine, Refusal } from '../../control/wire.js';
 import type { Log } from '../../log/log.js';
 import { audit, namesIn } from '../access/audit.js';
@@ -23,10 +23,7 @@ export interface RequestServices {
   /** Limits the requests that wait for an event: results, and changes of a service. */
   readonly held: ConcurrencyLimit;
   verbs(): ControlVerbs;
-  /** Starts the watch of finished runs, unless it is running. */
-  results(): RunResults;
-  /** The watch of finished runs, if there has been one. */
-  lastResults(): RunResults | undefined;
+  findOutage(): string | undefined;
 }
 
 type RequestOf<Verb> = Extract<StreamRequest, { verb: Verb }>;
@@ -36,11 +33,12 @@ const RECORD_WEIGHT = 16;
 const PAGE_WEIGHT = 256;
 /** A request also weighs 1 for each of these many characters. */
 const LENGTH_PER_WEIGHT = 16 * 1024;
+/** While a client has this much to read, only the ids of its finished runs are kept. They are read again later. */
+const MAX_UNREAD_BYTES = 4 * 1024 * 1024;
 
 /** Serves control requests that arrive as JSON lines. Each is validated and authorized, and answered when it is done. */
 export class RequestConnection extends LineConnection {
-  /** Each function stops waiting for one result. */
-  readonly #awaited = new Set<() => void>();
+  readonly #awaited = new Set<ResultListener & { stop(): void }>();
   #unanswered = 0;
 
   constructor(
@@ -50,12 +48,19 @@ export class RequestConnection extends LineConnection {
   ) {
     super(services.pool, caller);
     this.once('close', () => {
-      for (const stop of this.#awaited) stop();
+      for (const listener of this.#awaited) listener.stop();
     });
   }
 
   protected get owesResponses(): boolean {
     return this.#unanswered > 0 || this.#awaited.size > 0;
+  }
+
+  /** A member that has lost its majority learns of no result, so its clients must wait on another member. */
+  override sweep(): void {
+    super.sweep();
+    const outage = this.#awaited.size > 0 ? this.services.findOutage() : undefined;
+    if (outage !== undefined) for (const listener of this.#awaited) listener.failed(outage, false);
   }
 
   protected receive(line: string): void {
@@ -105,36 +110,43 @@ export class RequestConnection extends LineConnection {
   }
 
   async #submit(request: RequestOf<'submit' | 'submit-row'>): Promise<ControlReply> {
-    const { task, submissionId } = request;
+    const { task } = request;
     const isSchedule = task.schedule.kind === 'cron';
     if (!isSchedule) this.services.submissions.count(this.caller, this.source.from, task.id);
-    const executionId = submittedExecutionId(task.id, submissionId);
-    const run = this.services.lastResults()?.track(executionId);
-    const reply = await this.services.verbs().ask(request);
+    const verbs = this.services.verbs();
+    const sent = verbs.ask(request);
+    resultsOf(verbs.node).track(request, sent);
+    const reply = await sent;
     if (isSchedule) this.#audit(request, reply.ok ? 200 : 503);
-    if (run !== undefined && reply.ok && reply.result.type === 'accepted') {
-      run.isCreated = reply.result.executionId === executionId && !reply.result.isDuplicate;
-    }
     return reply;
   }
 
-  #awaitResult({ id, executionId }: RequestOf<'result'>): void {
+  /** `weight` is set if the run has finished. It then counts as a request in flight, which bounds the responses. */
+  #awaitResult(request: RequestOf<'result'>, weight = 0): void {
+    const { id, executionId } = request;
     if (!this.#hold(id)) return;
-    const results = this.services.results();
-    const stop = (): void => {
-      this.#awaited.delete(stop);
-      this.services.held.release(this.caller.name);
-      results.unlisten(executionId, listener);
+    const results = resultsOf(this.services.verbs().node);
+    const listener = {
+      stop: (): void => {
+        if (!this.#awaited.delete(listener)) return;
+        this.services.held.release(this.caller.name);
+        this.release(weight);
+        results.unlisten(executionId, listener);
+      },
+      ended: (run: Execution | null): void => {
+        listener.stop();
+        if (weight === 0 && this.readableLength > MAX_UNREAD_BYTES)
+          this.defer(() => this.#awaitResult(request, RECORD_WEIGHT));
+        else this.send({ id, ...visibleReply({ ok: true, result: resultOf(run) }, this.caller) });
+      },
+      failed: (error: string): void => {
+        listener.stop();
+        this.#fail(id, error);
+      },
     };
-    const listener: ResultListener = (reply) => {
-      stop();
-      this.sendWhenReadable(() => ({ id, ...visibleReply(reply(), this.caller) }));
-    };
-    this.#awaited.add(stop);
-    const reading = results.listen(executionId, listener);
-    if (reading === undefined) return;
-    this.occupy(RECORD_WEIGHT);
-    void reading.then(() => this.release(RECORD_WEIGHT));
+    this.#awaited.add(listener);
+    this.occupy(weight);
+    results.listen(executionId, listener);
   }
 
   #awaitInstances(request: RequestOf<'instances'>): void {
@@ -167,4 +179,11 @@ export class RequestConnection extends LineConnection {
 
 function isSubmission(request: StreamRequest): request is RequestOf<'submit' | 'submit-row'> {
   return request.verb === 'submit' || request.verb === 'submit-row';
+}
+
+/** A run that succeeded and has no steps is reported without its record, which holds the whole input. */
+function resultOf(execution: Execution | null): object {
+  if (execution?.state !== 'SUCCEEDED' || execution.steps !== undefined) return { type: 'shown', execution };
+  const { result, resultTypes } = execution;
+  return { type: 'succeeded', result, ...(resultTypes !== undefined && { resultTypes }) };
 }

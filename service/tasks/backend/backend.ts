@@ -8,8 +8,6 @@ import type { SchedulerSettings } from '../settings.js';
 export interface Backend extends Connection {
   readonly coordinator: string;
   readonly log: Log;
-  /** Called with the id of a run that has just been created, and so has not finished yet. */
-  created?(runId: string): void;
   /** Called after handlers were added. Until then, no runs are assigned to the new handlers. */
   functionsAdded(): void;
   /** See `Scheduler.reload`. */

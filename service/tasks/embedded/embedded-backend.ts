@@ -1,5 +1,6 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
-import { performance, sleep as wait } from '../../../runtime/node/real-time.js';
+import { inVirtualTime, performance, sleep as wait } from '../../../runtime/node/real-time.js';
+import { copyPlain } from '../../../runtime/schema/data.js';
 import { reasonOf, type Execution } from '../../../scheduler/model/index.js';
 import { schedulerObservation } from '../../../scheduler/observations.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
@@ -7,6 +8,7 @@ import { inItsVersion } from '../../../scheduler/rollouts/index.js';
 import type { SchedulerReply } from '../../client/scheduler-client.js';
 import type { NodeConfig } from '../../config/config.js';
 import { readHeldBack } from '../../control/held-back.js';
+import { resultsOf, type RunResults } from '../../control/run-results.js';
 import type { ConfigChanges } from '../../lifecycle/reload.js';
 import { drainRunner } from '../../lifecycle/shutdown.js';
 import { attemptEndIn } from '../../log/failure-log.js';
@@ -15,11 +17,11 @@ import type { ConfiguredNode } from '../../node/configured-node.js';
 import type { LogPage, LogQuery } from '../../run-logs/lines.js';
 import { decodedResult, decodeValue } from '../../values/decode.js';
 import type { Backend, BackendOwner } from '../backend/backend.js';
+import { closedBefore } from '../connection.js';
 import type { AttemptDetails, AttemptEnd } from '../events.js';
 import { unwrapReply } from '../requests.js';
 import type { NodeClient, SchedulerHost } from './host.js';
 import type { ReadConfig } from './node-config.js';
-import { RunWatcher } from './run-watcher.js';
 
 /** At shutdown, how long to wait for pending requests, such as `run.result()`, after the last attempt has finished. */
 const PENDING_REQUESTS_MS = 500;
@@ -27,10 +29,10 @@ const PENDING_REQUESTS_MS = 500;
 /** A node in this process. It holds the data or is a member of the cluster, and runs the handlers. */
 export class EmbeddedBackend implements Backend {
   readonly coordinator: string;
-  readonly #runs: RunWatcher;
   readonly #started: Promise<void>;
   #node!: ConfiguredNode;
   #client!: NodeClient;
+  #results!: RunResults;
 
   private constructor(
     private readonly host: SchedulerHost,
@@ -40,7 +42,6 @@ export class EmbeddedBackend implements Backend {
     readonly log: Log,
   ) {
     this.coordinator = config.coordinator;
-    this.#runs = new RunWatcher(this, host);
     this.#started = this.#start(config);
   }
 
@@ -54,19 +55,19 @@ export class EmbeddedBackend implements Backend {
   }
 
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
-    return this.#client.ask(request);
+    const reply = this.#client.ask(request);
+    if (request.type === 'submit') this.#results.track(request, reply);
+    return reply;
   }
 
   nextSubmissionId(): string {
     return this.#client.nextSubmissionId();
   }
 
-  created(runId: string): void {
-    this.#runs.created(runId);
-  }
-
   ended(runId: string): Promise<Execution | null> {
-    return this.#runs.ended(runId);
+    const { host } = this;
+    const ended = inVirtualTime(host.time, () => host.pollRun?.(this.#client, runId) ?? this.#awaitEnd(runId));
+    return host.awaitResult?.(runId, ended) ?? ended;
   }
 
   async heldBack(executionId: string): Promise<string | undefined> {
@@ -97,11 +98,13 @@ export class EmbeddedBackend implements Backend {
     try {
       await drainRunner(this.#node.node, graceMs);
       const untilMs = performance.now() + Math.min(graceMs, PENDING_REQUESTS_MS);
-      while (this.#client.waitingCount > 0 && performance.now() < untilMs) await wait(5);
+      // The watch reports the last results before the store responds to this read.
+      if (this.#results.isAwaited) void this.ask({ type: 'workers' });
+      while ((this.#client.waitingCount > 0 || this.#results.isReading) && performance.now() < untilMs) await wait(5);
       this.#client.close();
       await this.#node.stop();
     } finally {
-      this.#runs.close();
+      this.#results.close();
     }
   }
 
@@ -118,22 +121,27 @@ export class EmbeddedBackend implements Backend {
       },
     });
     this.#client = this.host.connect(this.#node.node);
+    this.#results = resultsOf(this.#node.node);
   }
 
-  /** Emits the record's event, if it has one, before it wakes the callers that wait for the run. */
+  #awaitEnd(runId: string): Promise<Execution | null> {
+    return new Promise((resolve, reject) =>
+      this.#results.listen(runId, {
+        ended: (run, isShared) => this.owner.events.afterEventOf(run, () => resolve(isShared ? copyPlain(run) : run)),
+        failed: (_error, isFinal) => void (isFinal && reject(closedBefore(runId))),
+      }),
+    );
+  }
+
+  /** Emits the record's event, if it has one. */
   #observed(record: ObservedRecord): void {
     const { events } = this.owner;
     const snoozed = schedulerObservation(record, 'attempt-snoozed');
     if (snoozed !== undefined) events.snoozed(snoozed.executionId);
     const stored = attemptEndIn(record);
-    if (stored === undefined) return this.#runs.observed(record);
+    if (stored === undefined) return;
     const end = { runId: stored.executionId, attempt: stored.attempt, outcome: stored.outcome };
-    events.stored(
-      end,
-      stored.state,
-      () => this.#readDetails(end),
-      () => this.#runs.observed(record),
-    );
+    events.stored(end, stored.state, () => this.#readDetails(end));
   }
 
   async #readDetails(end: AttemptEnd): Promise<AttemptDetails> {

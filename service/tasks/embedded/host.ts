@@ -1,5 +1,6 @@
 import type { RunningNode } from '../../../runtime/node/index.js';
 import type { VirtualTime } from '../../../runtime/node/real-time.js';
+import type { Execution } from '../../../scheduler/model/index.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import type { NodeConfig } from '../../config/config.js';
 import type { ConfiguredNode, ConfiguredNodeOptions } from '../../node/configured-node.js';
@@ -16,8 +17,8 @@ export interface SchedulerHost {
   readonly node?: string;
   /** The clock and timers of the scheduler and its node. Default: real time. */
   readonly time?: VirtualTime;
-  /** The longest pause between two reads of a run that `result()` waits for. Default 2,000 ms. */
-  readonly maxPollMs?: number;
+  /** Waits for a run to finish, on a node that has no store to watch. Otherwise returns undefined. */
+  pollRun?(client: NodeClient, runId: string): Promise<Execution | null> | undefined;
   /** Called by `run.result()`, which returns the promise that this method returns. */
   awaitResult?<Result>(runId: string, result: Promise<Result>): Promise<Result>;
 }

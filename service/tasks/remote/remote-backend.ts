@@ -117,7 +117,7 @@ export class RemoteBackend extends RemoteConnection implements Backend {
 
   #emit({ executionId: runId, attempt, outcome, state }: StoredResult, ended: RemoteAttempt): void {
     const read = (): Promise<AttemptDetails> => Promise.resolve(detailsOf(ended));
-    this.owner.events.stored({ runId, attempt, outcome }, state, read, () => undefined);
+    this.owner.events.stored({ runId, attempt, outcome }, state, read);
   }
 }
 
