@@ -153,3 +153,18 @@ tests:
         eval_time: 27h
         exp_samples:
           - { labels: '{alertname="OrreryNoSuccessFor26Hours",task="daily"}', value: 1 }
+  - name: an archive stalls, and then has a gap that no peer fills
+    interval: 1m
+    input_series:
+      - { series: 'orrery_archive_stalled{job="orrery",instance="n1"}', values: 1x5 0x30 }
+      - { series: 'orrery_archive_last_gap_timestamp_seconds{job="orrery",instance="n1"}', values: 0x5 240x30 }
+      - { series: 'orrery_archive_last_gap_timestamp_seconds{job="orrery",instance="n2"}', values: 0x5 240x3 0x27 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="OrreryArchiveStalled"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="OrreryArchiveGap"}', value: 1 }

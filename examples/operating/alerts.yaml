@@ -81,6 +81,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: This worker keeps losing its lease, so its runs are reassigned. Check its event loop delay.
+      - alert: OrreryArchiveStalled
+        expr: >-
+          orrery_archive_stalled == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: This node cannot archive finished runs or logs. Run "orrery status" to see the reason.
+      # A new member has a gap until it has copied the history.
+      - alert: OrreryArchiveGap
+        expr: >-
+          orrery_archive_last_gap_timestamp_seconds > 0
+          and time() - orrery_archive_last_gap_timestamp_seconds < 2 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Some finished runs are missing from the archive. Run "orrery task list" to see the period and the reason.
       - alert: OrreryCertificateEnds
         expr: >-
           orrery_certificate_expiry_timestamp_seconds - time() < 14 * 86400

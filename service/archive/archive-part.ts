@@ -1,13 +1,13 @@
 import type { RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
-import { attachArchive, type ArchiveRecord, type NodeArchive } from '../client/node-archive.js';
+import { attachArchive, type ArchiveRecord, type ArchiveStall, type NodeArchive } from '../client/node-archive.js';
 import type { NodeConfig } from '../config/config.js';
 import { membersOf } from '../config/topology.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import type { Log } from '../log/log.js';
 import { inNodeContext } from '../process/async-context.js';
 import type { MemberArchive } from './member-archive.js';
-import { GAPS_REQUEST, Peers, RUNS_REQUEST } from './peers.js';
+import { GAPS_REQUEST, JOURNAL_REQUEST, LOGS_REQUEST, Peers, RUNS_REQUEST } from './peers.js';
 import { relayActor } from './relay.js';
 
 /** The archive opens this long after the node, unless it is needed sooner. A short script never starts its thread. */
@@ -22,18 +22,20 @@ export class ArchivePart implements NodePart, NodeArchive {
   readonly isShared: boolean;
   #node: RunningNode | undefined;
   #loaded: Promise<MemberArchive> | undefined;
+  #archive: MemberArchive | undefined;
   #openTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
   constructor(
     private readonly config: NodeConfig,
-    private readonly log: Log,
+    readonly log: Log,
   ) {
     const members = membersOf(config);
     this.peers = new Peers(config.stores.filter((store) => !members.includes(store)));
     this.isShared = config.archive?.url !== undefined;
     this.peers.serve(GAPS_REQUEST, () => this.#use((archive) => archive.gapsForPeer()));
-    this.peers.serve(RUNS_REQUEST, (body) => this.#use((archive) => archive.runsForPeer(body)));
+    for (const name of [RUNS_REQUEST, LOGS_REQUEST, JOURNAL_REQUEST])
+      this.peers.serve(name, (body) => this.#use((archive) => archive.readForPeer(name, body)));
   }
 
   readonly search: NodeArchive['search'] = (query) => this.#use((archive) => archive.search(query));
@@ -42,9 +44,19 @@ export class ArchivePart implements NodePart, NodeArchive {
   readonly taskStats: NodeArchive['taskStats'] = (query) => this.#use((archive) => archive.taskStats(query));
   readonly lastSuccesses: NodeArchive['lastSuccesses'] = (limit) => this.#use(({ ask }) => ask('lastSuccesses', limit));
   readonly readJournal: NodeArchive['readJournal'] = (id, from) => this.#use(({ ask }) => ask('readJournal', id, from));
-  readonly appendLogs: NodeArchive['appendLogs'] = (chunks) => this.#use(({ call }) => call('appendLogs', chunks));
+  readonly appendLogs: NodeArchive['appendLogs'] = (chunks) => this.#use((archive) => archive.appendLogs(chunks));
   readonly listLogs: NodeArchive['listLogs'] = (id) => this.#use(({ ask }) => ask('listLogs', id));
   readonly readLogs: NodeArchive['readLogs'] = (query) => this.#use(({ ask }) => ask('readLogs', query));
+  readonly gaps: NodeArchive['gaps'] = () => this.#use(async ({ ask }) => (await ask('coverage')).gaps);
+
+  /** Whether the archive is turned off, or has failed to load. */
+  get isAbsent(): boolean {
+    return this.#archive?.isAbsent ?? this.config.archive?.enabled === false;
+  }
+
+  get stall(): ArchiveStall | undefined {
+    return this.#archive?.stall;
+  }
 
   async *backupRecords(): AsyncGenerator<ArchiveRecord> {
     yield* await this.#use((archive) => archive.backupRecords());
@@ -83,6 +95,6 @@ export class ArchivePart implements NodePart, NodeArchive {
     const archive = new MemberArchive(this.#node!, this.config, this.peers, this.log);
     // A request that arrives during the shutdown must not start the thread.
     if (this.#isClosed) await archive.close().then(() => archive.closeThread());
-    return archive;
+    return (this.#archive = archive);
   }
 }

@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { runHere } from '../../cli/command-line.fixture.js';
 import { doneKey, foundIn } from '../../scheduler/store/index.js';
+import { archiveOf } from '../client/node-archive.js';
 import { readCoordinator } from '../client/node-queries.js';
 import { readConfig } from '../config/config.js';
 import { hashOf, readTokenList, writeTokenList } from '../http/access/token-list.js';
 import { ServedNode, tokenOf } from '../http/served-node.fixture.js';
 import { startConfiguredNode } from '../node/configured-node.js';
 import { freePort } from '../node/free-port.fixture.js';
-import type { ListedRun, RunFilter, Scheduler } from '../tasks/index.js';
+import type { ListedRun, RunFilter, Scheduler, TaskContext } from '../tasks/index.js';
 import { BACKENDS, temporaryFolder, testScheduler } from '../tasks/open-schedulers.fixture.js';
 import { finishedRun, writeArchive } from './runs.fixture.js';
 
@@ -32,7 +33,7 @@ async function listed(scheduler: Scheduler, filter?: RunFilter): Promise<readonl
 /** Starts a member of a cluster whose configurations are in `folder`. */
 async function startMember(folder: string, name: string) {
   const logged: string[] = [];
-  const functions = new Map([['noop', async () => 7]]);
+  const functions = new Map([['noop', async (_: unknown, { log }: TaskContext) => log.info('hello')]]);
   const options = {
     log: (_: string, message: string) => void logged.push(message),
     halted: () => undefined,
@@ -61,6 +62,8 @@ async function startMember(folder: string, name: string) {
       const { done, gaps } = (await ask({ verb: 'list', limit: 10, state: 'SUCCEEDED' })) as { done: []; gaps?: [] };
       return { ids: done.map(({ executionId }) => executionId), gaps };
     },
+    /** The attempts whose logs are in this member's own archive. */
+    ownLogs: (executionId: string) => archiveOf(running.node)!.listLogs(executionId),
     async prune(executionId: string): Promise<boolean> {
       const client = running.node.connect(() => undefined);
       client.ask('planner', { type: 'prune-now' });
@@ -71,17 +74,17 @@ async function startMember(folder: string, name: string) {
   };
 }
 
-async function configure(folder: string, names: readonly string[]): Promise<void> {
+async function configure(folder: string, names: readonly string[], settings = {}): Promise<void> {
   const addresses = new Map<string, string>();
   for (const name of names) addresses.set(name, `127.0.0.1:${await freePort()}`);
   for (const [node, listen] of addresses) {
     const peers = Object.fromEntries([...addresses].filter(([peer]) => peer !== node));
-    const config = { node, cluster: 'c', listen, peers, coordinator: 'raft', dataDirectory: node };
+    const config = { node, cluster: 'c', listen, peers, coordinator: 'raft', dataDirectory: node, ...settings };
     fs.writeFileSync(join(folder, `${node}.json`), JSON.stringify(config));
   }
 }
 
-it('a member that was down copies the runs that the store has deleted from a peer', async () => {
+it('a member that was down copies the runs that the store has deleted, and their logs, from a peer', async () => {
   const folder = temporaryFolder();
   await configure(folder, ['n1', 'n2', 'n3']);
   const [n1, n2, n3] = await Promise.all(['n1', 'n2', 'n3'].map((name) => startMember(folder, name)));
@@ -95,6 +98,7 @@ it('a member that was down copies the runs that the store has deleted from a pee
   const back = await startMember(folder, 'n3');
   await expect.poll(() => back.history(), WAIT).toEqual({ ids: ['noop=missed'], gaps: undefined });
   expect(back.logged).toEqual(expect.arrayContaining(['archive-gap', 'archive-gap-filled']));
+  await expect.poll(() => back.ownLogs('noop=missed'), WAIT).toHaveLength(1);
 }, 180_000);
 
 it('a backup restores the archive, and an archive that was deleted reports its gap', async () => {
@@ -119,6 +123,67 @@ it('a backup restores the archive, and an archive that was deleted reports its g
   await runHere(folder, 'restore', 'a.backup', '--config', 'm1.json');
   expect(await (await startMember(folder, 'm1')).history()).toEqual({ ids: ['noop=old'], gaps: undefined });
 }, 180_000);
+
+it('a stalled archive shows in the status and in a backup, and its logs survive a restart', async () => {
+  const folder = temporaryFolder();
+  await configure(folder, ['n1'], { archive: { directory: 'blocked' } });
+  fs.writeFileSync(join(folder, 'blocked'), '');
+  const first = await startMember(folder, 'n1');
+  await first.finish('during');
+  const status = async () => (await runHere(folder, 'status', '--config', 'n1.json')).stderr;
+  await expect.poll(status, WAIT).toMatch(/the archive has been stalled since .*blocked/);
+  const backup = await runHere(folder, 'backup', 'b', '--config', 'n1.json');
+  expect(backup).toMatchObject({ code: 1, stderr: expect.stringContaining('lacks older history') });
+  await first.stop();
+  const second = await startMember(folder, 'n1');
+  await expect.poll(status, WAIT).toContain('stalled');
+  fs.rmSync(join(folder, 'blocked'));
+  await expect.poll(() => second.ownLogs('noop=during'), WAIT).toHaveLength(1);
+  await expect.poll(status, WAIT).toBe('');
+}, 180_000);
+
+it('an application adopts an archive without an owner, and another application cannot read it', async () => {
+  const shared = temporaryFolder();
+  await writeArchive(shared, [finishedRun({ task: 'a', id: 'a=1', endedMs: Date.now() })]);
+  const [own, other] = [temporaryFolder(), temporaryFolder()];
+  const read = async (folder: string) => {
+    const { scheduler } = testScheduler({ folder, archive: { directory: join(shared, 'archive') } });
+    await scheduler.start();
+    const state = await scheduler
+      .run('a=1')
+      .state()
+      .catch(() => undefined);
+    return [state, ...(await listed(scheduler).finally(() => scheduler.close()))];
+  };
+  expect([await read(own), await read(other), await read(own)]).toEqual([
+    ['SUCCEEDED', 'a=1'],
+    [undefined],
+    ['SUCCEEDED', 'a=1'],
+  ]);
+});
+
+it('after a restore into the same archive, a run that was cancelled after the backup is only open', async () => {
+  const folder = temporaryFolder();
+  await configure(folder, ['n1'], { archive: { directory: 'kept' } });
+  const start = async () => {
+    const { scheduler } = testScheduler({ config: join(folder, 'n1.json') });
+    await scheduler.start();
+    return scheduler;
+  };
+  const first = await start();
+  const run = await first.task('a').submit(null, { delayMs: DAY_MS });
+  await runHere(folder, 'backup', 'b', '--config', 'n1.json');
+  await run.cancel();
+  expect(await listed(first, { state: 'CANCELLED' })).toEqual([run.id]);
+  await first.close();
+  fs.rmSync(join(folder, 'n1'), { recursive: true });
+  await runHere(folder, 'restore', 'b', '--config', 'n1.json');
+  const second = await start();
+  expect([await listed(second, { state: 'CANCELLED', onGap: expect.unreachable }), await listed(second)]).toEqual([
+    [],
+    [run.id],
+  ]);
+});
 
 it("an archived run has its result and a durable run's steps, and can be retried", async () => {
   const folder = temporaryFolder();

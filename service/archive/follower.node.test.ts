@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { sized } from '../../checks/vitest/long-run.fixture.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
@@ -12,7 +12,7 @@ import type { NodeArchive } from '../client/node-archive.js';
 import { temporaryFolder } from '../tasks/open-schedulers.fixture.js';
 import type { Call } from './database/operations.js';
 import { Follower } from './follower.js';
-import { fillGapsFrom, readRunsForPeer } from './gap-filling.js';
+import { fillGapsFrom, readForPeer } from './gap-filling.js';
 import { GAPS_REQUEST } from './peers.js';
 import { archived, finishedRun, openArchive, storeListing } from './runs.fixture.js';
 import type { Feed } from './store-feed.js';
@@ -25,9 +25,9 @@ class Store {
   entries: KeyValue[] = [];
   pruned: PrunedRuns | undefined;
 
-  finish(): void {
+  finish(definition = {}): void {
     const revision = this.runs.length + 1;
-    const run = finishedRun({ task: 'a', id: `a=${revision}`, endedMs: revision * STEP_MS });
+    const run = finishedRun({ task: 'a', id: `a=${revision}`, endedMs: revision * STEP_MS, definition });
     const revisions = { createRevision: revision, modRevision: revision, version: 1 };
     this.runs.push(run);
     this.entries.push({ key: doneKey(run.executionId), value: archived(run).record, leaseId: '', ...revisions });
@@ -82,17 +82,17 @@ class Member {
     };
     const ignore = (): void => undefined;
     this.follower?.close();
-    const hooks = { caughtUp: ignore, wrote: ignore, failed: ignore };
+    const hooks = { catchingUp: async () => undefined, caughtUp: ignore, wrote: ignore, failed: ignore };
     this.follower = new Follower({ feed, call: this.call, hasSharedRevisions: true, ...hooks });
   }
 
   fillFrom(peer: Member): Promise<unknown> {
     const ask = async (_: string, name: string, body: Plain): Promise<Plain> => {
-      if (name !== GAPS_REQUEST) return readRunsForPeer(peer.call, body);
+      if (name !== GAPS_REQUEST) return readForPeer(peer.call, name, body);
       if (await peer.follower.sync()) return (await peer.call('coverage')).gaps;
       throw new Error('the archive has not caught up');
     };
-    return fillGapsFrom({ ask }, 'peer', this.call).catch(() => undefined);
+    return fillGapsFrom({ ask, clusterVersion: 13 }, 'peer', this.call).catch(() => undefined);
   }
 
   async recover(): Promise<void> {
@@ -187,4 +187,24 @@ it('while the archive is behind, pages merge it with the store, and list each ru
       if (page.next === undefined) break;
     }
     expect(ids).toEqual(store.runs.map(({ executionId }) => executionId).reverse());
+  }));
+
+it('large runs are written a few at a time', () =>
+  withMembers(async (store, member) => {
+    await member.recover();
+    const executor = { kind: 'function', name: 'a', input: 'x'.repeat(1_000_000) };
+    for (let count = 0; count < 8; count++) store.finish({ executor });
+    const call = vi.spyOn(member.archive, 'call');
+    await member.follower.advance();
+    expect(call.mock.calls.map(([, { ids }]) => ids.length)).toEqual([2, 2, 2, 2]);
+  }));
+
+it('a journal that does not fit in one message is copied from a peer', () =>
+  withMembers(async (_, first, second) => {
+    const { id, record } = archived(finishedRun({ task: 'a', endedMs: 1_000, definition: { durable: true } }));
+    const journal = [...'abc'].map((letter) => [letter.repeat(900_000)]);
+    await second.call('append', { ids: [id], values: [record], journals: [journal] }, 0);
+    await first.call('setCoverage', { revision: 0, endedMs: 0, gaps: [{ fromMs: 0, toMs: 2_000, reason: '' }] });
+    await first.fillFrom(second);
+    expect(await first.call('readJournal', id, 2)).toEqual({ records: journal[2], hasMore: false });
   }));

@@ -1,8 +1,10 @@
+import { plainSizeBytes } from '../../protocols/store/index.js';
 import { clearTimeout, performance, setTimeout, sleep, wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { KEYS, keys, lastPartOf, type PrunedRuns } from '../../scheduler/store/index.js';
 import type { Gap } from '../client/node-archive.js';
 import type { Cursor } from './database/coverage.js';
+import { mayBeDurable } from './database/journals.js';
 import type { Advance, Call, StoredRuns } from './database/operations.js';
 import { StoreUnavailable, type Feed } from './store-feed.js';
 
@@ -10,18 +12,32 @@ import { StoreUnavailable, type Feed } from './store-feed.js';
 const BATCH_MS = 250;
 const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 15_000;
+/** A new member must start to copy the history soon after it has joined. */
+const STORE_RETRY_MAX_MS = 2_000;
 const POLL_MS = 5;
-const JOURNALS_AT_ONCE = 64;
+/** A transaction ends with the run that takes it beyond this size. */
+const BATCH_BYTES = 4_000_000;
+/** Small journals are read this many at a time. */
+const JOURNALS_AT_ONCE = 32;
 /** A watch that has not started, or has not delivered a stored run, after this long is replaced. */
 const WATCH_TIMEOUT_MS = 5_000;
 /** A run can reach the store this long after it ended, which is the longest lease. A gap starts that much earlier. */
 const LATE_REPORT_MS = 300_000;
+
+/** A run, with its data from other keys of the store. */
+type CompleteRun = { readonly id: string; readonly value: Plain; readonly journal: readonly Plain[] };
+
+function sizeBytesOf({ value, journal }: CompleteRun): number {
+  return plainSizeBytes(value) + plainSizeBytes(journal);
+}
 
 export interface FollowerOptions {
   readonly feed: Feed;
   readonly call: Call;
   /** False for gossip, where each replica numbers its revisions itself. */
   readonly hasSharedRevisions: boolean;
+  /** Called before the follower reads the runs that it has missed. */
+  catchingUp(): Promise<void>;
   /** Called when the archive has reached the store, at the start and after each failure. */
   caughtUp(gap: Gap | undefined): void;
   wrote(): void;
@@ -107,7 +123,7 @@ export class Follower {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#advanceIn(this.#retryMs);
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
+    this.#retryMs = Math.min(2 * this.#retryMs, error instanceof StoreUnavailable ? STORE_RETRY_MAX_MS : RETRY_MAX_MS);
     this.options.failed(error);
   }
 
@@ -120,22 +136,43 @@ export class Follower {
     return revision;
   }
 
-  /** Writes runs, and the journals of the durable ones. Resolves with the newest end time among the runs. */
+  /** Writes runs in batches, and resolves with the newest end time among them. */
   async #append(runs: StoredRuns, advance?: Advance): Promise<number> {
-    const { call } = this.options;
-    const [durable, others]: [number[], number[]] = [[], []];
-    runs.values.forEach((value, at) => (mayBeDurable(value) ? durable : others).push(at));
-    const pick = (places: readonly number[]): StoredRuns => ({
-      ids: places.map((at) => runs.ids[at]!),
-      values: places.map((at) => runs.values[at]!),
-    });
-    let endedMs = 0;
-    for (let at = 0; at < durable.length; at += JOURNALS_AT_ONCE) {
-      const group = pick(durable.slice(at, at + JOURNALS_AT_ONCE));
-      const journals = await Promise.all(group.ids.map((id) => this.#readJournal(id)));
-      endedMs = Math.max(endedMs, await call('append', { ...group, journals }, wallClockMs()));
+    let batch: CompleteRun[] = [];
+    let [bytes, endedMs] = [0, 0];
+    const write = async (last?: Advance): Promise<void> => {
+      const stored = {
+        ids: batch.map(({ id }) => id),
+        values: batch.map(({ value }) => value),
+        ...(batch.some(({ journal }) => journal.length > 0) && { journals: batch.map(({ journal }) => journal) }),
+      };
+      [batch, bytes] = [[], 0];
+      endedMs = Math.max(endedMs, await this.options.call('append', stored, wallClockMs(), last));
+    };
+    for await (const group of this.#completed(runs)) {
+      for (const run of group) {
+        if (bytes > BATCH_BYTES) await write();
+        batch.push(run);
+        bytes += sizeBytesOf(run);
+      }
     }
-    return Math.max(endedMs, await call('append', pick(others), wallClockMs(), advance && { ...advance, endedMs }));
+    await write(advance && { ...advance, endedMs });
+    return endedMs;
+  }
+
+  /** Adds the journals of durable runs. Their sizes are unknown in advance, so each group is sized by the one before. */
+  async *#completed({ ids, values }: StoredRuns): AsyncGenerator<readonly CompleteRun[]> {
+    const [durable, others]: [CompleteRun[], CompleteRun[]] = [[], []];
+    values.forEach((value, at) => (mayBeDurable(value) ? durable : others).push({ id: ids[at]!, value, journal: [] }));
+    yield others;
+    for (let count = 2; durable.length > 0;) {
+      const reading = durable
+        .splice(0, count)
+        .map(async (run) => ({ ...run, journal: await this.#readJournal(run.id) }));
+      const group = await Promise.all(reading);
+      count = Math.min(4 * count, JOURNALS_AT_ONCE, Math.ceil(BATCH_BYTES / Math.max(...group.map(sizeBytesOf))));
+      yield group;
+    }
   }
 
   async #readJournal(executionId: string): Promise<readonly Plain[]> {
@@ -151,6 +188,7 @@ export class Follower {
     let cursor = await call('coverage');
     // The archive is ahead if the store was replaced, or is a gossip replica that has restarted.
     if (cursor.revision > (await feed.revision())) await call('setCoverage', (cursor = { ...cursor, revision: 0 }));
+    await this.options.catchingUp();
     let endedMs = 0;
     let revision = -1;
     const append = async (ids: readonly string[], values: readonly Plain[]): Promise<void> => {
@@ -200,10 +238,4 @@ export class Follower {
       reason,
     };
   }
-}
-
-/** Checks a run without decoding it on the node's thread. An input can make a run look durable, which costs one read. */
-function mayBeDurable(value: Plain): boolean {
-  if (typeof value === 'string') return value.includes('"durable":true');
-  return (value as { readonly task?: { readonly durable?: boolean } } | null)?.task?.durable === true;
 }

@@ -9,3 +9,11 @@ export function locationOf({ cluster, dataDirectory, archive }: NodeConfig): Loc
     url: archive?.url,
   };
 }
+
+/**
+ * Whether the archive must be checked against the store's id. An archive in the data directory is the node's own, and
+ * gossip cannot agree on an id.
+ */
+export function hasOwner({ archive, coordinator }: NodeConfig): boolean {
+  return (archive?.url ?? archive?.directory) !== undefined && coordinator !== 'gossip';
+}

@@ -2,10 +2,11 @@ import { existsSync } from 'node:fs';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import type { Execution } from '../../scheduler/model/index.js';
+import { VERSION_13, type Execution } from '../../scheduler/model/index.js';
 import { RETENTION_ACTOR } from '../../scheduler/retention/index.js';
 import {
   type ArchiveRecord,
+  type ArchiveStall,
   type Gap,
   type NodeArchive,
   type SearchQuery,
@@ -13,14 +14,16 @@ import {
   type TaskStatsQuery,
   type TimeRange,
 } from '../client/node-archive.js';
+import type { ArchivedLogChunk } from '../client/log-archive.js';
 import { settledWithin } from '../client/settled-within.js';
 import type { NodeConfig } from '../config/config.js';
 import { archiveLimitsOf } from '../config/history-limits.js';
 import type { Log } from '../log/log.js';
 import { exportArchive } from './export.js';
 import type { Call } from './database/operations.js';
-import { readRunsForPeer } from './gap-filling.js';
-import { locationOf } from './location.js';
+import { readForPeer } from './gap-filling.js';
+import { withGap } from './gaps.js';
+import { hasOwner, locationOf } from './location.js';
 import { OpenArchive } from './open-archive.js';
 import type { Peers } from './peers.js';
 import { StoreFeed } from './store-feed.js';
@@ -42,6 +45,10 @@ export class MemberArchive {
   #archive: OpenArchive | undefined;
   /** Set if the archive is disabled or cannot be loaded. The store then holds all history. */
   #absence: Error | undefined;
+  #identifying: Promise<void> | undefined;
+  /** Without the driver for a database that the user has chosen, the archive is broken rather than turned off. */
+  #driverStall: ArchiveStall | undefined;
+  #logStall: ArchiveStall | undefined;
   #isClosed = false;
 
   constructor(
@@ -59,10 +66,13 @@ export class MemberArchive {
   readonly call = (async (name, ...args) => {
     if (this.#absence !== undefined) throw this.#absence;
     try {
+      if (this.#needsStoreId)
+        await (this.#identifying ??= this.#identify().finally(() => (this.#identifying = undefined)));
       return await this.#thread.call(name, ...args);
     } catch (error) {
       if (error instanceof ArchiveNotLoaded && this.#absence === undefined) {
         this.#absence = error;
+        if (this.config.archive?.url !== undefined) this.#driverStall = stallOf(error);
         const effect = 'finished runs are kept only in the store, within the limits under "history"';
         this.log('warn', 'archive-not-loaded', { reason: error.message, effect });
       }
@@ -78,6 +88,24 @@ export class MemberArchive {
     if (outcome.status === 'rejected') throw outcome.reason;
     return outcome.value;
   }) as Call;
+
+  get isAbsent(): boolean {
+    return this.#absence !== undefined;
+  }
+
+  get stall(): ArchiveStall | undefined {
+    return this.isAbsent ? this.#driverStall : (this.#archive?.stall ?? this.#logStall);
+  }
+
+  async appendLogs(chunks: readonly ArchivedLogChunk[]): Promise<void> {
+    try {
+      await this.call('appendLogs', chunks);
+      this.#logStall = undefined;
+    } catch (error) {
+      this.#logStall ??= stallOf(error as Error);
+      throw error;
+    }
+  }
 
   /** Starts following the store, unless that has already started. */
   open(): OpenArchive | undefined {
@@ -119,8 +147,8 @@ export class MemberArchive {
     throw this.#absence ?? this.#whyBehind();
   }
 
-  runsForPeer(request: Plain): Promise<Plain> {
-    return readRunsForPeer(this.call, request);
+  readForPeer(name: string, body: Plain): Promise<Plain> {
+    return readForPeer(this.call, name, body);
   }
 
   async search(query: SearchQuery): Promise<SearchResult> {
@@ -156,16 +184,31 @@ export class MemberArchive {
   }
 
   async *backupRecords(): AsyncGenerator<ArchiveRecord> {
-    if (await this.#isRedundant()) return;
-    await this.#sync();
     try {
+      if (this.#absence !== undefined) throw this.#absence;
+      if (await this.#isRedundant()) return;
+      const { gaps = [] } = await this.#gapsIn({}, await this.#sync());
+      // The cursor is read first, so the pages include all that it claims.
+      const coverage = await this.call('coverage');
       yield* exportArchive(this.call);
+      yield { part: 'coverage', ...coverage, gaps: gaps.reduce(withGap, coverage.gaps) };
     } catch (error) {
-      // A backup of the store matters more than the history. The restored archive reports what it lacks.
-      if (this.#absence !== undefined) return;
-      this.log('warn', 'archive-not-backed-up', { reason: (error as Error).message });
-      yield { part: 'coverage', revision: 0, endedMs: 0, gaps: [] };
+      if (this.isAbsent && this.stall === undefined) return;
+      // A backup of the store matters more than the history, so it is finished, and says what it lacks.
+      const failure = (error as Error).message;
+      this.log('warn', 'archive-not-backed-up', { reason: failure });
+      yield { part: 'coverage', revision: 0, endedMs: 0, gaps: [], failure };
     }
+  }
+
+  get #needsStoreId(): boolean {
+    const { storeId } = this.#thread;
+    return hasOwner(this.config) && (storeId === undefined || (storeId === '' && this.node.version >= VERSION_13));
+  }
+
+  async #identify(): Promise<void> {
+    const id = await this.#feed.storeId();
+    this.#thread.storeId = id === '' && this.node.version >= VERSION_13 ? await this.#feed.createStoreId() : id;
   }
 
   /** Whether the store is known to hold every finished run, so that the archive need not be opened for a query. */
@@ -210,6 +253,10 @@ export class MemberArchive {
   #whyBehind(): Error {
     return this.#archive?.follower.failure ?? new Error('the archive is catching up');
   }
+}
+
+function stallOf({ message }: Error): ArchiveStall {
+  return { sinceMs: Math.floor(wallClockMs()), reason: message };
 }
 
 /** The `gaps` field of a response, which is omitted if no gap overlaps the range. */

@@ -1,10 +1,10 @@
 import { clearTimeout, performance, setTimeout, wallClockMs } from '../../runtime/node/real-time.js';
-import type { Gap } from '../client/node-archive.js';
+import type { ArchiveStall, Gap } from '../client/node-archive.js';
 import type { ArchiveLimits } from '../config/history-limits.js';
 import type { Log } from '../log/log.js';
 import type { Call } from './database/operations.js';
 import { Follower } from './follower.js';
-import { fillGapsFrom } from './gap-filling.js';
+import { fillGapsFrom, LogCopy } from './gap-filling.js';
 import type { Peers } from './peers.js';
 import { StoreUnavailable, type Feed } from './store-feed.js';
 import { ArchiveNotLoaded } from './thread.js';
@@ -20,7 +20,7 @@ export interface OpenArchiveOptions {
   readonly feed: Feed;
   readonly call: Call;
   /** Undefined if the members share one archive. */
-  readonly peers: Pick<Peers, 'ask' | 'connected' | 'isAlone'> | undefined;
+  readonly peers: Peers | undefined;
   readonly limits: ArchiveLimits;
   readonly hasSharedRevisions: boolean;
   readonly log: Log;
@@ -36,17 +36,25 @@ export class OpenArchive {
   #pruning: Promise<void> = Promise.resolve();
   #fillTimer: NodeJS.Timeout | undefined;
   #filling: Promise<void> = Promise.resolve();
-  #loggedFailure: string | undefined;
+  #logCopy: LogCopy | undefined;
+  #stall: ArchiveStall | undefined;
   #isClosed = false;
 
   constructor(private readonly options: OpenArchiveOptions) {
     this.follower = new Follower({
       ...options,
+      catchingUp: async () => {
+        if (options.peers !== undefined) this.#logCopy = new LogCopy(await options.call('noteMissedLogs'));
+      },
       caughtUp: (gap) => this.#caughtUp(gap),
       wrote: () => this.#pruneIn(PRUNE_BUSY_MS),
       failed: (error) => this.#failed(error),
     });
     this.opened = this.follower.advance().then(() => this.#pruning);
+  }
+
+  get stall(): ArchiveStall | undefined {
+    return this.#stall;
   }
 
   close(): void {
@@ -58,8 +66,8 @@ export class OpenArchive {
 
   #caughtUp(gap: Gap | undefined): void {
     const { log } = this.options;
-    if (this.#loggedFailure !== undefined) log('info', 'archive-recovered');
-    this.#loggedFailure = undefined;
+    if (this.#stall !== undefined) log('info', 'archive-recovered');
+    this.#stall = undefined;
     if (gap !== undefined) log('warn', 'archive-gap', { ...rangeOf(gap), reason: gap.reason });
     this.#prune();
     this.#fill(FILL_MIN_MS);
@@ -69,11 +77,11 @@ export class OpenArchive {
     if (error instanceof ArchiveNotLoaded) return this.close();
     // The node reports an outage of the store itself.
     if (error instanceof StoreUnavailable) return;
-    if (error.message !== this.#loggedFailure) {
+    if (error.message !== this.#stall?.reason) {
       const effect = 'tasks keep running, and the archive catches up when it works again';
       this.options.log('warn', 'archive-failed', { reason: error.message, effect });
     }
-    this.#loggedFailure = error.message;
+    this.#stall = { sinceMs: this.#stall?.sinceMs ?? Math.floor(wallClockMs()), reason: error.message };
     // Pruning may free the space that the archive lacks.
     this.#pruneIn(PRUNE_BUSY_MS);
   }
@@ -107,10 +115,27 @@ export class OpenArchive {
         for (const range of filled) log('info', 'archive-gap-filled', { ...rangeOf(range), peer });
         if (filled.length > 0) this.#prune();
       }
+      await this.#copyLogs(peers);
       const coverage = await call('coverage').catch(() => undefined);
-      if (this.#isClosed || coverage?.gaps.length === 0 || peers.isAlone) return;
+      const isComplete = coverage?.gaps.length === 0 && this.#logCopy === undefined;
+      if (this.#isClosed || isComplete || peers.all().length === 0) return;
       this.#fillTimer = setTimeout(() => this.#fill(Math.min(2 * retryMs, FILL_MAX_MS)), retryMs).unref();
     });
+  }
+
+  async #copyLogs(peers: Peers): Promise<void> {
+    const { call, log } = this.options;
+    const copy = this.#logCopy;
+    if (copy === undefined) return;
+    for (const peer of peers.connected().filter((one) => copy.needs(one))) {
+      await copy.copyFrom(peers, peer, call).catch(() => undefined);
+      if (!copy.needs(peer)) log('info', 'archive-logs-copied', { peer });
+    }
+    // A follower that has to catch up again starts another copy.
+    if (this.#isClosed || copy !== this.#logCopy || !this.follower.isFollowing) return;
+    if (peers.all().some((peer) => copy.needs(peer))) return;
+    this.#logCopy = undefined;
+    await call('clearMissedLogs').catch(() => undefined);
   }
 }
 

@@ -9,6 +9,9 @@ import { PEERS_CLIENT, RELAY_ACTOR } from './relay.js';
 /** The names of the requests that one member's archive sends to another's. */
 export const GAPS_REQUEST = 'archive-gaps';
 export const RUNS_REQUEST = 'archive-runs';
+/** Since cluster version 13. */
+export const LOGS_REQUEST = 'archive-logs';
+export const JOURNAL_REQUEST = 'archive-journal';
 
 const TIMEOUT_MS = 10_000;
 
@@ -37,15 +40,18 @@ export class Peers {
     this.#client = node.connect((_, message) => this.#receive(message), PEERS_CLIENT);
   }
 
-  get isAlone(): boolean {
-    return Object.keys(this.#node?.peers ?? {}).length === 0;
+  get clusterVersion(): number {
+    return this.#node?.version ?? 1;
+  }
+
+  /** The other members. */
+  all(): readonly string[] {
+    return Object.keys(this.#node?.peers ?? {}).filter((peer) => !this.storeOnly.includes(peer));
   }
 
   /** The other members that are connected. There are none before cluster version 12, whose builds can respond. */
   connected(): readonly string[] {
-    const node = this.#node;
-    if (node === undefined || node.version < VERSION_12) return [];
-    return Object.keys(node.peers).filter((peer) => !this.storeOnly.includes(peer) && node.isConnectedTo(peer));
+    return this.clusterVersion < VERSION_12 ? [] : this.all().filter((peer) => this.#node!.isConnectedTo(peer));
   }
 
   serve(name: string, handler: Handler): void {

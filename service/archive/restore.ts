@@ -1,27 +1,50 @@
+import type { Store } from '../../protocols/store/index.js';
+import { isTerminal } from '../../scheduler/model/index.js';
+import { decodePlaced, executionIn, isPlace, KEYS } from '../../scheduler/store/index.js';
 import { readBackupFile } from '../backup/backup-file.js';
 import type { BackupRecord } from '../backup/take-backup.js';
+import { STORE_ID_KEY } from '../client/node-archive.js';
 import type { NodeConfig } from '../config/config.js';
 import { Connection } from './database/connection.js';
 import type { Coverage } from './database/coverage.js';
-import { locationOf } from './location.js';
+import type { Call } from './database/operations.js';
+import { hasOwner, locationOf } from './location.js';
 
-/** Adds the runs in a backup to the archive of a node that is not running. Rejects if the archive is unavailable. */
-export async function restoreArchive(file: string, config: NodeConfig): Promise<void> {
+/**
+ * Adds the runs in a backup to the archive of a node that is not running. The archive may be the old cluster's. `store`
+ * is the restored store. Rejects if the archive is unavailable or belongs to another store.
+ */
+export async function restoreArchive(file: string, config: NodeConfig, store: Store): Promise<void> {
   if (config.archive?.enabled === false) return;
+  const storeId = hasOwner(config) ? (store.entries.get(STORE_ID_KEY)?.value as string | undefined) : undefined;
   let connection: Connection | undefined;
+  const call = ((name, ...args) =>
+    (connection ??= new Connection(locationOf(config))).run(name, args, storeId)) as Call;
   let coverage: Coverage | undefined;
   try {
+    // The backup may be older than the store's id. The restored store then gets a new one.
+    if (hasOwner(config) && storeId === undefined) await call('disown');
     for (const record of readBackupFile(file).records as Iterable<BackupRecord>) {
       if (record.kind !== 'archive') continue;
-      connection ??= new Connection(locationOf(config));
       const { archived } = record;
-      if (archived.part === 'runs') await connection.run('copy', [archived.runs, Date.now()]);
-      else if (archived.part === 'logs') await connection.run('appendLogs', [archived.chunks]);
-      else coverage = { revision: archived.revision, endedMs: archived.endedMs, gaps: archived.gaps };
+      if (archived.part === 'runs') await call('copy', archived.runs, Date.now());
+      else if (archived.part === 'logs') await call('appendLogs', archived.chunks);
+      else if (archived.failure === undefined)
+        coverage = { revision: archived.revision, endedMs: archived.endedMs, gaps: archived.gaps };
     }
+    if (connection !== undefined || hasOwner(config)) await call('reopen', [...openRunsIn(store)], Date.now());
     // This comes last, so that an interrupted restore is reported as a gap.
-    if (coverage !== undefined) await connection?.run('setCoverage', [coverage]);
+    if (coverage !== undefined) await call('setCoverage', coverage);
   } finally {
     await connection?.close();
+  }
+}
+
+function* openRunsIn(store: Store): Generator<{ readonly executionId: string; readonly createdMs: number }> {
+  for (const entry of store.entries.values()) {
+    const isOpenKey = entry.key.startsWith(KEYS.openExecutions);
+    if (!isOpenKey && !isPlace(entry.key)) continue;
+    const run = isOpenKey ? executionIn(entry)?.value : decodePlaced(entry)?.value.execution;
+    if (run !== undefined && !isTerminal(run.state)) yield { executionId: run.executionId, createdMs: run.createdMs };
   }
 }

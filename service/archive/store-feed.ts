@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import {
   COORDINATOR_ACTOR,
   type KeyValue,
@@ -13,10 +14,12 @@ import {
   KEYS,
   nextPage,
   prunedRunsIn,
+  put,
   startScan,
   withoutPages,
   type PrunedRuns,
 } from '../../scheduler/store/index.js';
+import { STORE_ID_KEY } from '../client/node-archive.js';
 import { FOLLOWER_CLIENT, RELAY_ACTOR, type Taken } from './relay.js';
 
 const TIMEOUT_MS = 10_000;
@@ -105,6 +108,27 @@ export class StoreFeed implements Feed {
     const { results: [result] = [], error } = await this.#read([newest]);
     if (result?.kind === 'range') return result.found[0]?.createRevision ?? 0;
     return error === 'invalid' ? 0 : fail(error);
+  }
+
+  /** The store's random id, or '' if it has none. */
+  async storeId(): Promise<string> {
+    const { results, error } = await this.#read([{ kind: 'get', key: STORE_ID_KEY }]);
+    const id = foundIn(results?.[0] ?? fail(error))?.value;
+    return typeof id === 'string' ? id : '';
+  }
+
+  /** Gives the store an id, unless another member does so first. */
+  async createStoreId(): Promise<string> {
+    const compare = [{ key: STORE_ID_KEY, target: 'create', operator: '=', operand: 0 }];
+    const id = randomUUID();
+    await this.#ask(COORDINATOR_ACTOR, {
+      type: 'txn',
+      requestId: id,
+      compare,
+      then: [put(STORE_ID_KEY, id)],
+      else: [],
+    });
+    return this.storeId();
   }
 
   close(): void {

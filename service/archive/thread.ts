@@ -1,22 +1,27 @@
 import { Worker } from 'node:worker_threads';
+import { plainSizeBytes } from '../../protocols/store/index.js';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import type { Plain } from '../../runtime/schema/data.js';
 import { findPackageFile, missingFilesMessage } from '../packaging/package-files.js';
 import type { Location } from './database/connection.js';
 import type { Call } from './database/operations.js';
 import type { ThreadRequest, ThreadResponse } from './database/worker.js';
 
 const ENTRY = 'dist/service/archive/database/worker.js';
-/** Further calls are rejected while this many are waiting, so a stalled database cannot exhaust the node's memory. */
+/** Further calls are rejected while this much is waiting, so a stalled database cannot exhaust the node's memory. */
 const WAITING_MAX = 256;
+const WAITING_BYTES_MAX = 64_000_000;
 const CLOSE_TIMEOUT_MS = 3_000;
 
 /** The archive cannot work in this process, so trying again is useless. */
 export class ArchiveNotLoaded extends Error {}
 
-type Waiting = { resolve(result: unknown): void; reject(error: Error): void };
+type Waiting = { readonly bytes: number; resolve(result: unknown): void; reject(error: Error): void };
 
 /** The thread that holds the archive's database connection. It starts with the first call, and again after a crash. */
 export class ArchiveThread {
+  /** If set, calls are rejected unless the archive belongs to this store. */
+  storeId: string | undefined;
   readonly #waiting = new Map<number, Waiting>();
   #worker: Worker | undefined;
   #lastId = 0;
@@ -27,11 +32,13 @@ export class ArchiveThread {
   readonly call = ((name, ...args) =>
     new Promise((resolve, reject) => {
       if (this.#refusal !== undefined) throw this.#refusal;
-      if (this.#waiting.size >= WAITING_MAX) throw new Error(`${WAITING_MAX} requests are waiting for the database`);
+      const waitingBytes = [...this.#waiting.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+      if (this.#waiting.size >= WAITING_MAX || waitingBytes > WAITING_BYTES_MAX)
+        throw new Error('too many requests are waiting for the database');
       const worker = (this.#worker ??= this.#start());
       const id = ++this.#lastId;
-      worker.postMessage({ id, name, args } satisfies ThreadRequest);
-      this.#waiting.set(id, { resolve, reject });
+      worker.postMessage({ id, name, args, storeId: this.storeId } satisfies ThreadRequest);
+      this.#waiting.set(id, { bytes: plainSizeBytes(args as Plain), resolve, reject });
     })) as Call;
 
   /** Waits briefly for the calls in flight. */

@@ -13,6 +13,8 @@ const FIRST_LINE = Buffer.from('orrery backup 1\n');
 const LENGTH_BYTES = 4;
 const DIGEST_BYTES = 32;
 const READ_BYTES = 1024 * 1024;
+/** The store's changes cannot be slowed down, so a backup fails if this much waits for the disk. */
+const UNWRITTEN_BYTES_MAX = 256_000_000;
 
 /** Writes a backup to a temporary file, and renames it once it is complete and durable. */
 export class BackupWriter {
@@ -20,6 +22,8 @@ export class BackupWriter {
   readonly #hash = createHash('sha256');
   /** The latest write to the file. The next write waits for this promise. */
   #written: Promise<void>;
+  #unwrittenBytes = 0;
+  #hasOverflowed = false;
 
   private constructor(
     private readonly file: string,
@@ -40,11 +44,21 @@ export class BackupWriter {
 
   /** Resolves when the record has been written. The caller need not wait before adding more. */
   add(record: Plain): Promise<void> {
+    if (this.#hasOverflowed) return this.#written;
     const payload = this.#codec.encodePlain(record);
     const piece = Buffer.alloc(LENGTH_BYTES + payload.length);
     piece.writeUInt32BE(payload.length);
     piece.set(payload, LENGTH_BYTES);
-    this.#written = this.#written.then(() => this.#append(piece));
+    this.#hasOverflowed = this.#unwrittenBytes > UNWRITTEN_BYTES_MAX;
+    this.#unwrittenBytes += piece.length;
+    this.#written = this.#written.then(async () => {
+      if (this.#hasOverflowed)
+        throw new Error(
+          'the store changes faster than the backup can be written; use a faster disk, or a quieter time',
+        );
+      await this.#append(piece);
+      this.#unwrittenBytes -= piece.length;
+    });
     // A failure also rejects all later writes, so it is enough to await the last one.
     this.#written.catch(() => undefined);
     return this.#written;
@@ -88,6 +102,22 @@ export function readBackupFile(file: string): { readonly digest: string; readonl
     return { digest: found.toString('hex'), records: recordsOf(file, end) };
   } finally {
     closeSync(descriptor);
+  }
+}
+
+/** Reads only the last record of a backup that is known to be intact. */
+export async function readLastRecord(file: string): Promise<Plain | undefined> {
+  const handle = await open(file);
+  try {
+    const end = (await handle.stat()).size - DIGEST_BYTES;
+    const read = async (from: number, length: number): Promise<Buffer> =>
+      (await handle.read(Buffer.alloc(length), 0, length, from)).buffer;
+    let [from, to] = [0, FIRST_LINE.length];
+    while (to < end)
+      [from, to] = [to + LENGTH_BYTES, to + LENGTH_BYTES + (await read(to, LENGTH_BYTES)).readUInt32BE()];
+    return new RecordCodec().decodePlain(await read(from, to - from));
+  } finally {
+    await handle.close();
   }
 }
 

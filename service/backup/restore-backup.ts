@@ -3,6 +3,7 @@ import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replicatedStore } from '../../protocols/replicated-store/index.js';
 import { foundingWrites } from '../../protocols/raft/founding.js';
+import type { Store } from '../../protocols/store/index.js';
 import { makeDirectory, syncDirectory } from '../../runtime/node/durable-files.js';
 import { NodeSetupError, openDirectoryDisk } from '../../runtime/node/index.js';
 import { writeAheadLog, type NodeStorage, type StorageWrite } from '../../runtime/storage/index.js';
@@ -17,7 +18,7 @@ const DRAFT = 'log.restoring';
 const NO_DATA = new Set([DRAFT, 'lost+found']);
 
 export type Restored = {
-  readonly entries: number;
+  readonly store: Store;
   readonly takenMs: number;
   readonly members: readonly string[];
   readonly paused: readonly string[];
@@ -55,7 +56,7 @@ export async function restoreBackup(file: string, config: NodeConfig, options: R
   renameSync(draft, join(dataDirectory, 'log'));
   syncDirectory(dataDirectory);
   recordCoordinator(config);
-  return { entries: store.entries.size, takenMs, members, paused };
+  return { store, takenMs, members, paused };
 }
 
 /**

@@ -1,10 +1,11 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
+import { FIRST_PAGE, nextPageSize, totalSizeBytes } from '../../protocols/recipes/client/page-size.js';
 import type { RunningNode } from '../../runtime/node/index.js';
-import { archiveOf, type ArchiveRecord } from '../client/node-archive.js';
-import { BackupWriter } from './backup-file.js';
+import { archiveOf, type ArchiveRecord, type Gap } from '../client/node-archive.js';
+import { BackupWriter, readLastRecord } from './backup-file.js';
 import { StoreReader } from './store-reader.js';
 
-const PAGE_ENTRIES = 200;
+const PAGE_ENTRIES_MAX = 200;
 
 /**
  * A record in a backup. The store is read in pages at different revisions, and concurrent changes are recorded too. To
@@ -36,12 +37,13 @@ export async function takeBackup(node: Pick<RunningNode, 'node' | 'connect'>, fi
   try {
     await add({ kind: 'begin', node: node.node, takenMs: Date.now() });
     await store.follow();
-    let page = await store.readAfter('', PAGE_ENTRIES);
+    let page = await store.readAfter('', FIRST_PAGE);
     for (;;) {
       await add({ kind: 'present', entries: page.entries });
       const last = page.entries.at(-1);
       if (!page.more || last === undefined) break;
-      page = await store.readAfter(last.key, PAGE_ENTRIES);
+      const fitting = nextPageSize(page.entries.length, page.entries.length, totalSizeBytes(page.entries));
+      page = await store.readAfter(last.key, Math.min(PAGE_ENTRIES_MAX, fitting));
     }
     const revision = await store.waitForRevision(page.revision);
     isWhole = true;
@@ -56,4 +58,14 @@ export async function takeBackup(node: Pick<RunningNode, 'node' | 'connect'>, fi
   } finally {
     store.close();
   }
+}
+
+/** What a backup lacks. `archiveError` says why the archive could not be read. */
+export type MissingHistory = { readonly archiveError?: string; readonly gaps?: readonly Gap[] };
+
+export async function missingHistoryIn(file: string): Promise<MissingHistory> {
+  const last = (await readLastRecord(file)) as BackupRecord | undefined;
+  if (last?.kind !== 'archive' || last.archived.part !== 'coverage') return {};
+  const { failure, gaps } = last.archived;
+  return { ...(failure !== undefined && { archiveError: failure }), ...(gaps.length > 0 && { gaps }) };
 }

@@ -81,8 +81,17 @@ export type TaskStatsPage = { readonly tasks: readonly TaskStats[]; readonly tot
 /** `gaps` is present only if there is one. */
 export type WithGaps<T> = T & { readonly gaps?: readonly Gap[] };
 
+/** Since when, and why, the archive cannot be written. */
+export type ArchiveStall = { readonly sinceMs: number; readonly reason: string };
+
+/** The key of the random id by which an archive knows its store. Since cluster version 13. */
+export const STORE_ID_KEY = 'cluster/id';
+
 /** The archive of a node in this process, as the node's other components see it. */
 export interface NodeArchive extends LogArchive {
+  readonly stall: ArchiveStall | undefined;
+  /** Oldest first. Rejects if the archive is unavailable. */
+  gaps(): Promise<readonly Gap[]>;
   /**
    * Searches the finished runs. Unless `isCurrent` is set, the store may have runs that the page lacks, and the caller
    * must search the store too. Never rejects.
@@ -111,7 +120,14 @@ export type ArchivedRun = { readonly id: string; readonly record: string; readon
 export type ArchiveRecord =
   | { readonly part: 'runs'; readonly runs: readonly ArchivedRun[] }
   | { readonly part: 'logs'; readonly chunks: readonly ArchivedLogChunk[] }
-  | { readonly part: 'coverage'; readonly revision: number; readonly endedMs: number; readonly gaps: readonly Gap[] };
+  /** The last record. `failure` says why the archive could not be read to its end. */
+  | {
+      readonly part: 'coverage';
+      readonly revision: number;
+      readonly endedMs: number;
+      readonly gaps: readonly Gap[];
+      readonly failure?: string;
+    };
 
 const archives = new WeakMap<object, NodeArchive>();
 

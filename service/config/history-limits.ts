@@ -4,6 +4,7 @@ import type { NodeConfig } from './config.js';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const MEGABYTE = 1_000_000;
+const ARCHIVE_MEGABYTES = 2_000;
 
 /** The limits on finished runs in the replicated store. */
 export function storeLimitsOf({
@@ -32,17 +33,17 @@ export type ArchiveLimits = {
 };
 
 /**
- * A limit under `history` also bounds the archive, if it is set. The archive's own defaults never make it keep less
- * than such a limit, because lists must include every run that the store has.
+ * A limit under `history` replaces the archive's default, because it limited all history before there was an archive.
+ * It never cuts short what the user has set under `archive`.
  */
 export function archiveLimitsOf({ history, archive = {} }: Pick<NodeConfig, 'history' | 'archive'>): ArchiveLimits {
-  const limitOf = (shared: number | undefined, own: number | undefined, fallback: number): number =>
-    shared === undefined ? (own ?? fallback) : Math.min(shared, own ?? shared);
   const days = history.hours === undefined ? undefined : history.hours / 24;
+  const hasOwnLimit = (archive.successDays ?? archive.failureDays ?? archive.megabytes) !== undefined;
+  const { count = Infinity, megabytes = ARCHIVE_MEGABYTES } = history;
   return {
-    successMs: Math.round(limitOf(days, archive.successDays, 7) * DAY_MS),
-    failureMs: Math.round(limitOf(days, archive.failureDays, 30) * DAY_MS),
-    count: history.count ?? Infinity,
-    bytes: limitOf(history.megabytes, archive.megabytes, 2_000) * MEGABYTE,
+    successMs: Math.round((archive.successDays ?? days ?? 7) * DAY_MS),
+    failureMs: Math.round((archive.failureDays ?? days ?? 30) * DAY_MS),
+    count: hasOwnLimit ? Infinity : count,
+    bytes: (archive.megabytes ?? (hasOwnLimit ? Math.max(megabytes, ARCHIVE_MEGABYTES) : megabytes)) * MEGABYTE,
   };
 }

@@ -1,5 +1,6 @@
 import { plainText, type Route } from './route.js';
 import type { NodePart } from '../lifecycle/node-part.js';
+import { archiveMetrics } from '../metrics/archive-metrics.js';
 import { certificateMetrics, nodeMetrics, type CertificateInUse } from '../metrics/node-metrics.js';
 import { loadPrometheus, ScrapedMetrics } from '../metrics/scraped-metrics.js';
 import { raftMetrics } from '../metrics/raft-metrics.js';
@@ -34,6 +35,7 @@ export function metricsPart(
       },
       started(node) {
         nodeMetrics(metrics, node, findOutage);
+        archiveMetrics(metrics, archiveOf(node));
         const sources: ResultSources = {
           schedules: () => allSchedules((request) => (client ??= new SchedulerClient(node, findOutage)).ask(request)),
           lastSuccesses: async (limit) => archiveOf(node)?.lastSuccesses(limit),

@@ -63,6 +63,7 @@ it('a node exports its activity and the queue lengths of the cluster', async () 
         orrery_serving: 1,
         orrery_peers: 0,
         orrery_breakers_open: 0,
+        orrery_archive_stalled: 0,
         orrery_worker_slots: 4,
         orrery_worker_prefetch: 0,
         orrery_worker_lease_left_seconds: isPositive,

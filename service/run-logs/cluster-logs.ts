@@ -2,20 +2,27 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { t, type Type } from '../../runtime/schema/schema.js';
-import type { ArchivedLogChunk, LogArchive } from '../client/log-archive.js';
+import type { LogArchive } from '../client/log-archive.js';
 import { settledWithin } from '../client/settled-within.js';
 import type { NodeConfig } from '../config/config.js';
 import { membersOf } from '../config/topology.js';
 import { LOG_STREAMS, type LogChunk } from './lines.js';
 import type { LogBuffer } from './log-buffer.js';
-import { mergeExcerpts, readExcerpt, storedChunk, type Excerpt, type ExcerptQuery } from './log-store.js';
-import { MemoryLogs } from './memory-logs.js';
+import {
+  logChunksType,
+  mergeExcerpts,
+  readExcerpt,
+  storedChunk,
+  type Excerpt,
+  type ExcerptQuery,
+} from './log-store.js';
+import { LogWriter, WRITE_TIMEOUT_MS, type WritableLogs } from './log-writer.js';
 
 /** The requests between members. */
 export type LogRequest = 'append-logs' | 'read-logs';
 
 /** A member's archive, and its connections to the other members. */
-export interface MemberArchive extends LogArchive {
+export interface MemberArchive extends LogArchive, WritableLogs {
   /** Whether all members use the same database. */
   readonly isShared: boolean;
   readonly peers: {
@@ -27,15 +34,10 @@ export interface MemberArchive extends LogArchive {
 
 /** How many other members get a copy of each chunk, so that the log of a lost worker can still be read. */
 const COPIES = 2;
-/** If the archive takes longer to store chunks, they are kept in memory too. */
-const WRITE_TIMEOUT_MS = 2_000;
 const READ_TIMEOUT_MS = 3_000;
 /** A member may first wait for a write, and then for a read. */
 const PEER_TIMEOUT_MS = WRITE_TIMEOUT_MS + READ_TIMEOUT_MS + 1_000;
 
-const chunksType = t.array(
-  t.object({ executionId: t.string, token: t.int, sequence: t.int, atMs: t.int, text: t.string }),
-);
 const queryType = t.object({ executionId: t.string, after: t.string, attempt: t.int, limit: t.int });
 const lineType = t.object({
   executionId: t.string,
@@ -54,14 +56,17 @@ type MemberExcerpt = Excerpt & { readonly isComplete: boolean };
 
 /** Stores logs on this member and its peers, and reads them from all members. */
 export class ClusterLogs {
-  readonly #memory = new MemoryLogs();
+  readonly #writer: LogWriter;
 
   constructor(
     private readonly node: RunningNode,
     private readonly config: NodeConfig,
     private readonly buffer: LogBuffer,
     private readonly archive: MemberArchive | undefined,
-  ) {}
+    unarchivedFile: string,
+  ) {
+    this.#writer = new LogWriter(archive, unarchivedFile);
+  }
 
   /** Never rejects. */
   async append(written: readonly LogChunk[]): Promise<void> {
@@ -70,7 +75,7 @@ export class ClusterLogs {
       // A copy that is lost is not sent again. Reads then find the lines on the other members.
       this.archive?.peers.ask(peer, 'append-logs', chunks).catch(() => undefined);
     }
-    await this.#store(chunks);
+    await this.#writer.write(chunks);
   }
 
   async read(query: ExcerptQuery): Promise<Excerpt & { readonly unreachable: readonly string[] }> {
@@ -89,25 +94,25 @@ export class ClusterLogs {
   /** Handles a request from another member. */
   async serve(name: LogRequest, body: Plain): Promise<Plain> {
     if (name === 'read-logs') return this.#readOwn(checked(queryType, body));
-    await this.#store(checked(chunksType, body));
+    await this.#writer.write(checked(logChunksType, body));
     return null;
+  }
+
+  close(): void {
+    this.#writer.close();
   }
 
   get #database(): LogArchive | undefined {
     return this.config.archive?.enabled === false ? undefined : this.archive;
   }
 
-  async #store(chunks: readonly ArchivedLogChunk[]): Promise<void> {
-    const writing = this.#database?.appendLogs(chunks).then(() => true);
-    const isStored = writing !== undefined && (await settledWithin(writing, WRITE_TIMEOUT_MS));
-    if (isStored !== true) await this.#memory.appendLogs(chunks);
-  }
-
   async #readOwn(query: ExcerptQuery): Promise<MemberExcerpt> {
     await settledWithin(this.buffer.flush(), WRITE_TIMEOUT_MS);
+    // Chunks move from memory to the archive, so memory is read first.
+    const waiting = await readExcerpt(this.#writer.memory, query);
     const database = this.#database;
     const archived = database && (await settledWithin(readExcerpt(database, query), READ_TIMEOUT_MS));
-    const merged = mergeExcerpts([archived, await readExcerpt(this.#memory, query)], query.limit);
+    const merged = mergeExcerpts([archived, waiting], query.limit);
     return { ...merged, isComplete: database === undefined || archived !== undefined };
   }
 

@@ -51,3 +51,13 @@ test.each([1, 50])('a flood in %i writes is cut down to its head and its tail be
   expect([lines()[0]!.text, lines().at(-1)!.text]).toEqual(['first', 'last']);
   expect(sent.at(-1)!.firstLine + sent.at(-1)!.lines.length).toBe(100_002);
 });
+
+test('while a send hangs, only the newest output is kept', async () => {
+  const buffer = new LogBuffer(() => new Promise(() => undefined));
+  const attempts = Array.from({ length: 200 }, (_, fencingToken) => ({ ...ATTEMPT, fencingToken }));
+  for (const attempt of attempts) {
+    buffer.open(attempt).write('stdout', `${'x'.repeat(200_000)}\n`);
+    await vi.advanceTimersByTimeAsync(500);
+  }
+  expect([1, 199].map((at) => buffer.hasUnsent(attempts[at]!))).toEqual([false, true]);
+});

@@ -47,6 +47,11 @@ export class AttemptLog {
     return this.#partial.size > 0;
   }
 
+  /** The length of the output that has not been taken. */
+  get length(): number {
+    return this.#head.reduce((sum, { length }) => sum + length, this.#tailLength + this.#piecesLength);
+  }
+
   write(stream: LogStream, text: string): void {
     const piece = { atMs: Math.floor(wallClockMs()), stream, text, lineCount: countLines(text) };
     if (this.#totalLength < HEAD_LENGTH) this.#split(piece);
@@ -167,9 +172,20 @@ export class LogBuffer {
     if (this.#timer !== undefined || this.#isClosed) return;
     const flush = (): void => {
       this.#timer = undefined;
+      if (this.#sending !== undefined) this.#dropOldestWritten();
       void this.flush();
     };
     this.#timer = leaveUserCode(() => setTimeout(flush, FLUSH_MS).unref());
+  }
+
+  /** While a send is slow, the output of more and more attempts waits for the next one. */
+  #dropOldestWritten(): void {
+    let length = 0;
+    for (const log of [...this.#written].reverse()) {
+      if ((length += log.length) <= UNSENT_LENGTH) continue;
+      log.take();
+      this.#written.delete(log);
+    }
   }
 
   async #sendAll(): Promise<void> {

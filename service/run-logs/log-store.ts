@@ -1,3 +1,4 @@
+import { t, type Type } from '../../runtime/schema/schema.js';
 import type { ArchivedLogChunk, LogArchive } from '../client/log-archive.js';
 import { parseCursor } from './cursor.js';
 import { lengthOfLine, LOG_LIMITS, type LogChunk, type LogLine, type LogStream } from './lines.js';
@@ -18,6 +19,10 @@ export type ExcerptQuery = {
 
 /** A stored chunk's text is this array as JSON. */
 type ChunkRow = [attempt: number, lines: [atMs: number, stream: LogStream, text: string, isPartial?: 1][]];
+
+export const logChunksType: Type<readonly ArchivedLogChunk[]> = t.array(
+  t.object({ executionId: t.string, token: t.int, sequence: t.int, atMs: t.int, text: t.string }),
+);
 
 const READ_BYTES = 128_000;
 

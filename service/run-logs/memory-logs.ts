@@ -9,19 +9,45 @@ export class MemoryLogs implements LogArchive {
   readonly #attempts = new Map<string, readonly ArchivedLogChunk[]>();
   #length = 0;
 
+  /** @param dropped Called when an attempt's log is dropped to make room. */
+  constructor(private readonly dropped?: () => void) {}
+
+  get isEmpty(): boolean {
+    return this.#attempts.size === 0;
+  }
+
+  /** The chunks of the attempts that wrote least recently, up to the one that exceeds `maxLength`. */
+  oldest(maxLength: number): readonly ArchivedLogChunk[] {
+    const found: ArchivedLogChunk[] = [];
+    let length = 0;
+    for (const chunks of this.#attempts.values()) {
+      found.push(...chunks);
+      if ((length += lengthOf(chunks)) > maxLength) break;
+    }
+    return found;
+  }
+
+  delete(chunks: readonly ArchivedLogChunk[]): void {
+    const deleted = new Set(chunks);
+    for (const key of new Set(chunks.map(keyOf))) {
+      const left = this.#remove(key).filter((chunk) => !deleted.has(chunk));
+      this.#keep(key, left);
+    }
+  }
+
   async appendLogs(chunks: readonly ArchivedLogChunk[]): Promise<void> {
     for (const chunk of chunks) {
-      const key = `${chunk.token} ${chunk.executionId}`;
+      const key = keyOf(chunk);
       const others = this.#remove(key).filter(({ sequence }) => sequence !== chunk.sequence);
       const all = [...others, chunk].sort((left, right) => left.sequence - right.sequence);
       const dropped = new Set(chunksToDrop(all, ({ text }) => text.length));
       const kept = all.filter((one) => !dropped.has(one));
-      this.#attempts.set(key, kept);
-      this.#length += lengthOf(kept);
+      this.#keep(key, kept);
     }
     for (const key of this.#attempts.keys()) {
       if (this.#length <= TOTAL_LENGTH) break;
       this.#remove(key);
+      this.dropped?.();
     }
   }
 
@@ -33,8 +59,13 @@ export class MemoryLogs implements LogArchive {
   }
 
   async readLogs(query: Parameters<LogArchive['readLogs']>[0]): ReturnType<LogArchive['readLogs']> {
-    const chunks = this.#attempts.get(`${query.token} ${query.executionId}`) ?? [];
+    const chunks = this.#attempts.get(keyOf(query)) ?? [];
     return { chunks: chunks.filter(({ sequence }) => sequence > query.after) };
+  }
+
+  #keep(key: string, chunks: readonly ArchivedLogChunk[]): void {
+    if (chunks.length > 0) this.#attempts.set(key, chunks);
+    this.#length += lengthOf(chunks);
   }
 
   #remove(key: string): readonly ArchivedLogChunk[] {
@@ -43,6 +74,10 @@ export class MemoryLogs implements LogArchive {
     this.#length -= lengthOf(chunks);
     return chunks;
   }
+}
+
+function keyOf({ token, executionId }: Pick<ArchivedLogChunk, 'token' | 'executionId'>): string {
+  return `${token} ${executionId}`;
 }
 
 function lengthOf(chunks: readonly ArchivedLogChunk[]): number {

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { settledWithin } from '../client/settled-within.js';
 import type { NodeConfig } from '../config/config.js';
@@ -39,6 +41,7 @@ export class NodeLogs implements NodePart {
   started(node: RunningNode): void {
     this.#node = node;
     BY_NODE.set(node, this);
+    if (this.archive !== undefined && existsSync(this.#unarchivedFile)) void this.load();
   }
 
   /** Stores the last lines. The scheduler has stopped its attempts by now. */
@@ -46,9 +49,17 @@ export class NodeLogs implements NodePart {
     await settledWithin(this.buffer.close(), CLOSE_TIMEOUT_MS);
   }
 
+  async stopped(): Promise<void> {
+    (await this.#loaded)?.close();
+  }
+
+  get #unarchivedFile(): string {
+    return join(this.config.dataDirectory, 'unarchived-logs.json');
+  }
+
   load(): Promise<ClusterLogs> {
     this.#loaded ??= import('./cluster-logs.js').then(
-      ({ ClusterLogs }) => new ClusterLogs(this.#node!, this.config, this.buffer, this.archive),
+      ({ ClusterLogs }) => new ClusterLogs(this.#node!, this.config, this.buffer, this.archive, this.#unarchivedFile),
     );
     return this.#loaded;
   }

@@ -3,6 +3,7 @@ import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
 import { Recoveries, type Recovery } from './recoveries.js';
+import { archiveOf, type ArchiveStall } from '../client/node-archive.js';
 import type { NodeConfig } from '../config/config.js';
 import { describeDiskProblem, type DiskProblem, type DiskProblems } from '../membership/disk-problems.js';
 import type { Membership } from '../membership/membership.js';
@@ -25,6 +26,8 @@ export interface NodeStatus {
   readonly learners?: readonly string[];
   /** Reachable peers that do not count towards a quorum because of a disk problem. Absent if there are none. */
   readonly diskProblems?: readonly DiskProblem[];
+  /** Absent while the node's archive works. */
+  readonly archiveStall?: ArchiveStall;
   /** The node's automatic recoveries since it started. Absent if there are none. */
   readonly recoveries?: readonly Recovery[];
   /** Why the node cannot serve requests. Absent if it can. */
@@ -67,6 +70,7 @@ export class StatusPart implements NodePart {
     assert(node !== undefined, 'the status is read only after the node has started');
     const { coordinator } = this.config;
     const outage = this.findOutage();
+    const archiveStall = archiveOf(node)?.stall;
     const learners = this.membership?.learners ?? [];
     const recoveries = this.recoveries.rows;
     // Ignore the disk problems of nodes that are still running but are no longer members.
@@ -83,6 +87,7 @@ export class StatusPart implements NodePart {
       ...(this.membership === undefined ? {} : { members: this.membership.members }),
       ...(learners.length === 0 ? {} : { learners }),
       ...(diskProblems.length === 0 ? {} : { diskProblems }),
+      ...(archiveStall && { archiveStall }),
       ...(recoveries.length === 0 ? {} : { recoveries }),
       ...(outage === undefined ? {} : { outage }),
     };
@@ -113,11 +118,20 @@ export function clusterNodes(
 /** Describes the problems that this node sees, with fixes. An outage takes priority. Undefined if all is well. */
 export function adviceOn(
   nodes: readonly ClusterNode[],
-  { outage, coordinator, diskProblems = [] }: Pick<NodeStatus, 'outage' | 'coordinator' | 'diskProblems'>,
+  {
+    outage,
+    coordinator,
+    diskProblems = [],
+    archiveStall,
+  }: Pick<NodeStatus, 'archiveStall' | 'outage' | 'coordinator' | 'diskProblems'>,
 ): string | undefined {
   const silent = nodes.filter(({ state }) => state === 'does not answer').map(({ node }) => node);
   const problems = diskProblems.map((problem) => describeDiskProblem(problem, coordinator));
   if (silent.length > 0) problems.push(describeSilence(silent));
+  if (archiveStall !== undefined) {
+    const since = new Date(archiveStall.sinceMs).toISOString();
+    problems.push(`the archive has been stalled since ${since}, so history may be lost: ${archiveStall.reason}`);
+  }
   return outage ?? (problems.length === 0 ? undefined : problems.join('. '));
 }
 

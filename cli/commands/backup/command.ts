@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import type { MissingHistory } from '../../../service/backup/take-backup.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { addNodeOptions, type TaskFlags } from '../../client/flags.js';
 
@@ -10,7 +11,8 @@ Examples:
 
 The backup contains task inputs, including any secrets, so only the file's owner can read it.
 
-Exit codes: 0 the backup is complete and on disk, 1 the cluster did not respond, 2 the file cannot be created.`;
+Exit codes: 0 the backup is complete and on disk, 1 the cluster did not respond, or the file was written without
+the archive, 2 the file cannot be created.`;
 
 export function registerBackupCommand(program: Command): void {
   addNodeOptions(program.command('backup'))
@@ -20,14 +22,19 @@ export function registerBackupCommand(program: Command): void {
     )
     .addHelpText('after', EXAMPLES)
     .action(async (file: string, flags: TaskFlags) => {
-      const { withNode } = await import('../../client/with-node.js');
+      const { REFUSED, withNode } = await import('../../client/with-node.js');
       const { downloadBackup } = await import('./download-backup.js');
+      const { missingHistoryIn } = await import('../../../service/backup/take-backup.js');
+      const { noteMissingHistory } = await import('../../client/missing-history.js');
       process.exitCode = await withNode(flags, async (client, output) => {
         const result = { type: 'backed-up', file: resolve(file) };
         if ('backup' in client) await downloadBackup(client, file);
         else await client.ask({ verb: 'backup', file: result.file });
-        output.print(flags.json === true ? JSON.stringify(result, null, 2) : `wrote ${file}`);
-        return EXIT.fine;
+        // The node may have written the file where this process cannot read it, such as in another container.
+        const missing: MissingHistory = await missingHistoryIn(file).catch(() => ({}));
+        output.print(flags.json === true ? JSON.stringify({ ...result, ...missing }, null, 2) : `wrote ${file}`);
+        noteMissingHistory(output, missing);
+        return missing.archiveError === undefined ? EXIT.fine : REFUSED;
       });
     });
 }

@@ -33,13 +33,16 @@ export function registerRestoreCommand(program: Command): void {
         const { readConfig } = await import('../../../service/config/config.js');
         const { restoreBackup } = await import('../../../service/backup/restore-backup.js');
         const node = readConfig(config);
-        const { takenMs, members, paused } = await restoreBackup(file, node, { pauseSchedules });
+        const { store, takenMs, members, paused } = await restoreBackup(file, node, { pauseSchedules });
         const output = processOutput();
         output.print(`restored the backup from ${new Date(takenMs).toISOString()} to ${node.dataDirectory}`);
         const { restoreArchive } = await import('../../../service/archive/restore.js');
-        await restoreArchive(file, node).catch(({ message }: Error) =>
+        await restoreArchive(file, node, store).catch(({ message }: Error) =>
           output.note(`the archive of finished runs was not restored: ${message}`),
         );
+        const { missingHistoryIn } = await import('../../../service/backup/take-backup.js');
+        const { noteMissingHistory } = await import('../../client/missing-history.js');
+        noteMissingHistory(output, await missingHistoryIn(file));
         if (paused.length > 0) {
           output.print(`paused schedules: ${paused.join(' ')}`);
           output.note('resume each one with "orrery schedule resume TASK"');

@@ -8,7 +8,7 @@ import { placeInList, type PlaceInList } from '../../../scheduler/requests/index
 import type { ExecutionState } from '../../../scheduler/index.js';
 import { isPaused } from '../../../scheduler/store/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
-import type { Gap } from '../../../service/client/node-archive.js';
+import { noteGaps } from '../../client/missing-history.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { ListFlags } from '../../client/flags.js';
@@ -96,13 +96,6 @@ function printList(
 /** Formats a cursor for `--before`. A search that has stopped early has only a time. */
 export function formatPlace({ executionId, atMs }: PlaceInList): string {
   return executionId || new Date(atMs).toISOString();
-}
-
-export function noteGaps(output: Output, gaps: readonly Gap[] = []): void {
-  for (const { fromMs, toMs, reason } of gaps) {
-    const range = `${fromMs === 0 ? 'before' : `between ${new Date(fromMs).toISOString()} and`} ${new Date(toMs).toISOString()}`;
-    output.note(`runs that ended ${range} may be missing: ${stripControls(reason)}`);
-  }
 }
 
 /** Describes when a pending run is due, if that is in the future. */

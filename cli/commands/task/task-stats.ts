@@ -5,7 +5,8 @@ import { UsageError } from '../../../terminal/usage-error.js';
 import { expectResult } from '../../client/expect-result.js';
 import type { NamespaceFlags } from '../../client/flags.js';
 import { withNode } from '../../client/with-node.js';
-import { formatReason, noteGaps } from './list-tasks.js';
+import { noteGaps } from '../../client/missing-history.js';
+import { formatReason } from './list-tasks.js';
 
 export interface StatsFlags extends NamespaceFlags {
   readonly limit: number;

@@ -2,7 +2,8 @@ import { isTerminal, reasonOf, type Execution } from '../../../scheduler/model/i
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';
-import { fetchList, colouredState, formatPlace, formatTime, noteGaps } from '../task/list-tasks.js';
+import { noteGaps } from '../../client/missing-history.js';
+import { fetchList, colouredState, formatPlace, formatTime } from '../task/list-tasks.js';
 import { stripControls } from '../../client/format.js';
 import { withNode } from '../../client/with-node.js';
 

@@ -1,6 +1,6 @@
 import { OPERATIONS, type OperationName } from './operations.js';
 import { connectPostgresql, loadPostgresql } from './postgresql.js';
-import { prepareTables } from './schema.js';
+import { prepareTables, requireOwner } from './schema.js';
 import type { Database } from './sql.js';
 import { loadSqlite, SqliteDatabase } from './sqlite.js';
 
@@ -12,6 +12,8 @@ export class Connection {
   readonly #connect: () => Promise<Database>;
   readonly #cluster: string;
   #db: Database | undefined;
+  /** The store id that this connection has compared with the owner. */
+  #checkedId: string | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
   /** Throws if the database's driver cannot be loaded. */
@@ -26,11 +28,14 @@ export class Connection {
     }
   }
 
-  run(name: OperationName, args: readonly unknown[]): Promise<unknown> {
+  /** With a `storeId`, rejects unless the archive belongs to that store. */
+  run(name: OperationName, args: readonly unknown[], storeId?: string): Promise<unknown> {
     const operation = OPERATIONS[name] as (db: Database, ...args: readonly unknown[]) => Promise<unknown>;
     return this.#inTurn(async () => {
       try {
         if (this.#db === undefined) await prepareTables((this.#db = await this.#connect()), this.#cluster);
+        if (storeId !== undefined && storeId !== this.#checkedId) await requireOwner(this.#db, storeId);
+        this.#checkedId = storeId;
         return await operation(this.#db, ...args);
       } catch (error) {
         await this.#disconnect();
@@ -51,6 +56,6 @@ export class Connection {
 
   async #disconnect(): Promise<void> {
     await this.#db?.close().catch(() => undefined);
-    this.#db = undefined;
+    this.#db = this.#checkedId = undefined;
   }
 }

@@ -29,3 +29,23 @@ export async function dropGapsBefore(db: Database, beforeMs: number): Promise<vo
   const gaps = coverage.gaps.filter(({ toMs }) => toMs > beforeMs);
   if (gaps.length < coverage.gaps.length) await writeCoverage(db, { ...coverage, gaps });
 }
+
+/** Allows for the difference between the members' clocks, and for chunks that were in flight. */
+const LOG_MARGIN_MS = 60_000;
+
+/**
+ * Records that this archive may lack the logs that other members have stored since its cursor. Resolves with the start
+ * of the missing logs, which is earlier if a previous copy was interrupted.
+ */
+export function noteMissedLogs(db: Database): Promise<number> {
+  return db.transaction(async () => {
+    const cursorMs = Math.max(0, (await readCoverage(db)).endedMs - LOG_MARGIN_MS);
+    const fromMs = Math.min(cursorMs, (await readMeta<number | null>(db, 'missed-logs')) ?? cursorMs);
+    await writeMeta(db, 'missed-logs', fromMs);
+    return fromMs;
+  });
+}
+
+export function clearMissedLogs(db: Database): Promise<void> {
+  return writeMeta(db, 'missed-logs', null);
+}

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import pg from 'pg';
@@ -15,6 +15,7 @@ import { archived, finishedRun, openArchive, storeListing, type RunSketch } from
 import type { Location } from './connection.js';
 import type { Call } from './operations.js';
 import { recordOf } from './records.js';
+import { loadSqlite, SqliteDatabase } from './sqlite.js';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -32,10 +33,14 @@ async function inSqlite(): Promise<Location> {
   return { cluster: 'c', file: join(temporaryFolder(), 'runs.sqlite') };
 }
 
-async function inPostgresql(): Promise<Location> {
+async function administer(sql: string): Promise<void> {
   const client = new pg.Client({ host: server.folder, user: 'postgres' });
   await client.connect();
-  await client.query(`CREATE SCHEMA s${++schemas}`).finally(() => client.end());
+  await client.query(sql).finally(() => client.end());
+}
+
+async function inPostgresql(): Promise<Location> {
+  await administer(`CREATE SCHEMA s${++schemas}`);
   const url = `postgresql://postgres@/postgres?host=${server.folder}&options=-c%20search_path%3Ds${schemas}`;
   return { cluster: 'c', file: '', url };
 }
@@ -224,6 +229,31 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
       expect(chunks).toEqual([chunk(1), chunk(4), chunk(5)]);
     });
 
+    it('a run that ends again, or is open again, loses its earlier outcome in searches and statistics', async () => {
+      const call = opened(await locate());
+      const first = finishedRun({ task: 'a', endedMs: NOW_MS, state: 'CANCELLED', definition: { dedupeKey: 'k' } });
+      const second = { ...first, state: 'SUCCEEDED', finishedMs: NOW_MS + 1 } as const;
+      const day = () => call('series', { fromMs: NOW_MS, toMs: NOW_MS + 1, bucketMs: DAY_MS });
+      for (const run of [first, second, second]) await call('copy', [archived(run)], NOW_MS);
+      expect((await call('search', { limit: 9, key: 'k' })).runs).toEqual([second]);
+      expect(await day()).toMatchObject([{ succeeded: 1, cancelled: 0 }]);
+      await call('reopen', [first], NOW_MS);
+      expect(await call('find', first.executionId)).toBeUndefined();
+      expect(await day()).toMatchObject([{ succeeded: 0, cancelled: 0, p50Ms: null }]);
+    });
+
+    it('logs are exported in pages, from a given time', async () => {
+      const call = opened(await locate());
+      const chunks = [1, 2, 3].map((n) => ({ executionId: 'a=1', token: 1, sequence: n, atMs: NOW_MS + n, text: '' }));
+      await call('appendLogs', chunks);
+      const first = await call('exportLogs', { after: 0, fromMs: NOW_MS + 2 }, 1);
+      expect(first).toMatchObject({ chunks: [chunks[1]], hasMore: true });
+      expect(await call('exportLogs', { after: first.next, fromMs: 0 }, 1)).toMatchObject({
+        chunks: [chunks[2]],
+        hasMore: false,
+      });
+    });
+
     it("another cluster's archive is refused", async () => {
       const location = await locate();
       await opened(location)('coverage');
@@ -246,4 +276,52 @@ it('a damaged file is moved away and replaced', async () => {
   const call = opened(location);
   await expect(call('coverage')).rejects.toThrow(`renamed to ${location.file}.damaged`);
   expect(await call('coverage')).toEqual({ revision: 0, endedMs: 0, gaps: [] });
+});
+
+it('a file whose header is intact is replaced when a query reaches a damaged page', async () => {
+  const location = await inSqlite();
+  const { call, close } = openArchive(location);
+  await add(call, Array(60).fill({ task: 'a', endedMs: NOW_MS, error: 'x'.repeat(999) })).finally(close);
+  const db = new SqliteDatabase(loadSqlite(), location.file);
+  await db.query('PRAGMA wal_checkpoint(TRUNCATE)').finally(() => db.close());
+  writeFileSync(location.file, readFileSync(location.file).fill(7, 25 * 4096));
+  await expect(opened(location)('search', { limit: 99 })).rejects.toThrow(`renamed to ${location.file}.damaged`);
+});
+
+describe.runIf(hasPostgresql)('in a restricted PostgreSQL database', () => {
+  it.each(['WIN1252', 'KOI8R'])('the encoding %s keeps and finds any text', async (encoding) => {
+    await administer(`CREATE DATABASE "${encoding}" ENCODING '${encoding}' TEMPLATE template0`);
+    const call = opened({ cluster: 'c', file: '', url: `postgresql://postgres@/${encoding}?host=${server.folder}` });
+    const text = 'é \\👍 щ \u0081';
+    const run = finishedRun({ task: 'a', endedMs: NOW_MS, error: text, definition: { attributes: { text } } });
+    await call('copy', [archived(run)], NOW_MS);
+    expect((await call('search', { limit: 1, error: '👍 Щ', attributes: { text } })).runs).toEqual([run]);
+  });
+
+  it('a role needs no right to create tables, and a rejected or damaged row blocks no other', async () => {
+    const location = await inPostgresql();
+    await add(opened(location), [{ task: 'a', id: 'a=0', endedMs: NOW_MS - 1 }]);
+    await administer(`SET search_path = s${schemas}; CREATE ROLE app LOGIN; GRANT USAGE ON SCHEMA s${schemas} TO app;
+      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA s${schemas} TO app;
+      GRANT USAGE ON ALL SEQUENCES IN SCHEMA s${schemas} TO app; UPDATE orrery_rollups SET histograms = '{';
+      ALTER TABLE orrery_runs ADD CHECK (task <> 'b'); ALTER TABLE orrery_logs ADD CHECK (token <> 2)`);
+    const call = opened({ ...location, url: location.url!.replace('postgres@', 'app@') });
+    const runs = [...'abab'].map((task, at) =>
+      archived(finishedRun({ task, id: `${task}=${at + 1}`, endedMs: NOW_MS + at })),
+    );
+    await call('append', { ids: runs.map(({ id }) => id), values: runs.map(({ record }) => record) }, NOW_MS, {
+      from: 0,
+      to: 4,
+    });
+    expect(await prunedIds(call, {})).toEqual(['a=3', 'a=1', 'a=0']);
+    expect(await call('coverage')).toMatchObject({
+      revision: 4,
+      gaps: [{ fromMs: NOW_MS + 1 }, { fromMs: NOW_MS + 3 }],
+    });
+    await call(
+      'appendLogs',
+      [1, 2, 3].map((token) => ({ executionId: 'a=1', token, sequence: 1, atMs: 1, text: '' })),
+    );
+    expect(await call('listLogs', 'a=1')).toMatchObject([{ token: 1 }, { token: 3 }]);
+  });
 });

@@ -33,3 +33,9 @@ export async function readJournal(db: Database, id: string, from: number): Retur
   }
   return { records, hasMore: at < all.length };
 }
+
+/** Checks a run without decoding it on the node's thread. An input can make a run look durable, which costs one read. */
+export function mayBeDurable(value: Plain): boolean {
+  if (typeof value === 'string') return value.includes('"durable":true');
+  return (value as { readonly task?: { readonly durable?: boolean } } | null)?.task?.durable === true;
+}

@@ -5,7 +5,7 @@ import {
   type ArchivedLogChunk,
   type LogArchive,
 } from '../../client/log-archive.js';
-import { insertRows, queryAmong, type Database, type SqlValue } from './sql.js';
+import { insertRows, queryAmong, usingIndex, writeAcceptable, type Database, type SqlValue } from './sql.js';
 import { addToTotals } from './totals.js';
 
 /** The estimated size of a row and its index entries, apart from its strings. */
@@ -15,9 +15,15 @@ const COLUMNS = ['execution_id', 'token', 'sequence', 'at_ms', 'length', 'bytes'
 const CHUNK = 'execution_id AS "executionId", token, sequence, at_ms AS "atMs", text';
 const OF_ATTEMPT = 'FROM orrery_logs WHERE execution_id = ? AND token = ?';
 
+type ChunkPage = { readonly chunks: readonly ArchivedLogChunk[]; readonly next: number };
 type Stored = { readonly seq: number; readonly bytes: number };
 
+/** Skips a chunk that the database rejects. Lines are numbered, so a reader sees that some are omitted. */
 export function appendLogs(db: Database, chunks: readonly ArchivedLogChunk[]): Promise<void> {
+  return writeAcceptable(chunks, (part) => insertLogs(db, part));
+}
+
+function insertLogs(db: Database, chunks: readonly ArchivedLogChunk[]): Promise<void> {
   const rows = chunks.map(({ executionId, token, sequence, atMs, text }) => {
     const bytes = ROW_BYTES + 2 * executionId.length + Buffer.byteLength(text);
     return [executionId, token, sequence, atMs, text.length, bytes, text];
@@ -66,17 +72,21 @@ export async function readLogs(
   return { chunks: chunks.toSorted((left, right) => left.sequence - right.sequence) };
 }
 
-/** Reads the chunks of all runs in pages, for a backup. Pass 0 first, and then `next`, until there are no chunks. */
-export async function exportLogs(db: Database, after: number, maxBytes: number): ReturnType<typeof readFirst> {
-  const sql = `SELECT seq, bytes FROM orrery_logs WHERE seq > ? ORDER BY seq LIMIT ${CHUNKS_PER_READ}`;
-  return readFirst(db, await db.query<Stored>(sql, [after]), maxBytes);
+/** Reads the chunks of all runs since `fromMs` in pages. Pass 0 as `after`, and then `next` while `hasMore` is set. */
+export async function exportLogs(
+  db: Database,
+  { after, fromMs }: { readonly after: number; readonly fromMs: number },
+  maxBytes: number,
+): Promise<ChunkPage & { readonly hasMore: boolean }> {
+  const start =
+    after > 0 ? '?' : `(SELECT min(seq) FROM orrery_logs ${usingIndex(db, 'orrery_logs_by_time')} WHERE at_ms >= ?)`;
+  const sql = `SELECT seq, bytes FROM orrery_logs WHERE seq >= ${start} ORDER BY seq LIMIT ${CHUNKS_PER_READ}`;
+  const rows = await db.query<Stored>(sql, [after > 0 ? after + 1 : fromMs]);
+  const page = await readFirst(db, rows, maxBytes);
+  return { ...page, hasMore: rows.length === CHUNKS_PER_READ || page.next < (rows.at(-1)?.seq ?? 0) };
 }
 
-async function readFirst(
-  db: Database,
-  rows: readonly Stored[],
-  maxBytes: number,
-): Promise<{ readonly chunks: readonly ArchivedLogChunk[]; readonly next: number }> {
+async function readFirst(db: Database, rows: readonly Stored[], maxBytes: number): Promise<ChunkPage> {
   let bytes = 0;
   const seqs = rows.filter((row, at) => (bytes += row.bytes) <= maxBytes || at === 0).map(({ seq }) => seq);
   const chunks = await queryAmong<ArchivedLogChunk>(db, `SELECT ${CHUNK} FROM orrery_logs WHERE seq IN (…)`, seqs);

@@ -1,14 +1,15 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { ArchivedRun, Gap, TimeRange } from '../../client/node-archive.js';
 import { withGap } from '../gaps.js';
-import { closeGaps, readCoverage, writeCoverage, type Coverage } from './coverage.js';
+import { clearMissedLogs, closeGaps, noteMissedLogs, readCoverage, writeCoverage, type Coverage } from './coverage.js';
 import { journalOf, readJournal } from './journals.js';
 import { appendLogs, exportLogs, listLogs, readLogs } from './logs.js';
 import { prune } from './pruning.js';
-import { recordOf } from './records.js';
-import { findRun, insertRuns } from './runs.js';
+import { executionOf, recordOf } from './records.js';
+import { findRun, insertRuns, reopenRuns } from './runs.js';
+import { disown } from './schema.js';
 import { readRuns, searchRuns } from './search.js';
-import type { Database } from './sql.js';
+import { writeAcceptable, type Database } from './sql.js';
 import { readLastSuccesses, readSeries, readTaskStats } from './statistics.js';
 
 /** Finished runs as the store holds them, in parallel arrays, which are the cheapest form to send to a thread. */
@@ -40,29 +41,55 @@ function append(
     const journal = journals && journalOf(journals[at]!);
     return { id, record: recordOf(values[at]!), ...(journal && { journal }) };
   });
-  return db.transaction(async () => {
-    const newestMs = await insertRuns(db, runs, nowMs);
-    if (advance === undefined) return newestMs;
-    const { from, to, endedMs = 0, gap } = advance;
-    const before = await readCoverage(db);
-    if (before.revision < from) throw new Error('the archive was deleted or replaced while the node was running');
-    // Members that share a database may overtake each other.
-    if (to <= before.revision && gap === undefined) return newestMs;
-    await writeCoverage(db, {
-      revision: Math.max(to, before.revision),
-      endedMs: Math.max(newestMs, endedMs) || before.endedMs,
-      gaps: gap === undefined ? before.gaps : withGap(before.gaps, gap),
+  return copy(db, runs, nowMs, advance);
+}
+
+/** A run that the database rejects becomes a gap, so that it does not block the others. */
+async function copy(db: Database, runs: readonly ArchivedRun[], nowMs: number, advance?: Advance): Promise<number> {
+  let newestMs = 0;
+  let left = runs.length;
+  // The cursor moves in the transaction of the last run.
+  const commit = async (count: number, write: () => Promise<number>): Promise<void> => {
+    await db.transaction(async () => {
+      newestMs = Math.max(newestMs, await write());
+      if (advance !== undefined && count === left) await moveCursor(db, advance, newestMs);
     });
-    return newestMs;
+    left -= count;
+  };
+  await writeAcceptable(
+    runs,
+    (part) => commit(part.length, () => insertRuns(db, part, nowMs)),
+    (run, error) => commit(1, () => recordRejected(db, run, error)),
+  );
+  return newestMs;
+}
+
+async function recordRejected(db: Database, run: ArchivedRun, { message }: Error): Promise<number> {
+  const endedMs = executionOf(run)?.finishedMs ?? 0;
+  const gap = { fromMs: endedMs, toMs: endedMs + 1, reason: `the database rejected a run: ${message}` };
+  const coverage = await readCoverage(db);
+  await writeCoverage(db, { ...coverage, gaps: withGap(coverage.gaps, gap) });
+  return endedMs;
+}
+
+async function moveCursor(db: Database, { from, to, endedMs = 0, gap }: Advance, newestMs: number): Promise<void> {
+  const before = await readCoverage(db);
+  if (before.revision < from) throw new Error('the archive was deleted or replaced while the node was running');
+  // Members that share a database may overtake each other.
+  if (to <= before.revision && gap === undefined) return;
+  await writeCoverage(db, {
+    revision: Math.max(to, before.revision),
+    endedMs: Math.max(newestMs, endedMs) || before.endedMs,
+    gaps: gap === undefined ? before.gaps : withGap(before.gaps, gap),
   });
 }
 
 /** What the archive's thread can do. Each function gets the connection, followed by the caller's arguments. */
 export const OPERATIONS = {
   append,
-  /** Adds runs from another archive. */
-  copy: (db: Database, runs: readonly ArchivedRun[], nowMs: number): Promise<number> =>
-    db.transaction(() => insertRuns(db, runs, nowMs)),
+  copy,
+  reopen: reopenRuns,
+  disown,
   coverage: readCoverage,
   setCoverage: (db: Database, coverage: Coverage): Promise<void> => db.transaction(() => writeCoverage(db, coverage)),
   closeGaps: (db: Database, range: TimeRange): Promise<void> => db.transaction(() => closeGaps(db, range)),
@@ -78,6 +105,8 @@ export const OPERATIONS = {
   listLogs,
   readLogs,
   exportLogs,
+  noteMissedLogs,
+  clearMissedLogs,
 };
 
 type Operations = typeof OPERATIONS;

@@ -1,6 +1,6 @@
 import type * as Pg from 'pg';
 import { loadPeer } from '../../packaging/optional-peers.js';
-import { inTransaction, withoutNul, type Database, type SqlValue } from './sql.js';
+import { inTransaction, RowRejected, withoutNul, type Database, type SqlValue } from './sql.js';
 
 const CONNECT_TIMEOUT_MS = 5_000;
 const STATEMENT_TIMEOUT_MS = 30_000;
@@ -8,6 +8,8 @@ const STATEMENT_TIMEOUT_MS = 30_000;
 const WRITE_LOCK = 0x6f_72_72_65_72_79;
 /** The type ids of `bigint` and `numeric`, which `pg` returns as strings by default. */
 const NUMBER_TYPES = new Set([20, 1700]);
+/** The SQLSTATE codes of invalid data, a violated constraint, an exceeded limit and a trigger's exception. */
+const ROW_ERRORS = /^(22|23|54|P0001)/;
 
 export type PostgresqlLibrary = Pick<typeof Pg, 'Client' | 'types'>;
 
@@ -27,12 +29,13 @@ export async function connectPostgresql({ Client, types }: PostgresqlLibrary, ur
   // If an idle connection breaks, the next statement reports it.
   client.on('error', () => undefined);
   await client.connect().catch(explain);
+  const escape = await escapingFor(client).catch((error: Error) => client.end().then(() => explain(error)));
   const db: Database = {
     dialect: 'postgresql',
     async query<Row>(sql: string, parameters: readonly SqlValue[] = []) {
       let count = 0;
       const numbered = sql.replaceAll('?', () => `$${++count}`);
-      return (await client.query(numbered, parameters.map(withoutNul)).catch(explain)).rows as Row[];
+      return (await client.query(numbered, parameters.map(withoutNul).map(escape)).catch(explain)).rows as Row[];
     },
     // The timeout releases the lock of a member that has lost its connection.
     transaction: (work) =>
@@ -47,7 +50,20 @@ export async function connectPostgresql({ Client, types }: PostgresqlLibrary, ur
   return db;
 }
 
-function explain({ message, code }: NodeJS.ErrnoException): never {
+/**
+ * Writes the characters that the database's encoding may lack as JSON escapes. Users' text is either stored in JSON, or
+ * only compared with parameters that are escaped in the same way, so reading needs no conversion.
+ */
+async function escapingFor(client: Pg.Client): Promise<(value: SqlValue) => SqlValue> {
+  const { rows } = await client.query<{ server_encoding: string }>('SHOW server_encoding');
+  const encoding = rows[0]!.server_encoding;
+  if (encoding === 'UTF8' || encoding === 'SQL_ASCII') return (value) => value;
+  const lacking = encoding === 'LATIN1' || encoding === 'WIN1252' ? /[\x80-\x9f\u0100-\uffff]/g : /[\x80-\uffff]/g;
+  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return (value) => (typeof value === 'string' ? value.replace(lacking, escaped) : value);
+}
+
+function explain({ message, code = '' }: NodeJS.ErrnoException): never {
   // When every address of a host refuses the connection, the error has only a code.
-  throw new Error(`PostgreSQL (archive.url): ${message || code}`);
+  throw new (ROW_ERRORS.test(code) ? RowRejected : Error)(`PostgreSQL (archive.url): ${message || code}`);
 }

@@ -1,7 +1,7 @@
 import { namespaceOf, qualified, type Execution } from '../../../scheduler/model/index.js';
 import { MINUTES_KEPT_MS } from '../../client/node-archive.js';
 import { durationOf } from '../../client/run-facts.js';
-import { insertRows, queryAmong, type Database } from './sql.js';
+import { insertRows, parseColumn, queryAmong, type Database } from './sql.js';
 
 /*
  * Statistics are summed up when runs are archived, so a chart reads a few rows however many runs it covers. A rollup
@@ -51,16 +51,22 @@ export function scopeOfNamespace(namespace = ''): string {
   return qualified(namespace, '');
 }
 
-export async function addToRollups(db: Database, runs: readonly Execution[], nowMs: number): Promise<void> {
+/** Pass -1 to take runs out again. */
+export async function addToRollups(
+  db: Database,
+  runs: readonly Execution[],
+  nowMs: number,
+  sign: 1 | -1,
+): Promise<void> {
   for (const sizeMs of ROLLUP_SIZES_MS) {
     const intervals = new Map<number, Map<string, Rollup>>();
     for (const run of runs) {
       if (sizeMs === MINUTE_MS && run.finishedMs < nowMs - MINUTES_KEPT_MS) continue;
       const scopes = entryOf(intervals, startOfInterval(run.finishedMs, sizeMs), () => new Map<string, Rollup>());
       const namespace = namespaceOf(run.task.id);
-      addRun(entryOf(scopes, '', emptyRollup), run);
-      addRun(entryOf(scopes, run.task.id, emptyRollup), run);
-      if (namespace !== '') addRun(entryOf(scopes, scopeOfNamespace(namespace), emptyRollup), run);
+      addRun(entryOf(scopes, '', emptyRollup), run, sign);
+      addRun(entryOf(scopes, run.task.id, emptyRollup), run, sign);
+      if (namespace !== '') addRun(entryOf(scopes, scopeOfNamespace(namespace), emptyRollup), run, sign);
     }
     for (const [atMs, scopes] of intervals) await store(db, sizeMs, atMs, scopes);
   }
@@ -71,30 +77,30 @@ function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, create: () => Value
   return map.get(key)!;
 }
 
-function addRun(rollup: Rollup, run: Execution): void {
+function addRun(rollup: Rollup, run: Execution, sign: number): void {
   const durationMs = durationOf(run);
-  if (run.state === 'FAILED') rollup.failed++;
-  else if (run.state === 'CANCELLED') rollup.cancelled++;
+  if (run.state === 'FAILED') rollup.failed += sign;
+  else if (run.state === 'CANCELLED') rollup.cancelled += sign;
   else {
-    rollup.succeeded++;
-    rollup.logSum += Math.log1p(durationMs ?? 0);
+    rollup.succeeded += sign;
+    rollup.logSum += sign * Math.log1p(durationMs ?? 0);
   }
   if (durationMs === null) return;
-  addSample(rollup.durations, durationMs);
+  addSample(rollup.durations, durationMs, sign);
   // `notBeforeMs` is the time at which the last attempt became due.
-  addSample(rollup.waits, Math.max(0, run.history.at(-1)!.startedMs - run.notBeforeMs));
+  addSample(rollup.waits, Math.max(0, run.history.at(-1)!.startedMs - run.notBeforeMs), sign);
 }
 
-function addSample(histogram: Histogram, valueMs: number): void {
+function addSample(histogram: Histogram, valueMs: number, sign: number): void {
   const bin = Math.round(Math.log1p(valueMs) / Math.log(BIN_FACTOR));
-  histogram[bin] = (histogram[bin] ?? 0) + 1;
+  histogram[bin] = (histogram[bin] ?? 0) + sign;
 }
 
 /** `share` is between 0 and 1. Null if the histogram is empty. */
 export function percentileMs(histogram: Histogram, share: number): number | null {
   let left = share * Object.values(histogram).reduce((sum, count) => sum + count, 0);
   // Integer keys are enumerated in ascending order.
-  const found = Object.entries(histogram).find(([, count]) => (left -= count) <= 0);
+  const found = Object.entries(histogram).find(([, count]) => count > 0 && (left -= count) <= 0);
   return found === undefined ? null : Math.round(BIN_FACTOR ** Number(found[0]) - 1);
 }
 
@@ -103,7 +109,7 @@ export function addRow(rollup: Rollup, row: RollupRow): void {
   rollup.failed += row.failed;
   rollup.cancelled += row.cancelled;
   rollup.logSum += row.log_sum;
-  const stored = JSON.parse(row.histograms) as readonly Histogram[];
+  const stored = parseColumn<readonly Histogram[]>(row.histograms) ?? [];
   [rollup.durations, rollup.waits].forEach((histogram, at) => {
     for (const bin in stored[at]) histogram[+bin] = (histogram[+bin] ?? 0) + stored[at][+bin]!;
   });
@@ -118,7 +124,11 @@ async function store(db: Database, sizeMs: number, atMs: number, scopes: Readonl
   for (const row of await queryAmong<RollupRow>(db, sql, [...scopes.keys()], [sizeMs, atMs])) {
     addRow(scopes.get(row.scope)!, row);
   }
-  const rows = [...scopes].map(([scope, { succeeded, failed, cancelled, logSum, durations, waits }]) => {
+  // A run cannot be taken out of a rollup that was pruned.
+  const valid = [...scopes].filter(
+    ([, { succeeded, failed, cancelled }]) => Math.min(succeeded, failed, cancelled) >= 0,
+  );
+  const rows = valid.map(([scope, { succeeded, failed, cancelled, logSum, durations, waits }]) => {
     const isTask = Number(scope !== '' && !scope.endsWith(':'));
     return [sizeMs, atMs, scope, isTask, succeeded, failed, cancelled, logSum, JSON.stringify([durations, waits])];
   });

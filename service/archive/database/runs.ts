@@ -35,23 +35,70 @@ type Row = {
   readonly bytes: number;
 };
 
+type RunIdentity = Pick<Execution, 'executionId' | 'createdMs'>;
+type StoredRow = { readonly seq: number; readonly name: string; readonly ended_ms: number; readonly state: string };
+
+/** `nameOf` in SQL. */
+const NAME = `created_ms || ' ' || id AS name`;
+
+function nameOf({ createdMs, executionId }: RunIdentity): string {
+  return `${createdMs} ${executionId}`;
+}
+
 /**
- * Adds runs within the caller's transaction, and skips those that are already archived or cannot be decoded. Resolves
- * with the newest end time among the runs, or 0 if there is none.
+ * Adds runs within the caller's transaction, and skips those that are already archived or cannot be decoded. A run that
+ * has ended a second time, because the store was restored, replaces its earlier outcome. Resolves with the newest end
+ * time among the runs, or 0 if there is none.
  */
 export async function insertRuns(db: Database, runs: readonly ArchivedRun[], nowMs: number): Promise<number> {
   const rows = new Map<string, Row>();
   for (const archived of runs) {
     const run = executionOf(archived);
-    if (run !== undefined) rows.set(`${run.createdMs} ${run.executionId}`, rowOf(run, archived));
+    if (run !== undefined) rows.set(nameOf(run), rowOf(run, archived));
   }
   if (rows.size === 0) return 0;
   db.requireSpace();
+  const known = await findStored(db, await insertNew(db, rows, nowMs));
+  const outdated = known.filter(({ name, ended_ms: endedMs, state }) => {
+    const { run } = rows.get(name)!;
+    return run.finishedMs !== endedMs || run.state !== state;
+  });
+  await withdraw(db, outdated, nowMs);
+  await insertNew(db, new Map(outdated.map(({ name }) => [name, rows.get(name)!])), nowMs);
+  return [...rows.values()].reduce((newestMs, { run }) => Math.max(newestMs, run.finishedMs), 0);
+}
+
+/** Removes the outcomes of runs that are open again in a restored store. Their logs stay. */
+export function reopenRuns(db: Database, runs: readonly RunIdentity[], nowMs: number): Promise<void> {
+  return db.transaction(async () => withdraw(db, await findStored(db, runs), nowMs));
+}
+
+async function findStored(db: Database, runs: readonly RunIdentity[]): Promise<readonly StoredRow[]> {
+  const names = new Set(runs.map(nameOf));
+  const sql = `SELECT seq, ${NAME}, ended_ms, state FROM orrery_runs WHERE id IN (…)`;
+  const found = await queryAmong<StoredRow>(db, sql, [...new Set(runs.map(({ executionId }) => executionId))]);
+  return found.filter(({ name }) => names.has(name));
+}
+
+/** Unlike pruning, this also takes the runs out of the statistics. Records can be large, so they are read one by one. */
+async function withdraw(db: Database, rows: readonly StoredRow[], nowMs: number): Promise<void> {
+  for (const { seq } of rows) {
+    const sql = 'DELETE FROM orrery_runs WHERE seq = ? RETURNING id, record, kind, bytes';
+    const removed = await db.query<ArchivedRun & Pick<Row, 'kind' | 'bytes'>>(sql, [seq]);
+    await db.query('DELETE FROM orrery_tags WHERE run = ?', [seq]);
+    await addToTotals(db, removed, -1);
+    const run = executionOf(removed[0]!);
+    if (run !== undefined && !isStep(run)) await addToRollups(db, [run], nowMs, -1);
+  }
+}
+
+/** Resolves with the runs that already had a row. */
+async function insertNew(db: Database, rows: ReadonlyMap<string, Row>, nowMs: number): Promise<readonly Execution[]> {
   const values = [...rows.values()].map(({ run, kind, bytes, error, record, journal }) => {
     const { executionId, createdMs, finishedMs, state, task } = run;
     return [executionId, createdMs, finishedMs, state, task.id, durationOf(run), kind, bytes, error, record, journal];
   });
-  const suffix = `ON CONFLICT DO NOTHING RETURNING seq, created_ms || ' ' || id AS name`;
+  const suffix = `ON CONFLICT DO NOTHING RETURNING seq, ${NAME}`;
   const inserted = await insertRows<{ seq: number; name: string }>(db, 'orrery_runs', COLUMNS, values, suffix);
   const added = inserted.map(({ name }) => rows.get(name)!);
   const tags = added.flatMap(({ run, tags }, at) =>
@@ -64,8 +111,10 @@ export async function insertRuns(db: Database, runs: readonly ArchivedRun[], now
     db,
     added.flatMap(({ run }) => (isStep(run) ? [] : run)),
     nowMs,
+    1,
   );
-  return [...rows.values()].reduce((newestMs, { run }) => Math.max(newestMs, run.finishedMs), 0);
+  const isNew = new Set(added);
+  return [...rows.values()].flatMap((row) => (isNew.has(row) ? [] : row.run));
 }
 
 function isStep({ executionId }: Execution): boolean {

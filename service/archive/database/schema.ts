@@ -1,5 +1,5 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { Database } from './sql.js';
+import { parseColumn, type Database } from './sql.js';
 
 /** Raise this when the tables change in a way that older builds would misread. */
 const FORMAT = 1;
@@ -11,6 +11,7 @@ const DIALECTS = {
 };
 
 const META = 'CREATE TABLE IF NOT EXISTS orrery_meta (name TEXT PRIMARY KEY, value TEXT NOT NULL)';
+const DISOWN = `DELETE FROM orrery_meta WHERE name = 'owner'`;
 
 /** docs/formats.md describes the tables. */
 function statementsFor({ serial, name, clustered }: (typeof DIALECTS)[Database['dialect']]): readonly string[] {
@@ -48,7 +49,7 @@ type Identity = { readonly format: number; readonly cluster: string };
 /** Creates the tables if they are missing. Throws if they belong to another cluster or a newer build. */
 export function prepareTables(db: Database, cluster: string): Promise<void> {
   return db.transaction(async () => {
-    await db.query(META);
+    if (!(await hasMetaInPostgresql(db))) await db.query(META);
     const found = await readMeta<Identity>(db, 'identity');
     if (found === undefined) {
       for (const statement of statementsFor(DIALECTS[db.dialect])) await db.query(statement);
@@ -65,9 +66,35 @@ export function prepareTables(db: Database, cluster: string): Promise<void> {
   });
 }
 
+/** PostgreSQL refuses CREATE TABLE IF NOT EXISTS to a role that may not create tables, even if the table exists. */
+async function hasMetaInPostgresql(db: Database): Promise<boolean> {
+  const sql = `SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'orrery_meta'`;
+  return db.dialect === 'postgresql' && (await db.query(sql)).length > 0;
+}
+
+/**
+ * Throws if the archive belongs to another store, and adopts an archive without an owner. The cluster's name is not
+ * enough, because all applications with a `folder` have the same one. `storeId` is '' if the store has no id yet.
+ */
+export function requireOwner(db: Database, storeId: string): Promise<void> {
+  return db.transaction(async () => {
+    const owner = await readMeta<string>(db, 'owner');
+    if (owner === undefined && storeId !== '') return writeMeta(db, 'owner', storeId);
+    if (owner === undefined || owner === storeId) return;
+    throw new Error(
+      `the archive belongs to another application or cluster; give each its own database, schema or directory. If this one replaces the other, run ${DISOWN}`,
+    );
+  });
+}
+
+/** Lets the next store that connects adopt the archive. */
+export async function disown(db: Database): Promise<void> {
+  await db.query(DISOWN);
+}
+
 export async function readMeta<Value>(db: Database, name: string): Promise<Value | undefined> {
   const [row] = await db.query<{ value: string }>('SELECT value FROM orrery_meta WHERE name = ?', [name]);
-  return row && (JSON.parse(row.value) as Value);
+  return row && parseColumn<Value>(row.value);
 }
 
 export async function writeMeta(db: Database, name: string, value: Plain): Promise<void> {

@@ -11,6 +11,34 @@ export interface Database {
   close(): Promise<void>;
 }
 
+/** The database works, but refuses a value in the statement. Sending the same rows again is useless. */
+export class RowRejected extends Error {}
+
+/** Writes the items, in smaller and smaller parts if the database rejects one. Each `write` must be atomic. */
+export async function writeAcceptable<Item>(
+  items: readonly Item[],
+  write: (part: readonly Item[]) => Promise<unknown>,
+  rejected?: (item: Item, error: RowRejected) => Promise<void>,
+): Promise<void> {
+  try {
+    await write(items);
+  } catch (error) {
+    if (!(error instanceof RowRejected) || items.length === 0) throw error;
+    if (items.length === 1) return rejected?.(items[0]!, error);
+    const half = items.length >> 1;
+    for (const part of [items.slice(0, half), items.slice(half)]) await writeAcceptable(part, write, rejected);
+  }
+}
+
+/** Undefined if the column is damaged. */
+export function parseColumn<Value>(json: string): Value | undefined {
+  try {
+    return JSON.parse(json) as Value;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Runs `work` between `begin` and COMMIT, and rolls back if it fails. */
 export async function inTransaction<T>(db: Database, begin: string, work: () => Promise<T>): Promise<T> {
   await db.query(begin);

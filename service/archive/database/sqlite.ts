@@ -20,11 +20,15 @@ const SETTINGS = `
 
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const DAMAGED = new Set([11, 26]);
+/** A full disk or a lock usually fails one of these statements. With `run()`, the error has a code and needs no check. */
+const TRANSACTION_CONTROL = /^(BEGIN|COMMIT|ROLLBACK)/;
 
 /** The package is optional, so the published declarations must not name its types. */
 export interface SqliteLibrary {
   readonly DatabaseSync: unknown;
 }
+
+type SqliteError = Error & { readonly errcode?: number };
 
 export function loadSqlite(): SqliteLibrary {
   try {
@@ -60,7 +64,10 @@ export class SqliteDatabase implements Database {
 
   async query<Row>(sql: string, parameters: readonly SqlValue[] = []): Promise<Row[]> {
     try {
-      return this.#prepared(sql).all(...parameters.map(withoutNul)) as Row[];
+      const statement = this.#prepared(sql);
+      if (!TRANSACTION_CONTROL.test(sql)) return statement.all(...parameters.map(withoutNul)) as Row[];
+      statement.run();
+      return [];
     } catch (error) {
       throw this.#explained(error);
     }
@@ -99,10 +106,23 @@ export class SqliteDatabase implements Database {
     return statement;
   }
 
+  /** The driver's `all()` reports errors without SQLite's code, so the file itself has to be checked. */
+  #failsIntegrityCheck(): boolean {
+    const sql = 'PRAGMA integrity_check(1)';
+    try {
+      // `exec()` has the code of an error, but discards the result.
+      this.#connection.exec(sql);
+      return (this.#connection.prepare(sql).get() as { integrity_check: string }).integrity_check !== 'ok';
+    } catch (error) {
+      return DAMAGED.has(((error as SqliteError).errcode ?? 0) & 0xff);
+    }
+  }
+
   /** Adds the file name to an error. A damaged file is moved away, so that the next connection creates a new one. */
   #explained(error: unknown): Error {
-    const { message, errcode = 0 } = error as Error & { readonly errcode?: number };
-    if (!DAMAGED.has(errcode & 0xff) || !this.#isInPlace()) return new Error(`${this.file}: ${message}`);
+    const { message, errcode } = error as SqliteError;
+    const isDamaged = errcode === undefined ? this.#failsIntegrityCheck() : DAMAGED.has(errcode & 0xff);
+    if (!isDamaged || !this.#isInPlace()) return new Error(`${this.file}: ${message}`);
     renameSync(this.file, `${this.file}.damaged`);
     for (const suffix of ['-wal', '-shm']) rmSync(this.file + suffix, { force: true });
     return new Error(`${this.file} is damaged (${message}), and was renamed to ${this.file}.damaged`);

@@ -7,6 +7,7 @@ export type ThreadRequest = {
   readonly id: number;
   readonly name: OperationName;
   readonly args: readonly unknown[];
+  readonly storeId: string | undefined;
 } | null;
 
 export type ThreadResponse =
@@ -24,8 +25,8 @@ function serve(port: NonNullable<typeof parentPort>): void {
   }
   port.on('message', (request: ThreadRequest) => {
     if (request === null) return void connection.close().then(() => port.close());
-    const { id, name, args } = request;
-    connection.run(name, args).then(
+    const { id, name, args, storeId } = request;
+    connection.run(name, args, storeId).then(
       (result) => respond({ id, result }),
       ({ message }: Error) => respond({ id, error: message }),
     );

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { isNodeId } from '../../../runtime/actor/address.js';
 import { nodeName, type ControlRequestBody } from '../../control/control-protocol.js';
+import { missingHistoryIn } from '../../backup/take-backup.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { BYTES_TYPE, jsonReply, plainText, retryLater, type Reply } from '../route.js';
 import { failureReply } from './responses.js';
@@ -91,8 +92,12 @@ async function backupReply(verbs: ControlVerbs, folder: string): Promise<Reply> 
     const file = join(folder, 'backup');
     const reply = await verbs.ask({ verb: 'backup', file });
     if (!reply.ok) return failureReply(reply);
+    const { archiveError } = await missingHistoryIn(file);
     const opened = await open(file);
-    const headers = { 'content-length': String((await opened.stat()).size) };
+    const headers = {
+      'content-length': String((await opened.stat()).size),
+      ...(archiveError !== undefined && { 'orrery-history': 'missing' }),
+    };
     return { status: 200, type: BYTES_TYPE, body: '', headers, stream: opened.createReadStream() };
   } finally {
     // Delete the file now. It stays readable while open, and its space is freed when it is closed.

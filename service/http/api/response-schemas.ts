@@ -145,6 +145,7 @@ export const overviewResponse = z.strictObject({
       ),
     })
     .exactOptional(),
+  archiveStall: z.strictObject({ sinceMs: ms, reason: z.string() }).exactOptional(),
   recoveries: z.array(z.strictObject({ cause: z.string(), action: z.string(), count, lastMs: ms })).exactOptional(),
   cluster: z.string(),
   serves: z.boolean(),
