@@ -8,7 +8,7 @@ import {
 import type { SchedulerReply } from '../client/scheduler-client.js';
 import { decodeLine } from '../control/wire.js';
 import type { Log } from '../log/log.js';
-import { CLAIM_ROWS, type ClaimedRow, type OutboxTable } from './table.js';
+import type { ClaimedRow, OutboxTable } from './table.js';
 
 export type Ask = (request: SchedulerRequest) => Promise<SchedulerReply>;
 
@@ -38,7 +38,7 @@ export class Forwarder {
   async forward(): Promise<boolean> {
     // The epoch must be read before the rows.
     const epoch = (this.#epoch ??= await this.#readEpoch());
-    const rows = await this.table.claim(epoch.outbox);
+    const { rows, hasMore } = await this.table.claim(epoch.outbox);
     if (rows.length === 0) return false;
     this.needsSweep = true;
     const outcomes = await Promise.all(rows.map((row) => this.#submit(row, epoch)));
@@ -51,7 +51,7 @@ export class Forwarder {
     // These rows stay claimed, so that a row that always fails does not hold up the others.
     const [failed] = having('failed');
     if (failed !== undefined) throw new Error(failed.error);
-    return rows.length === CLAIM_ROWS || outdated.length > 0;
+    return hasMore || outdated.length > 0;
   }
 
   /** Removes the markers of all rows that have been deleted, by any relay. */
@@ -93,7 +93,7 @@ export class Forwarder {
 
   #rejected({ id, run_id: runId, rejections }: ClaimedRow, error: string): Outcome {
     const remedy = 'the row stays in orrery_outbox and is retried; remove the cause, or delete the row';
-    if (Number(rejections) === 0) this.log('warn', 'outbox-row-rejected', { row: id, runId, reason: error, remedy });
+    if (rejections === 0) this.log('warn', 'outbox-row-rejected', { row: id, runId, reason: error, remedy });
     return { id, kind: 'rejected', error };
   }
 
@@ -120,7 +120,7 @@ function requestOf(row: ClaimedRow, epoch: Epoch): SchedulerRequest | string {
     return 'task: is not an encoded task definition';
   }
   const request = { type: 'submit-row', submissionId: row.id, task, ...epoch } as const;
-  return schedulerRequests.check(request) ?? { ...request, task: withRemainingDelay(task, Number(row.age_ms)) };
+  return schedulerRequests.check(request) ?? { ...request, task: withRemainingDelay(task, row.age_ms) };
 }
 
 /** A delay counts from the application's call, so the time that the row has waited is subtracted. */

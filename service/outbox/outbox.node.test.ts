@@ -16,6 +16,7 @@ import { ServedNode, tokenOf } from '../http/served-node.fixture.js';
 import { OUTBOX_TABLES, SchedulerUnavailable, TaskRejected, type Queryable } from '../tasks/index.js';
 import { temporaryFolder, testScheduler } from '../tasks/open-schedulers.fixture.js';
 import { Client } from '../tasks/remote/client.js';
+import { driverOf } from './drivers.js';
 import { Forwarder, type Ask } from './forwarder.js';
 import { OutboxTable } from './table.js';
 
@@ -67,7 +68,7 @@ class Cluster {
   readonly ask: Ask = async (request) => ({ ok: true, result: this.node.request(request)! });
 
   relay(ask = this.ask, database: Queryable = pool): Forwarder {
-    return new Forwarder(new OutboxTable(database), ask, ignore);
+    return new Forwarder(new OutboxTable(driverOf(database)!), ask, ignore);
   }
   /** A relay that stops for good just before it deletes its rows. */
   async dieBeforeDeleting(): Promise<void> {
@@ -90,7 +91,7 @@ class Cluster {
 
 const LATER = taskOf('a', { kind: 'delay', delayMs: 3_600_000 });
 const insert = (id: string, task = LATER, database: Queryable = pool) =>
-  new OutboxTable(database).insert([{ id, runId: id, task }]);
+  new OutboxTable(driverOf(database)!).insert([{ id, runId: id, task }]);
 
 describe.skipIf(!hasPostgresql)('a row is submitted exactly once', () => {
   test('if the relay dies before deleting it, and its run leaves the history', async () => {
@@ -168,7 +169,7 @@ describe.skipIf(!hasPostgresql)('a row is submitted exactly once', () => {
 describe.skipIf(!hasPostgresql)('a relay', () => {
   test('removes the markers that a dead relay left', async () => {
     const cluster = new Cluster();
-    const prefix = `${KEYS.outboxes}${await new OutboxTable(pool).id()}/`;
+    const prefix = `${KEYS.outboxes}${await new OutboxTable(driverOf(pool)!).id()}/`;
     cluster.node.write(Array.from({ length: 1_050 }, (_, n) => put(`${prefix}${n}`, {})));
     await insert('7');
     await cluster.relay().sweep();
@@ -190,6 +191,15 @@ describe.skipIf(!hasPostgresql)('a relay', () => {
     await expireClaims();
     await relay.forward();
     expect([cluster.openRuns, (await rows()).length]).toEqual([3, 2]);
+  });
+
+  test('claims large rows a few at a time', async () => {
+    await pool.query(
+      "INSERT INTO orrery_outbox (id, run_id, task) SELECT n, n, repeat('x', 1500000) FROM generate_series(1, 5) n",
+    );
+    const table = new OutboxTable(driverOf(pool)!);
+    const claim = async () => table.claim(await table.id()).then(({ rows, hasMore }) => [rows.length, hasMore]);
+    expect([...(await claim()), ...(await claim())]).toEqual([3, true, 2, false]);
   });
 
   test('subtracts the time in the table from a delay', async () => {
@@ -236,7 +246,7 @@ describe.skipIf(!hasPostgresql)('an embedded scheduler', () => {
     onTestFinished(() => scheduler.close());
     await scheduler.start();
     const task = scheduler.task('a');
-    const transaction = vi.fn(() => []);
+    const transaction = vi.fn((text: string, values: unknown[]) => pool.query(text, values));
     const mistakes = [
       () => task.submit(1, { transaction: pool }),
       () => task.submit(1, { transaction: null as never }),

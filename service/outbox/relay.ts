@@ -1,7 +1,8 @@
 import type { Log } from '../log/log.js';
+import type { DatabaseClient, Driver } from './drivers.js';
 import { Forwarder, type Ask } from './forwarder.js';
 import { isPool, Listener } from './listener.js';
-import { OutboxTable, type Queryable } from './table.js';
+import { OutboxTable } from './table.js';
 
 /** A sweep makes the other relays read the epoch again, so sweeps are rare. */
 const BUSY_SWEEP_MS = 5_000;
@@ -29,9 +30,9 @@ export class OutboxRelay {
   #endSleep: (() => void) | undefined;
 
   /** @internal */
-  constructor(database: Queryable, host: RelayHost) {
+  constructor(database: DatabaseClient, driver: Driver, host: RelayHost) {
     this.#host = host;
-    this.#forwarder = new Forwarder(new OutboxTable(database), host.ask, host.log);
+    this.#forwarder = new Forwarder(new OutboxTable(driver), host.ask, host.log);
     this.#listener = isPool(database) ? new Listener(database, () => this.wake()) : undefined;
     this.#stopped = this.#run();
   }

@@ -1,14 +1,8 @@
 import type { TaskDefinition } from '../../scheduler/model/index.js';
 import { encodeLine } from '../control/wire.js';
+import type { Driver } from './drivers.js';
 
-type Rows = readonly unknown[] | { readonly rows: readonly unknown[] };
-type Query = (text: string, values: (string | number)[]) => Rows | PromiseLike<Rows>;
-
-/**
- * Access to PostgreSQL: a function that runs one statement with the parameters `$1`, `$2` and so on, or an object with
- * such a `query` method, like a `pg` client. It returns an array of rows, or an object with `rows`.
- */
-export type Queryable = Query | { readonly query: Query };
+export type { Queryable } from './drivers.js';
 
 /** SQL that creates the outbox's two tables in PostgreSQL 13 or later, if they are missing. Run it in a migration. */
 export const OUTBOX_TABLES: string = `
@@ -29,7 +23,9 @@ CREATE TABLE IF NOT EXISTS orrery_outbox_id (
 INSERT INTO orrery_outbox_id DEFAULT VALUES ON CONFLICT DO NOTHING;`;
 
 export const CHANNEL = 'orrery_outbox';
-export const CLAIM_ROWS = 128;
+const CLAIM_ROWS = 128;
+/** A claim ends with the row that brings it to this size. */
+const CLAIM_BYTES = 4_000_000;
 /** Other relays leave a claimed row alone for this long. That only saves work: the cluster detects duplicates. */
 const CLAIM_SECONDS = 10;
 const BACKOFF_MAX_SECONDS = 300;
@@ -43,6 +39,13 @@ const IS_DURABLE = `CASE current_setting('synchronous_commit')
   WHEN 'off' THEN set_config('synchronous_commit', 'on', true) = 'on' ELSE true END`;
 /** Lists are passed as JSON, because drivers differ in how they encode arrays. */
 const IDS = 'SELECT json_array_elements_text($1::text::json)';
+/**
+ * Drivers and their plugins rename columns, convert numbers and parse strings that look like JSON. So each result is one
+ * string, which has this prefix before its JSON.
+ */
+const RESULT_PREFIX = 'orrery-result:';
+/** How deeply a driver may nest that string, as in `[{ rows: [[value]] }]`. */
+const RESULT_DEPTH = 4;
 
 export interface NewRow {
   readonly id: string;
@@ -59,13 +62,21 @@ export interface ClaimedRow {
   readonly rejections: number;
 }
 
-export function isQueryable(value: unknown): value is Queryable {
-  return typeof value === 'function' || typeof (value as { query?: unknown } | null)?.query === 'function';
+function selectResult(expression: string): string {
+  return `SELECT '${RESULT_PREFIX}' || coalesce(to_json(${expression})::text, 'null') AS result`;
+}
+
+function resultIn(value: unknown, depth = RESULT_DEPTH): string | undefined {
+  const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value;
+  if (typeof text === 'string') return text.startsWith(RESULT_PREFIX) ? text.slice(RESULT_PREFIX.length) : undefined;
+  if (typeof value !== 'object' || value === null || depth === 0) return undefined;
+  const parts = 'rows' in value ? [value.rows] : Object.values(value);
+  return parts.map((part) => resultIn(part, depth - 1)).find((found) => found !== undefined);
 }
 
 /** The statements on the outbox table. Each is complete by itself, so a pool can run them on any connection. */
 export class OutboxTable {
-  constructor(private readonly database: Queryable) {}
+  constructor(private readonly driver: Driver) {}
 
   /** Inserts the rows. PostgreSQL notifies the relays when the transaction commits. */
   async insert(rows: readonly NewRow[]): Promise<void> {
@@ -76,11 +87,11 @@ export class OutboxTable {
       chunk.push({ id, run_id: runId, task: encoded });
       length += encoded.length;
       if (length < INSERT_LENGTH && index < rows.length - 1) continue;
-      await this.#run(
+      await this.#read(
         `WITH inserted AS (
           INSERT INTO orrery_outbox (id, run_id, task)
           SELECT * FROM json_to_recordset($1::text::json) AS given (id text, run_id text, task text)
-        ) SELECT 1 FROM pg_notify('${CHANNEL}', '')`,
+        ) ${selectResult('true')} FROM pg_notify('${CHANNEL}', '')`,
         JSON.stringify(chunk),
       );
       chunk = [];
@@ -90,22 +101,28 @@ export class OutboxTable {
 
   /** The id that tells this table from those in other databases. */
   async id(): Promise<string> {
-    const [row] = await this.#rows<{ id: string }>('SELECT id FROM orrery_outbox_id');
-    if (row === undefined) throw new Error('the table orrery_outbox_id is empty; run the SQL in OUTBOX_TABLES');
-    return row.id;
+    const id = await this.#read<string | null>(selectResult('(SELECT id FROM orrery_outbox_id)'));
+    if (id === null) throw new Error('the table orrery_outbox_id is empty; run the SQL in OUTBOX_TABLES');
+    return id;
   }
 
   /** Claims the rows that have waited longest. Claims none if the tables were replaced and have another id. */
-  claim(tableId: string): Promise<readonly ClaimedRow[]> {
-    return this.#rows(
+  claim(tableId: string): Promise<{ readonly rows: readonly ClaimedRow[]; readonly hasMore: boolean }> {
+    return this.#read(
       `WITH due AS MATERIALIZED (
-        SELECT id FROM orrery_outbox WHERE next_try_at <= now() AND $1::text = (SELECT id FROM orrery_outbox_id)
+        SELECT id, next_try_at, octet_length(task) AS bytes FROM orrery_outbox
+        WHERE next_try_at <= now() AND $1::text = (SELECT id FROM orrery_outbox_id)
         ORDER BY next_try_at, id LIMIT ${CLAIM_ROWS} FOR UPDATE SKIP LOCKED
+      ), placed AS (
+        SELECT id, sum(bytes) OVER (ORDER BY next_try_at, id) - bytes AS bytes_before FROM due
       ), claimed AS (
         UPDATE orrery_outbox SET next_try_at = now() + interval '${CLAIM_SECONDS} seconds'
-        WHERE id IN (SELECT id FROM due) AND ${IS_DURABLE} RETURNING *
-      ) SELECT id, run_id, task, rejections, (extract(epoch FROM now() - created_at) * 1000)::float8 AS age_ms
-        FROM claimed ORDER BY created_at, id`,
+        WHERE id IN (SELECT id FROM placed WHERE bytes_before < ${CLAIM_BYTES}) AND ${IS_DURABLE}
+        RETURNING id, run_id, task, rejections, extract(epoch FROM now() - created_at) * 1000 AS age_ms
+      ), batch AS (
+        SELECT coalesce(json_agg(claimed ORDER BY age_ms DESC, id), '[]') AS rows,
+          count(*) = ${CLAIM_ROWS} OR count(*) BETWEEN 1 AND (SELECT count(*) - 1 FROM due) AS "hasMore" FROM claimed
+      ) ${selectResult('batch')} FROM batch`,
       tableId,
     );
   }
@@ -136,22 +153,21 @@ export class OutboxTable {
   /** Returns the ids that no longer have a row. */
   async deletedAmong(ids: readonly string[]): Promise<readonly string[]> {
     if (ids.length === 0) return [];
-    const rows = await this.#rows<{ id: string }>(
-      `SELECT id FROM (${IDS}) AS given (id) WHERE NOT EXISTS (SELECT FROM orrery_outbox WHERE id = given.id)`,
-      JSON.stringify(ids),
-    );
-    return rows.map(({ id }) => id);
+    const deleted = `SELECT id FROM (${IDS}) AS given (id) WHERE NOT EXISTS (SELECT FROM orrery_outbox WHERE id = given.id)`;
+    return this.#read(selectResult(`ARRAY(${deleted})`), JSON.stringify(ids));
   }
 
   async #run(text: string, ...values: string[]): Promise<unknown> {
-    const { database } = this;
-    return 'query' in database ? database.query(text, values) : database(text, values);
+    return this.driver.run(text, values);
   }
 
-  async #rows<Row>(text: string, ...values: string[]): Promise<readonly Row[]> {
-    const result = await this.#run(text, ...values);
-    const rows = Array.isArray(result) ? result : (result as { rows?: unknown } | undefined)?.rows;
-    if (Array.isArray(rows)) return rows as readonly Row[];
-    throw new TypeError('query: must return an array of rows, or an object with `rows`');
+  /** Some drivers send a statement only when it is awaited, so only its result proves that it has run. */
+  async #read<Result>(text: string, ...values: string[]): Promise<Result> {
+    const json = resultIn(await this.#run(text, ...values));
+    if (json !== undefined) return JSON.parse(json) as Result;
+    throw new TypeError(
+      'the query function did not return the rows of its statement, so the statement may not have run; ' +
+        'return them, as in (text, values) => client.query(text, values)',
+    );
   }
 }

@@ -59,6 +59,7 @@ export { PermanentFailure, RetryLater, SchedulerUnavailable, TaskFailed, TaskRej
 export { Snooze } from '../executors/function/snooze.js';
 export type { SchemaOption } from './input.js';
 export type { Stored } from '../values/stored.js';
-export { OUTBOX_TABLES, type Queryable } from '../outbox/table.js';
+export type { DatabaseClient, Queryable } from '../outbox/drivers.js';
+export { OUTBOX_TABLES } from '../outbox/table.js';
 export type { OutboxRelay } from '../outbox/relay.js';
 export type { RelayOptions } from './transactions.js';

@@ -31,7 +31,7 @@ import { sleep as wait } from '../../runtime/node/real-time.js';
 import type { Stored, SurvivesStorage } from '../values/stored.js';
 import { parsingInput, splitSchema, type SchemaOption } from './input.js';
 import type { OutboxRelay } from '../outbox/relay.js';
-import type { Queryable } from '../outbox/table.js';
+import type { DatabaseClient } from '../outbox/drivers.js';
 import { startRelay, type RelayOptions } from './transactions.js';
 
 /** A namespace's quota. `openNow` is the current number of its unfinished runs. */
@@ -298,7 +298,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * transaction. With a `pg` pool, the relay keeps one connection for LISTEN. It retries after errors, and stops when
    * it or the scheduler is closed. Throws `TaskRejected` for an invalid argument, and `SchedulerUnavailable`.
    */
-  relay(database: Queryable, options: RelayOptions = {}): OutboxRelay {
+  relay(database: DatabaseClient, options: RelayOptions = {}): OutboxRelay {
     const { log } = this.#connected(this.#closing !== undefined);
     const relay = this.#onNode(() => startRelay(this.#submitter, database, options, log));
     this.#relays.push(relay);

@@ -30,7 +30,7 @@ import { t } from '../../runtime/schema/schema.js';
 import type { TickRules } from '../../runtime/ports.js';
 import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';
 import { isDate } from '../values/kinds.js';
-import type { Queryable } from '../outbox/table.js';
+import type { DatabaseClient } from '../outbox/drivers.js';
 
 /** A cluster-wide concurrency limit or rate limit for runs. */
 export type LimitOptions = Omit<StartLimit, 'key'> & {
@@ -135,10 +135,10 @@ export interface SubmitOptions {
   /** Each field overrides the same field of the task's route. */
   readonly route?: Route;
   /**
-   * The PostgreSQL client or query function of an open transaction. The run is written to the outbox table in that
+   * An open PostgreSQL transaction, or its query function. The run is written to the outbox table in that
    * transaction, and a relay submits it after the commit. See `Scheduler.relay`.
    */
-  readonly transaction?: Queryable;
+  readonly transaction?: DatabaseClient;
 }
 
 /** Defines when a schedule is due. Also says how to handle late or overlapping ticks (a tick is one due time). */

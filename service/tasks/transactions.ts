@@ -7,9 +7,9 @@ import {
   type TaskDefinition,
 } from '../../scheduler/model/index.js';
 import type { Log } from '../log/log.js';
-import { isPool } from '../outbox/listener.js';
+import { driverOf, type DatabaseClient, type Driver } from '../outbox/drivers.js';
 import { OutboxRelay } from '../outbox/relay.js';
-import { isQueryable, OutboxTable, type NewRow, type Queryable } from '../outbox/table.js';
+import { OutboxTable, type NewRow } from '../outbox/table.js';
 import type { Clock } from './clock.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import type { SubmittingClient } from './requests.js';
@@ -32,16 +32,25 @@ const ARRIVAL_POLL_MAX_MS = 1_000;
 /** Writes one outbox row per definition in the application's transaction. It sends nothing to the cluster. */
 export async function submitInTransaction<Result>(
   submitter: Submitter,
-  transaction: Queryable,
+  transaction: DatabaseClient,
   tasks: readonly TaskDefinition[],
 ): Promise<readonly Run<Result>[]> {
-  if (!isQueryable(transaction))
-    throw new TaskRejected('transaction: expected a query function, or an object with a query method');
-  if (isPool(transaction))
-    throw new TaskRejected('transaction: is a pool, which has no transaction; pass the client that ran BEGIN');
+  const driver = requireDriver('transaction', transaction);
+  if (driver.isTransaction === false)
+    throw new TaskRejected(
+      'transaction: is a pool, which has no transaction; pass the transaction object, or the client that ran BEGIN',
+    );
   const rows = tasks.map((task) => rowOf(submitter.client(), task));
-  await new OutboxTable(transaction).insert(rows);
+  await new OutboxTable(driver).insert(rows);
   return rows.map(({ runId }) => relayedRun(submitter, runId));
+}
+
+function requireDriver(name: string, client: DatabaseClient): Driver {
+  const driver = driverOf(client);
+  if (driver !== undefined) return driver;
+  throw new TaskRejected(
+    `${name}: expected an object of pg, postgres.js, Knex, Kysely, Drizzle or Prisma, or a function (text, values) => rows`,
+  );
 }
 
 function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
@@ -90,15 +99,16 @@ async function awaitArrival(id: string, clock: Clock, isKnown: () => Promise<boo
 /** See `Scheduler.relay`. */
 export function startRelay(
   { client, clock }: Submitter,
-  database: Queryable,
+  database: DatabaseClient,
   options: RelayOptions,
   defaultLog: Log,
 ): OutboxRelay {
-  if (!isQueryable(database))
-    throw new TaskRejected('relay: expected a pg pool, a query function, or an object with a query method');
+  const driver = requireDriver('relay', database);
+  if (driver.isTransaction === true)
+    throw new TaskRejected('relay: got a transaction; pass the pool or the database object');
   requireKnown(options, { pollMs: true, log: true });
   const { pollMs = 1_000, log = defaultLog } = options;
   if (!Number.isInteger(pollMs) || pollMs < 10 || pollMs > 60_000)
     throw new TaskRejected(`pollMs: expected a whole number from 10 to 60,000, got ${pollMs}`);
-  return new OutboxRelay(database, { ask: async (request) => client().ask(request), clock, pollMs, log });
+  return new OutboxRelay(database, driver, { ask: async (request) => client().ask(request), clock, pollMs, log });
 }
