@@ -31,9 +31,12 @@ export interface ScenarioDefinition extends Omit<Scenario, 'setup' | 'faults' | 
    * Default: only the faults that slow down links, nodes and disks.
    */
   readonly faults?: 'none' | SwarmOptions;
-  /** How long faults are injected, in milliseconds. Default 3,000. */
+  /** How long faults are injected, in milliseconds. Default 3,000, and faults also follow any later work of processes. */
   readonly faultMs?: number;
-  /** How long the run continues after the faults have ended, in milliseconds. Default 30,000. */
+  /**
+   * How long the run continues after the faults have ended, in milliseconds. Default 30,000, and the run also waits for the
+   * timers of processes.
+   */
   readonly healMs?: number;
   /** The properties to check. Default: `clientsFinish`, which requires each client's process to exit with code 0. */
   readonly properties?: Properties;
@@ -45,6 +48,19 @@ const DELAYS: SwarmOptions = Object.freeze({
   maxDown: 1,
 });
 
+const DEFAULT_DURATIONS = Object.freeze({ faultMs: 3_000, healMs: 30_000 });
+type Duration = keyof typeof DEFAULT_DURATIONS;
+/** The key of a list of the durations that the definition omitted. A spread copies it along with their defaults. */
+const OMITTED = Symbol.for('orrery.omittedDurations');
+
+/** Whether the scenario's author left this duration to the simulator. */
+export function omitsDuration(definition: Pick<ScenarioDefinition, Duration>, name: Duration): boolean {
+  const omitted = Reflect.get(definition, OMITTED) as readonly Duration[] | undefined;
+  return (
+    definition[name] === undefined || (omitted?.includes(name) === true && definition[name] === DEFAULT_DURATIONS[name])
+  );
+}
+
 /** Defines a scenario, with its types inferred. */
 export function scenario<const S extends Scenario>(definition: S): S;
 /** Defines a scenario, and fills in the defaults of the fields that are omitted. */
@@ -54,14 +70,23 @@ export function scenario(definition: ScenarioDefinition): Scenario {
   if (typeof definition?.setup !== 'function') return definition as Scenario;
   const {
     faults = DELAYS,
-    faultMs = 3_000,
-    healMs = 30_000,
+    faultMs = DEFAULT_DURATIONS.faultMs,
+    healMs = DEFAULT_DURATIONS.healMs,
     properties = { eventually: { clientsFinish } },
   } = definition;
   const setup: Scenario['setup'] = (random, params) => completeSetup(definition.setup(random, params));
   // The definition can be an instance of a class, whose methods a spread would lose.
   const copy = Object.create(Object.getPrototypeOf(definition) as object | null) as object;
-  const fields = { ...definition, setup, faults, faultMs, healMs, properties };
+  const omitted = (['faultMs', 'healMs'] as const).filter((name) => omitsDuration(definition, name));
+  const fields = {
+    ...definition,
+    setup,
+    faults,
+    faultMs,
+    healMs,
+    properties,
+    ...(omitted.length > 0 && { [OMITTED]: omitted }),
+  };
   return Object.defineProperties(copy, Object.getOwnPropertyDescriptors(fields)) as Scenario;
 }
 

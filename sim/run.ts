@@ -64,6 +64,8 @@ export interface RunResult {
   /** Set with `trackUsage`. A hunt uses these opaque strings to warn about misspelt names and unused properties. */
   readonly usage?: readonly string[];
   readonly faults: Readonly<Record<string, number>>;
+  /** For a scenario with processes: how many of the faults hit a request, a write or a timer in progress. */
+  readonly faultHits?: number;
   readonly trace?: readonly TraceRecord[];
   /** With `narrate`: the records that actors passed to `Context.narrate`, in trace order. */
   readonly narration?: readonly ObservedRecord[];

@@ -18,10 +18,11 @@ import { writeAtomically } from './atomic-write.js';
 
 const FORMAT = 'orrery-artifact';
 /**
- * The newest version of the artifact format. Version 3 added `limits`, `isGuarded` and `setup.storage`. An artifact
- * without those fields is still written as version 2, so that older releases can read it.
+ * The newest version of the artifact format. Version 3 added `limits`, `isGuarded` and `setup.storage`, and version 4
+ * added `plan.processes`. An artifact gets the lowest version that has its fields, so that older releases can read it.
  */
-const VERSION = 3;
+const VERSION = 4;
+const VERSION_WITHOUT_PROCESS_PLAN = 3;
 const VERSION_WITHOUT_SIZES_AND_LIMITS = 2;
 /** Older versions can still be read, because every field added since is optional. */
 const VERSION_LEAST = 1;
@@ -167,7 +168,8 @@ const document: Type<Artifact & { format: string; version: number; checksum: str
 export function formatArtifact(artifact: Artifact): string {
   const { limits, isGuarded, setup } = artifact;
   const isPlain = limits === undefined && isGuarded === undefined && setup.storage === undefined;
-  const version = isPlain ? VERSION_WITHOUT_SIZES_AND_LIMITS : VERSION;
+  const older = isPlain ? VERSION_WITHOUT_SIZES_AND_LIMITS : VERSION_WITHOUT_PROCESS_PLAN;
+  const version = artifact.plan.processes === undefined ? older : VERSION;
   const unsigned = { format: FORMAT, version, checksum: NO_CHECKSUM, ...withStoredViolations(artifact) };
   const text = `${JSON.stringify(toJson(asPlain(unsigned)), null, 2)}\n`;
   return text.replace(NO_CHECKSUM, checksumOf(text));

@@ -6,7 +6,12 @@ import { readLimited } from './limited-file.js';
 import { fromJson } from './plain-json.js';
 
 // The plan is checked against the cluster when the run starts, because the cluster depends on the seed.
-const outline = t.object({ faults: t.array(t.plain), maxDown: t.optional(t.int), maxDiskLost: t.optional(t.int) });
+const outline = t.object({
+  faults: t.array(t.plain),
+  maxDown: t.optional(t.int),
+  maxDiskLost: t.optional(t.int),
+  processes: t.optional(t.plain),
+});
 const BYTES_MAX = 64 * 1024 * 1024;
 
 /**

@@ -1,5 +1,5 @@
 import type { Random } from '../../runtime/ports.js';
-import { pickOne } from '../faults/draws.js';
+import { freeName, pickOne } from '../faults/draws.js';
 import { drawFault, planWithinBudget, type FaultPalette } from '../faults/palette.js';
 import type { FaultPlan, PlannedFault } from '../faults/plan.js';
 import { faultRegistry } from '../faults/registry.js';
@@ -27,18 +27,19 @@ const CHANGES = Object.freeze([
  */
 export function mutatePlan(plan: FaultPlan, palette: FaultPalette, random: Random): FaultPlan {
   const { faults } = plan;
+  const withFaults = (all: readonly PlannedFault[]): FaultPlan => ({ ...plan, ...planWithinBudget(all, palette) });
   const change = pickOne(random, CHANGES);
   if (faults.length === 0 || (change === 'add' && faults.length < palette.maxFaults)) {
-    return planWithinBudget(withOneMore(faults, palette, random), palette);
+    return withFaults(withOneMore(faults, palette, random));
   }
   const index = random.between(0, faults.length - 1);
   if (change === 'remove' || change === 'add') return { ...plan, faults: faults.filter((_, at) => at !== index) };
   const old = faults[index]!;
-  if (change === 'repeat') return planWithinBudget(withRepeated(old, faults, palette, random), palette);
+  if (change === 'repeat') return withFaults(withRepeated(old, faults, palette, random));
   const changed = changeFault(change, old, faults, palette, random);
   // `planWithinBudget` drops later faults first if too many servers would be down, so put the changed fault at the
   // front.
-  return planWithinBudget([changed, ...faults.filter((_, at) => at !== index)], palette);
+  return withFaults([changed, ...faults.filter((_, at) => at !== index)]);
 }
 
 /**
@@ -55,7 +56,7 @@ export function splicePlans(first: FaultPlan, second: FaultPlan, palette: FaultP
   const added = second.faults.filter(
     (fault) => !isBefore(fault) && !names.has(fault.name) && fault.outlastsHealing !== true,
   );
-  return planWithinBudget([...kept, ...added].slice(0, palette.maxFaults), palette);
+  return { ...first, ...planWithinBudget([...kept, ...added].slice(0, palette.maxFaults), palette) };
 }
 
 /** Repeats a fault at another time. A second occurrence can turn partial damage into a failure. */
@@ -72,13 +73,6 @@ function withRepeated(
       ? { ms: random.between(0, Math.max(0, palette.context.faultMs - 1)) }
       : { ...fault.at, occurrence: fault.at.occurrence + random.between(1, 4) };
   return [...faults, { ...fault, name, at }];
-}
-
-function freeName(kind: string, faults: readonly PlannedFault[]): string {
-  const names = new Set(faults.map(({ name }) => name));
-  let n = 1;
-  while (names.has(`${kind}-${n}`)) n++;
-  return `${kind}-${n}`;
 }
 
 function withOneMore(faults: readonly PlannedFault[], palette: FaultPalette, random: Random): readonly PlannedFault[] {

@@ -3,7 +3,7 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { Random } from '../../runtime/ports.js';
 import type { NodePlan } from '../setup.js';
 import type { DrawContext } from './fault-entry.js';
-import type { FaultTarget } from './plan.js';
+import type { FaultTarget, PlannedFault } from './plan.js';
 
 export function pickOne<T>(random: Random, values: readonly T[]): T {
   assert(values.length > 0, 'there is nothing to pick from');
@@ -93,4 +93,12 @@ export function drawLinks(random: Random, context: DrawContext): FaultTarget | u
     default:
       return drawCut(random, context);
   }
+}
+
+/** A name such as `crash-2` that none of the faults has. */
+export function freeName(kind: string, faults: readonly PlannedFault[]): string {
+  const names = new Set(faults.map(({ name }) => name));
+  let n = 1;
+  while (names.has(`${kind}-${n}`)) n++;
+  return `${kind}-${n}`;
 }

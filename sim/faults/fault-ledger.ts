@@ -6,6 +6,7 @@ import type { Setup } from '../setup.js';
 import type { Command } from '../world/command.js';
 import type { DiskFaultStart } from './active-disk-faults.js';
 import type { FaultPointRule } from './active-fault-points.js';
+import { isAimed } from './aiming/activity.js';
 import { FaultSchedule, type DueFault } from './fault-schedule.js';
 import { NodeHolds } from './node-holds.js';
 import type { FaultPlan, PlannedFault } from './plan.js';
@@ -23,7 +24,9 @@ export class FaultLedger implements WorldControl {
   readonly trace: (TraceRecord & { readonly kind: 'fault' })[] = [];
 
   private commands: Command[] = [];
-  private readonly active: DueFault[] = [];
+  readonly active: DueFault[] = [];
+  /** Called when a fault starts. */
+  onBegin: ((fault: DueFault) => void) | undefined;
   private readonly holds: NodeHolds;
   private readonly isUp: boolean[];
   /** The names of the planned faults that were injected. */
@@ -81,6 +84,18 @@ export class FaultLedger implements WorldControl {
       if (nodes.length > 0) entry.end(this, { nodes, links: [] }, planned.params, planned.name);
       if (nodes.length > 0 || entry.concerns === 'links') this.record(planned.name, entry.name, 'undo', nowUs);
     }
+    this.active.length = 0;
+    this.restore(core);
+  }
+
+  /** Ends the faults that are not aimed at an activity. Aimed faults run their course, and more of them can start. */
+  endUnaimed(nowUs: number): void {
+    this.schedule.close(isAimed);
+    for (const due of this.active.filter(({ planned }) => !isAimed(planned))) this.end(due, nowUs);
+  }
+
+  /** Heals the links between these nodes, and restarts the nodes that are down. */
+  restore(core: readonly number[]): void {
     this.commands.push({ kind: 'heal-links-within', nodes: core });
     for (const node of core) {
       // A healed node must not halt any more. The exception is a node whose disk lost data, because it may rightly
@@ -224,6 +239,7 @@ export class FaultLedger implements WorldControl {
     if (entry.costClass === 'diskLost' && !this.mayLoseDisks(target.nodes)) return;
     this.counts[entry.name] = (this.counts[entry.name] ?? 0) + 1;
     this.started.add(planned.name);
+    this.onBegin?.(due);
     this.record(planned.name, entry.name, 'do', nowUs, due.observer);
     if (entry.mayHalt) for (const node of target.nodes) this.mayHalt.add(node);
     entry.begin(this, target, planned.params, planned.name);

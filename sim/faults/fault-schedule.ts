@@ -1,6 +1,5 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import { assert } from '../../runtime/assert.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Setup } from '../setup.js';
 import { mayCrash } from './draws.js';
 import type { FaultEntry } from './fault-entry.js';
@@ -62,20 +61,20 @@ export class FaultSchedule {
   }
 
   /**
-   * Triggers the faults that are waiting for this observation. The faults start at `atUs`, which is the next multiple
-   * of the minimum link latency.
+   * Triggers the faults that are waiting for this observation or activity. The faults start at `atUs`, which is the next
+   * multiple of the minimum link latency.
    */
-  react(record: ObservedRecord, atUs: number): void {
+  react(type: string, node: NodeId, atUs: number, subject?: string): void {
     if (this.reactions.length === 0) return;
     let fired = false;
     for (const reaction of this.reactions) {
       const { at } = reaction.planned;
-      if (!('on' in at)) continue;
-      if (at.on !== record.observation.type || (at.node !== undefined && at.node !== record.node)) continue;
-      if (at.node === undefined && this.mustSpare(reaction.planned, record.node)) continue;
+      if (!('on' in at) || (at.subject !== undefined && at.subject !== subject)) continue;
+      if (at.on !== type || (at.node !== undefined && at.node !== node)) continue;
+      if (at.node === undefined && this.mustSpare(reaction.planned, node)) continue;
       if (--reaction.left > 0) continue;
       fired = true;
-      this.addStart(reaction.planned, reaction.place, atUs, this.indexes.get(record.node));
+      this.addStart(reaction.planned, reaction.place, atUs, this.indexes.get(node));
     }
     if (fired) this.reactions = this.reactions.filter(({ left }) => left > 0);
   }
@@ -103,10 +102,15 @@ export class FaultSchedule {
     this.insert({ ...started, what: 'stage', cursor, dueUs });
   }
 
-  /** Cancels all scheduled and triggered events. */
-  close(): void {
-    this.due = [];
-    this.reactions = [];
+  /** Adds a fault that was generated during the run. `place` is its index in the extended plan. */
+  addTriggered(planned: PlannedFault, place: number, atUs: number, observer: number): void {
+    this.addStart(planned, place, atUs, observer);
+  }
+
+  /** Cancels the scheduled and triggered events of all faults, except those that `isKept` selects. */
+  close(isKept: (planned: PlannedFault) => boolean = () => false): void {
+    this.due = this.due.filter(({ planned }) => isKept(planned));
+    this.reactions = this.reactions.filter(({ planned }) => isKept(planned));
   }
 
   /**

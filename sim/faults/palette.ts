@@ -1,9 +1,8 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Random } from '../../runtime/ports.js';
-import { copyPlain } from '../../runtime/schema/data.js';
 import type { Scenario, SwarmOptions } from '../scenario.js';
-import type { NodePlan, Setup } from '../setup.js';
-import { needsMachine } from '../world/host/machine.js';
+import type { Setup } from '../setup.js';
+import { runsProcess } from './aiming/process-plan.js';
 import { pickOne } from './draws.js';
 import type { DrawContext, FaultEntry } from './fault-entry.js';
 import type { FaultPlan, FaultTarget, PlannedFault } from './plan.js';
@@ -66,18 +65,10 @@ export function paletteOf(scenario: Scenario, setup: Setup): FaultPalette | unde
  * Replicated actors are expected to survive the loss of a minority. An ordinary program is often the only server, and
  * a minority would mean that it never crashes or pauses.
  */
-function defaultMaxDown({ programs }: Scenario, { nodes }: Setup): number {
+function defaultMaxDown(scenario: Scenario, { nodes }: Setup): number {
   const servers = nodes.filter(({ role }) => role === 'server');
   if (servers.length > 2) return Math.floor((servers.length - 1) / 2);
-  const runsProcess = ({ id, program, params }: NodePlan): boolean => {
-    try {
-      return programs[program]!(id, copyPlain(params)).some(({ definition }) => needsMachine(definition));
-    } catch {
-      // The run reports the error when it starts the node.
-      return false;
-    }
-  };
-  return servers.some(runsProcess) ? 1 : 0;
+  return servers.some((node) => runsProcess(scenario, node)) ? 1 : 0;
 }
 
 function contextOf({ faultMs }: Scenario, swarm: SwarmOptions, setup: Setup): DrawContext {

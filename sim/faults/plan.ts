@@ -12,7 +12,8 @@ export interface PlannedFault {
   readonly fault: string;
   /**
    * When the fault starts: at a virtual time, or when the nth observation or message of a type occurs. A triggered
-   * fault starts at the next multiple of the minimum link latency. No fault starts after the fault phase.
+   * fault starts at the next multiple of the minimum link latency. Only a process's activity can start a fault
+   * after `faultMs`, and only if the scenario omits `faultMs`.
    */
   readonly at: { readonly ms: number } | OnObservation | OnMessage;
   /**
@@ -32,7 +33,10 @@ export interface PlannedFault {
 }
 
 export interface OnObservation {
+  /** The type of an observation, or of a process's activity such as `socket:response`. */
   readonly on: string;
+  /** Counts only the activities with this subject, such as `buyer (POST /orders)`. */
+  readonly subject?: string;
   readonly occurrence: number;
   readonly node?: NodeId;
 }
@@ -71,4 +75,17 @@ export interface FaultPlan {
   readonly maxDown?: number;
   /** Like `maxDown`, but for servers that have lost durable data, counted over the whole run. Default: `maxDown`. */
   readonly maxDiskLost?: number;
+  /**
+   * The timing of Node.js processes. Every generated plan for a scenario with processes has this field. Without it,
+   * callbacks and imports take no time, and the run's phases have their fixed lengths.
+   */
+  readonly processes?: {
+    /** The kinds of work that sometimes take much longer than usual. Default: none. */
+    readonly slow?: readonly ('thread-pool' | 'imports' | 'files' | 'sockets' | 'callbacks')[];
+    /** Generates more faults during the run, at what the processes do. The result's plan lists those faults instead. */
+    readonly aimsFaults?: boolean;
+  };
 }
+
+export type ProcessPlan = NonNullable<FaultPlan['processes']>;
+export type SlowKind = NonNullable<ProcessPlan['slow']>[number];

@@ -2,11 +2,13 @@ import type { Random } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
 import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
+import { movesAfter } from './aiming/moves.js';
+import { prefersAimedFaults, processPlanOf } from './aiming/process-plan.js';
 import { pickOne } from './draws.js';
 import { drawAgain, drawFault, paletteOf, planWithinBudget, type FaultPalette } from './palette.js';
 import type { FaultEntry } from './fault-entry.js';
 import type { FaultPlan, PlannedFault } from './plan.js';
-import { faultFamilies } from './registry.js';
+import { faultEntry, faultFamilies } from './registry.js';
 
 /** Controls how many kinds of faults a run has, and how many faults of each kind. */
 interface Profile {
@@ -77,7 +79,8 @@ interface Candidate {
  */
 export function drawPlan(scenario: Scenario, setup: Setup, seed: number): FaultPlan {
   const given = paletteOf(scenario, setup);
-  if (given === undefined) return { faults: [] };
+  const ofProcesses = processPlanOf(scenario, setup);
+  if (given === undefined) return { faults: [], ...ofProcesses };
   const whole = oftenNarrowed(given, seed);
   const random = randomStream(`${seed}/swarm/profile`);
   const drawn = pickOne(random, PROFILES);
@@ -92,12 +95,22 @@ export function drawPlan(scenario: Scenario, setup: Setup, seed: number): FaultP
         return drawCandidates(palette, usable, share, profile, seed);
       });
   const mostInAll = Math.min(palette.maxFaults, pickOne(random, profile.mostInAll));
-  const kept = interleave(families).slice(0, mostInAll);
+  const all = interleave(families).slice(0, mostInAll);
+  const kept = ofProcesses.processes && prefersAimedFaults(scenario, setup, seed) ? withoutTimed(all, palette) : all;
   const options = scenario.faults === 'none' ? {} : scenario.faults;
   const scripted = scriptedFaults(scenario, setup, seed);
   const lasting = options.leavesBroken === true ? drawLasting(palette, seed) : [];
   kept.splice(Math.max(0, palette.maxFaults - lasting.length));
-  return planWithinBudget([...scripted, ...lasting, ...kept], palette);
+  return { ...planWithinBudget([...scripted, ...lasting, ...kept], palette), ...ofProcesses };
+}
+
+/** Drops the faults at fixed times, except for kinds that the scenario asks for and that cannot be aimed. */
+function withoutTimed(faults: readonly PlannedFault[], { entries, areNamed }: FaultPalette): PlannedFault[] {
+  const aimable = movesAfter('socket:request', entries).map(({ entry }) => entry.name);
+  return faults.filter(({ at, fault, params }) => {
+    const isRequested = areNamed || !faultEntry(fault).inSwarm || 'program' in params;
+    return !('ms' in at) || (isRequested && !aimable.includes(fault));
+  });
 }
 
 /**

@@ -1,5 +1,7 @@
 import { t } from '../../runtime/schema/schema.js';
 import type { Setup } from '../setup.js';
+import { isActivityType } from './aiming/activity.js';
+import { SLOW_KINDS } from './aiming/process-plan.js';
 import type { PlanContext } from './fault-entry.js';
 import type { FaultPlan, FaultTarget, PlannedFault } from './plan.js';
 import { faultRegistry } from './registry.js';
@@ -35,9 +37,17 @@ const planType = t.object({
   faults: t.array(plannedFault),
   maxDown: t.optional(t.int),
   maxDiskLost: t.optional(t.int),
+  processes: t.optional(
+    t.object({ slow: t.optional(t.array(t.oneOf(...SLOW_KINDS))), aimsFaults: t.optional(t.bool) }),
+  ),
 });
 const atTime = t.object({ ms: t.number });
-const atObservation = t.object({ on: t.string, occurrence: t.int, node: t.optional(t.string) });
+const atObservation = t.object({
+  on: t.string,
+  subject: t.optional(t.string),
+  occurrence: t.int,
+  node: t.optional(t.string),
+});
 const atMessage = t.object({
   onMessage: t.string,
   occurrence: t.int,
@@ -73,6 +83,8 @@ export function findPlanFault(value: unknown, setup: Setup, context: PlanContext
       validatePermanentFault(planned, place) ??
       validateTriggerAndTarget(planned, place, nodes);
     if (found !== undefined) return found;
+    if ('on' in planned.at && isActivityType(planned.at.on) && plan.processes === undefined)
+      return `${place}.at.on: ${planned.at.on} is an activity of a process; add "processes": {} to the plan`;
   }
   return undefined;
 }

@@ -206,6 +206,7 @@ function outcomeOf(result: RunResult, unrepeatable: Explanation | undefined, not
     violations,
     reached,
     faults,
+    ...(result.faultHits === undefined ? {} : { faultHits: result.faultHits }),
     ...(result.progressNotOwed === undefined ? {} : { progressNotOwed: result.progressNotOwed }),
     ...(failureGroup === undefined ? {} : { failureGroup }),
     ...(unrepeatable === undefined ? {} : { nondeterminism: unrepeatable.text }),

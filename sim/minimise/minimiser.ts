@@ -141,6 +141,7 @@ export class Minimiser {
       before = this.best;
       yield* this.reduce();
       yield* this.simplify();
+      yield* this.useUsualDurations();
     }
   }
 
@@ -290,6 +291,14 @@ export class Minimiser {
   private *useUsualLogs(): Search<void> {
     const { storage, ...setup } = this.best.setup;
     if (storage !== undefined) yield* this.stillFails({ ...this.best, setup }, true);
+  }
+
+  /** Keeps only the kinds of slow work in processes that the failure needs. */
+  private *useUsualDurations(): Search<void> {
+    yield* minimalItems(this.best.plan.processes?.slow ?? [], (slow) => {
+      const { plan } = this.best;
+      return this.stillFails({ ...this.best, plan: { ...plan, processes: { ...plan.processes, slow } } });
+    });
   }
 
   /** Removes the faults and requests that had not started by the time of the violation. */

@@ -1,4 +1,5 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import { isAimed } from '../faults/aiming/activity.js';
 import type { PlannedFault } from '../faults/plan.js';
 import type { TraceRecord } from '../run.js';
 import { faultStartsUs } from './causal-past.js';
@@ -24,6 +25,8 @@ export function otherMoment(
   if (startedUs === undefined) return undefined;
   // A fault that starts on a message is left unchanged, because the trace does not record which node triggered it.
   if ('onMessage' in fault.at) return undefined;
+  // An aimed fault follows its work when the code changes, which a fixed time would not.
+  if (isAimed(fault)) return undefined;
   return 'on' in fault.at ? atItsTime(fault, fault.at, trace, startedUs) : asReaction(fault, trace, reactTo, startedUs);
 }
 

@@ -32,6 +32,11 @@ export class Callback extends Handle {
   readonly resource = new AsyncResource('SimulatedCallback');
   /** Identifies the callback in the event loop while it is scheduled. */
   key: string | undefined;
+  /** The phase of Node's event loop in which the callback runs. */
+  phase: 'timers' | 'poll' | 'close' = 'poll';
+  /** The delay with which it was last scheduled, and how often it has been scheduled. */
+  delayUs = 0;
+  scheduleCount = 0;
 
   /** @param cause Says why the function is called, such as `setTimeout(100)`. It is shown in explanations. */
   constructor(
@@ -44,20 +49,20 @@ export class Callback extends Handle {
 }
 
 /**
- * Orders callbacks as Node's event loop does: the timers and I/O completions that are due, then the immediates that
- * were queued so far. It only queues callbacks. Its owner takes and runs them.
+ * Orders callbacks that take no time: the timers and I/O completions that are due, then the immediates that were queued
+ * so far. It only queues callbacks. Its owner takes and runs them. `PhasedLoop` handles callbacks that take time.
  */
 export class EventLoop {
   /** The number of handles that keep the process running. */
   referenced = 0;
-  private readonly scheduled = new Map<string, Callback>();
-  private readonly dueTimesUs = newDueTimes();
-  private immediates: string[] = [];
+  protected readonly scheduled = new Map<string, Callback>();
+  protected readonly dueTimesUs = newDueTimes();
+  protected immediates: string[] = [];
   /** The immediates of the current iteration, last first. Newer immediates wait for the next iteration. */
   private currentImmediates: string[] = [];
   private sequence = 0;
 
-  constructor(private readonly nowUs: () => number) {}
+  constructor(protected readonly nowUs: () => number) {}
 
   /** When the next callback is due, or Infinity. */
   get nextDueUs(): number {
@@ -65,9 +70,15 @@ export class EventLoop {
     return hasImmediates ? this.nowUs() : (nextDue(this.dueTimesUs) ?? Infinity);
   }
 
+  /** Whether the callback of a socket can run right now. Otherwise it must be scheduled. */
+  get isPolling(): boolean {
+    return true;
+  }
+
   /** Calls a function after a delay. Until then it keeps the process running, unless it is unreferenced. */
-  after(delayUs: number, cause: string, run: () => void): Callback {
+  after(delayUs: number, cause: string, run: () => void, phase: Callback['phase'] = 'poll'): Callback {
     const callback = new Callback(this, cause, run);
+    callback.phase = phase;
     this.reschedule(callback, delayUs);
     return callback;
   }
@@ -106,6 +117,9 @@ export class EventLoop {
     this.immediates = [];
   }
 
+  /** Called when a callback and its microtasks have run. */
+  finishCallback(_cause: string): void {}
+
   /** Removes and returns the next callback that is due. */
   take(): Callback | undefined {
     for (let key = this.takeKey(); key !== undefined; key = this.takeKey()) {
@@ -124,7 +138,7 @@ export class EventLoop {
     return this.currentImmediates.pop();
   }
 
-  private add(callback: Callback): string {
+  protected add(callback: Callback): string {
     this.cancel(callback);
     // Callbacks with the same due time are ordered by key.
     const key = (this.sequence++).toString(36).padStart(8, '0');

@@ -72,7 +72,7 @@ test('the heaps of a run are released after the next run, even while its result 
     `const response = await fetch('http://server', { signal: AbortSignal.timeout(1e6) });
      globalThis.kept = response; ${remember}(response); await response.text();`,
   );
-  const { result } = await simulate(busy);
+  const { result } = await simulate({ ...busy, healMs: 20_000 });
   await simulate(busy, { seed: 2 }).finally(() => Reflect.deleteProperty(Math, key));
   await expect.poll(() => areCollected(heaps)).toEqual([true, true, false, false]);
   expect(result.violations.map(({ property }) => property)).toEqual(['clientsFinish']);

@@ -8,20 +8,27 @@ import { randomStream } from '../../runtime/random.js';
 import { copyPlain, type Message } from '../../runtime/schema/data.js';
 import type { MessageOf } from '../../runtime/schema/schema.js';
 import type { CrashKind } from '../disk/index.js';
+import type { Activity } from '../faults/aiming/activity.js';
 import type { TcpSegment } from '../network/tcp-segments.js';
-import type { Machine, MachineHost } from '../world/host/machine.js';
+import type { Machine, MachineHost, PendingTimer } from '../world/host/machine.js';
 import { EventLoop } from './event-loop.js';
 import { ProcessMessages, type ProcessParams } from './messages.js';
 import { requireWorkingDrain } from './microtasks.js';
 import { Network } from './net/network.js';
 import type { Device, OperatingSystem } from './process.js';
 import { SimulatedProcess, type Ending } from './simulated-process.js';
+import { Durations } from './timing/durations.js';
+import { PhasedLoop } from './timing/phased-loop.js';
+import { TimerHistory } from './timing/timer-history.js';
 
 type ProcessContext = Context<MessageOf<typeof ProcessMessages>>;
 type TimerName = 'callback' | 'system';
 
 const RESTART_DELAY_US = 1_000_000;
 const CLIENT_DELAY_US = 100_000;
+const START_UP_MAX_US = 10_000_000;
+/** Further subjects of a node's activities count as one, in case their names contain ids that were not recognised. */
+const SUBJECTS_MAX = 500;
 
 /** Runs a node's process as an actor. Each turn of the actor is one callback of the process and its microtasks. */
 export class SimulatedMachine implements Machine, OperatingSystem {
@@ -40,6 +47,13 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   /** Until this time, the process is still busy with an earlier turn. */
   private busyUntilUs = 0;
   private starts = 0;
+  /** When the last data that a blocked process wrote to a socket leaves. */
+  private delayedOutputUs = -1;
+  /** The time of the run minus the node's clock. */
+  private runAheadUs = 0;
+  private readonly subjects = new Set<string>();
+  /** The user's awaits that were unfinished when the process last exited. */
+  private abandoned: readonly string[] = [];
 
   constructor(readonly host: MachineHost) {}
 
@@ -49,6 +63,24 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   get isNarrated(): boolean {
     return this.context?.isNarrated === true;
+  }
+
+  get isBusy(): boolean {
+    return this.busyUntilUs > 0 || this.blockedUs > 0;
+  }
+
+  get hasDelayedOutput(): boolean {
+    return this.busyUntilUs > 0 && this.delayedOutputUs >= 0;
+  }
+
+  isStartingUp(hasConnections: boolean): boolean {
+    const loop = this.process?.loop;
+    if (!(loop instanceof PhasedLoop) || this.starts > 1 || this.nowUs > START_UP_MAX_US) return false;
+    return hasConnections || loop.hasPendingIo || this.nowUs < this.device(Durations).workedUntilUs + CLIENT_DELAY_US;
+  }
+
+  newLoop(): EventLoop {
+    return this.host.processPlan === undefined ? new EventLoop(() => this.nowUs) : new PhasedLoop(this);
   }
 
   device<T extends Device>(type: new (system: OperatingSystem) => T): T {
@@ -74,6 +106,12 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   send(to: AnyAddress, message: Message): void {
+    if (this.host.processPlan !== undefined && 'bytes' in message && nodeOf(to) !== this.host.node) {
+      if (this.blockedUs > 0) this.delayedOutputUs = this.nowUs;
+      // A retransmission must not carry data from the future.
+      else if (this.delayedOutputUs > this.nowUs)
+        return void this.loop.after(this.delayedOutputUs - this.nowUs, 'output', () => this.send(to, message));
+    }
     if (this.blockedUs === 0) return this.currentContext().send(to, message);
     this.later(copyPlain(message), (copy) => this.currentContext().send(to, copy));
   }
@@ -81,6 +119,16 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   observe(observation: Observation): void {
     if (this.blockedUs === 0) return this.currentContext().observe(observation);
     this.later(copyPlain(observation), (copy) => this.currentContext().observe(copy));
+  }
+
+  report(activity: Activity): void {
+    const { host, subjects } = this;
+    if (host.processPlan === undefined) return;
+    if (subjects.size < SUBJECTS_MAX) subjects.add(activity.subject);
+    host.report(
+      subjects.has(activity.subject) ? activity : { ...activity, subject: '*' },
+      host.timeAfterUs(this.blockedUs),
+    );
   }
 
   narrate(record: Observation): void {
@@ -108,6 +156,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     this.context = context;
     const startUs = Math.round(context.nowMs() * 1000);
     this.nowUs = startUs;
+    this.runAheadUs = this.host.timeAfterUs(0) - startUs;
     this.wallAheadUs = Math.round(context.wallMs() * 1000) - startUs;
     try {
       work();
@@ -131,6 +180,13 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     });
   }
 
+  /** The kernel handles segments while the process is blocked. Their callbacks wait for the event loop's next poll. */
+  receiveSegment(context: ProcessContext, segment: TcpSegment): void {
+    const work = (): void => this.device(Network).receive(nodeOf(context.sender), segment);
+    if (this.process?.loop instanceof PhasedLoop) this.turn(context, work);
+    else this.receive(context, work);
+  }
+
   fire(context: ProcessContext, timer: TimerName): void {
     this.dueUs[timer] = Infinity;
     this.turn(context, () => {
@@ -143,8 +199,9 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     this.dispose();
     this.loop = new EventLoop(() => this.nowUs);
     this.dueUs = { callback: Infinity, system: Infinity };
-    this.busyUntilUs = 0;
     for (const device of this.devices.values()) device.crash?.(kind);
+    this.busyUntilUs = 0;
+    this.delayedOutputUs = -1;
   }
 
   wipeDisk(): void {
@@ -156,9 +213,22 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   waits(): readonly string[] {
-    if (this.process === undefined) return ['its process has exited'];
+    if (this.process === undefined)
+      return ['its process has exited', ...this.abandoned.map((place) => `leaving the await at ${place} unfinished`)];
     const places = this.process.waits();
     return places.length === 0 ? ['its process is idle'] : places.map((place) => `waiting at ${place}`);
+  }
+
+  pendingTimers(): readonly PendingTimer[] {
+    const loop = this.process?.loop;
+    if (!(loop instanceof PhasedLoop)) return [];
+    return loop
+      .timers()
+      .flatMap(([timer, dueUs]) => this.device(TimerHistory).pending(timer, dueUs + this.runAheadUs) ?? []);
+  }
+
+  abandonedAwaits(): readonly string[] {
+    return this.abandoned.map((place) => `${this.host.node} at ${place}`);
   }
 
   dispose(): void {
@@ -166,9 +236,15 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     this.process = undefined;
   }
 
-  private ended(params: ProcessParams, { code, signal, failure, isFatal }: Ending): void {
+  private ended(params: ProcessParams, { code, signal, failure, isFatal, awaits = [], isStuck }: Ending): void {
+    this.abandoned = awaits;
     this.process = undefined;
-    this.observe({ type: 'process-exited', code, signal });
+    this.observe({
+      type: 'process-exited',
+      code,
+      signal,
+      ...(isStuck === true && this.host.processPlan && { isStuck }),
+    });
     for (const device of this.devices.values()) device.processEnded?.();
     if (failure !== undefined && (isFatal || !params.restart))
       this.host.fail(failure.property, failure.text, failure.place);
@@ -190,6 +266,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   private unblock(): void {
+    this.delayedOutputUs = -1;
     this.busyUntilUs = 0;
     this.currentContext().unstashAll();
   }
@@ -213,7 +290,7 @@ export function bindTo(host: MachineHost): AnyActorDefinition {
   requireWorkingDrain();
   const machine = (host.machine ??= new SimulatedMachine(host)) as SimulatedMachine;
   const segment = (context: ProcessContext, _state: null, message: TcpSegment): void =>
-    machine.receive(context, () => machine.device(Network).receive(nodeOf(context.sender), message));
+    machine.receiveSegment(context, message);
   const on: Handlers<null, MessageOf<typeof ProcessMessages>> = {
     callback: (context) => machine.fire(context, 'callback'),
     system: (context) => machine.fire(context, 'system'),

@@ -5,6 +5,7 @@ import type { Observation } from '../../runtime/actor/observation.js';
 import type { Random } from '../../runtime/ports.js';
 import type { Message } from '../../runtime/schema/data.js';
 import type { CrashKind } from '../disk/index.js';
+import type { Activity } from '../faults/aiming/activity.js';
 import type { MachineHost } from '../world/host/machine.js';
 import type { EventLoop } from './event-loop.js';
 import type { ProcessParams } from './messages.js';
@@ -30,15 +31,25 @@ export interface OperatingSystem {
   readonly wallUs: number;
   /** Whether `narrate` has an effect. Use it only to skip building a record, because it must not change the run. */
   readonly isNarrated: boolean;
+  /** Whether the process is blocked, so that nothing can enter it. */
+  readonly isBusy: boolean;
+  /** Whether the blocked process has written to a socket at a time that the node's clock has not reached. */
+  readonly hasDelayedOutput: boolean;
+  /** Whether the node's first process may still be on its way to listening. */
+  isStartingUp(hasConnections: boolean): boolean;
+  /** Creates the event loop of a process or a thread. */
+  newLoop(): EventLoop;
   /** Returns this node's instance of a device, which is created on first use. */
   device<T extends Device>(type: new (system: OperatingSystem) => T): T;
   /** Returns the node's random stream for this purpose. */
   random(purpose: string): Random;
   /** Blocks the process for this long, as a synchronous system call does. Its later outputs are delayed accordingly. */
   block(durationUs: number): void;
-  /** These three need a running turn. */
+  /** These four need a running turn. */
   send(to: AnyAddress, message: Message): void;
   observe(observation: Observation): void;
+  /** Reports something at which a fault can be aimed. */
+  report(activity: Activity): void;
   /** Records a detail of the current step for explanations. */
   narrate(record: Observation): void;
 }

@@ -7,7 +7,7 @@ import type { Observation } from '../../runtime/actor/observation.js';
 import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import { createBuiltin, globalReplacements, prepareThread } from './builtins/index.js';
 import { ProcessObject } from './builtins/process-object.js';
-import { EventLoop } from './event-loop.js';
+import type { EventLoop } from './event-loop.js';
 import { Globals, onHost, runningProcess } from './globals.js';
 import type { ProcessParams } from './messages.js';
 import { drainMicrotasks, requireWorkingDrain } from './microtasks.js';
@@ -28,6 +28,10 @@ export interface Ending {
   readonly failure?: { readonly property: string; readonly text: string; readonly place: string };
   /** Whether the failure must be reported even if the scenario restarts the process. */
   readonly isFatal?: boolean;
+  /** If the process ran out of work: the user's awaits that had not finished. */
+  readonly awaits?: readonly string[];
+  /** Whether one of them belongs to the program's `main()`. */
+  readonly isStuck?: boolean;
 }
 
 /** Unwinds the stack of a process that has ended. */
@@ -69,7 +73,7 @@ export class SimulatedProcess implements Process {
     this.mainFile = params.module.startsWith('file:') ? fileURLToPath(params.module) : params.module;
     this.cwd = packageFolderOf(this.mainFile);
     this.pid = FIRST_PID + startCount;
-    this.loop = new EventLoop(() => system.nowUs);
+    this.loop = system.newLoop();
     this.startUs = system.nowUs;
     const { globals } = this;
     globals.replace([
@@ -113,7 +117,7 @@ export class SimulatedProcess implements Process {
       this.globals.swap();
     }
     if (this.system.isNarrated) this.system.narrate({ type: 'process-callback', cause, lines: this.tracer.lines() });
-    if (this.ending === undefined) return;
+    if (this.ending === undefined) return this.loop.finishCallback(cause);
     this.dispose();
     this.onEnded(this.ending);
   }
@@ -228,6 +232,7 @@ export class SimulatedProcess implements Process {
     if (isStuck) object.exitCode = UNSETTLED_AWAIT_CODE;
     this.attempt(() => object.emitExit());
     const code = Number(object.exitCode ?? 0);
+    if (code === 0) return this.end({ code, signal: null, ...this.tracer.unfinished() });
     const why = isStuck ? `: the await at ${this.tracer.lastPlace()} can never finish` : '';
     this.exitWith(code, `the process exited with code ${code}${why}`);
   }

@@ -1,9 +1,10 @@
 import type { AsyncResource } from 'node:async_hooks';
+import { types } from 'node:util';
 import type { RanLine } from '../world/host/machine.js';
 import { describeSite, NO_SITE, shortPath, sourceOfSite } from './modules/source-places.js';
 import type { Process } from './process.js';
 import { LineRecorder } from './tracing/line-recorder.js';
-import { PendingAwaits } from './tracing/pending-awaits.js';
+import { isPending, PendingAwaits } from './tracing/pending-awaits.js';
 import { clearPause, isPauseDue } from './tracing/thread-control.js';
 
 /** The most promises, ticks and microtasks that one callback may create. */
@@ -24,6 +25,8 @@ export class CallbackTracer {
   private readonly awaits = new PendingAwaits();
   /** Whether a line needs more than its site to be stored, because it is recorded or a debugger waits for it. */
   private isWatched = false;
+  /** The last promise that a statement outside any function produced, as `main().catch(…)` does. */
+  private main: { readonly site: number; readonly promise: unknown } | undefined;
   private microtasks = 0;
   private iterations = 0;
 
@@ -56,7 +59,23 @@ export class CallbackTracer {
 
   /** The user's lines at which an `await` has not finished. */
   waits(): readonly string[] {
-    return this.awaits.sites().map((site) => `${describeSite(site)} (${sourceOfSite(site)})`);
+    return this.awaits.sites().map(describeWait);
+  }
+
+  /**
+   * Describes the work that a process leaves behind when it exits by itself. A background loop may rightly wait forever, so
+   * only the program's last top-level promise counts as stuck.
+   */
+  unfinished(): { readonly awaits: readonly string[]; readonly isStuck: boolean } {
+    const [awaits, isStuck] = [this.waits(), isPending(this.main?.promise)];
+    return { awaits: isStuck && awaits.length === 0 ? [describeWait(this.main!.site)] : awaits, isStuck };
+  }
+
+  /** Called with the result of each call that is a statement outside any function, and with the operand of a top-level await. */
+  topLevel<T>(site: number, value: T): T {
+    const isOfMain = describeSite(site).startsWith(`${shortPath(this.process.mainFile)}:`);
+    if (isOfMain && types.isPromise(value)) this.main = { site, promise: value };
+    return value;
   }
 
   /** The last of the user's lines that is known to have run. */
@@ -123,4 +142,8 @@ export class CallbackTracer {
     if (isDue) clearPause();
     return isDue;
   }
+}
+
+function describeWait(site: number): string {
+  return `${describeSite(site)} (${sourceOfSite(site)})`;
 }

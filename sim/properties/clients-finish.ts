@@ -5,7 +5,8 @@ import type { Monitor } from './property.js';
 
 /**
  * The process of every node with the role `client` has exited with code 0 by the end of the run. Without this property,
- * a client that waits forever passes. The message names the `await` at which the client waits.
+ * a client that waits forever passes. So does one that exits because its `main()` waits for something that can never
+ * happen. The message names the `await` at which the client waits.
  *
  * A scenario that omits `properties` has this property. Otherwise, add it as
  * `properties: { eventually: { clientsFinish } }`.
@@ -23,7 +24,7 @@ export function clientsFinish({ nodes }: Setup): Monitor {
     end(end) {
       const clients = nodes.filter(({ id, role }) => role === 'client' && end.state(id, 'process') !== undefined);
       checked = clients.length;
-      const late = clients.find(({ id }) => exits.get(id)?.['code'] !== 0);
+      const late = clients.find(({ id }) => exits.get(id)?.['code'] !== 0 || exits.get(id)?.['isStuck'] === true);
       if (late === undefined) return undefined;
       const signal = exits.get(late.id)?.['signal'];
       if (typeof signal === 'string') return `${late.id} was killed by ${signal}`;

@@ -97,7 +97,8 @@ function describeTriggeringNode(at: PlannedFault['at']): string {
 /** Describes when a planned fault starts. */
 export function describeMoment({ at }: PlannedFault): string {
   if ('ms' in at) return `${at.ms} ms`;
-  if ('on' in at) return `${at.on} no. ${at.occurrence}${at.node === undefined ? '' : ` of ${at.node}`}`;
+  if ('on' in at)
+    return `${at.on}${at.subject === undefined ? '' : ` ${at.subject}`} no. ${at.occurrence}${at.node === undefined ? '' : ` of ${at.node}`}`;
   const { onMessage, occurrence, from, to, when = 'sent' } = at;
   const link = `${from === undefined ? '' : ` from ${from}`}${to === undefined ? '' : ` to ${to}`}`;
   return `message ${onMessage} no. ${occurrence} ${when}${link}`;

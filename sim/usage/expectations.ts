@@ -1,3 +1,5 @@
+import { isActivityType } from '../faults/aiming/activity.js';
+import { hasOnlyProcesses } from '../faults/aiming/process-plan.js';
 import type { FaultEntry } from '../faults/fault-entry.js';
 import { paletteOf, planWithinBudget, type FaultPalette } from '../faults/palette.js';
 import type { FaultPlan, PlannedFault } from '../faults/plan.js';
@@ -58,23 +60,29 @@ export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>
     serversStayUp: undefined,
   };
   let isFirst = true;
+  let isAimed = false;
   for (const seeded of setups) {
     const next = budgetOf(scenario, seeded, plan);
     budget = isFirst ? next : inBoth(budget, next);
     isFirst = false;
+    isAimed = hasOnlyProcesses(scenario, seeded.setup);
     if (budget.ruledOut.length === 0 && budget.serversStayUp === undefined) break;
   }
   const { ruledOut, planned, entries, excluded, serversStayUp } = budget;
   const paramsOf = (name: string): string[] =>
     planned.map(({ params }) => params[name]).filter((value) => typeof value === 'string');
   const kinds = entries.map(({ name }) => name).filter((name) => isConfigured(name, options));
-  const allowed = kinds.filter((kind) => !excluded.includes(kind));
+  // Most of the standard kinds are rare with processes. Their hunts warn about the work that no fault hit instead.
+  const allowed = isAimed ? [] : kinds.filter((kind) => !excluded.includes(kind));
   return {
     properties: [...propertiesOf(scenario, 'always'), ...propertiesOf(scenario, 'eventually')],
     lookouts: propertiesOf(scenario, 'sometimes'),
     faultKinds: distinct([...allowed, ...namedKinds(options), ...planned.map(({ fault }) => fault)]),
     faultPoints: distinct([...(options?.faultPoints ?? []), ...paramsOf('point')]),
-    observations: distinct([...(options?.reactTo ?? []), ...planned.flatMap(({ at }) => ('on' in at ? at.on : []))]),
+    observations: distinct([
+      ...(options?.reactTo ?? []),
+      ...planned.flatMap(({ at }) => ('on' in at ? at.on : [])),
+    ]).filter((type) => !isActivityType(type)),
     messages: distinct([
       ...(options?.reactToMessages ?? []),
       ...planned.flatMap(({ at }) => ('onMessage' in at ? at.onMessage : [])),

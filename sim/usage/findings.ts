@@ -51,8 +51,23 @@ export function findingsOf(
     ...unmatched('fault-point', expected.faultPoints, 'fault points that no run reached'),
     ...unmatched('observation', expected.observations, 'faults wait for observations that no run emitted'),
     ...unmatched('message', expected.messages, 'faults wait for messages that no run sent between nodes'),
+    ...warningsOfProcesses(usage),
   ];
   return { ruledOut, warnings };
+}
+
+function warningsOfProcesses(usage: Usage): readonly string[] {
+  const hit = new Set(usage.names('hit'));
+  const sentence = (kind: NameKind, text: string): readonly string[] => {
+    const names = usage.names(kind).filter((name) => !hit.has(name));
+    return names.length === 0 ? [] : [`${text}: ${listNames(names, [], [])}`];
+  };
+  return [
+    ...sentence('connection', 'connections that no fault hit'),
+    ...sentence('file', 'files that no fault hit'),
+    ...sentence('unfired-timer', 'timers that were due after the end of a run (set healMs to wait for them)'),
+    ...sentence('abandoned-await', 'awaits that had not finished when their process exited'),
+  ];
 }
 
 /** One sentence that names the fault and the limit that prevents it, and says how to raise that limit. */

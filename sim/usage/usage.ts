@@ -1,5 +1,16 @@
 /** Kinds of names that a run can encounter. */
-export type NameKind = 'node' | 'actor' | 'observation' | 'message' | 'fault-point';
+export type NameKind =
+  | 'node'
+  | 'actor'
+  | 'observation'
+  | 'message'
+  | 'fault-point'
+  // The rest concern processes. `hit` lists the connections and files that a fault hit.
+  | 'connection'
+  | 'file'
+  | 'hit'
+  | 'unfired-timer'
+  | 'abandoned-await';
 
 /**
  * Kinds of facts about one property:

@@ -37,6 +37,8 @@ export type Command =
       readonly from: readonly number[];
       readonly to: readonly number[];
     }
+  /** Asks for the processes' pending timers in this window's report. */
+  | { readonly kind: 'list-timers' }
   /** Sent once, before all other commands. Lists the messages that trigger faults. */
   | { readonly kind: 'watch-messages'; readonly watches: readonly MessageWatch[] }
   | { readonly kind: 'add-disk-fault'; readonly node: number; readonly name: string; readonly faults: DiskFaultStart }

@@ -5,13 +5,15 @@ import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { WriteAheadLogOptions } from '../../runtime/storage/index.js';
 import { drawEpochUs } from '../clock/node-clock.js';
 import { hashText } from '../fate.js';
+import type { PlacedActivity } from '../faults/aiming/activity.js';
+import type { ProcessPlan } from '../faults/plan.js';
 import type { KeptMessage } from '../network/active-rule.js';
 import { arrivalStrategyOf } from '../network/arrival-strategies.js';
 import { FrameLimit } from '../network/frame-limit.js';
 import { Links } from '../network/links.js';
 import { arrivalsOf } from '../network/scenario-latency.js';
 import type { RunSettings, TurnFailure } from '../run.js';
-import type { Scenario } from '../scenario.js';
+import type { NodePlan, Scenario } from '../scenario.js';
 import { FingerprintChains } from '../trace/fingerprint.js';
 import { lostRecord } from '../trace/lost-record.js';
 import { TraceRecorder } from '../trace/trace-recorder.js';
@@ -51,6 +53,8 @@ export class Group implements NodeWorld {
   readonly seedHash: number;
   readonly epochUs: number;
   readonly scenario: Scenario;
+  readonly nodes: readonly NodePlan[];
+  readonly processPlan: ProcessPlan | undefined;
   readonly storage: WriteAheadLogOptions;
   readonly names: NameTable;
   readonly links: Links;
@@ -76,6 +80,7 @@ export class Group implements NodeWorld {
   private observations: PlacedObservation[] = [];
   private narrations: PlacedObservation[] = [];
   private halts: Halt[] = [];
+  activities: PlacedActivity[] = [];
   private failures: TurnFailure[] = [];
   private departures: Arrival[] = [];
 
@@ -85,6 +90,8 @@ export class Group implements NodeWorld {
     this.seed = seed;
     this.seedHash = hashText(`seed ${seed}`);
     this.scenario = scenario;
+    this.nodes = setup.nodes;
+    this.processPlan = prepared.plan.processes;
     this.storage = setup.storage ?? {};
     this.settings = settings;
     this.hooks = hooks;
@@ -146,6 +153,7 @@ export class Group implements NodeWorld {
       actors: hosts.flatMap(({ actorNode }) => actorNode?.actorPaths() ?? []).filter((path) => !path.includes('/')),
       messages: this.names.typeNames(),
       faultPoints: hosts.flatMap(({ faultPoints }) => faultPoints.reached()),
+      abandonedAwaits: hosts.flatMap(({ machineHost }) => machineHost?.machine?.abandonedAwaits() ?? []),
     };
   }
 
@@ -215,6 +223,7 @@ export class Group implements NodeWorld {
       this.narrations.length > 0 ||
       this.departures.length > 0 ||
       this.halts.length > 0 ||
+      this.activities.length > 0 ||
       this.failures.length > 0 ||
       this.watches?.hasSightings === true ||
       this.steps > stepsLeft ||
@@ -258,6 +267,8 @@ export class Group implements NodeWorld {
         return this.links.healWithin(command.nodes);
       case 'lose-in-flight':
         return this.loseInFlight(command, startUs);
+      case 'list-timers':
+        return;
       case 'watch-messages':
         this.watches = new MessageWatches(command.watches, this.hosts.length);
         return;
@@ -340,13 +351,14 @@ export class Group implements NodeWorld {
     if (host.queue.size > 0) this.wake(host.index, host.nextEventUs);
   }
 
-  private report(window: number, { untilStep }: WindowPlan): WindowReport {
-    const { steps, lastStep, observations, narrations, halts, failures, departures } = this;
+  private report(window: number, { untilStep, commands }: WindowPlan): WindowReport {
+    const { steps, lastStep, observations, narrations, halts, failures, departures, activities } = this;
     const trace = this.trace?.take() ?? [];
     this.steps = 0;
     if (observations.length > 0) this.observations = [];
     if (narrations.length > 0) this.narrations = [];
     if (halts.length > 0) this.halts = [];
+    if (activities.length > 0) this.activities = [];
     if (failures.length > 0) this.failures = [];
     if (departures.length > 0) this.departures = [];
     const sightings = this.watches?.take() ?? [];
@@ -362,6 +374,11 @@ export class Group implements NodeWorld {
       failures,
       sightings,
       departures,
+      activities,
+      timers:
+        commands.at(-1)?.kind === 'list-timers'
+          ? this.hosts.flatMap((host) => host?.machineHost?.machine?.pendingTimers() ?? [])
+          : undefined,
       isUntilStepReached: this.isTaken(untilStep),
     };
   }

@@ -1,9 +1,11 @@
 import type { Envelope } from '../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import type { PlacedActivity } from '../faults/aiming/activity.js';
 import type { PlacedRecord } from '../trace/trace-recorder.js';
 import type { Command } from './command.js';
 import type { Sighting } from './message-watches.js';
 import type { TurnFailure } from '../run.js';
+import type { PendingTimer } from './host/machine.js';
 import type { StepOf } from './inputs/step-address.js';
 
 /** A message in transit to a node in another thread. */
@@ -35,6 +37,8 @@ export interface UsedNames {
   readonly actors: readonly string[];
   readonly messages: readonly string[];
   readonly faultPoints: readonly string[];
+  /** See `Machine.abandonedAwaits`. */
+  readonly abandonedAwaits: readonly string[];
 }
 
 /** The last step that the nodes of one thread took. */
@@ -79,6 +83,9 @@ export interface WindowReport {
   readonly failures: readonly TurnFailure[];
   /** Messages that trigger faults. */
   readonly sightings: readonly Sighting[];
+  readonly activities: readonly PlacedActivity[];
+  /** The response to `list-timers`. */
+  readonly timers: readonly PendingTimer[] | undefined;
   /** Messages for nodes in other threads. */
   readonly departures: readonly Arrival[];
   /** Whether one of these nodes has taken `untilStep`. */

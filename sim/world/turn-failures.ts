@@ -1,3 +1,4 @@
+import type { Violation } from '../properties/property.js';
 import type { TurnFailure } from '../run.js';
 
 /**
@@ -19,4 +20,22 @@ export function isNeverTolerated({ actor, isAssertion }: TurnFailure): boolean {
 export function isKept(failure: TurnFailure, kept: readonly TurnFailure[]): boolean {
   const ofNode = kept.filter(({ node }) => node === failure.node);
   return ofNode.length < FAILURES_KEPT || (isNeverTolerated(failure) && !ofNode.some(isNeverTolerated));
+}
+
+const FAILURE_TEXT_MAX = 300;
+
+/**
+ * Converts an error thrown by a handler to a violation. The error counts even if the actor's supervisor restarted the
+ * actor.
+ */
+export function crashOf({ node, actor, step, atUs, isAssertion, property, text }: TurnFailure): Violation {
+  const who = actor === '' ? `the runtime of ${node}` : `actor ${node}/${actor}`;
+  const error = text.slice(0, FAILURE_TEXT_MAX).split('\n', 1)[0]!;
+  return {
+    property: property ?? (isAssertion ? 'assertion' : 'actor-failed'),
+    kind: 'crash',
+    step: `${node}:${step}`,
+    atMs: atUs / 1000,
+    message: property === undefined ? `${who} failed at step ${node}:${step}: ${error}` : `${node}: ${error}`,
+  };
 }

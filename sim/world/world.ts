@@ -13,7 +13,9 @@ import type { PreparedRun } from './inputs/prepared-run.js';
 import type { LastStep, UsedNames, WindowPlan, WindowReport } from './report.js';
 import { describeStall } from './stall.js';
 import { readStepAddress, type StepOf } from './inputs/step-address.js';
-import { FAILURES_KEPT, isNeverTolerated } from './turn-failures.js';
+import { Phases } from './phases.js';
+import { ProcessWork } from './process-work.js';
+import { crashOf, FAILURES_KEPT, isNeverTolerated } from './turn-failures.js';
 
 /** The final state of the nodes, collected from all threads at the end of a run. */
 export interface FinalState {
@@ -54,7 +56,8 @@ export class World {
   private readonly census: StateCensus | undefined;
   private readonly usage: Usage | undefined;
   private readonly healWindow: number;
-  private readonly endWindow: number;
+  private readonly phases: Phases;
+  private readonly work: ProcessWork | undefined;
   private readonly maxSteps: number;
   private readonly untilStep: StepOf | undefined;
   private readonly trace: TraceRecord[] = [];
@@ -62,6 +65,8 @@ export class World {
   private readonly failures: TurnFailure[] = [];
   private readonly crashes: Violation[] = [];
   private nextFreeWindow = 0;
+  /** Like `nextFreeWindow`, but without a last window that only asked for the processes' timers. */
+  private busyWindows = 0;
   private hasHealed = false;
   /** The indexes of the nodes whose faults are undone at the end of the fault phase. */
   private core: readonly number[];
@@ -86,7 +91,8 @@ export class World {
     this.checker = new Judge(scenario, setup, this.livenessSkipReason === undefined, this.usage);
     this.census = settings.countStates === true ? new StateCensus(scenario, setup) : undefined;
     this.healWindow = this.windowFrom(timing.faultUs);
-    this.endWindow = this.windowFrom(timing.endUs);
+    this.phases = new Phases(prepared);
+    this.work = plan.processes && new ProcessWork(prepared, this.ledger, this.phases);
     this.maxSteps = settings.maxSteps ?? DEFAULT_MAX_STEPS;
     this.untilStep = settings.untilStep === undefined ? undefined : readStepAddress(settings.untilStep, setup);
   }
@@ -110,20 +116,17 @@ export class World {
     const { ledger, nextFreeWindow } = this;
     const window = this.nextWindow(groupsNextWindow);
     if (window >= this.endWindow) {
-      if (groupsNextWindow === Infinity) this.idleFromUs = nextFreeWindow * this.prepared.timing.lookAheadUs;
+      if (groupsNextWindow === Infinity) this.idleFromUs = this.busyWindows * this.prepared.timing.lookAheadUs;
       return undefined;
     }
     if (nextFreeWindow === 0) ledger.startAll();
     const nowUs = window * this.prepared.timing.lookAheadUs;
-    if (!this.hasHealed && window >= this.healWindow) {
-      this.hasHealed = true;
-      this.core = this.nodesToHeal();
-      this.livenessSkipReason = this.whyNotOwed();
-      ledger.heal(this.core, nowUs);
-    } else if (!this.hasHealed) {
-      ledger.advance(nowUs);
-    }
-    const commands = ledger.takeCommands();
+    if (window < this.healWindow) ledger.advance(nowUs);
+    else if (!this.hasHealed) this.heal(nowUs);
+    else if (ledger.schedule.nextDueUs <= nowUs) this.phases.advanceLateFaults(ledger, nowUs);
+    const due = ledger.takeCommands();
+    const commands =
+      this.phases.waitsForTimers && window === this.endWindow - 1 ? [...due, { kind: 'list-timers' } as const] : due;
     const { untilStep } = this;
     return { window, commands, limitWindow: this.nextFaultWindow(), stepsLeft: this.maxSteps - this.steps, untilStep };
   }
@@ -140,6 +143,7 @@ export class World {
     this.takeSightings(reports);
     this.takeObservations(reports);
     this.takeNarrations(reports);
+    this.work?.take(reports, this.steps);
     if (this.steps > this.maxSteps) {
       this.addCrash('step-limit', `the run took more than ${this.maxSteps} steps; raise maxSteps if this is expected`);
     }
@@ -147,9 +151,8 @@ export class World {
   }
 
   get progress(): Progress {
-    const { lookAheadUs, endUs } = this.prepared.timing;
     return {
-      atMs: Math.min(this.nextFreeWindow * lookAheadUs, endUs) / 1000,
+      atMs: Math.min(this.nextFreeWindow * this.prepared.timing.lookAheadUs, this.phases.endUs) / 1000,
       lastStep: this.lastStepAddress(),
       traceLength: this.trace.length + (this.settings.keepTrace === true ? this.ledger.trace.length : 0),
     };
@@ -178,8 +181,9 @@ export class World {
       ...(this.livenessSkipReason === undefined ? {} : { progressNotOwed: this.livenessSkipReason }),
       reached: checker.reached,
       setup,
-      plan,
+      plan: this.work?.plan ?? plan,
       faults: { ...this.ledger.counts },
+      ...(this.work && { faultHits: this.work.hits.count }),
       ...(prepared.arrivalPlan === undefined ? {} : { arrivals: prepared.arrivalPlan }),
       ...(this.census === undefined ? {} : { states: this.census.states() }),
       ...(this.usage === undefined ? {} : { usage: this.finishUsage(this.usage, final) }),
@@ -194,6 +198,19 @@ export class World {
     };
   }
 
+  private heal(nowUs: number): void {
+    this.hasHealed = true;
+    this.core = this.nodesToHeal();
+    this.livenessSkipReason = this.whyNotOwed();
+    if (!this.phases.allowsLateFaults) return this.ledger.heal(this.core, nowUs);
+    this.ledger.endUnaimed(nowUs);
+    this.phases.advanceLateFaults(this.ledger, nowUs);
+  }
+
+  private get endWindow(): number {
+    return this.windowFrom(this.phases.endUs);
+  }
+
   private needsEarlyEndCheck(): boolean {
     const { endsWhen = '', checksEarlyEnd } = this.prepared.scenario;
     const { reached, violations } = this.checker;
@@ -206,11 +223,13 @@ export class World {
       'node',
       setup.nodes.map(({ id }) => id),
     );
-    for (const { actors, messages, faultPoints } of final.usedNames()) {
+    for (const { actors, messages, faultPoints, abandonedAwaits } of final.usedNames()) {
+      usage.addNames('abandoned-await', abandonedAwaits);
       usage.addNames('actor', actors);
       usage.addNames('message', messages);
       usage.addNames('fault-point', faultPoints);
     }
+    this.work?.recordUsage(usage, !this.isStopped);
     this.checker.recordUsage(this.checker.reached[scenario.endsWhen ?? ''] === 1);
     return usage.toArray();
   }
@@ -240,8 +259,12 @@ export class World {
    * The next window of virtual time that starts with a fault event, the end of the fault phase, or the end of the run.
    */
   private nextFaultWindow(): number {
-    if (this.hasHealed) return this.endWindow;
-    return Math.min(this.healWindow, this.endWindow, this.windowFrom(this.ledger.schedule.nextDueUs));
+    const lastWindow = this.endWindow - Number(this.phases.waitsForTimers);
+    return Math.min(
+      this.hasHealed ? Infinity : this.healWindow,
+      lastWindow,
+      this.windowFrom(this.ledger.schedule.nextDueUs),
+    );
   }
 
   /** The first window of virtual time that starts at or after this time. */
@@ -250,13 +273,13 @@ export class World {
   }
 
   private simulatedMs(): number {
-    const { lookAheadUs, endUs } = this.prepared.timing;
-    return (this.isStopped ? Math.min(this.nextFreeWindow * lookAheadUs, endUs) : endUs) / 1000;
+    return this.isStopped ? this.progress.atMs : this.phases.endUs / 1000;
   }
 
-  private takeIn({ window, steps, lastStep, isUntilStepReached }: WindowReport): void {
+  private takeIn({ window, steps, timers, lastStep, isUntilStepReached }: WindowReport): void {
     this.nextFreeWindow = Math.max(this.nextFreeWindow, window + 1);
     this.steps += steps;
+    if (steps > 0 || timers === undefined) this.busyWindows = this.nextFreeWindow;
     if (lastStep !== undefined && (this.lastStep === undefined || isLater(lastStep, this.lastStep)))
       this.lastStep = lastStep;
     if (isUntilStepReached) this.isStopped = true;
@@ -317,7 +340,8 @@ export class World {
     const nextLineUs = this.nextFreeWindow * this.prepared.timing.lookAheadUs;
     for (const { record, nodeIndex } of mergeInTraceOrder(reports.map(({ observations }) => observations))) {
       this.lastObserved[nodeIndex] = record.observation.type;
-      ledger.schedule.react(record, nextLineUs);
+      ledger.schedule.react(record.observation.type, record.node, nextLineUs);
+      this.work?.observe(record);
       checker.observe(record);
       this.census?.observe(record);
       if (checker.violations.length > 0) return;
@@ -387,7 +411,7 @@ export class World {
       nodes: ids,
       core: core.filter((index) => up.has(index)).map((index) => ids[index]!),
       simulatedMs,
-      healedAtMs: this.prepared.timing.faultUs / 1000,
+      healedAtMs: this.phases.healedUs / 1000,
       state: (node, actorPath) => state(ids.indexOf(node), actorPath),
       states: (actorPath) => [...up].map((index) => state(index, actorPath)).filter((found) => found !== undefined),
       waits: (node) => (up.has(ids.indexOf(node)) ? final.waits(ids.indexOf(node)) : []),
@@ -407,24 +431,6 @@ export class World {
     while (next < trace.length) merged.push(trace[next++]!);
     return cutAfter(merged, this.settings.untilStep);
   }
-}
-
-const FAILURE_TEXT_MAX = 300;
-
-/**
- * Converts an error thrown by a handler to a violation. The error counts even if the actor's supervisor restarted the
- * actor.
- */
-function crashOf({ node, actor, step, atUs, isAssertion, property, text }: TurnFailure): Violation {
-  const who = actor === '' ? `the runtime of ${node}` : `actor ${node}/${actor}`;
-  const error = text.slice(0, FAILURE_TEXT_MAX).split('\n', 1)[0]!;
-  return {
-    property: property ?? (isAssertion ? 'assertion' : 'actor-failed'),
-    kind: 'crash',
-    step: `${node}:${step}`,
-    atMs: atUs / 1000,
-    message: property === undefined ? `${who} failed at step ${node}:${step}: ${error}` : `${node}: ${error}`,
-  };
 }
 
 function isLater(a: LastStep, b: LastStep): boolean {

@@ -113,6 +113,9 @@ function reportFaults(output: Output, { faults = {}, totals }: HuntSummary): voi
     line += item;
   });
   output.print(line);
+  const injected = kinds.reduce((sum, [, { count }]) => sum + count, 0);
+  if (totals.faultHits !== undefined && injected > 0)
+    output.print(`  ${formatNumber(totals.faultHits)} of ${formatCount(injected, 'fault')} hit work in progress`);
 }
 
 /** Estimates how much of the system's behaviour is still unexplored, and prints the estimate. */
@@ -120,13 +123,15 @@ function reportConfidence(output: Output, { confidence, search, totals }: HuntSu
   if (search !== undefined) output.print(`  ${describeSearch(search)}`);
   if (confidence === undefined || confidence.unseenPpm === undefined || search?.kind === 'exhaustive') return;
   const { runs, statesSeen, statesSeenOnce, unseenPpm, newStatesPerHundredRuns, rare } = confidence;
-  output.print(
-    `  ${formatCount(statesSeen, 'abstract state')} seen (${formatNumber(statesSeenOnce)} in only one run); ` +
-      `the chance that the next state is new is about ${formatNumber(unseenPpm / 10_000)} % (Good–Turing)` +
-      // The Good–Turing estimate cannot extrapolate beyond its sample size, so a prediction for the next 100 runs needs
-      // at least 100 finished runs.
-      (runs < 100 ? '' : `; expect ${formatNumber(newStatesPerHundredRuns)} new states in the next 100 runs`),
-  );
+  // The states are derived from observations, and processes emit few.
+  if (totals.faultHits === undefined || search !== undefined)
+    output.print(
+      `  ${formatCount(statesSeen, 'abstract state')} seen (${formatNumber(statesSeenOnce)} in only one run); ` +
+        `the chance that the next state is new is about ${formatNumber(unseenPpm / 10_000)} % (Good–Turing)` +
+        // The Good–Turing estimate cannot extrapolate beyond its sample size, so a prediction for the next 100 runs needs
+        // at least 100 finished runs.
+        (runs < 100 ? '' : `; expect ${formatNumber(newStatesPerHundredRuns)} new states in the next 100 runs`),
+    );
   const rarest = Object.entries(rare).sort(([, a], [, b]) => a - b);
   if (rarest.length === 0 || isBad) return;
   const labels = rarest.map(([name, count]) => `${name} (${share(count, totals.seeds)})`);

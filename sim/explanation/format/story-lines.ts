@@ -12,6 +12,7 @@ import {
 } from '../story/story-event.js';
 import { TurnWriter } from './turn-lines.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
+import { ACTIVITY_VERBS, isActivityType } from '../../faults/aiming/activity.js';
 
 /** One of the events that led to a violation, formatted for display. */
 export interface StoryLine {
@@ -92,6 +93,8 @@ function describeFault({ name, fault, planned, triggeredBy = 'a node' }: FaultEv
 
 function describeTrigger(at: OnObservation | OnMessage): string {
   const nth = ordinal(at.occurrence);
+  if ('on' in at && at.subject !== undefined && isActivityType(at.on))
+    return `${ACTIVITY_VERBS[at.on]} ${at.subject}${at.occurrence === 1 ? '' : ` for the ${nth} time`}`;
   if ('on' in at) return `observed ${at.node === undefined ? "the run's" : 'its'} ${nth} ${at.on}`;
   // Deliveries are counted per sender.
   if (at.when === 'delivered') return `received its ${nth} ${at.onMessage} from ${at.from ?? 'one sender'}`;

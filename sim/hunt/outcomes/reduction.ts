@@ -16,6 +16,8 @@ export interface Totals {
   readonly nondeterministic: number;
   /** The number of seeds that skipped the liveness checks because too few nodes recovered. */
   readonly notOwed: number;
+  /** For a scenario with processes: how many faults hit work in progress. */
+  readonly faultHits?: number;
   /** Undeliverable messages that suggest a bug. Absent if there were none. */
   readonly deadLetters?: readonly DeadLetterTotal[];
 }
@@ -54,6 +56,7 @@ export class Reduction {
   private failed = 0;
   private nondeterministic = 0;
   private notOwed = 0;
+  private faultHits: number | undefined;
   private readonly deadLetters = new DeadLetterTotals();
 
   /** @param failuresWanted The hunt stops after this many distinct failures. Use Infinity to run all seeds. */
@@ -79,10 +82,19 @@ export class Reduction {
   }
 
   get totals(): Totals {
-    const { seeds, steps, simulatedMs, failed, nondeterministic, notOwed } = this;
+    const { seeds, steps, simulatedMs, failed, nondeterministic, notOwed, faultHits } = this;
     const deadLetters = this.deadLetters.all();
     const lost = deadLetters.length === 0 ? {} : { deadLetters };
-    return { seeds, steps, simulatedMs, failed, nondeterministic, notOwed, ...lost };
+    return {
+      seeds,
+      steps,
+      simulatedMs,
+      failed,
+      nondeterministic,
+      notOwed,
+      ...lost,
+      ...(faultHits !== undefined && { faultHits }),
+    };
   }
 
   /** In order of first occurrence. */
@@ -160,6 +172,7 @@ export class Reduction {
     if (run.verdict === 'nondeterministic') this.nondeterministic++;
     else if (run.verdict !== 'passed') this.failed++;
     if (run.progressNotOwed !== undefined) this.notOwed++;
+    if (run.faultHits !== undefined) this.faultHits = (this.faultHits ?? 0) + run.faultHits;
     if (run.deadLetters !== undefined) this.deadLetters.add(run.seed, run.deadLetters);
     if (run.verdict !== 'passed') this.countInGroup(outcome);
     if (run.faults !== undefined) this.faults.add(run.faults);

@@ -26,6 +26,8 @@ export interface RunSummary {
   readonly reached: Readonly<Record<string, number>>;
   /** How often each kind of fault was injected. Absent if the run did not end. */
   readonly faults?: Readonly<Record<string, number>>;
+  /** For a scenario with processes: how many of the faults hit work in progress. */
+  readonly faultHits?: number;
   /**
    * Set if the liveness checks were skipped because too few nodes recovered to make progress. The string gives the
    * reason.

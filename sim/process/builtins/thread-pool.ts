@@ -4,13 +4,16 @@ import type { Transform } from 'node:stream';
 import zlib from 'node:zlib';
 import { currentProcess, type Replacement } from '../globals.js';
 import type { Process } from '../process.js';
+import { Durations } from '../timing/durations.js';
 
 const DELAY_US = { min: 50, max: 500 };
 const OUTPUT_BYTES = 16_384;
 
 /** Calls a function as if a thread of Node's pool had finished its work. */
 export function afterPoolWork(process: Process, cause: string, done: () => void): void {
-  process.loop.after(process.system.random('thread pool').between(DELAY_US.min, DELAY_US.max), cause, done);
+  const { system, loop } = process;
+  const usualUs = system.random('thread pool').between(DELAY_US.min, DELAY_US.max);
+  loop.after(usualUs + system.device(Durations).extraUs('thread-pool', cause), cause, done);
 }
 
 /** Does synchronous work now, and settles the promise later. */

@@ -69,6 +69,7 @@ class Timeout extends Scheduled {
       }
     });
     super(timers.loop, callback);
+    callback.phase = 'timers';
     this.#timers = timers;
     this.#callback = callback;
     this._idleTimeout = delayMs;
@@ -145,7 +146,7 @@ export class Timers {
     const controller = new AbortController();
     const abort = (): void =>
       controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'));
-    this.loop.after(Math.max(1, delayMs) * 1000, `AbortSignal.timeout(${delayMs})`, abort).setRef(false);
+    this.loop.after(Math.max(1, delayMs) * 1000, `AbortSignal.timeout(${delayMs})`, abort, 'timers').setRef(false);
     return controller.signal;
   };
 

@@ -1,6 +1,8 @@
 import type { Buffer } from 'node:buffer';
+import { basename } from 'node:path';
 import type { Observation } from '../../../runtime/actor/observation.js';
 import type { CrashBias, CrashKind } from '../../disk/index.js';
+import { withoutIds } from '../../faults/aiming/activity.js';
 import { shortPath } from '../modules/source-places.js';
 import type { Device, OperatingSystem } from '../process.js';
 import { fail } from './errors.js';
@@ -95,7 +97,7 @@ export class FileSystem implements Device {
     const description = `the ${noun} of ${path}${operation === 'rename' ? ` to ${to}` : ''}`;
     this.journal.push({ description, path, reverse: reverse.reverse() });
     this.blockedCalls.at(-1)?.reverts.push(() => this.revertLastName());
-    this.narrate(operation, path, isFromProject, to === undefined ? {} : { to: shortPath(to) });
+    this.report(operation, path, isFromProject, to === undefined ? {} : { to: shortPath(to) });
     this.countChange(0);
   }
 
@@ -110,10 +112,8 @@ export class FileSystem implements Device {
     const { isOriginal, path } = file;
     this.changeData(file, Math.max(file.size, offset + bytes.length), { offset, bytes });
     host.recordOutput(`file ${path}`, bytes);
-    if (this.system.isNarrated) {
-      const text = bytes.toString('utf8', 0, NARRATED_BYTES);
-      this.narrate('write', path, isOriginal, { offset, bytes: bytes.length, text });
-    }
+    const text = this.system.isNarrated ? bytes.toString('utf8', 0, NARRATED_BYTES) : '';
+    this.report('write', path, isOriginal, { offset, bytes: bytes.length, text });
     return bytes.length;
   }
 
@@ -121,7 +121,7 @@ export class FileSystem implements Device {
     const { isOriginal } = file;
     if (size === file.size) return void (file.mtimeMs = file.ctimeMs = this.nowMs);
     this.changeData(file, size, { offset: size });
-    this.narrate('truncate', file.path, isOriginal, { size });
+    this.report('truncate', file.path, isOriginal, { size });
   }
 
   /** Reports a change of permissions or times. These changes are never lost. */
@@ -144,7 +144,7 @@ export class FileSystem implements Device {
       }
     };
     this.syncingPaths.set(finish, inode.path);
-    this.narrate('sync', inode.path, false, isFailing ? { hasFailed: true } : {});
+    this.report('sync', inode.path, false, isFailing ? { hasFailed: true } : {}, inode instanceof Directory);
     return { hasFailed: isFailing, finish };
   }
 
@@ -278,7 +278,18 @@ export class FileSystem implements Device {
     for (const [directory, name, inode] of this.journal.pop()!.reverse) directory.set(name, inode);
   }
 
-  private narrate(operation: string, path: string, isFromProject: boolean, details: object): void {
+  private report(
+    operation: string,
+    path: string,
+    isFromProject: boolean,
+    details: object,
+    isFolder = operation === 'mkdir',
+  ): void {
+    // The folder is left out, so that a plan also fits a copy of the project in another place.
+    const name = isFolder ? 'a folder' : withoutIds(basename(path));
+    const resource = `${name} on ${this.system.host.node}`;
+    if (operation === 'sync') this.system.report({ type: 'file:sync', subject: name, resource });
+    else this.system.report({ type: 'file:write', subject: `${name} (${operation})`, resource });
     if (!this.system.isNarrated) return;
     const origin = isFromProject ? { fromProject: true } : {};
     this.system.narrate({ type: 'file-operation', operation, path: shortPath(path), ...details, ...origin });

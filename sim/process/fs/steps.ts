@@ -2,6 +2,7 @@
 // generator synchronously, with a callback, or as a promise.
 import { types } from 'node:util';
 import type { Process } from '../process.js';
+import { Durations } from '../timing/durations.js';
 import { Errno, systemError } from './errors.js';
 import { FileSystem, type Sync } from './file-system.js';
 
@@ -60,7 +61,9 @@ export function runSync<T>(process: Process, steps: Steps<T>): T {
     const step = next.value;
     const delayUs = Math.min(faultDelayUs(process, step), BLOCKING_FAULT_US_MAX - files.faultDelayUs);
     files.faultDelayUs += delayUs;
-    if (delayUs > 0) files.block(delayUs);
+    // A crash can only come between two synchronous changes if they take time.
+    const extraUs = step.kind === 'write' || step.kind === 'directory' ? slownessUs(process, step) : 0;
+    if (delayUs + extraUs > 0) files.block(delayUs + extraUs);
     const outcome = attempt(step);
     if ('value' in outcome && types.isPromise(outcome.value)) {
       next = steps.throw(promiseInSyncCall());
@@ -125,7 +128,8 @@ function start(process: Process, cause: string, step: Step, done: (outcome: Outc
       (error: unknown) => done({ error }),
     );
   };
-  const delayUs = latencyUs(process, step) + (isStalled() ? 0 : faultDelayUs(process, step));
+  const delayUs =
+    latencyUs(process, step) + slownessUs(process, step) + (isStalled() ? 0 : faultDelayUs(process, step));
   process.loop.after(delayUs, cause, () => complete(STALL_POLL_US.first));
 }
 
@@ -144,6 +148,10 @@ function resume<T>(steps: Steps<T>, outcome: Outcome): IteratorResult<Step, T> {
 function latencyUs({ system }: Process, { kind }: Step): number {
   const [min, max] = LATENCIES_US[kind];
   return system.random('files').between(min, max);
+}
+
+function slownessUs({ system }: Process, { syscall }: Step): number {
+  return syscall === '' ? 0 : system.device(Durations).extraUs('files', `${syscall}()`);
 }
 
 /** Returns Infinity while the disk is stalled. */

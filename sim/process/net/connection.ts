@@ -88,6 +88,11 @@ export class Connection {
     return count;
   }
 
+  /** Copies at most this many of the readable bytes. */
+  peek(count: number): Uint8Array {
+    return this.incoming.copy(0, Math.min(count, this.incoming.length));
+  }
+
   /** @param count At most `readableBytes`. */
   read(count: number): Uint8Array {
     const bytes = this.incoming.copy(0, count);
@@ -271,7 +276,7 @@ export class Connection {
     this.waitedUs = 0;
   }
 
-  private resetSegment(): TcpSegment {
+  resetSegment(): TcpSegment {
     return { type: 'tcp-reset', source: this.id, target: this.peerId };
   }
 

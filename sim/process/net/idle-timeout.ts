@@ -27,7 +27,12 @@ export function setIdleTimeout(this: Socket, delayMs: number, listener?: () => v
   if (delayMs === 0) return this;
   const { loop } = currentProcess();
   const delayUs = Math.min(Math.max(1, delayMs), DELAY_MAX_MS) * 1000;
-  const callback = loop.after(delayUs, `socket.setTimeout(${delayMs})`, () => this.destroyed || this.emit('timeout'));
+  const callback = loop.after(
+    delayUs,
+    `socket.setTimeout(${delayMs})`,
+    () => this.destroyed || this.emit('timeout'),
+    'timers',
+  );
   callback.setRef(false);
   timers.set(this, { loop, callback, delayUs });
   return this;

@@ -38,6 +38,7 @@ export interface Listener {
 
 const EPHEMERAL_PORTS = { first: 32_768, count: 28_232 };
 const LOOPBACK_DELAY_US = 20;
+const START_UP_POLL_US = 10_000;
 
 /** The TCP stack of a node. */
 export class Network implements Device {
@@ -48,6 +49,7 @@ export class Network implements Device {
   private readonly changed = new Set<Endpoint>();
   private lastId = 0;
   private portsTaken = 0;
+  private hasServed = false;
 
   constructor(private readonly system: OperatingSystem) {}
 
@@ -130,7 +132,9 @@ export class Network implements Device {
     const { host, nowUs } = this.system;
     for (const { connection, peer } of this.endpoints.values()) {
       if (kind === 'power' || peer === host.node) continue;
-      for (const segment of connection.closeForGood(nowUs)) host.send(addressOf(peer, PROCESS_ACTOR), segment);
+      // A blocked process has run ahead of the clock, and the crash comes before its last writes.
+      const segments = this.system.hasDelayedOutput ? [connection.resetSegment()] : connection.closeForGood(nowUs);
+      for (const segment of segments) host.send(addressOf(peer, PROCESS_ACTOR), segment);
     }
     for (const collection of [this.listeners, this.endpoints, this.clients, this.changed]) collection.clear();
     if (kind === 'power') this.portsTaken = 0;
@@ -138,11 +142,23 @@ export class Network implements Device {
 
   private receiveSyn(from: NodeId, syn: Syn): void {
     if (this.clients.has(clientKey(from, syn))) return;
-    if (this.listenerFor(syn) === undefined) return this.send(from, [resetFor(syn)!]);
+    if (this.listenerFor(syn) === undefined) {
+      if (!this.isStartingFor(from)) return this.send(from, [resetFor(syn)!]);
+      return void this.system.loop.after(START_UP_POLL_US, 'tcp', () => this.receiveSyn(from, syn));
+    }
+    this.hasServed = true;
     this.clients.add(clientKey(from, syn));
     const endpoint = this.add(from, new Connection(++this.lastId, 'server', syn));
     // A local SYN cannot be an old duplicate. As on Linux, the server has the connection by the time the client has it.
     if (this.isLocal(endpoint)) this.accept(endpoint);
+  }
+
+  /**
+   * A test assumes that its servers are up. So a first start that is slow makes other nodes wait, where a restart would
+   * refuse their connections.
+   */
+  private isStartingFor(client: NodeId): boolean {
+    return !this.hasServed && client !== this.system.host.node && this.system.isStartingUp(this.endpoints.size > 0);
   }
 
   private accept(endpoint: Endpoint): void {

@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { Handle } from '../event-loop.js';
+import type { Callback, Handle } from '../event-loop.js';
 import type { Process } from '../process.js';
 import { ANY_V4, ANY_V6, canonical, describeAddress, isV6, nodeAt, socketPath } from './hosts.js';
 import type { ListeningRecord } from './narration.js';
@@ -17,6 +17,7 @@ export class ServerHandle implements Listener {
   protected readonly network: Network;
   private readonly resource = new AsyncResource('SimulatedServer');
   private readonly handle: Handle;
+  private lastAccept: Callback | undefined;
 
   constructor(
     protected readonly process: Process,
@@ -45,7 +46,11 @@ export class ServerHandle implements Listener {
     const client = this.createClient();
     client.attach(endpoint);
     client.narrate('open');
-    this.process.run('connection', () => this.onconnection?.(0, client), this.resource);
+    const { process, resource } = this;
+    const handOver = (): void => (this.network.listeners.has(this) ? this.onconnection?.(0, client) : client.close());
+    // Connections are accepted in the order in which they arrived.
+    if (process.loop.isPolling && this.lastAccept?.key === undefined) process.run('connection', handOver, resource);
+    else this.lastAccept = resource.runInAsyncScope(() => process.loop.after(0, 'connection', handOver));
   }
 
   close(): void {

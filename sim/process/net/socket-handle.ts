@@ -3,11 +3,14 @@ import { Buffer } from 'node:buffer';
 import type { Random } from '../../../runtime/ports.js';
 import { Handle, type Callback } from '../event-loop.js';
 import type { Process } from '../process.js';
+import { Durations } from '../timing/durations.js';
 import { SEGMENT_BYTES } from './connection.js';
 import { cancelIdleTimeout, refreshIdleTimeout } from './idle-timeout.js';
 import type { SocketRecord } from './narration.js';
 import { Network, type Endpoint, type EndpointOwner } from './network.js';
 import { internalField, systemError, type NodeSocket, type WriteCallback } from './node-internals.js';
+import { SocketActivity } from './socket-activity.js';
+import { splitPoint } from './split-point.js';
 
 /** A callback that a socket owes its process. */
 export interface SocketEvent {
@@ -52,6 +55,7 @@ export class SocketHandle implements EndpointOwner {
   private readonly random: Random;
   private readonly splitPercent: number;
   private label = '';
+  private activity: SocketActivity | undefined;
   private isReading = false;
   private isReadFinished = false;
   private isClosed = false;
@@ -88,6 +92,7 @@ export class SocketHandle implements EndpointOwner {
       : `${client}:${syn.sourcePort}->${server}:${syn.port}`;
     this.endpoint = endpoint;
     endpoint.owner = this;
+    this.activity = new SocketActivity(this.process.system, endpoint);
   }
 
   narrate(event: SocketRecord['event'], details?: Pick<SocketRecord, 'bytes' | 'code'>): void {
@@ -103,7 +108,9 @@ export class SocketHandle implements EndpointOwner {
     this.continueWrite();
     for (let event = this.dueEvent(); event !== undefined; event = this.dueEvent()) {
       const isLate = event.run === this.readData && this.random.between(0, 99) < LATE_READ.percent;
-      if (isLate) this.scheduleEvents(this.random.between(1, LATE_READ.maxUs));
+      const extraUs = this.process.system.device(Durations).extraUs('sockets', event.cause);
+      if (isLate) this.scheduleEvents(extraUs + this.random.between(1, LATE_READ.maxUs));
+      else if (extraUs > 0 || !this.process.loop.isPolling) this.scheduleEvents(extraUs);
       else this.process.run(event.cause, event.run, event.resource);
     }
   }
@@ -130,6 +137,7 @@ export class SocketHandle implements EndpointOwner {
     this.bytesWritten += bytes.length;
     this.process.system.host.recordOutput(this.label, bytes);
     this.narrate('write', { bytes });
+    this.activity!.write(bytes);
     const count = endpoint!.connection.write(bytes);
     this.network.touch(endpoint!);
     if (count === bytes.length) return done();
@@ -185,7 +193,9 @@ export class SocketHandle implements EndpointOwner {
         this.later('socket close', pendingWrite.resource, () => pendingWrite.done(systemError('ECANCELED', 'write')));
       this.closeSockets();
     }
-    if (done !== undefined) this.later('socket close', this.resource, done);
+    // The callback of a cancelled write must run first.
+    if (done !== undefined)
+      this.later('socket close', this.resource, done, pendingWrite === undefined ? 'close' : undefined);
   }
 
   reset(done: () => void): number {
@@ -267,7 +277,9 @@ export class SocketHandle implements EndpointOwner {
     const endpoint = this.endpoint!;
     const available = Math.min(endpoint.connection.readableBytes, userBuffer?.length ?? SEGMENT_BYTES);
     const isSplit = available > 1 && random.between(0, 99) < this.splitPercent;
-    const bytes = endpoint.connection.read(isSplit ? random.between(1, available - 1) : available);
+    const count = isSplit ? this.partOf(available) : available;
+    this.activity!.read(count);
+    const bytes = endpoint.connection.read(count);
     this.network.touch(endpoint);
     if (isSplit) this.scheduleEvents(random.between(1, SPLIT_GAP_MAX_US));
     this.bytesRead += bytes.length;
@@ -278,6 +290,11 @@ export class SocketHandle implements EndpointOwner {
     this.reading = false;
     this.readStop();
   };
+
+  private partOf(available: number): number {
+    if (this.process.system.host.processPlan === undefined) return this.random.between(1, available - 1);
+    return splitPoint(this.random, this.endpoint!.connection, available);
+  }
 
   /** Delivers bytes to a socket that has the `onread` option. */
   private fill(buffer: Uint8Array, bytes: Uint8Array): boolean {
@@ -324,8 +341,8 @@ export class SocketHandle implements EndpointOwner {
     if (sockets.length > 1) for (const socket of sockets) socket.destroy();
   }
 
-  private later(cause: string, resource: AsyncResource, run: () => void): void {
-    resource.runInAsyncScope(() => this.process.loop.after(0, cause, run));
+  private later(cause: string, resource: AsyncResource, run: () => void, phase?: 'close'): void {
+    resource.runInAsyncScope(() => this.process.loop.after(0, cause, run, phase));
   }
 
   private failure(code: string, syscall: string): Error {

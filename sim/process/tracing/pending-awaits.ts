@@ -33,6 +33,6 @@ export class PendingAwaits {
 }
 
 /** Attaching a callback would change the order of microtasks, and would mark a rejection as handled. */
-function isPending(value: unknown): boolean {
+export function isPending(value: unknown): boolean {
   return types.isPromise(value) && /^[^{]*\{\s*<pending>/.test(inspect(value, { depth: 0, customInspect: false }));
 }

@@ -4,6 +4,9 @@ import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import type { NodePorts, Random } from '../../../runtime/ports.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import type { CrashKind, DiskFaults } from '../../disk/index.js';
+import type { Activity } from '../../faults/aiming/activity.js';
+import type { ProcessPlan } from '../../faults/plan.js';
+import type { NodePlan } from '../../setup.js';
 
 /**
  * The operating system of a node that runs a Node.js process (see `sim/process`). It holds what an actor's state
@@ -16,10 +19,23 @@ export interface Machine {
   wipeDisk(): void;
   /** Describes what the process is waiting for. */
   waits(): readonly string[];
+  /** The timers that the run should wait for before it ends. */
+  pendingTimers(): readonly PendingTimer[];
+  /** The awaits that were unfinished when the process ran out of work and exited, as `node at file:line`. */
+  abandonedAwaits(): readonly string[];
   /** Called when a fault resets the node's connections to these nodes. */
   resetConnections(peers: readonly NodeId[]): void;
   /** Called when the run has ended. Releases everything that would keep the heap reachable. */
   dispose(): void;
+}
+
+export interface PendingTimer {
+  /** For example `setTimeout(60000) on api`. */
+  readonly name: string;
+  /** In the time of the run. */
+  readonly dueUs: number;
+  /** Whether no similar timer has fired. */
+  readonly isNew: boolean;
 }
 
 /** The services that the simulator provides to a machine. */
@@ -30,6 +46,13 @@ export interface MachineHost {
   readonly isClient: boolean;
   /** All nodes of the run, in the order of the setup. */
   readonly nodes: readonly NodeId[];
+  readonly nodePlans: readonly NodePlan[];
+  /** Undefined in a plan that an older release saved. Such a run must keep its fingerprint. */
+  readonly processPlan: ProcessPlan | undefined;
+  /** The time of the run after a delay on the node's clock. */
+  timeAfterUs(delayUs: number): number;
+  /** Reports something at which a fault can be aimed. */
+  report(activity: Activity, atUs: number): void;
   /** Set by the first `bindTo` on this node. */
   machine: Machine | undefined;
   /** The number of the node's current step. */

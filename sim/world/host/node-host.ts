@@ -366,6 +366,10 @@ export class NodeHost {
       isClient: this.plan.role === 'client',
       nodes: world.names.nodes,
       machine: undefined,
+      nodePlans: world.nodes,
+      processPlan: world.processPlan,
+      timeAfterUs: (delayUs) => this.clock.nowUs + this.clock.untilUs(delayUs),
+      report: (activity, atUs) => world.activities.push({ ...activity, nodeIndex: this.index, atUs }),
       step: () => this.place().step,
       replaceRandom: world.hooks.machineRandom,
       diskFaults: () => this.diskFaults.current,
@@ -465,9 +469,8 @@ export class NodeHost {
   }
 
   private observe(made: ObservedRecord): void {
-    const { world, index } = this;
     this.storageChecker.observed(made.actor, made.step);
-    world.observe(index, this.recorder.observation(made));
+    this.world.observe(this.index, this.recorder.observation(made));
   }
 
   private observeOwn(observation: LifecycleObservation): void {

@@ -2,10 +2,12 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { WriteAheadLogOptions } from '../../../runtime/storage/index.js';
+import type { PlacedActivity } from '../../faults/aiming/activity.js';
+import type { ProcessPlan } from '../../faults/plan.js';
 import type { FrameLimit } from '../../network/frame-limit.js';
 import type { Links } from '../../network/links.js';
 import type { RunSettings, TurnFailure } from '../../run.js';
-import type { Scenario } from '../../scenario.js';
+import type { NodePlan, Scenario } from '../../scenario.js';
 import type { FingerprintChains } from '../../trace/fingerprint.js';
 import type { TraceRecorder } from '../../trace/trace-recorder.js';
 import type { MessageWatches } from '../message-watches.js';
@@ -18,6 +20,10 @@ export interface NodeWorld {
   readonly seedHash: number;
   readonly epochUs: number;
   readonly scenario: Scenario;
+  readonly nodes: readonly NodePlan[];
+  readonly processPlan: ProcessPlan | undefined;
+  /** What the processes have done since the last report. */
+  readonly activities: PlacedActivity[];
   /** The log options of every node. */
   readonly storage: WriteAheadLogOptions;
   readonly names: NameTable;

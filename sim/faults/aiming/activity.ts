@@ -1,0 +1,49 @@
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { PlannedFault } from '../plan.js';
+
+/** The types of activity, each with the verb that explanations put before its subject. */
+export const ACTIVITY_VERBS = Object.freeze({
+  'socket:connect': 'started to connect to',
+  'socket:request': 'sent a request to',
+  'socket:response': 'sent a response to',
+  'socket:read': 'read data from',
+  'file:write': 'changed',
+  'file:sync': 'started to sync',
+  'timer:set': 'set a timer of',
+  'timer:fire': 'ran a timer of',
+});
+
+export type ActivityType = keyof typeof ACTIVITY_VERBS;
+
+/** Something that a process did, and at which a fault can be aimed. */
+export interface Activity {
+  readonly type: ActivityType;
+  /** Tells different work apart, as in `api (POST /orders/*)`. Repetitions of the same work have the same subject. */
+  readonly subject: string;
+  /** The connection or file, as a hunt names it in a warning. */
+  readonly resource?: string;
+  /** The node at the other end of the socket. */
+  readonly peer?: NodeId;
+  /** Set when a client reads. The connection then counts as idle until its next activity. */
+  readonly isLast?: boolean;
+}
+
+export interface PlacedActivity extends Activity {
+  readonly nodeIndex: number;
+  /** This time is ahead of the node's clock if the process was blocked earlier in its step. */
+  readonly atUs: number;
+}
+
+export function isActivityType(type: string): type is ActivityType {
+  return Object.hasOwn(ACTIVITY_VERBS, type);
+}
+
+/** Whether an activity starts the fault, and the fault ends by itself. */
+export function isAimed({ at, forMs }: PlannedFault): boolean {
+  return 'on' in at && isActivityType(at.on) && forMs !== undefined;
+}
+
+/** Replaces the parts of a path that look like ids, so that `/orders/17` and `/orders/18` are the same subject. */
+export function withoutIds(path: string): string {
+  return path.replace(/[\w-]+/g, (word) => (/\d/.test(word) && !/^v\d$/.test(word) ? '*' : word));
+}

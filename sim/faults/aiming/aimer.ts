@@ -1,0 +1,166 @@
+import type { Random } from '../../../runtime/ports.js';
+import { randomStream } from '../../../runtime/random.js';
+import type { NodePlan } from '../../setup.js';
+import { freeName, mayCrash, pickOne } from '../draws.js';
+import type { FaultEntry, FaultParams } from '../fault-entry.js';
+import type { FaultPalette } from '../palette.js';
+import type { FaultTarget, PlannedFault } from '../plan.js';
+import type { ActivityType, PlacedActivity } from './activity.js';
+import { familyOf, movesAfter, type Move } from './moves.js';
+
+/** Each seed picks the share of the activity types at which it aims. */
+const TYPE_PERCENTS = Object.freeze([25, 50, 50, 80]);
+/** Each of those types picks the chance of a fault at the first occurrence of a subject. At the nth, it is 2 / (n + 1) of that. */
+const CHANCES = Object.freeze([0.9, 0.6, 0.4, 0.1]);
+/** Libraries set many timers that have little to do with the work. A write or a response usually commits to something. */
+const TYPE_FACTORS: Readonly<Partial<Record<ActivityType, number>>> = Object.freeze({
+  'timer:set': 0.5,
+  'timer:fire': 0.3,
+  'socket:connect': 0.7,
+  'socket:response': 1.4,
+  'file:write': 2,
+});
+/** The longest faults outlast the usual timeouts and leases. */
+const SCALES_MS = Object.freeze([20, 200, 1_000, 3_000, 12_000, 40_000]);
+/** A crash does its damage immediately, and a quick restart meets the retries and leaves time for another crash. */
+const CRASH_SCALES_MS = Object.freeze([20, 20, 100, 200, 1_000, 12_000]);
+const DELAY_SCALES_MS = Object.freeze([20, 100, 300, 1_500]);
+const OFFSETS_MS = Object.freeze([2_000, 90_000, 3_600_000, 172_800_000]);
+const FAILURE_KINDS = Object.freeze(['crash', 'reset', 'partition']);
+/** Once no client is running, work that has been repeated this often and for all of `faultMs` is left alone. */
+const ROUTINE_COUNT = 8;
+
+interface Style {
+  readonly chance: number;
+  readonly moves: readonly Move[];
+}
+
+/**
+ * Generates faults while the processes run, each at one of their activities. Every subject is counted separately, so a
+ * single payment is as likely to be hit among a thousand health checks as it is alone.
+ */
+export class Aimer {
+  /** A plan with these faults repeats the run without an `Aimer`. */
+  readonly faults: PlannedFault[] = [];
+  private readonly random: Random;
+  private readonly typePercent: number;
+  private readonly styles = new Map<ActivityType, Style>();
+  private readonly seen = new Map<string, { count: number; readonly firstUs: number }>();
+  private readonly startsUs: number[] = [];
+  /** A scenario with only delays expects no request to time out, so its faults last at most `faultMs` in total. */
+  private leftMs: number;
+
+  constructor(
+    private readonly palette: FaultPalette,
+    private readonly planned: readonly PlannedFault[],
+    seed: number,
+  ) {
+    this.random = randomStream(`${seed}/aim`);
+    this.typePercent = pickOne(this.random, TYPE_PERCENTS);
+    this.leftMs = palette.entries.some(({ name }) => FAILURE_KINDS.includes(name)) ? Infinity : palette.context.faultMs;
+  }
+
+  /**
+   * Counts an activity, and returns the fault to start now, if any.
+   * @param phaseLeftMs The rest of the fault phase, or Infinity if it follows the work.
+   */
+  aimAt(activity: PlacedActivity, isClientRunning: boolean, phaseLeftMs: number): PlannedFault | undefined {
+    const { type, subject, nodeIndex, atUs } = activity;
+    const { maxFaults, context } = this.palette;
+    const { chance, moves } = this.styleOf(type);
+    if (chance === 0 || this.leftMs < 1 || this.planned.length + this.faults.length >= maxFaults) return undefined;
+    const key = `${nodeIndex} ${type} ${subject}`;
+    const seen = this.seen.get(key) ?? { count: 0, firstUs: atUs };
+    if (++seen.count === 1) this.seen.set(key, seen);
+    const recentUs = atUs - context.faultMs * 1000;
+    const isRoutine = seen.count > ROUTINE_COUNT && seen.firstUs < recentUs;
+    if (phaseLeftMs < 1) return undefined;
+    if (isRoutine && (!isClientRunning || activity.resource === undefined)) return undefined;
+    // A burst of work must not use up the budget before later work has started.
+    const crowding = 1 + this.startsUs.filter((startUs) => startUs > recentUs).length / 2;
+    if (this.fraction() * (seen.count + 1) * crowding >= 2 * chance) return undefined;
+    const self = context.nodes[nodeIndex]!;
+    const peer = context.nodes.find(({ id }) => id === activity.peer);
+    const move = this.pick(moves.filter((one) => this.isPossible(one, self, peer)));
+    const at = { on: type, subject, occurrence: seen.count, node: self.id };
+    const fault = move && this.draw(move, at, this.targetOf(move, self, peer), phaseLeftMs);
+    if (fault === undefined) return undefined;
+    this.faults.push(fault);
+    this.startsUs.push(atUs);
+    return fault;
+  }
+
+  private styleOf(type: ActivityType): Style {
+    let style = this.styles.get(type);
+    if (style === undefined) {
+      const { random } = this;
+      const percent = this.typePercent * (TYPE_FACTORS[type] ?? 1);
+      const chance = random.between(0, 99) < percent ? pickOne(random, CHANCES) : 0;
+      style = { chance, moves: chance === 0 ? [] : movesAfter(type, this.palette.entries) };
+      this.styles.set(type, style);
+    }
+    return style;
+  }
+
+  private isPossible({ entry, side }: Move, self: NodePlan, peer: NodePlan | undefined): boolean {
+    if (side === 'link') {
+      const hasSink = self.role === 'sink' || peer?.role === 'sink';
+      return peer !== undefined && peer !== self && !(hasSink && familyOf(entry) === 'partitions');
+    }
+    const node = side === 'self' ? self : peer;
+    if (node === undefined || !mayCrash(node)) return false;
+    return entry.costPerNode === 0 || node.role !== 'server' || this.palette.maxDown > 0;
+  }
+
+  private targetOf({ entry, side }: Move, self: NodePlan, peer = self): FaultTarget {
+    if (side !== 'link') return { kind: 'node', node: (side === 'self' ? self : peer).id };
+    // A delay does not affect the message that has just left, so it usually goes to the link of the reply.
+    const isReply = !entry.bothWays && entry.name !== 'half-open' && this.random.between(0, 3) > 0;
+    return { kind: 'links', from: [(isReply ? peer : self).id], to: [(isReply ? self : peer).id] };
+  }
+
+  private draw(
+    { entry }: Move,
+    at: PlannedFault['at'],
+    target: FaultTarget,
+    phaseLeftMs: number,
+  ): PlannedFault | undefined {
+    const { random } = this;
+    const drawn = entry.draw(random, this.palette.context);
+    if (drawn === undefined) return undefined;
+    const scalesMs = entry.name === 'crash' ? CRASH_SCALES_MS : this.leftMs === Infinity ? SCALES_MS : DELAY_SCALES_MS;
+    // A fault that fills the rest of the phase keeps all later work from being tested.
+    const scaleMs = pickOne(
+      random,
+      scalesMs.filter((ms, index) => index === 0 || ms <= 2 * phaseLeftMs),
+    );
+    const isInstant = entry.name === 'reset' || !entry.lasts;
+    const forMs = isInstant ? 1 : Math.min(this.leftMs, random.between(scaleMs / 4, scaleMs));
+    this.leftMs -= forMs;
+    const params = this.strengthened(entry, drawn.params);
+    return {
+      name: freeName(entry.name, [...this.planned, ...this.faults]),
+      fault: entry.name,
+      at,
+      target,
+      forMs,
+      params,
+    };
+  }
+
+  /** A request is a few packets and a few milliseconds, so it would not notice a small share of losses or a small offset. */
+  private strengthened({ concerns }: FaultEntry, params: FaultParams): FaultParams {
+    if (concerns === 'links' && 'ppm' in params) return { ...params, ppm: 500_000 };
+    const { offsetMs } = params;
+    return typeof offsetMs === 'number' ? { offsetMs: Math.sign(offsetMs) * pickOne(this.random, OFFSETS_MS) } : params;
+  }
+
+  private pick(moves: readonly Move[]): Move | undefined {
+    let left = this.fraction() * moves.reduce((sum, { weight }) => sum + weight, 0);
+    return moves.find(({ weight }) => (left -= weight) < 0);
+  }
+
+  private fraction(): number {
+    return this.random.uint32() / 0x1_0000_0000;
+  }
+}

@@ -1,0 +1,63 @@
+import type { FaultEntry } from '../fault-entry.js';
+import { faultFamilies } from '../registry.js';
+import type { ActivityType } from './activity.js';
+
+/** A kind of fault, and where it goes: to the node that acted, to the other end of its socket, or to the link between them. */
+export interface Move {
+  readonly entry: FaultEntry;
+  readonly side: 'self' | 'peer' | 'link';
+  readonly weight: number;
+}
+
+/** By kind of fault, or by family. The kinds of a family that are not listed share the family's weight. */
+type Weights = Readonly<Record<string, number>>;
+
+const LINK: Weights = Object.freeze({
+  reset: 12,
+  partition: 4,
+  hold: 4,
+  'half-open': 3,
+  'slow-link': 2,
+  drop: 1,
+  delays: 2,
+});
+const NODE: Weights = Object.freeze({ crash: 8, pause: 4, 'clock-jump': 4, 'slow-node': 1, disk: 1 });
+const FILE: Weights = Object.freeze({ crash: 16, pause: 1, disk: 4 });
+const TIMER: Weights = Object.freeze({ crash: 4, pause: 4, 'clock-jump': 4, 'clock-skew': 1 });
+
+/** A fault starts just after its activity, while the message is in flight. So a fault on the peer comes before the read. */
+const WEIGHTS: Readonly<Record<ActivityType, Partial<Record<Move['side'], Weights>>>> = Object.freeze({
+  'socket:connect': { link: { ...LINK, reset: 0 }, peer: { ...NODE, pause: 8 } },
+  'socket:request': { link: LINK, peer: NODE, self: NODE },
+  'socket:response': { link: { ...LINK, reset: 30 }, self: { ...NODE, crash: 24 }, peer: { pause: 4, crash: 4 } },
+  'socket:read': { link: LINK, self: NODE },
+  'file:write': { self: FILE },
+  'file:sync': { self: FILE },
+  'timer:set': { self: TIMER },
+  'timer:fire': { self: TIMER },
+});
+
+/** These disk faults do nothing unless the node also crashes. */
+const CRASH_BIASES = Object.freeze(['unsynced-lost', 'rename-lost', 'torn-bytes', 'torn-sectors']);
+
+export function familyOf(entry: FaultEntry): string {
+  return faultFamilies.find(({ entries }) => entries.includes(entry))!.name;
+}
+
+export function isCrashBias({ name }: FaultEntry): boolean {
+  return CRASH_BIASES.includes(name);
+}
+
+/** The moves that the enabled kinds of faults allow after an activity. */
+export function movesAfter(type: ActivityType, enabled: readonly FaultEntry[]): readonly Move[] {
+  const entries = enabled.filter((entry) => !isCrashBias(entry) && entry.costClass !== 'diskLost');
+  return (['link', 'self', 'peer'] as const).flatMap((side) => {
+    const weights = WEIGHTS[type][side] ?? {};
+    const unlisted = entries.filter(({ name }) => weights[name] === undefined).map(familyOf);
+    const shareOf = (family: string): number =>
+      (weights[family] ?? 0) / unlisted.filter((other) => other === family).length;
+    return entries
+      .map((entry) => ({ entry, side, weight: weights[entry.name] ?? shareOf(familyOf(entry)) }))
+      .filter(({ weight }) => weight > 0);
+  });
+}

@@ -1,0 +1,45 @@
+import { randomStream } from '../../../runtime/random.js';
+import { copyPlain } from '../../../runtime/schema/data.js';
+import type { Scenario } from '../../scenario.js';
+import type { NodePlan, Setup } from '../../setup.js';
+import { needsMachine } from '../../world/host/machine.js';
+import type { FaultPlan, SlowKind } from '../plan.js';
+
+/** These take long on an idle machine too, so they vary even in a scenario without random faults. */
+const ALWAYS_SLOW: readonly SlowKind[] = Object.freeze(['thread-pool', 'imports']);
+export const SLOW_KINDS: readonly SlowKind[] = Object.freeze([...ALWAYS_SLOW, 'files', 'sockets', 'callbacks']);
+
+/** Whether each of a node's actors is a process. */
+function processFlags({ programs }: Scenario, { id, program, params }: NodePlan): readonly boolean[] {
+  try {
+    return programs[program]!(id, copyPlain(params)).map(({ definition }) => needsMachine(definition));
+  } catch {
+    // The run reports the error when it starts the node.
+    return [false];
+  }
+}
+
+export function runsProcess(scenario: Scenario, node: NodePlan): boolean {
+  return processFlags(scenario, node).includes(true);
+}
+
+export function hasOnlyProcesses(scenario: Scenario, { nodes }: Setup): boolean {
+  return nodes.every((node) => {
+    const flags = processFlags(scenario, node);
+    return flags.length > 0 && flags.every(Boolean);
+  });
+}
+
+/** The part of a generated plan that concerns processes. It is empty if the cluster has none. */
+export function processPlanOf(scenario: Scenario, setup: Setup): Pick<FaultPlan, 'processes'> {
+  if (!setup.nodes.some((node) => runsProcess(scenario, node))) return {};
+  const { faults } = scenario;
+  const isQuiet =
+    faults === 'none' || faults.maxFaults === 0 || (faults.faults?.length === 0 && !faults.alsoFaults?.length);
+  return { processes: isQuiet ? { slow: ALWAYS_SLOW } : { slow: SLOW_KINDS, aimsFaults: true } };
+}
+
+/** Faults at random times rarely meet a process at work, so two seeds in three leave their budget to aimed faults. */
+export function prefersAimedFaults(scenario: Scenario, setup: Setup, seed: number): boolean {
+  return hasOnlyProcesses(scenario, setup) && randomStream(`${seed}/swarm/timed`).between(0, 2) > 0;
+}

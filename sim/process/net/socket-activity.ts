@@ -1,0 +1,64 @@
+import { Buffer } from 'node:buffer';
+import { withoutIds, type ActivityType } from '../../faults/aiming/activity.js';
+import type { OperatingSystem } from '../process.js';
+import type { Endpoint } from './network.js';
+
+const HEAD_BYTES = 80;
+const HTTP_REQUEST = /^[A-Z]{3,7} \/[!->@-~]*/;
+/** A Redis command, an SQL statement or a similar keyword, or the first string value of a JSON object. */
+const COMMAND = /^\*\d+\r\n\$\d+\r\n([a-zA-Z]+)|^[^]{0,8}?([A-Z]{3,12})\b|^\{"(?:type|op|method|cmd)":"([a-zA-Z.-]+)"/;
+
+/** Reports what a process does with a socket. Each activity is named after the client's latest request. */
+export class SocketActivity {
+  private readonly resource: string;
+  private readonly isClient: boolean;
+  private subject: string;
+  private isHttp = false;
+  private isMidRead = false;
+  private lastWriteStep = -1;
+
+  constructor(
+    private readonly system: OperatingSystem,
+    private readonly endpoint: Endpoint,
+  ) {
+    const {
+      peer,
+      connection: { side, syn },
+    } = endpoint;
+    const { node } = system.host;
+    this.isClient = side === 'client';
+    this.resource = `${this.isClient ? `${node} -> ${peer}` : `${peer} -> ${node}`}:${syn.port}`;
+    this.subject = peer;
+    if (this.isClient) this.report('socket:connect');
+  }
+
+  write(bytes: Uint8Array): void {
+    const step = this.system.host.step();
+    if (step === this.lastWriteStep) return;
+    this.lastWriteStep = step;
+    if (this.isClient) this.nameAfter(bytes);
+    this.report(this.isClient ? 'socket:request' : 'socket:response');
+  }
+
+  /** Call this before the bytes are read. A message that is read in pieces counts once. */
+  read(count: number): void {
+    const { connection } = this.endpoint;
+    if (!this.isClient && !this.isMidRead) this.nameAfter(connection.peek(HEAD_BYTES));
+    this.isMidRead = count < connection.readableBytes;
+    if (!this.isMidRead) this.report('socket:read');
+  }
+
+  private nameAfter(bytes: Uint8Array): void {
+    const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, HEAD_BYTES)).toString('latin1');
+    const request = HTTP_REQUEST.exec(head)?.[0];
+    if (request === undefined && this.isHttp) return;
+    this.isHttp = request !== undefined;
+    const name = request === undefined ? COMMAND.exec(head)?.slice(1).join('') : withoutIds(request);
+    this.subject = name === undefined ? this.endpoint.peer : `${this.endpoint.peer} (${name})`;
+  }
+
+  private report(type: ActivityType): void {
+    const { subject, resource, isClient, endpoint } = this;
+    this.system.report({ type, subject, resource, peer: endpoint.peer, isLast: isClient && type === 'socket:read' });
+  }
+}

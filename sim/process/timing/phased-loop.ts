@@ -1,0 +1,137 @@
+import {
+  forgetDue,
+  newDueTimes,
+  nextDue,
+  setDue,
+  takeDue,
+  type DueTimes,
+} from '../../../runtime/collections/timer-heap.js';
+import { EventLoop, type Callback } from '../event-loop.js';
+import type { OperatingSystem } from '../process.js';
+import { Durations } from './durations.js';
+import { TimerHistory } from './timer-history.js';
+
+const NEXT_PHASE = {
+  start: 'timers',
+  timers: 'waiting',
+  waiting: 'poll',
+  poll: 'check',
+  check: 'close',
+  close: 'timers',
+} as const;
+
+/**
+ * Orders callbacks by the phases of Node's event loop: timers, I/O, immediates and close callbacks. Each phase runs only the
+ * callbacks that were due when it started, however long they take.
+ */
+export class PhasedLoop extends EventLoop {
+  private phase: keyof typeof NEXT_PHASE = 'start';
+  /** The rest of the current phase, last first. */
+  private batch: string[] = [];
+  private readonly timersUs = newDueTimes();
+  private closing: string[] = [];
+  private readonly durations: Durations;
+  private readonly history: TimerHistory;
+
+  constructor(private readonly system: OperatingSystem) {
+    super(() => system.nowUs);
+    this.durations = system.device(Durations);
+    this.history = system.device(TimerHistory);
+  }
+
+  override get nextDueUs(): number {
+    if (this.hasQueuedWork) return this.nowUs();
+    return Math.min(nextDue(this.dueTimesUs) ?? Infinity, nextDue(this.timersUs) ?? Infinity);
+  }
+
+  override get isPolling(): boolean {
+    return !this.system.isBusy && !this.hasQueuedWork;
+  }
+
+  get hasPendingIo(): boolean {
+    return this.dueTimesUs.timesMs.size > 0;
+  }
+
+  timers(): readonly (readonly [timer: Callback, dueUs: number])[] {
+    return [...this.timersUs.timesMs].map(([key, dueUs]) => [this.scheduled.get(key)!, dueUs]);
+  }
+
+  override reschedule(callback: Callback, delayUs: number): void {
+    if (callback.phase === 'poll') return super.reschedule(callback, delayUs);
+    if (callback.phase === 'close') return void this.closing.push(this.add(callback));
+    callback.delayUs = Math.round(delayUs);
+    if (++callback.scheduleCount === 1) {
+      this.durations.beforeTimer();
+      this.history.set(callback);
+    }
+    setDue(this.timersUs, this.add(callback), this.nowUs() + callback.delayUs);
+  }
+
+  override cancel(callback: Callback): void {
+    if (callback.key !== undefined) forgetDue(this.timersUs, callback.key);
+    super.cancel(callback);
+  }
+
+  /** `finishCallback` has already left the phase. */
+  override finishPolling(): void {}
+
+  override finishCallback(cause: string): void {
+    this.durations.afterCallback(cause);
+    // Only I/O enters a loop that is waiting.
+    if (this.phase === 'waiting') this.phase = 'poll';
+    this.skipEmptyPhases();
+  }
+
+  override take(): Callback | undefined {
+    this.skipEmptyPhases();
+    if (this.phase === 'waiting') {
+      this.enterNextPhase();
+      this.skipEmptyPhases();
+    }
+    const callback = this.scheduled.get(this.batch.pop() ?? '');
+    if (callback === undefined) return undefined;
+    this.cancel(callback);
+    if (callback.phase === 'timers') this.history.fire(callback);
+    return callback;
+  }
+
+  private get hasQueuedWork(): boolean {
+    return this.batch.length + this.immediates.length + this.closing.length > 0;
+  }
+
+  /** Stops before the poll phase, because data can still arrive while the process is busy. */
+  private skipEmptyPhases(): void {
+    while (this.phase !== 'waiting') {
+      if (this.batch.length === 0) this.enterNextPhase();
+      else if (this.scheduled.has(this.batch.at(-1)!)) return;
+      else this.batch.pop();
+    }
+  }
+
+  private enterNextPhase(): void {
+    const phase = (this.phase = NEXT_PHASE[this.phase]);
+    if (phase === 'timers') this.batch = this.byDelay(this.takeAllDue(this.timersUs));
+    else if (phase === 'poll') this.batch = this.takeAllDue(this.dueTimesUs);
+    else if (phase === 'check') [this.batch, this.immediates] = [this.immediates, this.batch];
+    else if (phase === 'close') [this.batch, this.closing] = [this.closing, this.batch];
+    // libuv runs the close callbacks of an iteration in reverse order.
+    if (phase !== 'close') this.batch.reverse();
+  }
+
+  private takeAllDue(times: DueTimes): string[] {
+    const keys = [];
+    for (let key = takeDue(times, this.nowUs()); key !== undefined; key = takeDue(times, this.nowUs())) keys.push(key);
+    return keys;
+  }
+
+  /** Node keeps a list of timers for each delay, and runs all due timers of one list before it looks at the next. */
+  private byDelay(keys: string[]): string[] {
+    if (keys.length < 3) return keys;
+    const lists = new Map<number, string[]>();
+    for (const key of keys) {
+      const { delayUs } = this.scheduled.get(key)!;
+      if (lists.get(delayUs)?.push(key) === undefined) lists.set(delayUs, [key]);
+    }
+    return [...lists.values()].flat();
+  }
+}

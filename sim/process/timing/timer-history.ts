@@ -1,0 +1,51 @@
+import type { PendingTimer } from '../../world/host/machine.js';
+import type { Callback } from '../event-loop.js';
+import type { Device, OperatingSystem } from '../process.js';
+
+/**
+ * A run stops waiting for a kind of timer after it has fired this often, because a periodic job never ends. A client's loop
+ * is the test itself, so it gets the most.
+ */
+const FIRINGS_MAX = { repeating: 2, single: 10, client: 200 };
+
+/** Reports a node's timers as activities, and tells pending work from routine. Timers of similar length are one kind. */
+export class TimerHistory implements Device {
+  private readonly firings = new Map<number, number>();
+
+  constructor(private readonly system: OperatingSystem) {}
+
+  /** The program starts afresh, and its first timers are new work. */
+  crash(): void {
+    this.firings.clear();
+  }
+
+  set(timer: Callback): void {
+    this.report('timer:set', timer);
+  }
+
+  fire(timer: Callback): void {
+    this.firings.set(scaleMs(timer), (this.firings.get(scaleMs(timer)) ?? 0) + 1);
+    this.report('timer:fire', timer);
+  }
+
+  /** Returns undefined if the run need not wait for the timer. */
+  pending(timer: Callback, dueUs: number): PendingTimer | undefined {
+    const { isClient, node } = this.system.host;
+    const count = this.firings.get(scaleMs(timer)) ?? 0;
+    const use = isClient && timer.hasRef ? 'client' : timer.scheduleCount > 1 ? 'repeating' : 'single';
+    if (count >= FIRINGS_MAX[use]) return undefined;
+    return { name: `${timer.cause} on ${node}`, dueUs, isNew: count === 0 && timer.hasRef };
+  }
+
+  private report(type: 'timer:set' | 'timer:fire', timer: Callback): void {
+    // A client gets only network faults.
+    if (!this.system.host.isClient) this.system.report({ type, subject: `up to ${scaleMs(timer)} ms` });
+  }
+}
+
+/** Rounds a delay up to 1, 2 or 5 times a power of ten, so that jitter does not make each timer a new kind. */
+function scaleMs({ delayUs }: Callback): number {
+  let power = 1;
+  while (5_000 * power < delayUs) power *= 10;
+  return power * (delayUs <= 1_000 * power ? 1 : delayUs <= 2_000 * power ? 2 : 5);
+}
