@@ -1,0 +1,73 @@
+// `npm run bench:bugs` counts the seeds that a hunt needs to find 25 bugs in ordinary code.
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { createCalendar } from '../../runtime/node/calendar.js';
+import type * as Sim from '../../sim/user-index.js';
+import { processOutput, renderTable } from '../../terminal/output.js';
+import { wholeNumbers } from '../flags.js';
+import { BUGS, scenarioOf, type Bug } from './bugs.js';
+
+const RANGES = 5;
+const RANGE_SEEDS = 100;
+const RANGE_DISTANCE = 1_000;
+
+const { values } = parseArgs({
+  options: {
+    build: { type: 'string', default: '.' },
+    only: { type: 'string', multiple: true },
+    'first-seed': { type: 'string', default: '1' },
+    'fixed-seeds': { type: 'string', default: '300' },
+    json: { type: 'boolean', default: false },
+  },
+});
+const firstSeed = wholeNumbers('first-seed', values['first-seed'], 0, 1e9)[0]!;
+const fixedSeeds = wholeNumbers('fixed-seeds', values['fixed-seeds'], 0, 1e6)[0]!;
+const dist = pathToFileURL(`${values.build}/dist/`);
+const { runInlineAsync } = (await import(`${dist.href}sim/user-index.js`)) as typeof Sim;
+const calendar = createCalendar();
+
+/** Returns the number of seeds up to the first failure that has the symptom, or Infinity. */
+async function seedsToFail(scenario: Sim.Scenario, first: number, count: number, symptom?: RegExp): Promise<number> {
+  for (let seed = first; seed < first + count; seed++) {
+    const [violation] = (await runInlineAsync(scenario, { seed }, { calendar })).violations;
+    if (violation === undefined) continue;
+    const isExpected = symptom?.test(violation.message) === true;
+    if (!isExpected)
+      console.error(`  seed ${seed} of the ${symptom ? 'buggy' : 'fixed'} program: ${violation.message}`);
+    if (isExpected || symptom === undefined) return seed - first + 1;
+  }
+  return Infinity;
+}
+
+async function measure(bug: Bug): Promise<{ name: string; seeds: number[]; doesFixPass: boolean }> {
+  console.error(`${BUGS.indexOf(bug) + 1}/${BUGS.length} ${bug.name}`);
+  const buggy = await scenarioOf(bug, false, dist);
+  const seeds = [];
+  for (let range = 0; range < RANGES; range++)
+    seeds.push(await seedsToFail(buggy, firstSeed + range * RANGE_DISTANCE, RANGE_SEEDS, bug.symptom));
+  const doesFixPass = (await seedsToFail(await scenarioOf(bug, true, dist), firstSeed, fixedSeeds)) === Infinity;
+  return { name: bug.name, seeds, doesFixPass };
+}
+
+const bugs = BUGS.filter(({ name }) => values.only?.includes(name) ?? true);
+if (bugs.length === 0) throw new Error(`--only must be one of ${BUGS.map(({ name }) => name).join(', ')}`);
+const results = [];
+for (const bug of bugs) results.push(await measure(bug));
+const all = results.flatMap(({ seeds }) => seeds);
+const shown = (seeds: number): string => (seeds === Infinity ? `>${RANGE_SEEDS}` : String(seeds));
+const middle = (seeds: readonly number[]): string => shown(seeds.toSorted((a, b) => a - b)[seeds.length >> 1]!);
+if (values.json) console.log(JSON.stringify(results, undefined, 2));
+else {
+  const output = processOutput();
+  const rows = results.map(({ name, seeds, doesFixPass }) => [
+    name,
+    seeds.map(shown).join(' '),
+    middle(seeds),
+    doesFixPass ? 'passes' : 'FAILS',
+  ]);
+  output.print(renderTable(output, ['bug', 'seeds needed', 'median', `fix, ${fixedSeeds} seeds`], rows, [2]));
+  output.print(
+    `found in ${all.filter(Number.isFinite).length} of ${all.length} hunts; the median is ${middle(all)} seeds`,
+  );
+}
+if (all.includes(Infinity) || results.some(({ doesFixPass }) => !doesFixPass)) process.exitCode = 1;

@@ -1,0 +1,1 @@
+exports.default = (url) => fetch(url);
