@@ -8,12 +8,21 @@ export {
 export {
   coordinatorAnswers,
   coordinatorRequests,
+  storeUsageType,
+  type StoreUsage,
   watchEventType,
   type CoordinatorAnswer,
   type CoordinatorRequest,
   type WatchEvent,
 } from './messages.js';
-export { CLUSTER_VERSION_KEY, clusterVersionOf, FULLNESS_VERSION, PACKING_VERSION } from './cluster-version.js';
+export {
+  CLUSTER_VERSION_KEY,
+  clusterVersionOf,
+  FULLNESS_VERSION,
+  PACKING_VERSION,
+  RAW_STRINGS_VERSION,
+  USAGE_VERSION,
+} from './cluster-version.js';
 export {
   compareType,
   coordinatorErrorType,

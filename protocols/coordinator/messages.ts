@@ -65,11 +65,15 @@ export const coordinatorRequests = messages('coordinator-request', {
 });
 export type CoordinatorRequest = MessageOf<typeof coordinatorRequests>;
 
+/** The size of a store's entries, and the size from which the store counts as full. */
+export const storeUsageType = t.object({ bytes: t.int, maxBytes: t.int });
+export type StoreUsage = Infer<typeof storeUsageType>;
+
 /** The replies and notifications that a coordinator sends to its clients. */
 export const coordinatorAnswers = messages('coordinator-answer', {
   /**
    * `isFull` means that the store has reached its size limit. The store still accepts writes, but clients should not
-   * submit new work until the store has shrunk.
+   * submit new work until the store has shrunk. `usage` is set from cluster version 13, except by gossip.
    */
   'txn-done': {
     requestId: t.string,
@@ -77,8 +81,9 @@ export const coordinatorAnswers = messages('coordinator-answer', {
     revision: t.int,
     results: t.array(operationResultType),
     isFull: t.optional(t.bool),
+    usage: t.optional(storeUsageType),
   },
-  'read-done': { revision: t.int, results: t.array(operationResultType) },
+  'read-done': { revision: t.int, results: t.array(operationResultType), usage: t.optional(storeUsageType) },
   /** All events of one revision. Each watch receives every event exactly once, in order. */
   'watch-events': { watchId: t.string, revision: t.int, events: t.array(watchEventType) },
   /** The watch has ended and must be restarted. If the error is `compacted`, read the current state first. */

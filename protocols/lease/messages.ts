@@ -1,5 +1,11 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
-import { coordinatorErrorType, operationResultType, operationType, watchEventType } from '../coordinator/index.js';
+import {
+  coordinatorErrorType,
+  operationResultType,
+  operationType,
+  storeUsageType,
+  watchEventType,
+} from '../coordinator/index.js';
 import { outcomeType, storeCommandType } from '../store/index.js';
 import { watchFilterFields } from './client-messages.js';
 
@@ -77,8 +83,18 @@ export const storeAnswers = messages('store-answer', {
    * `isFull` means that the store has reached `maxStateBytes`. The store still accepts writes, but clients should not
    * submit new work.
    */
-  'store-executed': { requestId: t.string, outcome: outcomeType, isFull: t.optional(t.bool) },
-  'store-read-done': { readId: t.string, revision: t.int, results: t.array(operationResultType) },
+  'store-executed': {
+    requestId: t.string,
+    outcome: outcomeType,
+    isFull: t.optional(t.bool),
+    usage: t.optional(storeUsageType),
+  },
+  'store-read-done': {
+    readId: t.string,
+    revision: t.int,
+    results: t.array(operationResultType),
+    usage: t.optional(storeUsageType),
+  },
   'store-read-failed': { readId: t.string, detail: t.string },
   /**
    * The lease is valid for `ttlMs` after the store handled the request. The member can therefore safely count `ttlMs`

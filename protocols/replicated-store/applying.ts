@@ -3,6 +3,7 @@ import { compactChanges, forgetDeadline, recordChange } from '../store/index.js'
 import type { Lessor, LessorContext } from './lessor.js';
 import type { StoreNotice, StoreSummary } from './machine.js';
 import { setTimeLeft } from './lease-clock.js';
+import { proposeCompaction } from './compaction.js';
 
 /** Handles an applied log entry. Updates the leases and the watch history in the lease manager (lessor). */
 export function applyNotice(context: LessorContext, lessor: Lessor, notice: StoreNotice): void {
@@ -26,6 +27,9 @@ export function applyNotice(context: LessorContext, lessor: Lessor, notice: Stor
   } else if (outcome.kind === 'compacted') {
     compactChanges(store, outcome.revision);
   }
+  lessor.usage = notice.usage;
+  if (notice.command.kind === 'compact') lessor.compactingUntilMs = 0;
+  if (notice.compactAt !== undefined) proposeCompaction(context, lessor, notice.compactAt);
   if (events.length === 0) return;
   store.revision = revision;
   recordChange(store, events);
@@ -35,7 +39,9 @@ export function applyNotice(context: LessorContext, lessor: Lessor, notice: Stor
  * Replaces the lessor's leases and watch history after Raft has installed a snapshot. A leader never installs
  * snapshots, and only the leader tracks lease deadlines, so there are no deadlines to update.
  */
-export function applySummary({ store, deadlines }: Lessor, summary: StoreSummary): void {
+export function applySummary(lessor: Lessor, summary: StoreSummary): void {
+  const { store, deadlines } = lessor;
+  lessor.usage = summary.usage;
   assert(deadlines.size === 0, 'only the primary has deadlines, and it never installs a snapshot');
   const { revision, compactedRevision, history, historyEvents, leases } = summary;
   Object.assign(store, { revision, compactedRevision, history: [...history], historyEvents });

@@ -1,7 +1,14 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Context, ReplyTo } from '../../runtime/actor/context.js';
 import type { Role } from '../raft/index.js';
-import { defaultStoreLimits, type ChangeHistory, type LeaseTimes, type StoreLimits } from '../store/index.js';
+import {
+  DEFAULT_MAX_STATE_BYTES,
+  defaultStoreLimits,
+  type ChangeHistory,
+  type LeaseTimes,
+  type StoreLimits,
+} from '../store/index.js';
+import type { StoreUsage } from '../coordinator/index.js';
 
 /** The lessor's view of a lease, built from applied entries. */
 export interface KnownLease {
@@ -56,6 +63,10 @@ export interface Lessor extends LeaseTimes {
   mayNote: boolean;
   /** Primary: the proposal id of each lease whose expiry is in flight. These leases cannot be renewed. */
   readonly ending: Map<string, string>;
+  /** The size of the replica's store, as of the last applied entry. */
+  usage: StoreUsage;
+  /** Leader: a compaction is in flight, and counts as lost at this monotonic time. */
+  compactingUntilMs: number;
 }
 
 export function newLessor<Options extends LessorOptions>(
@@ -83,6 +94,8 @@ export function newLessor<Options extends LessorOptions>(
     office: 'none',
     mayNote,
     ending: new Map(),
+    usage: { bytes: 0, maxBytes: DEFAULT_MAX_STATE_BYTES },
+    compactingUntilMs: 0,
   };
 }
 
@@ -92,6 +105,7 @@ export function newLessor<Options extends LessorOptions>(
  */
 export type LessorContinuation =
   | KeepAlive
+  | { readonly for: 'compaction' }
   | { readonly for: 'promotion'; readonly term: number }
   | { readonly for: 'expiry'; readonly leaseId: string; readonly proposalId: string; readonly term: number }
   | { readonly for: 'note'; readonly leaseIds: readonly string[]; readonly term: number };

@@ -1,10 +1,12 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import type { KeyValue, Operation, OperationResult, WatchEvent } from '../coordinator/index.js';
+import type { KeyValue, Operation, OperationResult, StoreUsage, WatchEvent } from '../coordinator/index.js';
 import type { ImageInParts, StateMachine } from '../raft/index.js';
 import {
   applyCommand,
   checkpointLeases,
+  clusterVersionIn,
   countEntries,
+  DEFAULT_MAX_STATE_BYTES,
   emptyStore,
   freezeEntries,
   imageOfStore,
@@ -17,6 +19,7 @@ import {
   readFrozen,
   readFrozenPage,
   readStore,
+  revisionToCompact,
   storeOfImage,
   thawEntries,
   unpackTransaction,
@@ -52,7 +55,15 @@ export type QueryAnswer =
  * `index`. A transaction's operations and results are omitted.
  */
 export type StoreNotice =
-  | { readonly kind: 'applied'; readonly index: number; readonly command: StoreCommand; readonly applied: Applied }
+  | {
+      readonly kind: 'applied';
+      readonly index: number;
+      readonly command: StoreCommand;
+      readonly applied: Applied;
+      readonly usage: StoreUsage;
+      /** Set if the history is too large, and should be compacted at this revision. */
+      readonly compactAt?: number;
+    }
   | { readonly kind: 'noted'; readonly index: number; readonly checkpoint: LeaseCheckpoint };
 
 /** The state that the subscriber receives after a snapshot is restored, instead of one notification per log entry. */
@@ -62,6 +73,7 @@ export type StoreSummary = {
   readonly history: readonly Change[];
   readonly historyEvents: number;
   readonly leases: readonly { readonly leaseId: string; readonly ttlMs: number; readonly remainingMs: number }[];
+  readonly usage: StoreUsage;
   /** The entries under the `summarized` prefixes. */
   readonly entries: readonly KeyValue[];
 };
@@ -77,6 +89,8 @@ export interface ReplicatedStoreOptions {
    * outcome. Default false.
    */
   readonly packs?: boolean;
+  /** The store's capacity. Default: 1 GiB. */
+  readonly maxStateBytes?: number | undefined;
 }
 
 /**
@@ -97,7 +111,9 @@ export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMach
       applyEntry(store, command as StoreEntry | PackedTransaction, original as Transaction | undefined, index, options),
     pack(store: Store, command: Plain) {
       const entry = command as StoreEntry | PackedTransaction;
-      return options.packs === true && entry.kind === 'txn' && mayPack(store) ? packTransaction(entry) : undefined;
+      return options.packs === true && entry.kind === 'txn' && mayPack(store)
+        ? packTransaction(entry, clusterVersionIn(store))
+        : undefined;
     },
     query: (store: Store, query: Plain) => answerQuery(store, query as StoreQuery),
   });
@@ -136,8 +152,18 @@ function applyEntry(
   const applied = applyCommand(store, command.kind === 'lease-expire' ? command : { ...command, requestId: '' });
   const events = eventsForNotice(store, applied.events, options);
   const summary: Applied = { ...applied, outcome: withoutResults(applied), events };
-  const notice: StoreNotice = { kind: 'applied', index, command: withoutOperations(command), applied: summary };
+  const usage = usageOf(store, options);
+  const compactAt = revisionToCompact(store, usage.maxBytes);
+  const usual = { kind: 'applied', index, command: withoutOperations(command), applied: summary, usage } as const;
+  const notice: StoreNotice = compactAt === undefined ? usual : { ...usual, compactAt };
   return { result: entry.kind === 'packed-txn' ? packOutcome(applied.outcome) : applied.outcome, notice };
+}
+
+function usageOf(
+  { entryBytes }: Store,
+  { maxStateBytes = DEFAULT_MAX_STATE_BYTES }: ReplicatedStoreOptions,
+): StoreUsage {
+  return { bytes: entryBytes, maxBytes: maxStateBytes };
 }
 
 function withoutResults({ outcome }: Applied): Applied['outcome'] {
@@ -169,6 +195,7 @@ function summaryOf(store: Store, options: ReplicatedStoreOptions): StoreSummary 
     history: history.map((change) => ({ ...change, events: eventsForNotice(store, change.events, options) })),
     historyEvents,
     leases: [...leases].map(([leaseId, { ttlMs, remainingMs }]) => ({ leaseId, ttlMs, remainingMs })),
+    usage: usageOf(store, options),
     entries: readStore(store, asked).flatMap((result) => (result.kind === 'range' ? result.found : [])),
   };
 }

@@ -38,6 +38,8 @@ export function lessorFailed(
   switch (continuation.for) {
     case 'keep-alive':
       return holder.elsewhere(context, lessor, continuation);
+    case 'compaction':
+      return;
     case 'promotion':
       return promotionFailed(context, lessor, continuation.term);
     case 'expiry':

@@ -28,6 +28,7 @@ export {
 } from './leases/lease-times.js';
 export { defaultStoreLimits, LISTED_MAX, type StoreLimits } from './limits.js';
 export { emptyStore, type Change, type ChangeHistory, type Lease, type Store } from './store.js';
+export { DEFAULT_MAX_STATE_BYTES, isExhausted, revisionToCompact } from './size.js';
 export { readStore } from './operations/range.js';
 export {
   addWatch,
@@ -42,7 +43,16 @@ export {
   type WatchHub,
   type WatchInterest,
 } from './watch-hub.js';
-export { addKey, emptyKeys, isWithin, keysWithin, removeKey, type SortedKeys, type Span } from './data/sorted-keys.js';
+export {
+  addKey,
+  emptyKeys,
+  isWithin,
+  keysFrom,
+  keysWithin,
+  removeKey,
+  type SortedKeys,
+  type Span,
+} from './data/sorted-keys.js';
 export { versionBefore } from './history/versions.js';
 export { boundsInto, compareOutOf, eventsOutOf, operationsInto, resultsOutOf, transactionInto } from './namespace.js';
 export { clusterVersionIn, countEntries, mayPack } from './data/entries.js';

@@ -35,6 +35,8 @@ export interface Store {
   readonly pageEnds: SortedKeys;
   /** The total number of entries in pages. */
   pagedCount: number;
+  /** The approximate encoded size of the current entries, including those in pages. See `size.ts`. */
+  entryBytes: number;
   /** Superseded versions by key, oldest first; no list is empty. */
   readonly past: Map<string, PastVersion[]>;
   /** Deleted keys that still have old versions in `past`. Range reads at an earlier revision need them. */
@@ -47,6 +49,12 @@ export interface Store {
   history: Change[];
   /** The total number of events in `history`. */
   historyEvents: number;
+  /** For each change in `history`: the size of the entries that it wrote, replaced and deleted. */
+  changeBytes: number[];
+  /** The sum of `changeBytes`. */
+  historyBytes: number;
+  /** The size of the change that the current command is making. */
+  pendingBytes: number;
   readonly requests: Requests;
   /** A copy-on-write view of the entries, present while a snapshot is being written. It is not replicated state. */
   frozen: FrozenEntries | undefined;
@@ -135,6 +143,7 @@ export function emptyStore(limits: Partial<StoreLimits> = {}): Store {
     pages: new Map(),
     pageEnds: emptyKeys(),
     pagedCount: 0,
+    entryBytes: 0,
     past: new Map(),
     pastKeys: emptyKeys(),
     superseded: [],
@@ -142,6 +151,9 @@ export function emptyStore(limits: Partial<StoreLimits> = {}): Store {
     leasesGranted: 0,
     history: [],
     historyEvents: 0,
+    changeBytes: [],
+    historyBytes: 0,
+    pendingBytes: 0,
     requests: { clients: new Map() },
     frozen: undefined,
   };

@@ -1,12 +1,5 @@
 import type { CoordinatorAnswer, CoordinatorError, CoordinatorRequest } from '../../coordinator/index.js';
-import {
-  boundsInto,
-  operationsInto,
-  resultsOutOf,
-  transactionInto,
-  type Outcome,
-  type StoreCommand,
-} from '../../store/index.js';
+import { boundsInto, operationsInto, resultsOutOf, transactionInto, type StoreCommand } from '../../store/index.js';
 import type { LeaseAnswer, LeaseRequest } from '../client-messages.js';
 import type { StoreAnswer, StoreRequest } from '../messages.js';
 import type { MemberObservation } from '../observations.js';
@@ -100,8 +93,7 @@ export function handleChangeOutcome(
   context: MemberContext,
   { options: { namespace } }: Member,
   continuation: ClientContinuation,
-  outcome: Outcome,
-  isFull: boolean,
+  { outcome, isFull = false, usage }: Extract<StoreAnswer, { type: 'store-executed' }>,
 ): void {
   const { requestId, replies, verb } = continuation;
   if (outcome.kind === 'txn-done' && verb === 'txn') {
@@ -116,6 +108,7 @@ export function handleChangeOutcome(
       revision,
       results,
       ...(isFull && { isFull }),
+      ...(usage && { usage }),
     });
   } else if (outcome.kind === 'lease-granted' && verb === 'lease-grant') {
     answerAll(context, replies, {
@@ -144,7 +137,8 @@ export function handleClientRead(
 ): void {
   if (answer.type === 'store-read-failed') return failAll(context, replies, '', 'invalid', answer.detail);
   const results = resultsOutOf(namespace, answer.results);
-  answerAll(context, replies, { type: 'read-done', revision: answer.revision, results });
+  const { revision, usage } = answer;
+  answerAll(context, replies, { type: 'read-done', revision, results, ...(usage && { usage }) });
 }
 
 export function handleKeepAliveResponse(

@@ -232,15 +232,16 @@ function onTimers(): Handlers {
 function handleExecuted(
   context: MemberContext,
   member: Member,
-  { requestId, outcome, isFull = false }: Extract<StoreAnswer, { type: 'store-executed' }>,
+  executed: Extract<StoreAnswer, { type: 'store-executed' }>,
 ): void {
+  const { requestId, outcome } = executed;
   const pending = takePending(member, requestId);
   if (pending === undefined || retryIfUnknown(context, member, pending, outcome)) return;
   const { continuation } = pending;
   switch (continuation.for) {
     case 'client':
       if (!handleProclaimOutcome(context, continuation, outcome))
-        handleChangeOutcome(context, member, continuation, outcome, isFull);
+        handleChangeOutcome(context, member, continuation, executed);
       return;
     case 'session':
       return handleSessionGrant(context, member, pending, outcome);

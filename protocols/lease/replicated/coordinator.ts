@@ -39,7 +39,11 @@ function storeActors({ stores }: CoordinatorCluster, options: Plain): readonly A
   const { raft = {}, maxStateBytes, ...given } = (store ?? {}) as ReplicatedStoreOptions;
   const limits = (given.limits ?? replicaDefaults.limits) as ReplicaOptions['limits'];
   const size = maxStateBytes === undefined ? {} : { maxStateBytes };
-  const member = raftMember(replicatedLeaseStore(limits), { ...size, ...raft, members: stores });
+  const member = raftMember(replicatedLeaseStore(limits, raft.maxStateBytes ?? maxStateBytes), {
+    ...size,
+    ...raft,
+    members: stores,
+  });
   const { electionTimeoutMs, forwardTimeoutMs } = member.params as RaftParameters;
   const params: Partial<ReplicaOptions> = {
     extendMs: electionTimeoutMs.max,

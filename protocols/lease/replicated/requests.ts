@@ -1,5 +1,4 @@
 import type { ReplyTo } from '../../../runtime/actor/context.js';
-import { FULLNESS_VERSION } from '../../coordinator/index.js';
 import { keepAlive, processDueLeases, propose, query, type QueryAnswer } from '../../replicated-store/index.js';
 import { findCommandFault, timeLeftMs, type Outcome, type StoreCommand } from '../../store/index.js';
 import type { StoreAnswer } from '../messages.js';
@@ -10,6 +9,7 @@ import { knowsWatch, takeRound, takeWatch } from '../server/sessions.js';
 import { answer, memberAnswers, redirectToLeader } from './responses.js';
 import type { ServerMessageOf } from './server-messages.js';
 import type { Continuation, ReplicaContext, ReplicaServer } from './state.js';
+import { sizeFields } from '../server/state-size.js';
 
 /** Handles a write. The leader proposes the write to Raft and responds once the entry has been applied. */
 export function onExecute(
@@ -54,8 +54,12 @@ export function afterExecute(
     context.observe(repeated);
     if (kind === 'txn' && outcome.kind === 'txn-done') observeAgain(context, requestId, outcome, index);
   }
-  const isFull = server.isFull && server.clusterVersion >= FULLNESS_VERSION;
-  answer(context, replyTo, { type: 'store-executed', requestId, outcome, ...(isFull && { isFull }) });
+  answer(context, replyTo, {
+    type: 'store-executed',
+    requestId,
+    outcome,
+    ...sizeFields(server.usage, server.clusterVersion),
+  });
 }
 
 /**

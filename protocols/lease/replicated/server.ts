@@ -36,6 +36,7 @@ import {
   type ReplicaOptions,
   type ReplicaServer,
 } from './state.js';
+import { usageField } from '../server/state-size.js';
 
 /**
  * A server of the replicated lease store. The server runs on the same node as a Raft actor and handles the same
@@ -55,8 +56,7 @@ export const replicatedLeaseServer: Actor<ReplicaServer, ServerMessage, Plain> =
     'store-watch': onWatch,
     'store-watch-next': (context, server, message) => takeNext(context, server, message),
     'raft-status': (context, server, status) => handleStatus(context, server, status),
-    'raft-applied'(context, server, { index, notices, isFull = false }) {
-      server.isFull = isFull;
+    'raft-applied'(context, server, { index, notices }) {
       for (const notice of notices) handleNotice(context, server, notice as StoreNotice);
       server.applied = index;
     },
@@ -112,6 +112,7 @@ function onReadDone(context: ReplicaContext, server: ReplicaServer, message: Ser
         readId: continuation.readId,
         revision,
         results,
+        ...usageField(server.usage, server.clusterVersion),
       });
     }
     case 'leases': {

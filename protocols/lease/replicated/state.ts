@@ -20,8 +20,6 @@ export interface ReplicaServer extends WatchServer, Lessor {
   readonly store: Lessor['store'];
   /** New watches that start "from now on" and are waiting for a linearizable read of the current revision. */
   readonly asking: Set<string>;
-  /** Whether the store has reached its size limit, as last reported by the replica. */
-  isFull: boolean;
   clusterVersion: number;
 }
 
@@ -64,7 +62,6 @@ export function newReplicaServer(options: ReplicaOptions): ReplicaServer {
     hub: emptyHub(),
     sessions: new Map(),
     asking: new Set(),
-    isFull: false,
     clusterVersion: 1,
   };
 }

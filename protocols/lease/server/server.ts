@@ -4,10 +4,12 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import {
   applyCommand,
   checkpointLeases,
+  clusterVersionIn,
   emptyStore,
   findCommandFault,
   LISTED_MAX,
   readStore,
+  revisionToCompact,
   timeLeftMs,
   type StoreCommand,
   type StoreLimits,
@@ -26,7 +28,7 @@ import { findReadFault } from './reading.js';
 import { serverMessages, type ServerMessage } from './server-messages.js';
 import { forgetIdleSessions, takeNext, takeRound } from './sessions.js';
 import { continueSnapshot, snapshotIfLong } from './snapshots.js';
-import { bytesOfEntries, isFull } from './state-size.js';
+import { sizeFields, usageField, usageOf } from './state-size.js';
 import {
   defaultServerOptions,
   newServer,
@@ -56,7 +58,10 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
       const detail = `${command.kind}: the request needs a unique requestId, and only the store can issue "lease-expire"`;
       const outcome =
         requestId === '' ? ({ kind: 'failed', error: 'invalid', detail } as const) : execute(context, server, command);
-      const fullness = isFull(server) && { isFull: true };
+      const usage = usageOf(server);
+      const revision = revisionToCompact(server.store, usage.maxBytes);
+      if (revision !== undefined) execute(context, server, { kind: 'compact', requestId: '', revision });
+      const fullness = sizeFields(usage, clusterVersionIn(server.store));
       context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...fullness });
     },
     'store-read'(context, server, message) {
@@ -136,7 +141,8 @@ function readAnswer(server: LeaseServer, message: Extract<StoreRequest, { type: 
   const problem = findReadFault(operations, server.store.limits);
   if (problem !== undefined) return { type: 'store-read-failed', readId, detail: problem };
   const results = readStore(server.store, operations);
-  return { type: 'store-read-done', readId, revision: server.store.revision, results };
+  const usage = usageField(usageOf(server), clusterVersionIn(server.store));
+  return { type: 'store-read-done', readId, revision: server.store.revision, results, ...usage };
 }
 
 function serverOptions(params: Plain): LeaseServerOptions {
@@ -161,10 +167,7 @@ function recoverServer(durable: Durable, options: LeaseServerOptions): LeaseServ
       replayed.push({ command, applied: applyCommand(store, command) });
     }
   });
-  return {
-    ...serverOf(options, store, replayed),
-    snapshotBytes: snapshot === undefined ? 0 : bytesOfEntries(snapshot),
-  };
+  return serverOf(options, store, replayed);
 }
 
 /**

@@ -11,7 +11,7 @@ import {
 } from '../../store/index.js';
 import type { StoreObservation } from '../observations.js';
 import type { ServerMessage } from './server-messages.js';
-import { estimatedStateBytes, fillOf, recordSnapshotSize } from './state-size.js';
+import { warnIfLarge } from './state-size.js';
 import type { LeaseServer } from './state.js';
 import type { ServerSnapshot } from './stored.js';
 
@@ -21,17 +21,8 @@ import type { ServerSnapshot } from './stored.js';
  */
 const LARGE_ENTRIES = 10_000;
 const LOG_BYTES_PER_ENTRY = 100;
-/**
- * Snapshots are taken more often once the store reaches this fraction of its size limit, because only a snapshot
- * measures the real size.
- */
-const NEARLY_FULL = 0.9;
-const LOG_BYTES_PER_ENTRY_WHEN_FULL = 10;
-/**
- * A store that is full takes a snapshot at this interval, because only a snapshot measures whether deletions have freed
- * space. The usual trigger, a long log, may never occur while clients are holding back new work.
- */
-const SNAPSHOT_WHEN_FULL_EVERY_MS = 60_000;
+/** A log of this size triggers a snapshot even if it has few entries. A character counts as two bytes. */
+const LONG_LOG_BYTES = 64 * 1024 * 1024;
 
 const STEP_BYTES = 256 * 1024;
 /** The pause between the steps of a background snapshot, which leaves time to serve client requests. */
@@ -45,14 +36,10 @@ const PAUSE_MS = 5;
  */
 export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseServer): void {
   if (server.logged === 0 || server.taking !== undefined) return;
-  server.fullSinceMs = fillOf(server) >= 1 ? (server.fullSinceMs ?? context.nowMs()) : null;
-  const mayHaveRoom =
-    server.fullSinceMs !== null && context.nowMs() - server.fullSinceMs >= SNAPSHOT_WHEN_FULL_EVERY_MS;
-  if (!isLong(server) && !mayHaveRoom && !context.faultPoint('lease.snapshot-early')) return;
+  if (!isLong(server) && !context.faultPoint('lease.snapshot-early')) return;
   const { store, lastLsn } = server;
   const logIndex = context.storage.lastIndex();
   if (mayPack(store)) {
-    server.snapshotBytes = estimatedStateBytes(server);
     freezeEntries(store);
     server.taking = { snapshot: { logIndex, image: imageWithoutEntries(store), pages: [] }, lastLsn };
     scheduleNextStep(context);
@@ -62,14 +49,13 @@ export function snapshotIfLong(context: Context<ServerMessage>, server: LeaseSer
   }
   server.logged = 0;
   server.loggedBytes = 0;
-  server.fullSinceMs = null;
 }
 
 function isLong(server: LeaseServer): boolean {
   const { logged, loggedBytes, options, store } = server;
-  const perEntry = fillOf(server) >= NEARLY_FULL ? LOG_BYTES_PER_ENTRY_WHEN_FULL : LOG_BYTES_PER_ENTRY;
+  if (loggedBytes >= Math.max(LONG_LOG_BYTES, store.entryBytes)) return true;
   const size = countEntries(store);
-  const isWorthwhile = size < LARGE_ENTRIES || loggedBytes >= size * perEntry;
+  const isWorthwhile = size < LARGE_ENTRIES || loggedBytes >= size * LOG_BYTES_PER_ENTRY;
   return logged >= options.snapshotEvery && isWorthwhile;
 }
 
@@ -116,5 +102,5 @@ function replaceLog(context: Context<ServerMessage>, server: LeaseServer, snapsh
   context.storage.compact(logIndex);
   const taken: StoreObservation = { type: 'store-snapshot', revision: image.revision, logIndex };
   context.observe(taken);
-  recordSnapshotSize(context, server, snapshot);
+  warnIfLarge(context, server);
 }

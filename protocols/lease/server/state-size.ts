@@ -1,50 +1,30 @@
 import type { Context } from '../../../runtime/actor/context.js';
-import { FULLNESS_VERSION } from '../../coordinator/index.js';
-import { clusterVersionIn, plainSizeBytes } from '../../store/index.js';
+import { FULLNESS_VERSION, USAGE_VERSION, type StoreUsage } from '../../coordinator/index.js';
+import { DEFAULT_MAX_STATE_BYTES, isExhausted } from '../../store/index.js';
 import type { StoreObservation } from '../observations.js';
 import type { ServerMessage } from './server-messages.js';
 import type { LeaseServer } from './state.js';
-import type { ServerSnapshot } from './stored.js';
 
-const DEFAULT_MAX_STATE_BYTES = 1024 * 1024 * 1024;
 /** The store warns once it reaches this fraction of the size limit, so that an operator has time to react. */
 const WARNED_FROM = 0.7;
-/** `plainSizeBytes` counts two bytes per character, but most characters take only one byte when encoded. */
-const WEIGHT_PER_BYTE = 2;
 
-/**
- * Estimates the store's size as the last snapshot plus the entries logged since. May overestimate, because those
- * entries can be deletions.
- */
-export function estimatedStateBytes({ snapshotBytes, loggedBytes }: LeaseServer): number {
-  return snapshotBytes + loggedBytes / WEIGHT_PER_BYTE;
+export function usageOf({ store, options }: LeaseServer): StoreUsage {
+  return { bytes: store.entryBytes, maxBytes: options.maxStateBytes ?? DEFAULT_MAX_STATE_BYTES };
 }
 
-/** The estimated size as a fraction of `maxStateBytes`. */
-export function fillOf(server: LeaseServer): number {
-  return estimatedStateBytes(server) / (server.options.maxStateBytes ?? DEFAULT_MAX_STATE_BYTES);
+/** The field `usage` of a response, if all members can read it. */
+export function usageField(usage: StoreUsage, clusterVersion: number): { usage?: StoreUsage } {
+  return clusterVersion >= USAGE_VERSION ? { usage } : {};
 }
 
-/**
- * Whether the store has reached its size limit. Always false until the cluster version shows that all members
- * understand `isFull`.
- */
-export function isFull(server: LeaseServer): boolean {
-  return fillOf(server) >= 1 && clusterVersionIn(server.store) >= FULLNESS_VERSION;
+/** The fields that report the store's size in the response to a write, as far as all members can read them. */
+export function sizeFields(usage: StoreUsage, clusterVersion: number): { isFull?: true; usage?: StoreUsage } {
+  const isFull = isExhausted(usage) && clusterVersion >= FULLNESS_VERSION;
+  return { ...(isFull && { isFull }), ...usageField(usage, clusterVersion) };
 }
 
-export function bytesOfEntries({ image, pages }: ServerSnapshot): number {
-  return pages?.reduce((sum, page) => sum + page.length, 0) ?? plainSizeBytes(image.entries) / WEIGHT_PER_BYTE;
-}
-
-export function recordSnapshotSize(
-  context: Context<ServerMessage>,
-  server: LeaseServer,
-  snapshot: ServerSnapshot,
-): void {
-  const { maxStateBytes = DEFAULT_MAX_STATE_BYTES } = server.options;
-  const size = Math.ceil(bytesOfEntries(snapshot));
-  server.snapshotBytes = size;
+export function warnIfLarge(context: Context<ServerMessage>, server: LeaseServer): void {
+  const { bytes: size, maxBytes: maxStateBytes } = usageOf(server);
   const warning: StoreObservation = { type: 'store-state-large', size, maxStateBytes };
   if (size > WARNED_FROM * maxStateBytes) context.observe(warning);
 }

@@ -80,13 +80,6 @@ export interface LeaseServer extends WatchServer, LeaseTimes {
   logged: number;
   /** The approximate size of the entries logged since the last snapshot. */
   loggedBytes: number;
-  /** The encoded size of the last snapshot's entries, or an estimate while a snapshot is in progress. */
-  snapshotBytes: number;
-  /**
-   * When the store was found to be full, on the monotonic clock, or null if it is not full. Each new snapshot resets
-   * this time.
-   */
-  fullSinceMs: number | null;
   /** The background snapshot in progress, and the LSN of its last entry. */
   taking: { readonly snapshot: Required<ServerSnapshot>; readonly lastLsn: Lsn } | undefined;
   /**
@@ -128,8 +121,6 @@ export function serverOf(options: LeaseServerOptions, store: Store, replayed: Re
     sessions: new Map(),
     logged: replayed.length,
     loggedBytes: replayed.reduce((sum, { command }) => sum + plainSizeBytes(command), 0),
-    snapshotBytes: 0,
-    fullSinceMs: null,
     taking: undefined,
     lastLsn: 0,
     replayed,

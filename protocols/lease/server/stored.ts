@@ -1,4 +1,5 @@
 import {
+  clusterVersionIn,
   mayPack,
   packTransaction,
   storeOfImage,
@@ -25,7 +26,7 @@ export type ServerSnapshot = {
 
 export function loggedForm(store: Store, entry: StoreEntry): LoggedEntry {
   if (entry.kind !== 'txn' || !mayPack(store)) return entry;
-  const packed = packTransaction(entry);
+  const packed = packTransaction(entry, clusterVersionIn(store));
   return packed === undefined ? entry : { ...packed, requestId: entry.requestId };
 }
 

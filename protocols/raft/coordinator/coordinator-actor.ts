@@ -1,5 +1,5 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
-import { CLUSTER_VERSION_KEY, clusterVersionOf, type KeyValue } from '../../coordinator/index.js';
+import { CLUSTER_VERSION_KEY, clusterVersionOf, USAGE_VERSION, type KeyValue } from '../../coordinator/index.js';
 import {
   applyNotice,
   applySummary,
@@ -158,7 +158,6 @@ function onRaftStatus(turn: CoordinatorTurn, message: CoordinatorMessageOf<'raft
 function onRaftApplied(turn: CoordinatorTurn, event: CoordinatorMessageOf<'raft-applied'>): void {
   const { context, state } = turn;
   const { index, notices } = event;
-  state.isFull = event.isFull === true;
   for (const plain of notices) {
     const notice = plain as StoreNotice;
     applyNotice(context, state, notice);
@@ -189,6 +188,7 @@ function onRaftRestored(turn: CoordinatorTurn, message: CoordinatorMessageOf<'ra
 function learnVersion(state: CoordinatorState, stored: KeyValue | undefined): void {
   const version = clusterVersionOf(stored?.value ?? null);
   if (version >= CHECKPOINTS_SINCE_VERSION) state.mayNote = true;
+  if (version >= USAGE_VERSION) state.reportsUsage = true;
 }
 
 function onProposed(turn: CoordinatorTurn, message: CoordinatorMessageOf<'proposed'>): void {
@@ -198,7 +198,7 @@ function onProposed(turn: CoordinatorTurn, message: CoordinatorMessageOf<'propos
     case 'txn':
     case 'lease-grant':
     case 'lease-revoke':
-      return answerClient(turn, continuation.replyTo, answerOf(continuation.requestId, outcome, turn.state.isFull));
+      return answerClient(turn, continuation.replyTo, answerOf(continuation.requestId, outcome, turn.state));
     case 'campaign':
       return afterElect(turn, continuation.election, continuation.client, outcome);
     case 'resign':
@@ -219,7 +219,13 @@ function onReadDone(turn: CoordinatorTurn, message: CoordinatorMessageOf<'read-d
     case 'read': {
       if (found.kind !== 'read') return;
       const { revision, results } = found;
-      return answerClient(turn, continuation.replyTo, { type: 'read-done', revision, results });
+      const { usage, reportsUsage } = turn.state;
+      return answerClient(turn, continuation.replyTo, {
+        type: 'read-done',
+        revision,
+        results,
+        ...(reportsUsage && { usage }),
+      });
     }
     case 'watch': {
       if (found.kind !== 'revision') return;

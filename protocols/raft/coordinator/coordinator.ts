@@ -45,7 +45,11 @@ const NEAR_MS = 20;
 
 function memberActors({ members }: CoordinatorCluster, options: Plain): readonly ActorSpec[] {
   const { checkpointEveryMs = CHECKPOINT_EVERY_MS, ...raft } = (options ?? {}) as Options;
-  const machine = replicatedStore({ summarized: [ELECTION_PREFIX, CLUSTER_VERSION_KEY], packs: true });
+  const machine = replicatedStore({
+    summarized: [ELECTION_PREFIX, CLUSTER_VERSION_KEY],
+    packs: true,
+    maxStateBytes: raft.maxStateBytes,
+  });
   const member = raftMember(machine, { announceCommit: true, batchWithinMs: NEAR_MS, ...raft, members });
   const { electionTimeoutMs, forwardTimeoutMs } = member.params as RaftParameters;
   const parameters: CoordinatorParameters = {

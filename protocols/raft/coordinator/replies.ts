@@ -1,7 +1,7 @@
 import type { ReplyTo } from '../../../runtime/actor/context.js';
 import type { CoordinatorAnswer, CoordinatorError } from '../../coordinator/index.js';
-import type { Outcome } from '../../store/index.js';
-import type { CoordinatorTurn, Continuation } from './state.js';
+import { isExhausted, type Outcome } from '../../store/index.js';
+import type { Continuation, CoordinatorState, CoordinatorTurn } from './state.js';
 
 export function continuationOfResponse({ context }: CoordinatorTurn): Continuation | undefined {
   return (context.answerTag as Continuation | null) ?? undefined;
@@ -21,14 +21,24 @@ export function failClient(
   answerClient(turn, replyTo, { type: 'failed', requestId, error, detail });
 }
 
-/**
- * Converts a command's outcome to the reply for its client. `isFull` means that the store has reached its size limit.
- */
-export function answerOf(requestId: string, outcome: Outcome, isFull = false): CoordinatorAnswer {
+/** Converts a command's outcome to the reply for its client. */
+export function answerOf(
+  requestId: string,
+  outcome: Outcome,
+  { usage, reportsUsage }: CoordinatorState,
+): CoordinatorAnswer {
   switch (outcome.kind) {
     case 'txn-done': {
       const { succeeded, revision, results } = outcome;
-      return { type: 'txn-done', requestId, succeeded, revision, results, ...(isFull ? { isFull } : {}) };
+      return {
+        type: 'txn-done',
+        requestId,
+        succeeded,
+        revision,
+        results,
+        ...(isExhausted(usage) && { isFull: true }),
+        ...(reportsUsage && { usage }),
+      };
     }
     case 'lease-granted':
       return { type: 'lease-granted', requestId, leaseId: outcome.leaseId, ttlMs: outcome.ttlMs };

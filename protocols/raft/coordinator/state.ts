@@ -58,8 +58,8 @@ export interface CoordinatorState extends Lessor {
   alive: readonly NodeId[];
   viewTerm: number;
   readonly memberViewers: Set<Client>;
-  /** Whether the replicated state has reached `maxStateBytes`. */
-  isFull: boolean;
+  /** Whether responses include the store's `usage`. */
+  reportsUsage: boolean;
   /** Whether Raft runs with `sleepsWhenIdle` and leads a group without other members. */
   isSole: boolean;
   /** Whether the clients may stop polling. See `sleep.ts`. */
@@ -85,7 +85,7 @@ export function initialCoordinator(parameters: CoordinatorParameters): Coordinat
     alive: [],
     viewTerm: 0,
     memberViewers: new Set(),
-    isFull: false,
+    reportsUsage: false,
     isSole: false,
     maySleep: false,
     requestsSinceWake: 0,

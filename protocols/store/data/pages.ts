@@ -16,6 +16,7 @@ import {
   type Span,
 } from './sorted-keys.js';
 import type { Page, Store } from '../store.js';
+import { bytesOfEntry } from '../size.js';
 
 /*
  * Most entries of a large store do not change between snapshots. Keeping those entries as objects would burden the
@@ -86,12 +87,14 @@ export function addPage(store: Store, page: Page): void {
   store.pages.set(page.lastKey, page);
   addKey(store.pageEnds, page.lastKey);
   store.pagedCount += page.keyHashes.length;
+  store.entryBytes += page.bytes.length;
 }
 
 /** Replaces decoded entries in the store with the page that holds them in encoded form. */
 export function sealPage(store: Store, page: Page, entries: readonly KeyValue[]): void {
   const keys = entries.map(({ key }) => key);
   for (const key of keys) store.entries.delete(key);
+  for (const entry of entries) store.entryBytes -= bytesOfEntry(entry);
   removeKeys(store.keys, keys);
   addPage(store, page);
 }
@@ -102,6 +105,7 @@ export function openPage(store: Store, page: Page): void {
   removeKey(store.pageEnds, page.lastKey);
   store.pagedCount -= page.keyHashes.length;
   const entries = decodePage(page);
+  store.entryBytes += entries.reduce((sum, entry) => sum + bytesOfEntry(entry), -page.bytes.length);
   const keys = copyString(entries.map(({ key }) => key));
   const size = store.entries.size + keys.length;
   for (const [index, key] of keys.entries()) store.entries.set(key, { ...entries[index]!, key });

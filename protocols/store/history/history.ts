@@ -23,6 +23,9 @@ export function recordChange(store: ChangeHistory, events: readonly WatchEvent[]
 export function commitEvents(store: Store, events: readonly WatchEvent[]): void {
   if (events.length === 0) return;
   store.revision += 1;
+  store.changeBytes.push(store.pendingBytes);
+  store.historyBytes += store.pendingBytes;
+  store.pendingBytes = 0;
   forgetDropped(store, recordChange(store, events));
 }
 
@@ -58,7 +61,9 @@ function dropOldest(store: ChangeHistory, count: number): readonly Change[] {
  * too. It was last visible one revision earlier, and that revision is gone.
  */
 function forgetDropped(store: Store, dropped: readonly Change[]): void {
-  if (dropped.length > 0) forgetVersions(store, [...dropped, ...store.history.slice(0, 1)]);
+  if (dropped.length === 0) return;
+  for (const bytes of store.changeBytes.splice(0, dropped.length)) store.historyBytes -= bytes;
+  forgetVersions(store, [...dropped, ...store.history.slice(0, 1)]);
 }
 
 /** The first revision whose events are retained, or the next revision if the history is empty. */

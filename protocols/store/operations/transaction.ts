@@ -9,6 +9,7 @@ import { validateRevision, readOne, spanOf } from './range.js';
 import { addKey, removeKey } from '../data/sorted-keys.js';
 import type { Store } from '../store.js';
 import { recordCreated, supersede } from '../history/versions.js';
+import { bytesOfEntry } from '../size.js';
 
 type Failure = Extract<Outcome, { kind: 'failed' }>;
 type Put = Extract<Operation, { kind: 'put' }>;
@@ -126,6 +127,7 @@ function putKey(store: Store, put: Put, revision: number, events: WatchEvent[]):
     leaseId,
   };
   store.entries.set(key, entry);
+  countBytes(store, bytesOfEntry(entry), before === undefined ? 0 : bytesOfEntry(before));
   events.push({ kind: 'put', entry });
   return put.previous === true ? { kind: 'put', previous: before ?? null } : PUT_RESULT;
 }
@@ -155,9 +157,15 @@ export function deleteKey(store: Store, key: string, revision: number, events: W
   supersede(store, before, revision);
   store.entries.delete(key);
   removeKey(store.keys, key);
+  countBytes(store, 0, bytesOfEntry(before));
   const { createRevision, version, leaseId } = before;
   events.push({ kind: 'delete', entry: { key, value: null, createRevision, modRevision: revision, version, leaseId } });
   return before;
+}
+
+function countBytes(store: Store, addedBytes: number, removedBytes: number): void {
+  store.entryBytes += addedBytes - removedBytes;
+  store.pendingBytes += addedBytes + removedBytes;
 }
 
 function detach(store: Store, entry: KeyValue): void {

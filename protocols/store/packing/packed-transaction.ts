@@ -1,14 +1,25 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { Compare, NestedTransaction, Operation } from '../../coordinator/index.js';
+import {
+  PACKING_VERSION,
+  RAW_STRINGS_VERSION,
+  type Compare,
+  type NestedTransaction,
+  type Operation,
+} from '../../coordinator/index.js';
 import type { Transaction } from '../command.js';
 import { packedText } from './packed-text.js';
 
 /**
  * A transaction as one string, which the log can replicate and store without inspecting it. The string is a flat JSON
  * list: the comparisons, `then` and `else`, each as a length followed by its items. An item is a code and its
- * arguments. A key is written out the first time and referred to by number afterwards.
+ * arguments. A key is written out the first time and referred to by number afterwards. From cluster version 13, long
+ * string values are in `strings` instead, which saves escaping and copying them.
  */
-export type PackedTransaction = { readonly kind: 'packed-txn'; readonly text: string };
+export type PackedTransaction = {
+  readonly kind: 'packed-txn';
+  readonly text: string;
+  readonly strings?: readonly string[];
+};
 
 type Branches = Pick<Transaction, 'compare' | 'then' | 'else'>;
 
@@ -24,6 +35,9 @@ const DELETE = 4;
 const GET = 5;
 const GET_KEY = 6;
 const NESTED = 7;
+const PUT_STRING = 8;
+
+const LONG_STRING = 256;
 
 /**
  * The maximum length of a packed transaction. Even at three bytes per character, it stays within the log's command size
@@ -35,22 +49,30 @@ const LENGTH_MAX = 320 * 1024;
  * Encodes a transaction as a compact string. Returns undefined if the transaction contains byte arrays or is so long
  * that this would save little.
  */
-export function packTransaction(transaction: Branches): PackedTransaction | undefined {
-  const packer = new Packer();
+export function packTransaction(
+  transaction: Branches,
+  clusterVersion = PACKING_VERSION,
+): PackedTransaction | undefined {
+  const packer = new Packer(clusterVersion >= RAW_STRINGS_VERSION);
   packer.branches(transaction);
   const text = packedText(packer.items, LENGTH_MAX);
-  return text === undefined ? undefined : { kind: 'packed-txn', text };
+  if (text === undefined) return undefined;
+  const { strings } = packer;
+  return strings.length === 0 ? { kind: 'packed-txn', text } : { kind: 'packed-txn', text, strings };
 }
 
 /** Unpacks a transaction. Its `requestId` is empty. */
-export function unpackTransaction({ text }: PackedTransaction): Transaction {
-  const { compare, then, else: otherwise } = new Unpacker(JSON.parse(text) as Plain[]).branches();
+export function unpackTransaction({ text, strings = [] }: PackedTransaction): Transaction {
+  const { compare, then, else: otherwise } = new Unpacker(JSON.parse(text) as Plain[], strings).branches();
   return { kind: 'txn', requestId: '', compare, then, else: otherwise };
 }
 
 class Packer {
   readonly items: Plain[] = [];
+  readonly strings: string[] = [];
   readonly #keys = new Map<string, number>();
+
+  constructor(private readonly separatesStrings: boolean) {}
 
   branches({ compare, then, else: otherwise }: Branches): void {
     this.items.push(compare.length);
@@ -78,7 +100,10 @@ class Packer {
       items.push(NESTED);
       this.branches(operation);
     } else if (operation.kind === 'put' && isBarePut(operation)) {
-      items.push(PUT, this.#key(operation.key), operation.value);
+      const { key, value } = operation;
+      const isLong = this.separatesStrings && typeof value === 'string' && value.length >= LONG_STRING;
+      if (isLong) items.push(PUT_STRING, this.#key(key), this.strings.push(value) - 1);
+      else items.push(PUT, this.#key(key), value);
     } else if (operation.kind === 'delete' && operation.previous === undefined) {
       items.push(DELETE, this.#key(operation.key));
     } else if (operation.kind === 'get' && operation.revision === undefined && operation.keysOnly !== false) {
@@ -101,7 +126,10 @@ class Unpacker {
   readonly #keys: string[] = [];
   #at = 0;
 
-  constructor(private readonly items: readonly Plain[]) {}
+  constructor(
+    private readonly items: readonly Plain[],
+    private readonly strings: readonly string[],
+  ) {}
 
   branches(): NestedTransaction {
     // Preallocate, because pushing to an empty array reserves 17 slots and most of these lists have two or three items.
@@ -133,6 +161,8 @@ class Unpacker {
         return this.branches();
       case PUT:
         return { kind: 'put', key: this.#key(), value: this.#next(), leaseId: '' };
+      case PUT_STRING:
+        return { kind: 'put', key: this.#key(), value: this.strings[this.#next() as number]!, leaseId: '' };
       case DELETE:
         return { kind: 'delete', key: this.#key() };
       case GET:

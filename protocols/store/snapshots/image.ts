@@ -1,5 +1,5 @@
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
-import type { KeyValue } from '../../coordinator/index.js';
+import type { KeyValue, WatchEvent } from '../../coordinator/index.js';
 import type { Outcome } from '../command.js';
 import { entriesWithin } from '../data/entries.js';
 import { firstKeptRevision } from '../history/history.js';
@@ -9,7 +9,8 @@ import { addPage, isWorthAPage, pageOf, pageOfList } from '../data/pages.js';
 import { digestHex, digestPlain, newDigest } from '../../../runtime/schema/plain-value.js';
 import { appendKey } from '../data/sorted-keys.js';
 import { emptyStore, type Change, type PastVersion, type Store } from '../store.js';
-import { indexPast, supersede } from '../history/versions.js';
+import { indexPast, supersede, versionBefore } from '../history/versions.js';
+import { bytesOfEntry } from '../size.js';
 
 /** A store as plain data, for snapshots. Equal stores have equal images. */
 export type StoreImage = {
@@ -84,6 +85,10 @@ export function storeOfImage(image: StoreImage, lists: readonly Uint8Array[] = [
   store.history = [...image.history];
   store.historyEvents = image.history.reduce((sum, change) => sum + change.events.length, 0);
   restorePast(store, image.past);
+  store.changeBytes = store.history.map(({ events }) =>
+    events.reduce((sum, event) => sum + bytesOfEvent(store, event), 0),
+  );
+  store.historyBytes = store.changeBytes.reduce((sum, bytes) => sum + bytes, 0);
   for (const { client, forgotten, results } of image.clients) {
     const known = new Map(results.map(({ requestId, outcome }) => [requestId, outcome]));
     store.requests.clients.set(client, { forgotten, results: known });
@@ -103,8 +108,14 @@ function restoreEntries(store: Store, items: readonly (KeyValue | PackedEntry)[]
   }
   for (const entry of entries) {
     store.entries.set(entry.key, entry);
+    store.entryBytes += bytesOfEntry(entry);
     appendKey(store.keys, entry.key);
   }
+}
+
+function bytesOfEvent(store: Store, event: WatchEvent): number {
+  const before = versionBefore(store, event);
+  return (event.kind === 'put' ? bytesOfEntry(event.entry) : 0) + (before ? bytesOfEntry(before) : 0);
 }
 
 /**
