@@ -6,6 +6,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { nowMs } from './clock.js';
 import { openDurable, STEPS_PER_RUN, type RunFunction } from './durable-libraries.js';
 import { importLibrary, type Input, type Queue, type Role } from './libraries.js';
+import { randomUUID } from 'node:crypto';
+import { orderItems } from '../order-items.js';
 
 const UNTIMED: Input = { submittedMs: 0 };
 
@@ -42,13 +44,18 @@ const commands = {
   },
 
   /** Submits `count` tasks, `perCall` in each call, with `inFlight` concurrent calls. */
-  async submit({ count, perCall, inFlight }: Load): Promise<void> {
+  async submit({ count, perCall, inFlight, inputBytes, style }: Load): Promise<void> {
+    const input = inputBytes === undefined ? UNTIMED : { ...UNTIMED, items: orderItems(inputBytes) };
+    const submitOne = (): Promise<unknown> =>
+      style === 'awaited'
+        ? queue.call!(input)
+        : queue.submit(input, style === 'keyed' ? { key: randomUUID() } : undefined);
     let left = count;
     const submitWhileAnyLeft = async (): Promise<void> => {
       while (left > 0) {
         const size = Math.min(left, perCall);
         left -= size;
-        await (perCall === 1 ? queue.submit(UNTIMED) : queue.submitMany(Array<Input>(size).fill(UNTIMED)));
+        await (perCall === 1 ? submitOne() : queue.submitMany(Array<Input>(size).fill(input)));
       }
     };
     await Promise.all(Array.from({ length: inFlight }, submitWhileAnyLeft));
@@ -92,6 +99,9 @@ const commands = {
 export interface Load {
   readonly count: number;
   readonly perCall: number;
+  readonly inputBytes?: number;
+  /** `keyed`: each task has a random dedupe key. `awaited`: each caller waits for the result. */
+  readonly style?: 'keyed' | 'awaited';
   readonly inFlight: number;
 }
 

@@ -4,11 +4,11 @@ import { parseArgs } from 'node:util';
 import { wholeNumbers } from '../flags.js';
 import { watchStealTime } from '../steal-time.js';
 import type { Role } from './libraries.js';
-import { measureRound, measureSteps, measureSustained, type Figures } from './measure.js';
+import { measurePayloads, measureRound, measureSteps, measureSustained, type Figures } from './measure.js';
 import { Place } from './place.js';
 import { plotResults } from './plot.js';
 import { formatResults } from './results.js';
-import { SYSTEMS, type System } from './systems.js';
+import { otherBuild, SYSTEMS, type System } from './systems.js';
 
 const STEPS_FOR_MS = 3500;
 const IDS = SYSTEMS.map(({ id }) => id);
@@ -20,6 +20,7 @@ const HELP = `Compares Orrery with BullMQ, graphile-worker and DBOS. bench/peers
   --sustain N    seconds of sustained load; 0 skips that measurement (120)
   --only ID,...  some of ${IDS.join(', ')}
   --durable      only the systems that run durable functions
+  --against DIR  also measure one node of this built clone of Orrery
   --json FILE    write the figures of every round
   --svg FILE     write a plot of the medians`;
 
@@ -30,6 +31,7 @@ const { values } = parseArgs({
     sustain: { type: 'string', default: '120' },
     only: { type: 'string', default: IDS.join() },
     durable: { type: 'boolean', default: false },
+    against: { type: 'string' },
     json: { type: 'string' },
     svg: { type: 'string' },
     help: { type: 'boolean', short: 'h', default: false },
@@ -75,7 +77,8 @@ async function main(): Promise<void> {
   const [rounds = 0] = wholeNumbers('rounds', values.rounds, 1, 99);
   const [tasks = 0] = wholeNumbers('tasks', values.tasks, 1, 100_000);
   const [sustainSeconds = 0] = wholeNumbers('sustain', values.sustain, 0, 3600);
-  const results = chosenSystems().map((system) => ({ ...system, rounds: [] as Figures[] }));
+  const other = values.against === undefined ? [] : [otherBuild(values.against)];
+  const results = [...chosenSystems(), ...other].map((system) => ({ ...system, rounds: [] as Figures[] }));
   const stealSinceStart = watchStealTime();
   const machine = { processor: cpus()[0]?.model, cores: cpus().length, node: process.version };
   // Saving after every measurement keeps the results of an interrupted benchmark.
@@ -89,7 +92,10 @@ async function main(): Promise<void> {
     for (const result of results) {
       const figuresOf = (place: Place, roles: readonly Role[]): Promise<Figures> =>
         result.isDurable ? measureSteps(place, roles, STEPS_FOR_MS) : measureRound(place, roles, tasks);
-      result.rounds.push(await measure(result, `round ${round}`, figuresOf));
+      const payloads =
+        !result.isDurable &&
+        (await measure(result, `round ${round}`, (...started) => measurePayloads(...started, tasks)));
+      result.rounds.push({ ...payloads, ...(await measure(result, `round ${round}`, figuresOf)) });
       save();
     }
   }

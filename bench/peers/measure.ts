@@ -4,14 +4,22 @@ import { nowMs } from './clock.js';
 import type { Role } from './libraries.js';
 import type { Application, Place } from './place.js';
 import { shareOf } from './systems.js';
+import type { Load } from './application-process.js';
 
 export const FIGURES = {
-  single: 'tasks/s, submitted singly',
-  bulk: 'tasks/s, submitted 1,000 per call',
-  singleCpuUs: 'CPU µs per task, submitted singly',
+  small: 'tasks/s, 1 kB',
+  keyed: 'tasks/s, 1 kB with a dedupe key',
+  awaited: 'tasks/s, 1 kB, awaiting the result',
+  large: 'tasks/s, 50 kB',
+  smallCpuUs: 'CPU µs per task, 1 kB',
+  largeCpuUs: 'CPU µs per task, 50 kB',
+  single: 'tasks/s, empty',
+  bulk: 'tasks/s, empty, 1,000 per call',
+  singleCpuUs: 'CPU µs per task, empty',
   medianMs: 'ms from submit to start, median',
   p99Ms: 'ms from submit to start, p99',
   sustained: 'tasks/s under sustained load',
+  p99BeforeLoadMs: 'ms from submit to start before full load, p99',
   p99AfterLoadMs: 'ms from submit to start after full load, p99',
   importMs: 'ms to import the library',
   firstTaskMs: 'ms from the import to the first task',
@@ -23,8 +31,13 @@ export const FIGURES = {
 export type Figure = keyof typeof FIGURES;
 export type Figures = Partial<Record<Figure, number>>;
 
+type Mode = Omit<Load, 'count'>;
+
 const SINGLY = { perCall: 1, inFlight: 200 };
 const IN_BULK = { perCall: 1000, inFlight: 1 };
+const SMALL = { ...SINGLY, inputBytes: 1_000 };
+const LARGE = { perCall: 1, inFlight: 50, inputBytes: 50_000 };
+const LARGE_SHARE = 1 / 5;
 const RUNS_IN_FLIGHT = 100;
 const STEADY_PER_SECOND = 300;
 /** A latency figure takes this share of a throughput figure's tasks. For 20,000 tasks it takes 3.3 s. */
@@ -37,15 +50,29 @@ export async function measureRound(place: Place, roles: readonly Role[], tasks: 
   for (const mode of [IN_BULK, SINGLY]) await driver.tasksPerSecond(Math.ceil(tasks / 4), mode);
   await driver.latenciesMs(Math.ceil(3 * tasks * STEADY_SHARE));
   const latenciesMs = await driver.latenciesMs(Math.ceil(tasks * STEADY_SHARE));
-  const busyBeforeMs = busyMs();
-  const single = await driver.tasksPerSecond(tasks, SINGLY);
-  const singleCpuUs = (1000 * (busyMs() - busyBeforeMs)) / tasks;
+  const [single, singleCpuUs] = await driver.rateAndCpuUs(tasks, SINGLY);
   const bulk = await driver.tasksPerSecond(tasks, IN_BULK);
   const [medianMs, p99Ms] = [quantile(latenciesMs, 0.5), quantile(latenciesMs, 0.99)];
   return { single, bulk, singleCpuUs, medianMs, p99Ms, ...startUp };
 }
 
-/** Keeps a system under full load for `seconds`, then measures its latency for a twelfth of that time. */
+/** Measures a system that has just started, with inputs that consist of small objects. */
+export async function measurePayloads(place: Place, roles: readonly Role[], tasks: number): Promise<Figures> {
+  const { driver } = await Driver.open(place, roles);
+  const afterWarmUp = async (count: number, mode: Mode): Promise<readonly [number, number]> => {
+    await driver.tasksPerSecond(Math.ceil(count / 4), mode);
+    return driver.rateAndCpuUs(count, mode);
+  };
+  const [large, largeCpuUs] = await afterWarmUp(Math.ceil(tasks * LARGE_SHARE), LARGE);
+  const [small, smallCpuUs] = await afterWarmUp(tasks, SMALL);
+  const [keyed] = await afterWarmUp(tasks, { ...SMALL, style: 'keyed' });
+  const figures = { small, smallCpuUs, keyed, large, largeCpuUs };
+  if (roles[0]?.library === 'graphile-worker') return figures;
+  const [awaited] = await afterWarmUp(tasks, { ...SMALL, style: 'awaited' });
+  return { ...figures, awaited };
+}
+
+/** Keeps a system under full load for `seconds`. Measures its latency before and after, for a twelfth of that time. */
 export async function measureSustained(
   place: Place,
   roles: readonly Role[],
@@ -53,13 +80,18 @@ export async function measureSustained(
   seconds: number,
 ): Promise<Figures> {
   const { driver } = await Driver.open(place, roles);
+  const measureP99Ms = async (): Promise<number> =>
+    quantile(await driver.latenciesMs(Math.ceil((STEADY_PER_SECOND * seconds) / 12)), 0.99);
+  // The first measurement warms up the JIT.
+  await driver.tasksPerSecond(Math.ceil(tasks / 2), SINGLY);
+  await measureP99Ms();
+  const p99BeforeLoadMs = await measureP99Ms();
   const fromMs = nowMs();
   let done = 0;
   // The load comes in bursts, so that a queue that accepts tasks faster than it runs them builds no large backlog.
   for (; nowMs() - fromMs < 1000 * seconds; done += tasks) await driver.tasksPerSecond(tasks, SINGLY);
   const sustained = (1000 * done) / (nowMs() - fromMs);
-  const latenciesMs = await driver.latenciesMs(Math.ceil((STEADY_PER_SECOND * seconds) / 12));
-  return { sustained, p99AfterLoadMs: quantile(latenciesMs, 0.99) };
+  return { sustained, p99BeforeLoadMs, p99AfterLoadMs: await measureP99Ms() };
 }
 
 /** Measures durable functions. The warm-up and the throughput figure take `forMs` each, and the latency a third of it. */
@@ -104,11 +136,17 @@ class Driver {
   }
 
   /** The rate from the first submission until the last task has started. */
-  async tasksPerSecond(tasks: number, { perCall, inFlight }: typeof SINGLY): Promise<number> {
-    const each = Math.ceil(inFlight / this.producers.length);
+  async tasksPerSecond(tasks: number, mode: Mode): Promise<number> {
+    const each = Math.ceil(mode.inFlight / this.producers.length);
     const fromMs = nowMs();
-    const lastMs = await this.#run(tasks, (producer, count) => producer('submit', { count, perCall, inFlight: each }));
+    const lastMs = await this.#run(tasks, (producer, count) => producer('submit', { ...mode, count, inFlight: each }));
     return (1000 * tasks) / (lastMs - fromMs);
+  }
+
+  async rateAndCpuUs(tasks: number, mode: Mode): Promise<readonly [perSecond: number, cpuUs: number]> {
+    const busyBeforeMs = busyMs();
+    const perSecond = await this.tasksPerSecond(tasks, mode);
+    return [perSecond, (1000 * (busyMs() - busyBeforeMs)) / tasks];
   }
 
   async latenciesMs(tasks: number): Promise<readonly number[]> {

@@ -4,6 +4,8 @@ import { formatValue, medianOf, type Result } from './results.js';
 
 /** The panels, in rows of two. */
 const PANELS: readonly (readonly [Figure, Figure])[] = [
+  ['small', 'large'],
+  ['keyed', 'awaited'],
   ['single', 'bulk'],
   ['medianMs', 'p99AfterLoadMs'],
   ['importMs', 'firstTaskMs'],

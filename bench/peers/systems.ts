@@ -4,6 +4,7 @@ import { findPostgresql } from '../../service/guards/servers.fixture.js';
 import { requirePeer, type Role } from './libraries.js';
 import type { Place } from './place.js';
 import { startOrreryServer, startPostgresql, startRedis, writeCluster } from './servers.js';
+import { pathToFileURL } from 'node:url';
 
 /** A task queue in one topology. */
 export interface System {
@@ -36,7 +37,7 @@ export const SYSTEMS: readonly System[] = [
   {
     id: 'orrery',
     title: 'Orrery, one node',
-    peers: ['bullmq', 'graphile'],
+    peers: ['bullmq', 'graphile', 'other-build'],
     isSustained: true,
     start: startEmbedded,
   },
@@ -105,6 +106,13 @@ export const SYSTEMS: readonly System[] = [
     },
   },
 ];
+
+/** One node of another built clone, such as the last release. */
+export function otherBuild(clone: string): System {
+  const module = pathToFileURL(join(clone, 'dist/service/tasks/index.js')).href;
+  const start: System['start'] = async (place) => (await startEmbedded(place)).map((role) => ({ ...role, module }));
+  return { id: 'other-build', title: 'Orrery, other build', peers: [], start };
+}
 
 async function startEmbedded({ folder }: Place): Promise<readonly Role[]> {
   return [{ library: 'orrery', settings: { folder: join(folder, 'data') }, slots: SLOTS }];
