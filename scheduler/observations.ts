@@ -113,7 +113,11 @@ export type SchedulerObservation =
   /** The store has more than `recordsMax` records, so this node's auditor drops its cache and tries again later. */
   | { readonly type: 'audit-paused'; readonly recordsMax: number }
   /** Retention is about to delete finished runs, and waits for the message `archive-ready`. */
-  | { readonly type: 'retention-waits' }
+  | {
+      readonly type: 'retention-waits';
+      /** If set, the runs ended at or before this revision. */
+      readonly revision?: number;
+    }
   | { readonly type: 'record-damaged'; readonly key: string };
 
 type AttemptId = { readonly executionId: string; readonly attempt: number };
@@ -334,6 +338,7 @@ export const observed = Object.freeze({
   versionReached: (version: number) => observation({ type: 'version-reached', version }),
   versionWaits: (version: number, nodes: string) => observation({ type: 'version-waits', version, nodes }),
   auditPaused: (recordsMax: number) => observation({ type: 'audit-paused', recordsMax }),
-  retentionWaits: () => observation({ type: 'retention-waits' }),
+  retentionWaits: (revision?: number) =>
+    observation({ type: 'retention-waits', ...(revision !== undefined && { revision }) }),
   recordDamaged: (key: string) => observation({ type: 'record-damaged', key }),
 });

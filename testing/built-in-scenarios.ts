@@ -51,6 +51,7 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
   'scheduler-features': { module: 'scheduler/features', export: 'schedulerFeaturesScenario' },
   'scheduler-clients': { module: 'scheduler/clients', export: 'schedulerClientsScenario' },
   'scheduler-dataflow': { module: 'scheduler/dataflow', export: 'schedulerDataflowScenario' },
+  'scheduler-capacity': { module: 'scheduler/retention', export: 'schedulerCapacityScenario' },
   'scheduler-retention': { module: 'scheduler/retention', export: 'schedulerRetentionScenario' },
   'scheduler-leases': { module: 'scheduler/leases', export: 'schedulerLeasesScenario' },
   'scheduler-clocks': { module: 'scheduler/clocks', export: 'schedulerClocksScenario' },

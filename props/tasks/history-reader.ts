@@ -2,6 +2,7 @@ import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
 import {
   DEFAULT_STORE_OPTIONS,
   newStoreClient,
+  readStore,
   storeTimers,
   type StoreClient,
 } from '../../protocols/recipes/client/client.js';
@@ -12,14 +13,23 @@ import type { Context } from '../../runtime/actor/context.js';
 import type { Observation } from '../../runtime/actor/observation.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema/schema.js';
 import { executionType, type Execution } from '../../scheduler/index.js';
-import { decodeExecution, KEYS } from '../../scheduler/store/index.js';
+import {
+  attachInput,
+  decodeExecution,
+  detachedBytesOf,
+  doneKey,
+  inputAmong,
+  KEYS,
+  readInput,
+} from '../../scheduler/store/index.js';
 import type { ExecutionEnded } from './observations.js';
+import { expandedRun } from '../../scheduler/model/index.js';
 
 const own = messages('history-reader', { 'tell-end': { execution: executionType } });
 const understood = combineMessages('history-reader', own, storeTimers, coordinatorAnswers);
 type ReaderMessage = MessageOf<typeof understood>;
 type ReaderContext = Context<ReaderMessage>;
-type ReaderState = { readonly store: StoreClient };
+type ReaderState = { readonly store: StoreClient<Execution> };
 type HistoryReader = Actor<ReaderState, ReaderMessage, null>;
 
 /**
@@ -47,11 +57,19 @@ export function historyReaderOf(describe: (execution: Execution) => Observation)
 
 export const historyReader: HistoryReader = historyReaderOf(endOf);
 
-function onStore(context: ReaderContext, _state: ReaderState, event: StoreEvent): void {
-  if (event.kind !== 'changed') return;
-  for (const { key, after } of event.changes) {
+function onStore(context: ReaderContext, { store }: ReaderState, event: StoreEvent<Execution>): void {
+  const report = (execution: Execution): void => {
+    if (detachedBytesOf(execution) > 0) readStore(context, store, [readInput(execution.executionId)], execution);
+    else context.setTimer(doneKey(execution.executionId), EFFECTS_ARRIVE_MS, { type: 'tell-end', execution });
+  };
+  if (event.kind === 'settled') {
+    const { settled } = event;
+    const run = settled.continuation;
+    return report(settled.kind === 'failed' ? run : expandedRun(attachInput(run, inputAmong(settled.results))));
+  }
+  for (const { after } of event.changes) {
     const execution = after && decodeExecution(after)?.value;
-    if (execution !== undefined) context.setTimer(key, EFFECTS_ARRIVE_MS, { type: 'tell-end', execution });
+    if (execution !== undefined) report(execution);
   }
 }
 

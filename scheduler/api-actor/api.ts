@@ -37,6 +37,15 @@ import { runCreator } from './submit/create.js';
 import { forgetOutboxRows, listOutboxRows, outboxSettled } from './submit/outbox.js';
 import { EMPTY_INBOX, EMPTY_JOURNAL, inboxListed, journalListed, listInbox, listJournal } from './durable/reads.js';
 import { NO_RUN_TO_SIGNAL, signalRun, signalSettled } from './durable/signals.js';
+import {
+  admitWaiting,
+  checkSpace,
+  refusalSettled,
+  SPACE_MIRROR,
+  spaceRequestChanged,
+  spaceSettled,
+} from './submit/capacity.js';
+import { inputsSettled } from './lists/listed-inputs.js';
 
 /**
  * The API actor, which runs on every node at the address `scheduler` and handles all client requests. It responds only
@@ -52,6 +61,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     version: { seen: 0, sinceMs: 0 },
     slotLines: new Map(),
     duplicates: new Map(),
+    intake: { waiting: [], inFlight: { bytes: 0 }, isMakingRoom: false },
     admissions: new Map(),
     orderLines: new Map(),
     debounceLines: new Map(),
@@ -85,6 +95,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     quotas: unlessIdIsOverlong(listQuotas, () => ({ type: 'quotas', quotas: [] })),
     workers: listWorkers,
     'ask-for-slots': askForSlots,
+    'check-space': checkSpace,
     'read-back': readBack,
     'slots-reserved'(context, state, answer) {
       slotsAnswered(context, state, answer, runCreator(context, state));
@@ -131,8 +142,9 @@ function onceTimeIsKnown<Request>(handle: Handler<Request>): Handler<Request> {
 }
 
 function onStore(context: ApiContext, state: ApiState, event: StoreEvent<ApiContinuation>): void {
-  if (event.kind !== 'settled') return noteVersion(context, state);
-  if (state.options.assigns || !scheduleReadBack(context, event.settled)) resume(context, state, event.settled);
+  if (event.kind === 'changed') (event.mirror === SPACE_MIRROR ? spaceRequestChanged : noteVersion)(context, state);
+  else if (state.options.assigns || !scheduleReadBack(context, event.settled)) resume(context, state, event.settled);
+  admitWaiting(context, state);
 }
 
 type Kind = ApiContinuation['kind'];
@@ -155,6 +167,9 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   cancel: unlessFailed(runSettled),
   cancelled: unlessFailed(runSettled),
   list: listingSettled,
+  'listed-inputs': unlessFailed(inputsSettled),
+  space: spaceSettled,
+  refusal: refusalSettled,
   register: unlessFailed(registerSettled),
   change: unlessFailed(changeSettled),
   'change-read': unlessFailed(changeSettled),

@@ -4,7 +4,7 @@ import type { Execution } from '../model/execution/records.js';
 import type { Caller, Submitter } from '../requests/responses.js';
 import type { KnownSchedule, RequestOf, ScheduleChange, SchedulerAnswer } from '../requests/messages.js';
 import type { Reading } from '../store/pages.js';
-import type { PartialList } from './lists/partial-list.js';
+import type { Listed, PartialList } from './lists/partial-list.js';
 import type { Moved } from './lists/moved.js';
 import type { Quota } from '../model/namespaces/quota.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
@@ -68,6 +68,18 @@ export type ListingContinuation = Caller & {
    */
   readonly passed: number | 'reads-index' | 'has-index';
 };
+
+/** A finished list that waits for the detached inputs of the runs in `ids`. */
+export type ListedInputsContinuation = Caller & {
+  readonly kind: 'listed-inputs';
+  readonly list: Listed;
+  readonly ids: readonly string[];
+};
+
+/** `request` asks retention to make room in a full store, and `check` finds out whether there is room. */
+export type SpaceContinuation = { readonly kind: 'space'; readonly step: 'request' | 'check' };
+
+export type RefusalContinuation = { readonly kind: 'refusal'; readonly submission: CreateContinuation };
 
 export type Change = RequestOf<'change-task'>;
 
@@ -185,6 +197,8 @@ export type CreateContinuation = Submitter & {
   readonly inOrder?: { readonly fromMs: number; readonly isAlone: boolean; readonly further?: FurtherWrites };
   /** Set if the other submissions with the same debounce key wait for this write. */
   readonly isDebounced?: true;
+  /** Set for a retry, and for a schedule's task that is run once on request. */
+  readonly isManual?: true;
   /** Set if the namespace's quota had no room for the run. */
   readonly refusal?: string;
   /** Identifies the dispatcher that reserved a worker slot for this run. Null if no slot was reserved. */
@@ -203,6 +217,9 @@ export type ApiContinuation =
   | RegisterContinuation
   | ExecutionContinuation
   | ListingContinuation
+  | ListedInputsContinuation
+  | SpaceContinuation
+  | RefusalContinuation
   | SchedulesContinuation
   | ResultsContinuation
   | TicksContinuation

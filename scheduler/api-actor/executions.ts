@@ -14,6 +14,8 @@ import { askToRetry, respond } from '../requests/responses.js';
 import type { RequestOf } from '../requests/messages.js';
 import type { ExecutionContinuation } from './continuations.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
+import { attachInput, inputAmong, readInput } from '../store/inputs.js';
+import { expandedRun } from '../model/values/opaque.js';
 
 export const NO_SUCH_RUN = 'there is no such execution';
 
@@ -32,11 +34,13 @@ function readRun(context: ApiContext, state: ApiState, request: ExecutionContinu
     reads.push(readProgress(request.executionId));
     if (isOrderQueue(at)) reads.push({ kind: 'get', key: orderLockOf(queueOf(at)) });
   }
+  if (request.kind === 'show') reads.unshift(readInput(request.executionId));
   readStore(context, state.store, reads, request);
 }
 
 export function runSettled(context: ApiContext, state: ApiState, settled: Completed<ExecutionContinuation>): void {
-  const { kind, continuation: request, results } = settled;
+  const { kind, continuation: request } = settled;
+  const results = request.kind === 'show' ? settled.results.slice(1) : settled.results;
   const { executionId, triesLeft } = request;
   const again: ExecutionContinuation = { ...request, triesLeft: triesLeft - 1 };
   if (request.kind === 'cancelled') {
@@ -55,7 +59,8 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
   const keepsMoving = found.execution === undefined && found.movedTo !== undefined;
   if (keepsMoving) return askToRetry(context, request);
   const [, , , progress, lock] = results.map(foundIn);
-  const execution = found.execution && withProgress(found.execution, progressIn(progress));
+  const run = found.execution && expandedRun(attachInput(found.execution, inputAmong(settled.results)));
+  const execution = run && withProgress(run, progressIn(progress));
   const waitsFor = found.placed && typeof lock?.value === 'string' && { waitsFor: lock.value };
   respond(context, request, { type: 'shown', execution: execution ?? null, ...waitsFor });
 }

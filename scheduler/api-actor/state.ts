@@ -10,7 +10,7 @@ import { schedulerRequests } from '../requests/messages.js';
 import type { CreateContinuation, ApiContinuation } from './continuations.js';
 import { batchRequests } from '../requests/batch.js';
 
-const apiTimers = messages('scheduler', { 'ask-for-slots': {}, 'read-back': { written: t.plain } });
+const apiTimers = messages('scheduler', { 'ask-for-slots': {}, 'check-space': {}, 'read-back': { written: t.plain } });
 
 export const apiMessages = combineMessages(
   'scheduler',
@@ -49,6 +49,14 @@ export interface OrderLine {
   nextMs: number;
 }
 
+/** The submissions that wait for room in the store. See `submit/capacity.ts`. */
+interface Intake {
+  readonly waiting: CreateContinuation[];
+  /** The size of the submissions that were admitted and have no response yet. */
+  readonly inFlight: { bytes: number };
+  isMakingRoom: boolean;
+}
+
 export interface ApiState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient<ApiContinuation>;
@@ -58,6 +66,7 @@ export interface ApiState extends KnowsTime {
   readonly version: { seen: number; sinceMs: number };
   /** The submissions that are waiting for the dispatcher to reserve a worker slot, by priority. */
   readonly slotLines: Map<number, SlotLine<CreateContinuation>>;
+  readonly intake: Intake;
   /** The submissions that are waiting for a quota check, by namespace. */
   readonly admissions: Map<string, AdmissionQueue>;
   /** The submissions with an order key, by queue. */

@@ -11,7 +11,7 @@ export function clusterTimeUsers(assigns: boolean): readonly string[] {
     'worker',
     'scheduler',
     'auditor',
-    ...(assigns ? ['dispatcher', 'runner', 'sessions', 'conductor'] : []),
+    ...(assigns ? ['dispatcher', 'runner', 'sessions', 'conductor', 'retention'] : []),
   ];
 }
 

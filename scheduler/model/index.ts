@@ -111,9 +111,22 @@ export {
 } from './task.js';
 export { waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
+export {
+  bytesOfValue,
+  expandedResult,
+  expandedRun,
+  expandedValue,
+  formOf,
+  opaqueValue,
+  ownTypesOf,
+  parsedText,
+  withInput,
+  type Measure,
+} from './values/opaque.js';
 export { functionCall } from './values/input-types.js';
 export { findNotKept, whyNotKept } from './values/not-kept.js';
 export {
+  hasBytes,
   jsonLength,
   namesOnlyBuffers,
   storedValue,

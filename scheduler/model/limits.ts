@@ -13,6 +13,10 @@ export const LIMITS = Object.freeze({
   commandLength: 16_384,
   /** The size of a task's input, at two bytes per character. It leaves room in the record for history and result. */
   inputBytes: 900_000,
+  /** The size of a function's result, a durable step's result and a signal. They are measured like an input. */
+  valueBytes: 900_000,
+  /** The JSON length of a result or a signal on gossip, and below cluster version 13. */
+  shortValueLength: 65_536,
   stepsPerWorkflow: 100,
   /** The nesting depth of workflows, including the outermost one. */
   workflowDepth: 4,

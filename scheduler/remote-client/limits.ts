@@ -10,8 +10,7 @@ export const SESSION_LIMITS = Object.freeze({
   nameLength: 48,
   /** The total length of a worker's labels, queues and task types. */
   offerLength: 65_536,
-  /** The JSON length of a result and of a progress value. They match the limits of the executors. */
-  resultLength: 65_536,
+  /** The JSON length of a progress value. It matches the limit of the executors. */
   progressLength: 4_096,
   /** How many reports of a session may wait for the store, in addition to one per slot. */
   reportsWaiting: 64,

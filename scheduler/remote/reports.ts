@@ -12,8 +12,9 @@ import type { AssignedAttempt, RunnerContext } from '../worker/assigned/state.js
 import { findAttempt } from '../worker/attempt/state.js';
 import { sessionContext } from './session-context.js';
 import { refuse, respond, type Session, type SessionsContext } from './state.js';
-
-const TOO_LARGE = `the result has more than ${SESSION_LIMITS.resultLength} characters of JSON, or more than ${LIMITS.storedDepth} levels`;
+import { VERSION_13 } from '../model/cluster-versions.js';
+import { hasReached } from '../upgrade/cluster-version.js';
+import { bytesOfValue, formOf, opaqueValue } from '../model/values/opaque.js';
 
 /** Passes a worker's progress and results to its attempts. Results for other attempts are ignored. */
 export function report(
@@ -42,7 +43,8 @@ export function report(
     holds.delete(token);
     const attempt = runner.attempts.get(executionId);
     if (attempt?.token !== token) continue;
-    if (attempt.phase === 'running') finishAttempt(worker, runner, attempt, attemptResultOf(result));
+    if (attempt.phase === 'running')
+      finishAttempt(worker, runner, attempt, attemptResultOf(result, hasReached(runner.store, VERSION_13)));
     if (attempt.phase !== 'reporting') continue;
     attempts.push(attempt);
     session.stored.set(token, null);
@@ -78,7 +80,7 @@ function takeProgress(context: RunnerContext, session: Session, progress: Remote
 }
 
 /** A worker in another language may not enforce the limits that the executors do. */
-function attemptResultOf(result: RemoteResult): AttemptResult {
+function attemptResultOf(result: RemoteResult, keepsLargeValues: boolean): AttemptResult {
   const {
     executionId: _id,
     fencingToken: _token,
@@ -100,11 +102,16 @@ function attemptResultOf(result: RemoteResult): AttemptResult {
     ...(last?.types !== undefined && { progressTypes: last.types }),
   };
   if (!ok) return { ok, error: 'the worker gave no reason', mayHaveHappened: true, ...common };
-  return {
-    ok,
-    ...common,
-    ...(withinLimit(value, types, SESSION_LIMITS.resultLength) ?? { value: { notKept: TOO_LARGE } }),
-  };
+  const kept = keepsLargeValues ? opaqueResult(value, types) : withinLimit(value, types, LIMITS.shortValueLength);
+  const limit = keepsLargeValues ? `${LIMITS.valueBytes} bytes` : `${LIMITS.shortValueLength} characters of JSON`;
+  const notKept = `the result has more than ${limit}, or more than ${LIMITS.storedDepth} levels`;
+  return { ok, ...common, ...(kept ?? { value: { notKept } }) };
+}
+
+function opaqueResult(value: Plain, types: Plain | undefined): StoredValue | undefined {
+  const result = storedValue(value, formOf(types) === undefined ? types : undefined);
+  const isValid = isStorable(value) && isStorable(types ?? null) && bytesOfValue(result) <= LIMITS.valueBytes;
+  return isValid ? opaqueValue(result) : undefined;
 }
 
 function withinLimit(value: Plain | undefined, types: Plain | undefined, length: number): StoredValue | undefined {

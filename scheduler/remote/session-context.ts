@@ -5,6 +5,7 @@ import type { SchedulerObservation } from '../observations.js';
 import type { RunnerContext } from '../worker/assigned/state.js';
 import { queueStop } from './commands.js';
 import { askTag, cancelSessionTimer, refOf, setSessionTimer, type Session, type SessionsContext } from './state.js';
+import { withExpandedInput } from '../model/values/opaque.js';
 
 /**
  * Returns the context in which the assigned worker's code runs for one session. Work becomes commands for the remote
@@ -34,7 +35,7 @@ export function sessionContext(context: SessionsContext, session: Session, answe
     },
     // The fencing token serves as the work id, because an adopted attempt has no other.
     startWork(_kind, input) {
-      const work = input as WorkInput;
+      const work = withExpandedInput(input as WorkInput);
       session.outbox.commands.push({ kind: 'start', work });
       return work.fencingToken;
     },

@@ -1,12 +1,13 @@
 import { plainEqual } from '../../runtime/schema/plain-value.js';
-import type { Plain, PlainObject } from '../../runtime/schema/data.js';
+import type { PlainObject } from '../../runtime/schema/data.js';
 import { messages, t, type MessageOf } from '../../runtime/schema/schema.js';
-import { submittedExecutionId } from '../model/execution/ids.js';
-import { taskDefinitionType, type TaskDefinition } from '../model/task.js';
+import { executionIdOf, taskDefinitionType, type TaskDefinition } from '../model/task.js';
 import type { SchedulerAnswer, SchedulerRequest } from './messages.js';
+import { withInput, withOpaqueInput } from '../model/values/opaque.js';
+import { storedValue } from '../model/values/value-types.js';
 
 /*
- * A client on the API actor's node can send submissions that differ only in their input, fairness key and order key as
+ * A client on the API actor's node can send submissions that differ only in their input and their keys as
  * one request. The definition is then copied and validated once. Each submission still has its own id and response.
  */
 
@@ -25,6 +26,8 @@ export const batchRequests = messages('batch-request', {
       t.object({
         submissionId: t.string,
         input: t.plain,
+        inputTypes: t.optional(t.plain),
+        dedupeKey: t.optional(t.string),
         fairnessKey: t.optional(t.string),
         orderKey: t.optional(t.string),
       }),
@@ -46,10 +49,9 @@ export type SubmittedMany = {
 export type Submit = Extract<SchedulerRequest, { type: 'submit' }>;
 type FunctionCall = Extract<TaskDefinition['executor'], { kind: 'function' }>;
 
-/** Whether a task calls a function once with plain data, and has neither a dedupe key nor a rollout. */
-export function isPlainCall({ executor, schedule, dedupeKey, rollout }: TaskDefinition): boolean {
-  const isPlain = executor?.kind === 'function' && executor.inputTypes === undefined;
-  return isPlain && schedule?.kind !== 'cron' && dedupeKey === '' && rollout === undefined;
+/** Whether a task calls a function once, and has no rollout. */
+export function isPlainCall({ executor, schedule, rollout }: TaskDefinition): boolean {
+  return executor?.kind === 'function' && schedule?.kind !== 'cron' && rollout === undefined;
 }
 
 export function isBatchable(request: SchedulerRequest): request is Submit {
@@ -61,11 +63,12 @@ export function isBatchable(request: SchedulerRequest): request is Submit {
   );
 }
 
-const OWN_FIELDS: readonly string[] = Object.freeze(['executor', 'fairnessKey', 'orderKey']);
+const OWN_FIELDS: readonly string[] = Object.freeze(['executor', 'dedupeKey', 'fairnessKey', 'orderKey']);
 
 /** Whether two batchable submissions differ only in their id, their input and the values of their keys. */
 export function isOfSameBatch(left: Submit, right: Submit): boolean {
   if (left.keepsSchedule !== right.keepsSchedule || callOf(left).name !== callOf(right).name) return false;
+  if ((left.task.dedupeKey === '') !== (right.task.dedupeKey === '')) return false;
   const [first, second]: readonly PlainObject[] = [left.task, right.task];
   const names = Object.keys(first!);
   const isSame = (name: string): boolean =>
@@ -75,40 +78,51 @@ export function isOfSameBatch(left: Submit, right: Submit): boolean {
 
 export function batchOf(submissions: readonly Submit[]): SubmitMany {
   const { task, keepsSchedule = false } = submissions[0]!;
-  const runs = submissions.map((one) =>
-    withKeysOf(one.task, { submissionId: one.submissionId, input: callOf(one).input }),
-  );
-  return { type: 'submit-many', task: withInput(task, null), keepsSchedule, runs };
+  const runs = submissions.map((one) => {
+    const { submissionId } = one;
+    // The request is copied on its way to the API actor, which costs nothing for an opaque input.
+    const { input, inputTypes } = withOpaqueInput(one.task).executor as FunctionCall;
+    return withKeysOf(
+      one.task,
+      inputTypes === undefined ? { submissionId, input } : { submissionId, input, inputTypes },
+    );
+  });
+  // Each run's own key is validated separately, so the shared definition must not have the first run's.
+  const shared = { ...withInput(task, { value: null }), dedupeKey: task.dedupeKey && 'key' };
+  return { type: 'submit-many', task: shared, keepsSchedule, runs };
 }
 
 /** The submissions that a batch stands for. */
 export function submissionsIn({ task, keepsSchedule, runs }: SubmitMany): readonly Submit[] {
-  const hasKeys = (task.fairnessKey ?? task.orderKey) !== undefined;
-  return runs.map((run) => ({
-    type: 'submit',
-    submissionId: run.submissionId,
-    task: hasKeys ? withKeysOf(run, withInput(task, run.input)) : withInput(task, run.input),
-    keepsSchedule,
-  }));
+  const hasKeys = (task.fairnessKey ?? task.orderKey) !== undefined || task.dedupeKey !== '';
+  return runs.map((run) => {
+    const own = withInput(task, storedValue(run.input, run.inputTypes));
+    return {
+      type: 'submit',
+      submissionId: run.submissionId,
+      task: hasKeys ? withKeysOf(run, own) : own,
+      keepsSchedule,
+    };
+  });
 }
 
 /** The response to a submission that is not in its batch's `others`. */
-export function createdAnswer({ submissionId, task: { id: taskId } }: Submit): SchedulerAnswer {
-  const executionId = submittedExecutionId(taskId, submissionId);
+export function createdAnswer({ submissionId, task }: Submit): SchedulerAnswer {
+  const [taskId, executionId] = [task.id, executionIdOf(task, submissionId)];
   return { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate: false };
 }
 
-type Keys = { fairnessKey?: string; orderKey?: string };
+type Keys = { dedupeKey?: string; fairnessKey?: string; orderKey?: string };
 
-/** Copies the fairness key and the order key, if any, into a new object. */
-function withKeysOf<Target extends object>({ fairnessKey, orderKey }: Keys, target: Target & Keys): Target & Keys {
+/** Copies the keys, if any, into a new object. */
+function withKeysOf<Target extends object>(
+  { dedupeKey = '', fairnessKey, orderKey }: Keys,
+  target: Target & Keys,
+): Target & Keys {
+  if (dedupeKey !== '') target.dedupeKey = dedupeKey;
   if (fairnessKey !== undefined) target.fairnessKey = fairnessKey;
   if (orderKey !== undefined) target.orderKey = orderKey;
   return target;
-}
-
-function withInput(task: TaskDefinition, input: Plain): TaskDefinition {
-  return { ...task, executor: { ...(task.executor as FunctionCall), input } };
 }
 
 function callOf({ task }: Submit): FunctionCall {

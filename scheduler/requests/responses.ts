@@ -6,7 +6,7 @@ import type { SchedulerAnswer } from './messages.js';
 import type { SubmittedMany } from './batch.js';
 
 /** Where to send the response. It is passed along with store requests and forwarded requests. */
-export type Caller = { readonly replyTo: ReplyTo; readonly inBatch?: InBatch };
+export type Caller = { readonly replyTo: ReplyTo; readonly inBatch?: InBatch; readonly load?: Load };
 export type Submitter = Caller & { readonly submissionId: string };
 
 /** A submission's place in a `submit-many` request. All of the request's submissions share one `responses` object. */
@@ -14,6 +14,15 @@ export type InBatch = {
   readonly index: number;
   readonly responses: { missing: number; readonly others: SubmittedMany['others'][number][] };
 };
+
+/** A submission's share of the bytes that are on their way to the store. The response releases it. */
+export type Load = { bytes: number; readonly inFlight: { bytes: number } };
+
+export function releaseLoad({ load }: Caller): void {
+  if (load === undefined) return;
+  load.inFlight.bytes -= load.bytes;
+  load.bytes = 0;
+}
 
 /** The API actor adds this field when it forwards a request to another local actor. */
 export const forwardedFields = { replyTo: t.object({ to: t.string, toIncarnation: t.int, questionId: t.int }) };
@@ -25,7 +34,9 @@ export function callerOf(context: Pick<Context<never>, 'replyTo'>): Caller {
   return { replyTo: context.replyTo() };
 }
 
-export function respond(context: Responder, { replyTo, inBatch }: Caller, answer: SchedulerAnswer): void {
+export function respond(context: Responder, caller: Caller, answer: SchedulerAnswer): void {
+  const { replyTo, inBatch } = caller;
+  releaseLoad(caller);
   if (inBatch === undefined) return context.answer(replyTo, answer);
   const { index, responses } = inBatch;
   if (answer.type !== 'accepted' || answer.isDuplicate) responses.others.push({ index, answer });

@@ -51,12 +51,6 @@ export function startWithin({ held }: AgeSample, mostBytes: number): number {
   return 0;
 }
 
-/** The part of a sample that ended before a time. */
-export function sampleBefore({ stride, held }: AgeSample, beforeMs: number): AgeSample {
-  const earlier = held.filter(({ atMs }) => atMs < beforeMs);
-  return { count: earlier.length * stride, stride, held: earlier, bytes: 0 };
-}
-
 export function shareBefore({ held }: AgeSample, beforeMs: number): number {
   return held.filter(({ atMs }) => atMs < beforeMs).length / Math.max(1, held.length);
 }

@@ -24,7 +24,10 @@ class History extends SingleNode {
       const [page] = (message as { operations?: readonly Operation[] }).operations ?? [];
       if (page?.kind === 'range' && page.prefix === KEYS.doneExecutions) reads.scans++;
       const { then = [] } = message as { then?: readonly Operation[] };
-      if (context.sender.endsWith(RETENTION_ACTOR)) reads.markers += then.filter(({ kind }) => kind === 'put').length;
+      if (context.sender.endsWith(RETENTION_ACTOR))
+        reads.markers += then
+          .flatMap((change) => (change.kind === 'txn' ? change.then : change))
+          .filter(({ kind }) => kind === 'put').length;
       for (const change of then) if (change.kind === 'txn') reads.deletions += change.then.length - 1;
       handle(context);
     });
@@ -52,6 +55,10 @@ class History extends SingleNode {
   requestPrune(minutesLater = 0, leader = 'first'): void {
     const request = { guard: isAbsent(leader), nowMs: NOW_MS + minutesLater * MINUTE_MS, readsIndex: true };
     this.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', includesRollouts: true, ...request } as Message);
+  }
+  answerForArchive(isArchived: boolean): void {
+    const { observation } = this.node.observed.findLast((one) => one.observation.type === 'retention-waits');
+    this.node.tell(`n1/${RETENTION_ACTOR}`, { ...observation, type: 'archive-ready', isArchived });
   }
   /** Counts the deletions of listed runs that have been sent to the store. */
   get runsDeleted(): number {
@@ -130,7 +137,7 @@ it.each(['the archive has read them', 'the archive has not responded for 30 s'])
     history.prune();
     expect(history.ids()).toHaveLength(3);
     if (until.endsWith('30 s')) history.passMs(30_000, 1_000);
-    else history.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'archive-ready' });
+    else history.answerForArchive(true);
     history.passMs(200, 5);
     expect(history.ids()).toEqual(['a=30']);
     expect(history.read(KEYS.pruned)[0]!.value).toEqual({ revision: modRevision, endedMs: NOW_MS - 40 * MINUTE_MS });
@@ -148,7 +155,7 @@ it('runs whose markers would exceed dedupeKeyCount are deleted without one', () 
 describe('with 20,000 expired runs, listed 20 to an entry', () => {
   /** The number of runs that each disk write deletes, if the disk is synced every `syncMs`. */
   function deletedPerWrite(syncMs: number): readonly number[] {
-    const history = new History({ retentionMs: MINUTE_MS });
+    const history = new History({ retentionMs: MINUTE_MS, retentionCount: 20_000 });
     const finishedMs = NOW_MS - 2 * MINUTE_MS;
     for (let entry = 0; entry < 1_000; entry++) {
       const ids = Array.from({ length: 20 }, (_, n) => `a=${entry}.${n}`);

@@ -1,37 +1,78 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import { endedRunsIn } from '../store/ended-runs.js';
-import { doneKey, openKey } from '../store/keys.js';
-import { isAbsent } from '../store/operations.js';
-import { isToBeRemembered } from './remembered-key.js';
+import type { SchedulerOptions } from '../options.js';
+import { endedRunsIn, lineOf, type EndedRun } from '../store/ended-runs.js';
+import { deleteInput, LARGE_BYTES } from '../store/inputs.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
+import { doneKey, openKey } from '../store/keys.js';
+import { isAbsent, isUnchanged, put } from '../store/operations.js';
+import { packExecution } from '../store/packed-execution.js';
+import { opaqueExecutionIn } from '../store/stored-execution.js';
+import { SHRINKABLE_BYTES } from './finished-runs.js';
+import { isRememberedKey, isToBeRemembered, receiptOf, rememberedKey } from './remembered-key.js';
+import type { Removal } from './selection.js';
+import type { Execution } from '../model/execution/records.js';
 
-/**
- * Builds the operation that deletes an entry of the index of finished runs, and the runs that it lists. `leavesRuns` is
- * true if some of them need a dedupe marker. Those runs stay for the scan of `done/`, which writes the markers. Without
- * `needsMarkers`, all runs are deleted.
- */
-export function removalOfListed(
-  entry: KeyValue,
-  needsMarkers: boolean,
-): { readonly removal: Operation; readonly leavesRuns: boolean } {
-  const listed = endedRunsIn(entry);
-  const runs = listed.filter(({ executionId }) => !needsMarkers || !isToBeRemembered(executionId));
-  const keys = runs.map(({ executionId }) => doneKey(executionId));
-  const durableIds = runs.flatMap(({ executionId, isDurable }) => (isDurable ? executionId : []));
-  // The scan may have deleted a listed run already, and a newer run may have taken its id.
-  const compare = keys.map((key): Compare => ({
-    key,
-    target: 'create',
-    operator: '<',
-    operand: entry.modRevision + 1,
-  }));
-  // Such a run may still be open, and must keep its journal.
-  for (const executionId of durableIds) compare.push(isAbsent(openKey(executionId)));
-  const unlist: Operation = { kind: 'delete', key: entry.key };
-  const then = [
-    unlist,
-    ...keys.map((key): Operation => ({ kind: 'delete', key })),
-    ...durableIds.map(deleteJournalAndInbox),
+/** The size of a receipt and its line in the index, at two bytes per character. */
+const RECEIPT_BYTES = 400;
+
+/** Whether a removal replaces this run with a marker or a receipt. The run's record must then be read first. */
+export function isReplaced({ action }: Removal, { executionId, bytes }: EndedRun): boolean {
+  if (action === 'delete') return false;
+  if (action === 'mark') return isToBeRemembered(executionId);
+  return bytes >= (action === 'shrink' ? SHRINKABLE_BYTES : LARGE_BYTES);
+}
+
+/** Deletes what a run stores outside its record. */
+export function deleteAttachments({ executionId, isDurable, hasDetachedInput }: EndedRun): readonly Operation[] {
+  return [
+    ...(isDurable ? [deleteJournalAndInbox(executionId)] : []),
+    ...(hasDetachedInput ? [deleteInput(executionId)] : []),
   ];
-  return { removal: { kind: 'txn', compare, then, else: [unlist] }, leavesRuns: keys.length < listed.length };
+}
+
+/** Builds the operation that carries out a removal. `records` holds the records of the replaced runs, by key. */
+export function operationOf(
+  removal: Removal,
+  records: ReadonlyMap<string, KeyValue>,
+  options: SchedulerOptions,
+): Operation {
+  const { entry, action } = removal;
+  const staysListed = action === 'shrink' || action === 'offload';
+  const stubOf = (run: Execution): Execution =>
+    staysListed ? receiptOf(run, options) : rememberedKey(run, options.dedupeKeyMs);
+  const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
+  for (const run of endedRunsIn(entry)) {
+    const { executionId } = run;
+    const key = doneKey(executionId);
+    // A scan may have deleted a listed run already, and a newer run may have taken its id.
+    if (isReplaced(removal, run)) {
+      const record = records.get(key);
+      if (record === undefined || record.createRevision > entry.createRevision) continue;
+      compare.push(isUnchanged(key, record.modRevision));
+      then.push(...replacementOf(record, run, stubOf));
+      lines.push(lineOf({ executionId, bytes: RECEIPT_BYTES, isDurable: false, hasDetachedInput: false }));
+    } else if (staysListed) lines.push(lineOf(run));
+    else {
+      const attachments = deleteAttachments(run);
+      compare.push({ key, target: 'create', operator: '<', operand: entry.createRevision + 1 });
+      if (attachments.length > 0) compare.push(isAbsent(openKey(executionId)));
+      then.push({ kind: 'delete', key }, ...attachments);
+    }
+  }
+  const unlist: Operation = { kind: 'delete', key: entry.key };
+  if (!staysListed) return { kind: 'txn', compare, then: [unlist, ...then], else: [unlist] };
+  compare.push(isUnchanged(entry.key, entry.modRevision));
+  return { kind: 'txn', compare, then: [put(entry.key, lines.join('')), ...then], else: [] };
+}
+
+/** An unreadable record is kept. */
+function replacementOf(
+  record: KeyValue,
+  listed: EndedRun,
+  stubOf: (run: Execution) => Execution,
+): readonly Operation[] {
+  const run = opaqueExecutionIn(record)?.value;
+  if (run === undefined || isRememberedKey(run)) return [];
+  const stub = stubOf(run);
+  return [put(record.key, packExecution(stub) ?? stub), ...deleteAttachments(listed)];
 }

@@ -26,7 +26,7 @@ export function longestPage(lateMs: number): number {
 }
 
 /** A transaction is full at this many operations, nested ones included. */
-const BATCH_OPERATIONS = 100;
+export const BATCH_OPERATIONS = 100;
 /** The deletion rate that retention keeps up when writes are slow. It is about twice the rate at which runs can finish. */
 const DELETED_PER_MS = 24;
 const BATCHES_MAX = 50;

@@ -2,10 +2,14 @@ import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
 import { dedupedExecutionId, runIdOf, submittedExecutionId, taskIdOf } from '../model/execution/ids.js';
 import type { Execution } from '../model/execution/records.js';
+import type { SchedulerOptions } from '../options.js';
+import { bytesOfValue } from '../model/values/opaque.js';
+import { storedValue, typedResult } from '../model/values/value-types.js';
 
 /**
  * When retention deletes a run's history, it can leave a dedupe marker so that a repeated submission is still
- * recognised. The marker is a run record under the same key, and keeps only the final state.
+ * recognised. The marker is a run record under the same key, and keeps only the final state. A run that is removed within
+ * `retentionLeastMs` always leaves such a record, called its receipt, because its submission may still be resent.
  */
 
 /** Nodes of release 0.1.0 delete a record this long after its run has ended. */
@@ -57,6 +61,29 @@ export function rememberedKey({ executionId, task, state, finishedMs }: Executio
     result: null,
     finishedMs: finishedMs + keepMs - OLD_BUILDS_KEEP_MS,
   };
+}
+
+const RECEIPT_RESULT_BYTES = 256;
+
+/** A caller may not have asked for the result yet, so a receipt keeps a small one and says so if it has lost it. */
+export function receiptOf(run: Execution, options: SchedulerOptions): Execution {
+  const { executionId, result, resultTypes, steps } = run;
+  const isKept = steps === undefined && bytesOfValue(storedValue(result, resultTypes)) <= RECEIPT_RESULT_BYTES;
+  const kept = isKept ? typedResult(result, resultTypes) : { result: { notKept: 'the store needed the space' } };
+  return Object.assign(rememberedKey(run, rememberedForMs(executionId, options)), kept);
+}
+
+/** How long after its end a removed run must still be recognised. */
+function rememberedForMs(executionId: string, { dedupeKeyMs, retentionLeastMs }: SchedulerOptions): number {
+  return isToBeRemembered(executionId) ? Math.max(dedupeKeyMs, retentionLeastMs) : retentionLeastMs;
+}
+
+/** Whether a record stands for a run that ended within `retentionLeastMs`. No limit on markers applies to it. */
+export function isRecentReceipt(record: Execution, options: SchedulerOptions, nowMs: number): boolean {
+  if (!isRememberedKey(record)) return false;
+  const endedMs = forgottenMs(record) - rememberedForMs(record.executionId, options);
+  // A marker that was written under a longer `dedupeKeyMs` seems to have ended days from now.
+  return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + OLD_BUILDS_KEEP_MS / 2;
 }
 
 export function isRememberedKey({ createdMs }: Execution): boolean {

@@ -10,10 +10,9 @@ export const RECORDS = Object.freeze(['executions', 'others'] as const);
 export type Records = (typeof RECORDS)[number];
 
 /**
- * Cutoff times for deletion. `executionsMs` applies to finished runs, and `keysMs` applies to dedupe markers. `keyedMs` applies
- * to listed runs that would leave a marker. An earlier one leaves none, because enough later ones are deleted with it.
+ * Cutoff times for deletion. `executionsMs` applies to finished runs, and `keysMs` applies to dedupe markers.
  */
-type Bounds = { readonly executionsMs: number; readonly keysMs: number; readonly keyedMs: number };
+type Bounds = { readonly executionsMs: number; readonly keysMs: number };
 
 /** One scan through a group of records. */
 export type Round = {
@@ -25,12 +24,10 @@ export type Round = {
   /** When the first of the records that were kept expires (cluster time). */
   expiryMs: number;
   readonly includesRollouts: boolean;
-  /** True if the round reads the index of finished runs, and not the runs themselves. */
-  readonly readsIndex: boolean;
   /** A round asks the node's archive before its first deletion. `none`: there is no archive, or no finished run. */
   archive: 'none' | 'unasked' | 'asked' | 'ready';
   /** The lowest revision among the index entries that are kept. A run that ended before it is not in the index. */
-  listedFromRevision: number;
+  readonly listedFromRevision: number;
   /** When the runs themselves must be read again (cluster time), because the index does not cover some record. */
   scanDueMs: number;
   /** The rollouts that a schedule refers to. All schedules are read before the first rollout. */

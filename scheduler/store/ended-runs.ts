@@ -5,11 +5,13 @@ import { isTerminal } from '../model/execution/execution.js';
 import type { Execution } from '../model/execution/records.js';
 import { endedKey, KEYS } from './keys.js';
 import { put } from './operations.js';
+import { detachedBytesOf } from './inputs.js';
 
 /*
  * From cluster version 12, the transaction that ends a run also lists it in an index that is ordered by end time. Runs
  * that are reported together share one entry, whose key has the latest of their end times. An entry has one line for
  * each run: its size in bytes, a space, and its id. The size of a durable run includes its journal, and ends in `j`.
+ * From version 13, the size of a run with a detached input includes that input, and ends in `i` (after any `j`).
  *
  * Retention reads this index instead of the runs. A reader that must see every finished run should use the entries'
  * revisions as its cursor, because a late report adds an entry below the last key.
@@ -20,6 +22,7 @@ export interface EndedRun {
   readonly executionId: string;
   readonly bytes: number;
   readonly isDurable: boolean;
+  readonly hasDetachedInput: boolean;
 }
 
 /** How a lane merges the transactions that end runs. */
@@ -29,23 +32,35 @@ export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended });
 export function withEndListed(transaction: Transaction, after: Execution): Transaction {
   if (!isTerminal(after.state)) return transaction;
   const { executionId, finishedMs } = after;
-  const entry = put(
-    endedKey(finishedMs, executionId),
-    `${retainedBytesOf(after)}${after.task.durable === true ? 'j' : ''} ${executionId}\n`,
-  );
+  const entry = put(endedKey(finishedMs, executionId), lineOf(endedRunOf(after)));
   return { compare: transaction.compare, then: [...transaction.then, entry], else: transaction.else };
 }
 
+export function endedRunOf(run: Execution): EndedRun {
+  const { executionId, task } = run;
+  return {
+    executionId,
+    bytes: retainedBytesOf(run),
+    isDurable: task.durable === true,
+    hasDetachedInput: detachedBytesOf(run) > 0,
+  };
+}
+
+export function lineOf({ executionId, bytes, isDurable, hasDetachedInput }: EndedRun): string {
+  return `${bytes}${isDurable ? 'j' : ''}${hasDetachedInput ? 'i' : ''} ${executionId}\n`;
+}
+
 export function retainedBytesOf(execution: Execution): number {
-  return plainSizeBytes(execution) + (execution.journalBytes ?? 0);
+  return plainSizeBytes(execution) + (execution.journalBytes ?? 0) + detachedBytesOf(execution);
 }
 
 /** The runs that an index entry lists. Damaged lines are skipped. */
 export function endedRunsIn({ value }: KeyValue): readonly EndedRun[] {
   if (typeof value !== 'string') return [];
-  return [...value.matchAll(/^(\d+)(j?) (.+)$/gm)].map(([, bytes, flag, id]) => ({
+  return [...value.matchAll(/^(\d+)(j?)(i?) (.+)$/gm)].map(([, bytes, journal, input, id]) => ({
     executionId: id!,
     bytes: Number(bytes),
-    isDurable: flag !== '',
+    isDurable: journal !== '',
+    hasDetachedInput: input !== '',
   }));
 }

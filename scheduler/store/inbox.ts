@@ -1,14 +1,15 @@
 import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
-import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
 import { mayHaveHappened } from '../model/execution/attempt-effect.js';
 import { reasonOf } from '../model/execution/execution.js';
 import { decode, type Execution } from '../model/execution/records.js';
 import { hashOf } from '../model/user-key.js';
-import { jsonLength, storedValue } from '../model/values/value-types.js';
+import { storedValue } from '../model/values/value-types.js';
 import { inboxKey, inboxPrefix, inKey, lastPartOf, openKey, wakeKey } from './keys.js';
 import { isAbsent, isPresent, put } from './operations.js';
+import { expandedValue } from '../model/values/opaque.js';
+import { plainSizeBytes } from '../../protocols/store/index.js';
 
 /*
  * A sender writes a message and a wake marker, without reading or changing the run. The conductor then makes the run
@@ -23,6 +24,8 @@ export const CANCEL_MESSAGE = 'cancel';
 /** The name of the marker that asks the conductor to cancel a child. */
 export const CANCEL_CHILD = 'cancel-child';
 const PAGE = 32;
+/** A page ends after the sequence that takes it beyond this size. */
+const PAGE_BYTES = 1024 * 1024;
 
 /** `name` must be unique among the run's messages. */
 export function sendMessage(executionId: string, name: string, message: StoredMessage): readonly Operation[] {
@@ -50,10 +53,7 @@ export function childEndOf(after: Execution): StoredMessage | undefined {
   if (parent === undefined || state === 'PENDING' || state === 'RUNNING') return undefined;
   const last = history.at(-1);
   const error = state === 'SUCCEEDED' ? '' : state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
-  const isTooLong = jsonLength(result) > DURABLE_LIMITS.signalLength;
-  const value = isTooLong
-    ? { value: { notKept: `the result has more than ${DURABLE_LIMITS.signalLength} characters of JSON` } }
-    : storedValue(result, resultTypes);
+  const value = expandedValue(storedValue(result, resultTypes));
   // A durable child compensates its own steps, which know whether they are in doubt.
   const isInDoubt = state === 'FAILED' && after.task.durable !== true && history.some(mayHaveHappened);
   const outcome = { state, error, ...value, ...(isInDoubt && { mayHaveHappened: true }) };
@@ -104,7 +104,11 @@ export function inboxPageIn([result]: readonly OperationResult[], upTo: number |
   const last = found.at(-1)?.createRevision;
   const whole = more ? found.filter(({ createRevision }) => createRevision !== last) : found;
   if (whole.length === 0 && last !== undefined) return last;
-  return { messages: whole.flatMap((entry) => messageIn(entry) ?? []), hasMore: more || upTo !== undefined };
+  let bytes = 0;
+  const end = whole.find(({ value }) => (bytes += plainSizeBytes(value)) >= PAGE_BYTES)?.createRevision ?? Infinity;
+  const page = whole.filter(({ createRevision }) => createRevision <= end);
+  const hasMore = more || upTo !== undefined || page.length < whole.length;
+  return { messages: page.flatMap((entry) => messageIn(entry) ?? []), hasMore };
 }
 
 function messageIn(entry: KeyValue): InboxMessage | undefined {

@@ -21,5 +21,7 @@ export { prunedRunsIn, type PrunedRuns } from './pruned-runs.js';
 export { pauseNamesOf } from './paused-tasks.js';
 export { decodePlaced, placeIn, POSITIONS, revisionOfToken, tokenOf } from './places.js';
 export { isPaused, pausedInBackup, NEVER_MS, nextTickOf } from './schedule.js';
-export { decodeExecution, executionIn } from './stored-execution.js';
+export { attachInput, detachedBytesIn, detachedBytesOf, inputAmong, inputIn, readInput } from './inputs.js';
+export { packExecution } from './packed-execution.js';
+export { decodeExecution, executionIn, opaqueExecutionIn } from './stored-execution.js';
 export * as keys from './keys.js';

@@ -19,6 +19,10 @@ export const KEYS = Object.freeze({
    * themselves.
    */
   ended: 'scheduler-ended/',
+  /** Asks retention to make room in a full store. It is part of the index, so that retention needs no other watch. */
+  spaceWanted: 'scheduler-ended/!space',
+  /** Large inputs, by run id. They are outside `all`, so that its watchers do not copy them. */
+  inputs: 'scheduler-inputs/',
   /** How far retention has deleted finished runs. See `pruned-runs.ts`. */
   pruned: 'scheduler-pruned',
   claims: 'scheduler/claims/',
@@ -92,6 +96,7 @@ export const scheduleKey = (taskId: string): string => `${KEYS.schedules}${taskI
 export const ticksPrefix = (taskId: string): string => `${KEYS.ticks}${taskId}/`;
 export const resultKey = (state: string, taskId: string): string => `${KEYS.results}${state}/${taskId}`;
 export const openKey = (executionId: string): string => `${KEYS.openExecutions}${executionId}`;
+export const inputKey = (executionId: string): string => `${KEYS.inputs}${executionId}`;
 export const doneKey = (executionId: string): string => `${KEYS.doneExecutions}${executionId}`;
 export const progressKey = (executionId: string): string => `${KEYS.progress}${executionId}`;
 export const claimKey = (executionId: string): string => `${KEYS.claims}${executionId}`;

@@ -4,11 +4,15 @@ import type { Executor, TaskDefinition } from '../model/task.js';
 import type { Attempt, Execution } from '../model/execution/records.js';
 import { functionCall } from '../model/values/input-types.js';
 import { storedValue } from '../model/values/value-types.js';
+import { formOf, inputOf, withInput } from '../model/values/opaque.js';
 
 /*
  * Packs a run into a short JSON array. The array omits field names, common values and the id (which is in the key).
  * This is a stored format, so it must not change even if task defaults do. New optional fields need no change here,
  * because they are stored by name.
+ *
+ * From cluster version 13, a second and a third line may hold the JSON text of an opaque input and result. The array
+ * then has null in their place. This saves escaping them.
  */
 
 const USUAL_TASK: PlainObject = Object.freeze({
@@ -71,34 +75,56 @@ type Row = [
   position: number,
 ];
 
+const RESULT_COLUMN = 7;
+
 /** The maximum length of a packed run. Even at three bytes per character, it fits the store's value size limit. */
 const LENGTH_MAX = 320 * 1024;
 
 /** Packs a run, or returns undefined if it has binary data or is too long. See `Placed` for `writes` and `position`. */
 export function packExecution(execution: Execution, writes = 0, position = 0): string | undefined {
   const { claim, createdMs, finishedMs } = execution;
+  const input = inputOf(execution.task);
+  const inputText = rawTextOf(input?.value, input?.types);
+  const resultText = rawTextOf(execution.result, execution.resultTypes);
   const row: Row = [
-    taskRow(execution.task),
+    taskRow(inputText === undefined ? execution.task : withInput(execution.task, { ...input, value: null })),
     execution.state,
     createdMs,
     execution.notBeforeMs - createdMs,
     execution.attempt,
     claim && [claim.worker, claim.session, claim.leaseId, claim.claimedMs - createdMs, claim.dispatcherToken ?? null],
     execution.history.map((attempt) => attemptRow(attempt, createdMs)),
-    execution.result,
+    resultText === undefined ? execution.result : null,
     finishedMs === 0 ? null : finishedMs - createdMs,
     unusualFields(execution, isExecutionColumn, USUAL_EXECUTION),
     writes,
     position,
   ];
-  return packedText(row, LENGTH_MAX);
+  if ((inputText ?? resultText) === undefined) return packedText(row, LENGTH_MAX);
+  const tail = `\n${inputText ?? ''}\n${resultText ?? ''}`;
+  const head = packedText(row, LENGTH_MAX - tail.length);
+  return head && head + tail;
+}
+
+function rawTextOf(value: Plain | undefined, types: Plain | undefined): string | undefined {
+  return formOf(types) === 'json' && typeof value === 'string' && !value.includes('\n') ? value : undefined;
+}
+
+function rowOf(text: string): Row {
+  if (!text.includes('\n')) return JSON.parse(text) as Row;
+  const [head, input, result] = text.split('\n');
+  const row = JSON.parse(head!) as Row;
+  const [[, , work]] = row;
+  if (input && Array.isArray(work)) work[1] = input;
+  if (result) row[RESULT_COLUMN] = result;
+  return row;
 }
 
 /** Unpacks a string into the shape of `Placed`, without validating it. Undefined if the string is not a packed run. */
 export function unpackExecution(executionId: string, text: string): { readonly execution: unknown } | undefined {
   if (!text.startsWith('[')) return undefined;
   try {
-    return placedOf(executionId, JSON.parse(text) as Row);
+    return placedOf(executionId, rowOf(text));
   } catch {
     return undefined;
   }

@@ -30,6 +30,7 @@ import { decode, executionType, type Claim, type Execution, type Stored } from '
 import { isProcessable } from './stored-execution.js';
 import { dropLeftProgress } from './progress.js';
 import { messagesOnEnd } from './inbox.js';
+import { deleteReplacedInput, detachInput } from './inputs.js';
 
 /*
  * With a dispatcher, each open run is stored at exactly one key, called its "place": under its due time while it waits,
@@ -141,15 +142,16 @@ export function moveOn(
   const keys = idKeys(execution.executionId);
   const compare = [isUnchanged(keys.open, before.revision), ...further];
   const otherwise = readAt(keys);
+  const replaced = deleteReplacedInput(execution, after);
   // A running workflow is rewritten whenever a step changes. Its key stays the same, and `writes` is not incremented.
   if (after.state === execution.state) {
-    return { compare, then: putInPlace(after, writes, position, form, keys.open), else: otherwise };
+    return { compare, then: [...putInPlace(after, writes, position, form, keys.open), ...replaced], else: otherwise };
   }
   const leave: Operation = { kind: 'delete', key: placeOf(execution) };
   const arrive = isTerminal(after.state)
     ? end(after, form, keys)
     : putInPlace(after, writes + 1, position, form, keys.open);
-  return { compare, then: [leave, ...arrive], else: otherwise };
+  return { compare, then: [leave, ...arrive, ...replaced], else: otherwise };
 }
 
 /** Moves a waiting run to a queue whose runs all need the same workers. The run's state does not change. */
@@ -206,6 +208,8 @@ export function putInPlace(
   form: RecordForm,
   open = openKey(execution.executionId),
 ): readonly Operation[] {
+  const detached = detachInput(execution);
+  if (detached !== undefined) return [...putInPlace(detached.run, writes, position, form, open), detached.write];
   const { executionId } = execution;
   const at = placeOf(execution);
   const packed = form === 'packed' ? packExecution(execution, writes, position) : undefined;

@@ -3,9 +3,16 @@ import { validateBounds } from '../model/work-bounds.js';
 import { lastPartOf } from './keys.js';
 import { unpackExecution } from './packed-execution.js';
 import { decode, executionType, type Execution, type Stored } from '../model/execution/records.js';
+import { expandedRun } from '../model/values/opaque.js';
 
 /** Decodes the run stored under its id, packed or not. Undefined if the entry is something else. */
 export function executionIn(entry: KeyValue): Stored<Execution> | undefined {
+  const found = opaqueExecutionIn(entry);
+  return found && { value: expandedRun(found.value), revision: found.revision };
+}
+
+/** Like `executionIn`, but does not parse an opaque input or result. */
+export function opaqueExecutionIn(entry: KeyValue): Stored<Execution> | undefined {
   const { key, value } = entry;
   if (typeof value !== 'string') return decode(executionType, entry);
   return decode(executionType, entry, unpackExecution(lastPartOf(key), value)?.execution ?? null);

@@ -8,6 +8,7 @@ import { put } from './operations.js';
 import type { Execution } from '../model/execution/records.js';
 import { openExecutionsOf, shortened, stepEndType, type StepEnd } from '../model/workflow/steps.js';
 import { jsonLength, typedResult, type TypedResult } from '../model/values/value-types.js';
+import { expandedResult } from '../model/values/opaque.js';
 
 /** An event stays in the store until the conductor has processed it, so a crash cannot lose it. */
 export const workflowEventType = t.variants({
@@ -37,7 +38,7 @@ function putEvent(executionId: string, value: WorkflowEvent): Operation {
 export function endOf({ state, result, resultTypes, history, snooze, canBeUndone }: Execution): StepEnd {
   const stillRunning = history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true };
   if (state === 'SUCCEEDED')
-    return { state, ...withinLength(typedResult(result, resultTypes)), reason: '', ...stillRunning };
+    return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...stillRunning };
   const last = history.at(-1);
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
   const isUncertain = canBeUndone === true && (snooze !== undefined || history.some(mayHaveHappened));

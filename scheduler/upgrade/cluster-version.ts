@@ -8,10 +8,12 @@ import { KEYS } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
 import type { RecordForm, StoredPlaced } from '../store/places.js';
 import { withScheduleResult } from '../store/schedule-results.js';
-import { releaseVersionOf, VERSION_11, VERSION_12 } from '../model/cluster-versions.js';
+import { releaseVersionOf, VERSION_11, VERSION_12, VERSION_13 } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
 import { requestCancellation } from '../store/inbox.js';
+import { withExpandedInput, withOpaqueInput } from '../model/values/opaque.js';
+import type { TaskDefinition } from '../model/task.js';
 
 export const VERSION_MIRROR = 'cluster-version';
 const RESYNC_MS = 30_000;
@@ -32,6 +34,11 @@ export function isAssigning(store: StoreClient): boolean {
 /** The format in which new runs are stored. */
 export function recordFormOf(store: StoreClient): RecordForm {
   return isAssigning(store) ? 'packed' : 'fields';
+}
+
+/** Converts a run's input to the form that all nodes can read. The store must belong to a cluster with a dispatcher. */
+export function withStorableInput(store: StoreClient, task: TaskDefinition): TaskDefinition {
+  return hasReached(store, VERSION_13) ? withOpaqueInput(task) : withExpandedInput(task);
 }
 
 /** Whether the cluster has reached a version, as far as this actor knows. */

@@ -9,6 +9,8 @@ import { inNodeContext } from '../process/async-context.js';
 import type { MemberArchive } from './member-archive.js';
 import { GAPS_REQUEST, JOURNAL_REQUEST, LOGS_REQUEST, Peers, RUNS_REQUEST } from './peers.js';
 import { relayActor } from './relay.js';
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import { schedulerObservation } from '../../scheduler/observations.js';
 
 /** The archive opens this long after the node, unless it is needed sooner. A short script never starts its thread. */
 const OPEN_AFTER_MS = 2_000;
@@ -70,8 +72,9 @@ export class ArchivePart implements NodePart, NodeArchive {
   }
 
   /** Retention is about to delete runs from the store, and lets this archive read them first. */
-  observed(): void {
-    if (this.#node !== undefined) void this.#use((archive) => archive.releaseRetention());
+  observed(record: ObservedRecord): void {
+    const revision = schedulerObservation(record, 'retention-waits')?.revision;
+    if (this.#node !== undefined) void this.#use((archive) => archive.releaseRetention(revision));
   }
 
   async close(): Promise<void> {

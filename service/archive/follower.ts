@@ -1,12 +1,11 @@
-import { plainSizeBytes } from '../../protocols/store/index.js';
 import { clearTimeout, performance, setTimeout, sleep, wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { KEYS, keys, lastPartOf, type PrunedRuns } from '../../scheduler/store/index.js';
+import { KEYS, lastPartOf, type PrunedRuns } from '../../scheduler/store/index.js';
 import type { Gap } from '../client/node-archive.js';
 import type { Cursor } from './database/coverage.js';
-import { mayBeDurable } from './database/journals.js';
 import type { Advance, Call, StoredRuns } from './database/operations.js';
 import { StoreUnavailable, type Feed } from './store-feed.js';
+import { completeRuns, sizeBytesOf, type CompleteRun } from './complete-runs.js';
 
 /** Finished runs are collected for this long, and written in one transaction. */
 const BATCH_MS = 250;
@@ -17,19 +16,10 @@ const STORE_RETRY_MAX_MS = 2_000;
 const POLL_MS = 5;
 /** A transaction ends with the run that takes it beyond this size. */
 const BATCH_BYTES = 4_000_000;
-/** Small journals are read this many at a time. */
-const JOURNALS_AT_ONCE = 32;
 /** A watch that has not started, or has not delivered a stored run, after this long is replaced. */
 const WATCH_TIMEOUT_MS = 5_000;
 /** A run can reach the store this long after it ended, which is the longest lease. A gap starts that much earlier. */
 const LATE_REPORT_MS = 300_000;
-
-/** A run, with its data from other keys of the store. */
-type CompleteRun = { readonly id: string; readonly value: Plain; readonly journal: readonly Plain[] };
-
-function sizeBytesOf({ value, journal }: CompleteRun): number {
-  return plainSizeBytes(value) + plainSizeBytes(journal);
-}
 
 export interface FollowerOptions {
   readonly feed: Feed;
@@ -79,10 +69,13 @@ export class Follower {
     return this.#queued;
   }
 
-  /** Resolves with true once the archive has every run that had finished before the call, or with false if it cannot. */
-  async sync(): Promise<boolean> {
+  /**
+   * Resolves with true once the archive has every run that had finished before the call, or with false if it cannot.
+   * @param revision The revision at which the newest run ended, if the caller knows it.
+   */
+  async sync(revision?: number): Promise<boolean> {
     if (this.#failure !== undefined && !(this.#failure instanceof StoreUnavailable)) return false;
-    const newest = await this.options.feed.newestRevision().catch(() => undefined);
+    const newest = revision ?? (await this.options.feed.newestRevision().catch(() => undefined));
     if (newest === undefined) return false;
     await this.advance();
     const deadlineMs = performance.now() + WATCH_TIMEOUT_MS;
@@ -91,7 +84,7 @@ export class Follower {
       else await sleep(POLL_MS);
       await this.advance();
     }
-    return this.isFollowing;
+    return this.isFollowing && (revision === undefined || this.#revision! >= revision);
   }
 
   close(): void {
@@ -127,17 +120,24 @@ export class Follower {
     this.options.failed(error);
   }
 
-  /** Resolves with the new cursor, or with undefined if the watch has ended. */
+  /** Resolves with the new cursor, or with undefined if the watch has ended or runs were missed. */
   async #writeDelivered(from: number): Promise<number | undefined> {
     const { isWatching, revision, ids, values } = await this.options.feed.take();
     if (!isWatching) return undefined;
-    await this.#append({ ids, values }, { from, to: revision });
+    const { hasMissed } = await this.#append({ ids, values }, { from, to: revision });
     if (ids.length > 0) this.options.wrote();
-    return revision;
+    return hasMissed ? undefined : revision;
   }
 
-  /** Writes runs in batches, and resolves with the newest end time among them. */
-  async #append(runs: StoredRuns, advance?: Advance): Promise<number> {
+  /**
+   * Writes runs in batches, and resolves with the newest end time among them. If retention has removed one of them
+   * meanwhile, the cursor stays, so that catching up records the gap.
+   */
+  async #append(
+    runs: StoredRuns,
+    advance?: Advance,
+  ): Promise<{ readonly endedMs: number; readonly hasMissed: boolean }> {
+    let hasMissed = false;
     let batch: CompleteRun[] = [];
     let [bytes, endedMs] = [0, 0];
     const write = async (last?: Advance): Promise<void> => {
@@ -145,42 +145,21 @@ export class Follower {
         ids: batch.map(({ id }) => id),
         values: batch.map(({ value }) => value),
         ...(batch.some(({ journal }) => journal.length > 0) && { journals: batch.map(({ journal }) => journal) }),
+        ...(batch.some(({ input }) => input !== null) && { inputs: batch.map(({ input }) => input) }),
       };
       [batch, bytes] = [[], 0];
       endedMs = Math.max(endedMs, await this.options.call('append', stored, wallClockMs(), last));
     };
-    for await (const group of this.#completed(runs)) {
-      for (const run of group) {
+    for await (const group of completeRuns(this.options.feed, runs)) {
+      hasMissed ||= group.includes(null);
+      for (const run of group.filter((one) => one !== null)) {
         if (bytes > BATCH_BYTES) await write();
         batch.push(run);
         bytes += sizeBytesOf(run);
       }
     }
-    await write(advance && { ...advance, endedMs });
-    return endedMs;
-  }
-
-  /** Adds the journals of durable runs. Their sizes are unknown in advance, so each group is sized by the one before. */
-  async *#completed({ ids, values }: StoredRuns): AsyncGenerator<readonly CompleteRun[]> {
-    const [durable, others]: [CompleteRun[], CompleteRun[]] = [[], []];
-    values.forEach((value, at) => (mayBeDurable(value) ? durable : others).push({ id: ids[at]!, value, journal: [] }));
-    yield others;
-    for (let count = 2; durable.length > 0;) {
-      const reading = durable
-        .splice(0, count)
-        .map(async (run) => ({ ...run, journal: await this.#readJournal(run.id) }));
-      const group = await Promise.all(reading);
-      count = Math.min(4 * count, JOURNALS_AT_ONCE, Math.ceil(BATCH_BYTES / Math.max(...group.map(sizeBytesOf))));
-      yield group;
-    }
-  }
-
-  async #readJournal(executionId: string): Promise<readonly Plain[]> {
-    const values: Plain[] = [];
-    for await (const page of this.options.feed.scan(keys.journalPrefix(executionId))) {
-      values.push(...page.map(({ value }) => value));
-    }
-    return values;
+    await write(hasMissed ? undefined : advance && { ...advance, endedMs });
+    return { endedMs, hasMissed };
   }
 
   async #catchUp(): Promise<void> {
@@ -192,7 +171,7 @@ export class Follower {
     let endedMs = 0;
     let revision = -1;
     const append = async (ids: readonly string[], values: readonly Plain[]): Promise<void> => {
-      if (ids.length > 0) endedMs = Math.max(endedMs, await this.#append({ ids, values }));
+      if (ids.length > 0) endedMs = Math.max(endedMs, (await this.#append({ ids, values })).endedMs);
     };
     const drain = async (): Promise<void> => {
       const taken = await feed.take();

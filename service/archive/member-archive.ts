@@ -122,11 +122,11 @@ export class MemberArchive {
   }
 
   /** Lets retention continue once the archive has the finished runs, or has failed to read them. */
-  async releaseRetention(): Promise<void> {
-    await this.open()?.follower.sync();
+  async releaseRetention(revision?: number): Promise<void> {
+    const isArchived = (await this.open()?.follower.sync(revision)) === true;
     if (this.#isClosed) return;
     const client = this.node.connect(() => undefined);
-    client.ask(RETENTION_ACTOR, { type: 'archive-ready' });
+    client.ask(RETENTION_ACTOR, { type: 'archive-ready', isArchived, ...(revision !== undefined && { revision }) });
     client.close();
   }
 

@@ -7,7 +7,7 @@ import {
 } from '../../protocols/coordinator/index.js';
 import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
-import type { Message, PlainObject } from '../../runtime/schema/data.js';
+import type { Message, Plain, PlainObject } from '../../runtime/schema/data.js';
 import {
   consumePage,
   foundIn,
@@ -36,6 +36,8 @@ export interface Feed {
   take(): Promise<Omit<Taken, 'type'>>;
   /** Yields the entries under a prefix in pages. */
   scan(prefix: string): AsyncIterable<readonly KeyValue[]>;
+  /** Reads the values of some keys at one revision. A missing key gives null. */
+  get(keys: readonly string[]): Promise<readonly Plain[]>;
   /** Undefined if retention has not recorded any deletion. */
   pruned(): Promise<PrunedRuns | undefined>;
   /** The store's current revision. */
@@ -90,6 +92,11 @@ export class StoreFeed implements Feed {
       // A page that exceeds the size of a message never arrives.
       else reading = error === 'unknown' && reading.size > 1 ? { ...reading, size: 1 } : fail(error);
     }
+  }
+
+  async get(keys: readonly string[]): Promise<readonly Plain[]> {
+    const { results, error } = await this.#read(keys.map((key) => ({ kind: 'get', key })));
+    return (results ?? fail(error)).map((result) => foundIn(result)?.value ?? null);
   }
 
   async pruned(): Promise<PrunedRuns | undefined> {

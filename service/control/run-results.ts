@@ -4,7 +4,7 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
 import { isTerminal, submittedExecutionId, type Execution, type TaskDefinition } from '../../scheduler/model/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { executionIn, KEYS, lastPartOf } from '../../scheduler/store/index.js';
+import { KEYS, lastPartOf, executionIn } from '../../scheduler/store/index.js';
 import { StoreReader } from '../backup/store-reader.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
 import type { NodePart } from '../lifecycle/node-part.js';
@@ -12,7 +12,10 @@ import { inNodeContext } from '../process/async-context.js';
 import type { ControlReply } from './control-protocol.js';
 
 export interface ResultListener {
-  /** The last call. `run` is null if there is no such run. If `isShared`, other listeners get the same object. */
+  /**
+   * The last call. `run` is null if there is no such run. Its result may be opaque, and its input may be detached. If
+   * `isShared`, other listeners get the same object.
+   */
   ended(run: Execution | null, isShared: boolean): void;
   /** Called when the run cannot be read. Unless `isFinal`, the node tries again until the listener is removed. */
   failed(error: string, isFinal: boolean): void;

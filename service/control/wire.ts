@@ -1,6 +1,6 @@
 /* The format that remote producers and workers share with a member. It must load on platforms without Node's APIs. */
 
-import { hasBytes } from '../values/json.js';
+import { hasBytes } from '../../scheduler/model/index.js';
 
 /** Carries requests and their responses as JSON lines. */
 export const REQUESTS_PATH = '/api/v1/requests';

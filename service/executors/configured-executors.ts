@@ -35,7 +35,7 @@ export function routerOf(
   functions: ReadonlyMap<string, TaskFunction>,
   host: WorkHost,
   failures: FailureLog,
-  cluster: ClusterLink & Pick<FunctionHost, 'keepsTypes'> & Pick<DurableHost, 'journal'>,
+  cluster: ClusterLink & Pick<FunctionHost, 'keepsTypes' | 'resultForm'> & Pick<DurableHost, 'journal'>,
   external: ReadonlyMap<string, Executor>,
   stalledMs: StallTotal,
 ): WorkRouter {
@@ -47,6 +47,7 @@ export function routerOf(
   const sinkUrl = config.sink ?? '';
   const functionHost: FunctionHost = {
     keepsTypes: () => cluster.keepsTypes(),
+    resultForm: () => cluster.resultForm?.(),
     resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
     durable: { journal: cluster.journal, abortGraceMs: config.abortGraceMs, warn: failures.warn.bind(failures) },
   };

@@ -270,7 +270,7 @@ describe('a function', () => {
       throw Object.create(null);
     },
     odd: () => Symbol('odd'),
-    huge: () => 'x'.repeat(100_000),
+    huge: () => 'x'.repeat(500_000),
   };
 
   beforeEach(() => router.register('function', new FunctionExecutor(new Map(Object.entries(functions)), '', () => 7)));
@@ -291,7 +291,11 @@ describe('a function', () => {
     ],
     ['obscure', null, { ok: false, error: '[Object: null prototype] {}', mayHaveHappened: false }],
     ['odd', null, { ok: true, value: { notKept: expect.stringContaining('a symbol cannot be stored') } }],
-    ['huge', null, { ok: true, value: { notKept: expect.stringMatching(/100002 characters.*at most 65536/) } }],
+    [
+      'huge',
+      null,
+      { ok: true, value: { notKept: expect.stringMatching(/result: is too large: the limit is 900000 bytes/) } },
+    ],
     ['unheard-of', null, { ok: false, error: expect.stringContaining('broken, describe'), mayHaveHappened: false }],
   ])('%s', async (name, input, expected) => {
     router.start(1, 'function', call(name, input));

@@ -1,6 +1,6 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import { jsonLength, LIMITS, type StoredValue, type ValueTypes } from '../../scheduler/model/index.js';
-import { encodeValue } from '../values/encode.js';
+import { encodeValue, ValueTooLarge } from '../values/encode.js';
 
 /** The limit on a progress value, in JSON characters. It is small because progress is replicated every second. */
 export const MAX_PROGRESS_LENGTH = 4_096;
@@ -27,10 +27,18 @@ export interface ProgressContext<Checkpoint = Plain> {
 
 /** Validates a progress value and returns an encoded copy. See `ProgressContext.progress` for the errors. */
 export function encodeProgress(given: unknown): StoredValue {
-  const stored = encodeValue(given, 'progress', LIMITS.storedDepth);
-  const length = jsonLength(stored.value) + (stored.types === undefined ? 0 : jsonLength(stored.types));
-  if (length <= MAX_PROGRESS_LENGTH) return stored;
-  throw new RangeError(
+  try {
+    const stored = encodeValue(given, 'progress', LIMITS.storedDepth);
+    const length = jsonLength(stored.value) + (stored.types === undefined ? 0 : jsonLength(stored.types));
+    if (length <= MAX_PROGRESS_LENGTH) return stored;
+    throw tooLong(String(length));
+  } catch (error) {
+    throw error instanceof ValueTooLarge ? tooLong('too many') : error;
+  }
+}
+
+function tooLong(length: string): RangeError {
+  return new RangeError(
     `progress has ${length} characters of JSON, but the limit is ${MAX_PROGRESS_LENGTH}; store the data elsewhere and report a reference to it`,
   );
 }

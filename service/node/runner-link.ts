@@ -9,6 +9,7 @@ import {
   storedValue,
   VERSION_11,
   VERSION_12,
+  VERSION_13,
   type ValueTypes,
 } from '../../scheduler/model/index.js';
 import { nextTick, queueMicrotask, virtualTime } from '../../runtime/node/real-time.js';
@@ -52,6 +53,10 @@ export class RunnerLink implements ClusterLink {
   /** Whether all nodes can read values that are stored with type information, such as a Date or a Map. */
   keepsTypes(): boolean {
     return this.#version >= VERSION_12;
+  }
+
+  resultForm(): 'opaque' | 'short' {
+    return this.hasRunner && this.#version >= VERSION_13 ? 'opaque' : 'short';
   }
 
   sendProgress({ executionId, fencingToken: token }: WorkInput, value: Plain, types?: ValueTypes): void {

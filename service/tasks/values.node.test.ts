@@ -112,14 +112,19 @@ test('a result that cannot be stored is reported, and the work does not run agai
     { socket },
     { save: () => 1 },
     { toJSON: () => JSON.parse('{') as unknown },
-    Buffer.alloc(60_000),
-    Buffer.alloc(40_000),
+    Buffer.alloc(900_000),
+    Buffer.alloc(899_000),
   ];
   let calls = 0;
   const task = scheduler.handle('task', (index: number): unknown => (calls++, results[index]));
   await scheduler.start();
   const stored = await Promise.all(results.map((_, index) => resultOf(task.submit(index))));
-  const reasons = ['result.socket.self: is a circular', 'result.save: a function', 'result: reading it threw', '65536'];
+  const reasons = [
+    'result.socket.self: is a circular',
+    'result.save: a function',
+    'result: reading it threw',
+    '900000',
+  ];
   expect(stored.slice(0, -1)).toEqual(
     reasons.map((reason) => ({ notKept: expect.stringContaining(reason) as unknown })),
   );

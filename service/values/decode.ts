@@ -1,11 +1,25 @@
 import { copyPlain, type Plain, type PlainObject } from '../../runtime/schema/data.js';
-import { typesAt, type TypedResult, type ValueTypes } from '../../scheduler/model/index.js';
+import {
+  formOf,
+  ownTypesOf,
+  parsedText,
+  typesAt,
+  type TypedResult,
+  type ValueTypes,
+} from '../../scheduler/model/index.js';
 
 /**
  * Restores a value stored by `encodeValue`, as a deep copy. A type annotation that does not fit its value, as in a
  * hand-written record, is ignored.
  */
 export function decodeValue(value: Plain, types: ValueTypes | undefined): unknown {
+  const form = formOf(types);
+  if (form !== undefined) {
+    const own = ownTypesOf(types);
+    if (form !== 'json') return decodeValue(value, own);
+    // Parsing makes the copy.
+    return own === undefined ? parsedText(value) : decodeValue(parsedText(value), own);
+  }
   if (typeof types === 'string') return decodeLeaf(value, types);
   if (types === undefined || typeof value !== 'object' || value === null || value instanceof Uint8Array) {
     return copyPlain(value);

@@ -1,6 +1,14 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import { storedValue, type StoredValue, type ValueTypes } from '../../scheduler/model/index.js';
+import {
+  LIMITS,
+  opaqueValue,
+  storedValue,
+  type Measure,
+  type StoredValue,
+  type ValueTypes,
+} from '../../scheduler/model/index.js';
 import { isDate, isInstance, kindOf } from './kinds.js';
+import { plainSizeBytes } from '../../runtime/schema/plain-value.js';
 
 /** Thrown when a value cannot be stored. The message starts with the path to the offending part. */
 export class UnstorableValue extends TypeError {
@@ -11,8 +19,25 @@ export class UnstorableValue extends TypeError {
 export const NEEDS_VERSION_12 =
   'is more than plain JSON and bytes, which needs cluster version 12; upgrade all nodes, or convert values such as Dates';
 
-/** The most values that one input or result may contain. Shared references could otherwise expand exponentially. */
-const PARTS_MAX = 2_000_000;
+/** Thrown when a value exceeds its size limit. */
+export class ValueTooLarge extends UnstorableValue {}
+
+export interface EncodeOptions {
+  /** The size limit, as `plainSizeBytes` counts it. Encoding stops there. Default: the limit of inputs and results. */
+  readonly bytesMax?: number;
+  /** If true, a class instance loses the fields that cannot be stored. For results whose effect has happened. */
+  readonly trimsInstances?: boolean;
+  /** If true, the result may be in the opaque form (`scheduler/model/values/opaque.ts`). */
+  readonly isOpaque?: boolean;
+}
+
+/** The sizes that `plainSizeBytes` counts. */
+const SCALAR_BYTES = 9;
+const CONTAINER_BYTES = 5;
+/** Fields that are left out count too, up to this multiple of the limit. Shared references could repeat them forever. */
+const WORK_PER_BYTE = 8;
+/** Throwing an error takes about as long as encoding this many bytes. */
+const REFUSAL_BYTES = 100;
 
 /**
  * Copies an application's value into plain data, and records the types that plain data cannot represent. A top-level
@@ -20,49 +45,60 @@ const PARTS_MAX = 2_000_000;
  * like any other.
  * @param name The value's name, such as `input`. Paths in error messages start with it.
  * @param depthMax The maximum nesting depth of objects and arrays. A Map takes two levels.
- * @throws UnstorableValue for a function, a symbol, a cycle, or an object whose contents would be lost.
+ * @throws UnstorableValue for a function, a symbol, a cycle, an object whose contents would be lost, or a value that
+ * is too large.
  */
-export function encodeValue(given: unknown, name: string, depthMax: number): StoredValue {
-  const encoder = new Encoder(name, depthMax);
+export function encodeValue(given: unknown, name: string, depthMax: number, options: EncodeOptions = {}): StoredValue {
+  const encoder = new Encoder(name, depthMax, options.bytesMax ?? LIMITS.valueBytes, options.trimsInstances === true);
   try {
     const value = encoder.encode(given);
-    return value === undefined ? { value: null } : storedValue(value, encoder.types);
+    if (value === undefined) return { value: null };
+    const { types } = encoder;
+    if (types !== undefined) encoder.count(CONTAINER_BYTES + plainSizeBytes(types));
+    return options.isOpaque === true ? opaqueValue(storedValue(value, types), encoder) : storedValue(value, types);
   } catch (error) {
     // Getters, proxies and toJSON run the application's code.
     throw error instanceof UnstorableValue ? error : encoder.refusal(`reading it threw: ${messageOf(error)}`);
   }
 }
 
-class Encoder {
+class Encoder implements Measure {
+  bytes = 0;
+  hasBytes = false;
   /** `encode` sets this to the original types, such as Date. Returning a pair would allocate for every value. */
   types: ValueTypes | undefined;
   readonly #path: (string | number)[] = [];
   readonly #ancestors: object[] = [];
-  #partsLeft = PARTS_MAX;
+  #skippedBytes = 0;
 
   constructor(
     private readonly name: string,
     private readonly depthMax: number,
+    private readonly bytesMax: number,
+    private readonly trimsInstances: boolean,
   ) {}
 
   encode(value: unknown, usesToJson = true): Plain | undefined {
     this.types = undefined;
-    if (this.#partsLeft-- === 0)
-      throw new UnstorableValue(`${this.name}: has more than ${PARTS_MAX} parts; ${TOO_LARGE}`);
     switch (typeof value) {
       case 'undefined':
-      case 'boolean':
+        this.#skip(1);
         return value;
+      case 'boolean':
+        return this.#scalar(value);
       case 'string':
+        this.count(1 + 2 * value.length);
+        if (value.isWellFormed()) return value;
         // Slicing a string can split a surrogate pair, and UTF-8 cannot encode a lone surrogate.
-        return value.isWellFormed() ? value : this.#typed('EscapedString', JSON.stringify(value).slice(1, -1));
+        this.bytes -= 1 + 2 * value.length;
+        return this.#typed('EscapedString', JSON.stringify(value).slice(1, -1));
       case 'number':
         if (Object.is(value, -0)) return this.#typed('NegativeZero', 0);
-        return Number.isFinite(value) ? value : this.#typed('Number', String(value));
+        return Number.isFinite(value) ? this.#scalar(value) : this.#typed('Number', String(value));
       case 'bigint':
         return this.#typed('BigInt', String(value));
       case 'object':
-        return value === null ? null : this.#object(value, usesToJson);
+        return value === null ? this.#scalar(null) : this.#object(value, usesToJson);
       default:
         throw this.refusal(`a ${typeof value} cannot be stored; leave it out, or pass data such as an id instead`);
     }
@@ -72,7 +108,27 @@ class Encoder {
     return new UnstorableValue(`${pathOf(this.name, this.#path)}: ${reason}`);
   }
 
+  /** Call before copying the bytes, so that a value that is too large costs no more than the limit. */
+  count(bytes: number): void {
+    if ((this.bytes += bytes) > this.bytesMax) throw this.#tooLarge();
+  }
+
+  #skip(bytes: number): void {
+    if ((this.#skippedBytes += bytes) > WORK_PER_BYTE * this.bytesMax) throw this.#tooLarge();
+  }
+
+  #tooLarge(): ValueTooLarge {
+    const limit = `the limit is ${this.bytesMax} bytes (a character counts as 2, a number as 9)`;
+    return new ValueTooLarge(`${this.name}: is too large: ${limit}; ${TOO_LARGE}`);
+  }
+
+  #scalar(value: Plain): Plain {
+    this.count(SCALAR_BYTES);
+    return value;
+  }
+
   #typed(type: string, value: Plain): Plain {
+    this.count(plainSizeBytes(value));
     this.types = type;
     return value;
   }
@@ -90,6 +146,7 @@ class Encoder {
     if (this.#ancestors.push(value) > this.depthMax) {
       throw this.refusal(`is nested more than ${this.depthMax} levels deep; flatten the ${this.name}`);
     }
+    this.count(CONTAINER_BYTES);
     const copy = Array.isArray(value) ? this.#list(value) : isOrdinary ? this.#fields(value) : this.#instance(value);
     this.#ancestors.pop();
     return copy;
@@ -99,8 +156,10 @@ class Encoder {
   #leaf(value: object): Plain | undefined {
     const kind = kindOf(value);
     if (kind === 'Uint8Array' && ArrayBuffer.isView(value)) {
-      const bytes = new Uint8Array(value as Uint8Array);
-      return typeof Buffer === 'function' && Buffer.isBuffer(value) ? this.#typed('Buffer', bytes) : bytes;
+      this.count(CONTAINER_BYTES + value.byteLength);
+      this.hasBytes = true;
+      if (typeof Buffer === 'function' && Buffer.isBuffer(value)) this.types = 'Buffer';
+      return new Uint8Array(value as Uint8Array);
     }
     if (isDate(value)) {
       const date = new Date(Date.prototype.getTime.call(value));
@@ -113,20 +172,23 @@ class Encoder {
   #instance(value: object): Plain {
     const isMap = isInstance(value, Map);
     if (isMap || isInstance(value, Set)) {
+      if ((value as Set<unknown>).size > this.bytesMax) throw this.#tooLarge();
       const copy = this.#list([...(value as Iterable<unknown>)]);
       this.types = { ...(this.types as object | undefined), container: isMap ? 'Map' : 'Set' };
       return copy;
     }
     // An error's name and message are not enumerable, so copy them explicitly.
     if (isInstance(value, Error))
-      return this.#fields(Object.assign({ name: value.name, message: value.message }, value));
+      return this.#fields(Object.assign({ name: value.name, message: value.message }, value), this.trimsInstances);
     const kind = kindOf(value);
     // Reject objects whose contents would be lost: typed arrays, and built-ins without fields, such as a Promise.
     if (ArrayBuffer.isView(value) || (kind !== 'Object' && Object.keys(value).length === 0)) {
       const remedy = kind === 'Promise' ? 'await it first' : 'convert it to a string, an array or a Buffer first';
       throw this.refusal(`an instance of ${kind} cannot be stored; ${remedy}`);
     }
-    return this.#fields(value);
+    // A plain object from another realm has another prototype, but that prototype has none of its own.
+    const prototype = Object.getPrototypeOf(value) as object | null;
+    return this.#fields(value, this.trimsInstances && prototype !== null && Object.getPrototypeOf(prototype) !== null);
   }
 
   #list(list: readonly unknown[]): Plain {
@@ -143,21 +205,40 @@ class Encoder {
     return copy;
   }
 
-  #fields(object: object): Plain {
+  #fields(object: object, isTrimmed = false): Plain {
     const copy: Record<string, Plain> = {};
     let types: Record<string, ValueTypes> | undefined;
     for (const name of Object.keys(object)) {
       // The object that `toJSON` returns may still have that method, as in `{ ...this }`.
       if (name === 'toJSON' && typeof Reflect.get(object, name) === 'function') continue;
       this.#path.push(name);
-      if (name === '__proto__' || !name.isWellFormed()) throw this.refusal('cannot be the name of a field; use a Map');
-      const field = this.encode(Reflect.get(object, name));
+      const field = isTrimmed ? this.#fieldIfStorable(object, name) : this.#field(object, name);
       if (field !== undefined) copy[name] = field;
       if (this.types !== undefined) (types ??= {})[name] = this.types;
       this.#path.pop();
     }
     this.types = types;
     return copy;
+  }
+
+  #field(object: object, name: string): Plain | undefined {
+    if (name === '__proto__' || !name.isWellFormed()) throw this.refusal('cannot be the name of a field; use a Map');
+    const field = this.encode((object as Record<string, unknown>)[name]);
+    if (field !== undefined) this.count(1 + 2 * name.length);
+    return field;
+  }
+
+  #fieldIfStorable(object: object, name: string): Plain | undefined {
+    const [bytes, pathLength, depth] = [this.bytes, this.#path.length, this.#ancestors.length];
+    try {
+      return this.#field(object, name);
+    } catch (error) {
+      // Dropping a large field, such as the rows of a query, would silently change the result.
+      if (error instanceof ValueTooLarge) throw error;
+      this.#skip(REFUSAL_BYTES + this.bytes - bytes);
+      [this.bytes, this.#path.length, this.#ancestors.length, this.types] = [bytes, pathLength, depth, undefined];
+      return undefined;
+    }
   }
 }
 

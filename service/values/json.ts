@@ -1,13 +1,9 @@
+import { hasBytes } from '../../scheduler/model/index.js';
+
 /** `JSON.stringify`, with bytes as base64. Every other stored value is JSON already. */
 export function jsonOf(value: unknown): string {
   // A replacer makes JSON.stringify several times slower, and bytes are rare.
   return hasBytes(value) ? JSON.stringify(value, asBase64) : JSON.stringify(value);
-}
-
-export function hasBytes(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  if (value instanceof Uint8Array) return true;
-  return (Array.isArray(value) ? value : Object.values(value)).some(hasBytes);
 }
 
 /** A `JSON.stringify` replacer. It reads `this[name]`, because `value` is already the result of `Buffer.toJSON`. */

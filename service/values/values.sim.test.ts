@@ -151,7 +151,7 @@ test.each([
   [{ query: new URLSearchParams('a=1') }, 'input.query: an instance of URLSearchParams cannot be stored'],
   [JSON.parse('{"__proto__":1}'), 'input.__proto__: cannot be the name of a field'],
   [{ row: { toJSON: () => JSON.parse('{') as unknown } }, 'input.row: reading it threw: '],
-  [multiplying, 'input: has more than 2000000 parts'],
+  [multiplying, 'input: is too large'],
 ])('a value that cannot be stored is rejected with its path: %#', (value, message) => {
   expect(() => encoded(value)).toThrow(message);
 });

@@ -1,5 +1,5 @@
 import type { Guarantees } from '../../../protocols/coordinator/index.js';
-import type { Properties, Scenario } from '../../../sim/index.js';
+import type { Properties, Scenario, Setup } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
 import { historyKeepsToItsBounds } from '../../scheduler/retention/bounds.js';
 import { effectAtMostOnce } from '../../scheduler/effects.js';
@@ -12,7 +12,12 @@ import { withRetentionProperties } from '../../scheduler/retention/retention.js'
 import { drawQueries } from '../../scheduler/workloads/client-workload.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
 import { drawHistory, drawLeap, drawShortHistory } from '../../scheduler/workloads/retention-workload.js';
-import { onAnyCoordinator, withOptions } from './any-coordinator.js';
+import { onAnyCoordinator, withOptions, withParams } from './any-coordinator.js';
+import { CAPACITY_PROPERTIES } from '../../scheduler/retention/capacity.js';
+import { drawPayloads, simulatePayloadWork } from '../../scheduler/retention/payloads.js';
+import { pick } from '../../scheduler/workloads/draws.js';
+import type { PlainObject } from '../../../runtime/schema/data.js';
+import type { DrawnOptions } from '../../scheduler/index.js';
 
 /**
  * Returns a reduced set of properties. Most of the usual ones need to observe every change to the store, but this
@@ -49,4 +54,35 @@ export const schedulerRetentionScenario: Scenario = onAnyCoordinator({
   },
   faults: { scripted: (_setup, random) => drawLeap(random) },
   properties,
+});
+
+/** Sets `maxStateBytes` on Raft or on the lease store. */
+export function withCapacity(setup: Setup, capacityBytes: number): Setup {
+  const { options } = setup.nodes[0]!.params as { readonly options: DrawnOptions };
+  const drawn = options.coordinator as PlainObject | null;
+  const limit = { maxStateBytes: capacityBytes };
+  const hasStore = setup.nodes.some(({ role }) => role === 'store');
+  const coordinator = {
+    ...drawn,
+    ...(hasStore ? { store: { ...(drawn?.['store'] as PlainObject), ...limit } } : limit),
+  };
+  return withParams(setup, { capacityBytes, options: { ...options, coordinator } });
+}
+
+/** Inputs and results of all sizes pass through a store that holds only a few of them. */
+export const schedulerCapacityScenario: Scenario = onAnyCoordinator({
+  name: 'scheduler-capacity',
+  coordinators: ['lease', 'raft'],
+  setup(random, idle, cluster) {
+    const capacityBytes = pick(random, [60_000, 100_000, 300_000]);
+    const history = pick(random, [{}, { dedupeKeyCount: 1, pruneEveryMs: 1_500 }, drawShortHistory(random)]);
+    const small = withOptions(withCapacity(idle, capacityBytes), history as PlainObject);
+    return withItems(small, drawPayloads(random, cluster, capacityBytes));
+  },
+  properties: () => ({
+    ...CAPACITY_PROPERTIES,
+    always: { ...CAPACITY_PROPERTIES.always, 'records-readable': recordsReadable },
+    eventually: { ...CAPACITY_PROPERTIES.eventually, 'executions-have-one-place': executionsHaveOnePlace },
+  }),
+  simulateWork: simulatePayloadWork,
 });

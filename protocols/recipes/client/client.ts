@@ -11,6 +11,7 @@ import {
   type KeyValue,
   type Operation,
   type OperationResult,
+  type StoreUsage,
 } from '../../coordinator/index.js';
 import { shorterPage } from './page-size.js';
 
@@ -149,11 +150,10 @@ export interface StoreClient<C = object> {
   /** The number of page requests made by all watch caches, including closed ones. Used to number the requests. */
   epochs: number;
   readonly lanes: Map<string, Lane<C>>;
-  /**
-   * The last response said that the store is full. The client assumes so until this monotonic time. The next
-   * transaction then finds out whether the store is still full.
-   */
-  fullUntilMs: number;
+  /** Whether the store was full at its last response. */
+  isFull: boolean;
+  /** The store's size at its last response, or null if the coordinator does not report it. */
+  usage: StoreUsage | null;
   /** The backoff state of writes that the store recently refused, keyed by a hash of each write's continuation. */
   readonly backoffs: Map<string, { readonly refusedMs: number; readonly backoffMs: number }>;
   /**
@@ -277,7 +277,8 @@ export function newStoreClient<C = object>(options: StoreOptions = DEFAULT_STORE
     mirrors: new Map(),
     epochs: 0,
     lanes: new Map(),
-    fullUntilMs: 0,
+    isFull: false,
+    usage: null,
     backoffs: new Map(),
     heldRefusals: new Map(),
   };

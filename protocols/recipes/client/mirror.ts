@@ -119,6 +119,14 @@ export function readOn(context: StoreContext, client: StoreClient, mirror: Mirro
   mirror.isAsleep = true;
 }
 
+/** Cancels the reload that was scheduled before the client was allowed to sleep. */
+export function suspendResync(context: StoreContext, client: StoreClient, name: string): void {
+  const mirror = client.mirrors.get(name);
+  if (client.maySleep !== true || mirror === undefined || mirror.reading !== undefined || mirror.watchId === '') return;
+  context.cancelTimer(`mirror/${name}`);
+  mirror.isAsleep = true;
+}
+
 /** Resumes the periodic reloads that were suspended while the client slept. */
 export function wakeMirrors(context: StoreContext, client: StoreClient): void {
   for (const mirror of client.mirrors.values()) {

@@ -27,6 +27,7 @@ import {
 } from './mirror.js';
 import { releaseRefusal, takeRefusal } from './refusals.js';
 import { tagOf } from './tags.js';
+import { isExhausted } from '../../store/index.js';
 
 /** An event that the store client reports to its actor: a request has finished, or a watch cache has changed. */
 export type StoreEvent<C = object> =
@@ -124,9 +125,6 @@ export function storeTimedOut<State extends StoreOwner, Ctx extends StoreContext
   for (const event of takeFailure(context, clientOf(state), question.tag, 'unknown')) onEvent(context, state, event);
 }
 
-/** After the store reports that it is full, it is treated as full for this long. */
-const FULL_FOR_MS = 1_000;
-
 function takeMessage<C extends object>(
   context: StoreContext,
   client: StoreClient<C>,
@@ -134,13 +132,15 @@ function takeMessage<C extends object>(
 ): readonly StoreEvent<C>[] {
   switch (message.type) {
     case 'txn-done':
-      client.fullUntilMs = message.isFull === true ? context.nowMs() + FULL_FOR_MS : 0;
+      client.isFull = message.isFull === true;
+      client.usage = message.usage ?? client.usage;
       return ended(
         context,
         client,
         settle(client, message.requestId, message.succeeded, message.revision, message.results),
       );
     case 'read-done':
+      if (message.usage !== undefined) [client.isFull, client.usage] = [isExhausted(message.usage), message.usage];
       return takeRead(context, client, message);
     case 'watch-events': {
       const mirror = [...client.mirrors.values()].find(({ watchId }) => watchId === message.watchId);

@@ -18,8 +18,9 @@ import {
   skipNewerKeys,
   withIndexedPlaces,
 } from './shortcuts.js';
-import { askToRetry, fail, respond } from '../../requests/responses.js';
+import { askToRetry, fail } from '../../requests/responses.js';
 import type { ListingContinuation } from '../continuations.js';
+import { respondWithInputs } from './listed-inputs.js';
 
 const PASSED_MAX = 2_000;
 
@@ -51,7 +52,7 @@ function proceed(context: ApiContext, state: ApiState, scan: ListingContinuation
   const { partial, reading, placesRevision, moved, passed } = scan;
   const read = (operations: readonly Operation[]): void => readStore(context, state.store, operations, scan);
   if (moved.length > 0) return read(readMoved(partial, moved));
-  if (reading === null) return respond(context, scan, responseOf(partial));
+  if (reading === null) return respondWithInputs(context, state, scan, responseOf(partial));
   if (passed === 'reads-index') return read(readIndexEntries(idPrefixesOf(partial.query).map(openKey)));
   if (scan.skipsNewerKeys) return read(readKeysAhead(partial, reading));
   if (!isIdPrefix(reading)) return read(nextPage(reading));

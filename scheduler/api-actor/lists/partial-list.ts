@@ -6,7 +6,7 @@ import { isPlace, KEYS, lastPartOf } from '../../store/keys.js';
 import { decodePlaced } from '../../store/places.js';
 import { cursorType, decode, type Cursor, type Execution } from '../../model/execution/records.js';
 import { isEnded } from '../../store/schedule.js';
-import { executionIn } from '../../store/stored-execution.js';
+import { opaqueExecutionIn } from '../../store/stored-execution.js';
 import type { ListQuery, SchedulerAnswer } from '../../requests/messages.js';
 import { comparePlaces, inOrder, placeInList } from '../../requests/list-order.js';
 
@@ -44,7 +44,7 @@ export function withPage(partial: PartialList, prefix: string, entries: readonly
 
 /** Decodes the entries that are stored under run ids. Index entries are skipped. */
 export function executionsIn(entries: readonly KeyValue[]): readonly Execution[] {
-  return entries.flatMap((entry) => executionIn(entry)?.value ?? []);
+  return entries.flatMap((entry) => opaqueExecutionIn(entry)?.value ?? []);
 }
 
 function withSchedules(partial: PartialList, entries: readonly KeyValue[]): PartialList {
@@ -90,7 +90,9 @@ function isWanted({ state, task, before, workflows, namespace }: ListQuery, exec
   return comparePlaces(execution.state, before, placeInList(execution)) < 0;
 }
 
-export function responseOf({ query: { limit, state }, open, done, schedules }: PartialList): SchedulerAnswer {
+export type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
+
+export function responseOf({ query: { limit, state }, open, done, schedules }: PartialList): Listed {
   const ended = idsOf(done);
   const paged = state === undefined || isTerminal(state) ? done : open;
   const last = paged.length > limit ? paged[limit - 1] : undefined;

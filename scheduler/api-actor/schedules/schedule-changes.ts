@@ -19,7 +19,8 @@ import type { RequestOf, SchedulerAnswer } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { cancelUnstartedRuns } from './unstarted-runs.js';
 import { askToRetry, callerOf, respond } from '../../requests/responses.js';
-import { createManualRun, validateSubmissionId } from '../submit/create.js';
+import { createManualRun } from '../submit/capacity.js';
+import { validateSubmissionId } from '../submit/create.js';
 import type { ChangeContinuation, RunNowContinuation } from '../continuations.js';
 
 const CHANGES = Object.freeze({ pause: pausedSchedule, resume: resumedSchedule, remove: endedSchedule });

@@ -15,23 +15,13 @@ import { goFirst, joinLine } from './order-lines.js';
 import type { CreateContinuation, FurtherWrites } from '../continuations.js';
 import { observed } from '../../observations.js';
 import { isSubmissionKey, KEY_FORM } from '../../model/limits.js';
-import { rejectSubmission, respond, type Submitter } from '../../requests/responses.js';
+import { releaseLoad, respond } from '../../requests/responses.js';
 import { awaitSlot, claimSlot, type Create, type Slot } from '../../dispatcher/reservation/api-side.js';
 import { knownPausesOf } from '../../store/paused-tasks.js';
 import { signalExisting, signalWrites } from '../durable/signals.js';
 
 export function validateSubmissionId(submissionId: string): string | undefined {
   return isSubmissionKey(submissionId) ? undefined : `submissionId: use ${KEY_FORM}`;
-}
-
-/** Rejects a new submission and returns true if the store is full. Existing runs are not affected. */
-export function isStoreFull(context: ApiContext, { store }: ApiState, submitter: Submitter): boolean {
-  if (context.nowMs() >= store.fullUntilMs) return false;
-  const reason =
-    "the cluster's store is full and accepts no new tasks: retry when some runs have finished, cancel runs that you " +
-    'do not need, keep less history, or raise maxStateBytes (registersMax on gossip) in coordinatorOptions';
-  rejectSubmission(context, submitter, reason);
-  return true;
 }
 
 /**
@@ -126,13 +116,6 @@ export function createInOrder(context: ApiContext, state: ApiState, group: reado
   for (const submission of group) createQueued(context, state, submission, submission.inOrder?.further);
 }
 
-/** Creates the run for a `retry-run` or `run-schedule` request, without checking or changing the task's schedule. */
-export function createManualRun(context: ApiContext, state: ApiState, caller: Submitter, execution: Execution): void {
-  const { submissionId, replyTo } = caller;
-  const submission = { kind: 'create', submissionId, execution, triesLeft: 0, slotFrom: null, replyTo } as const;
-  createQueued(context, state, submission, { compare: [], then: [] });
-}
-
 function withStopped(submission: CreateContinuation, writes: readonly Operation[]): CreateContinuation {
   if (writes.length === 0 && submission.stopped === undefined) return submission;
   const { stopped: _ofEarlierTry, ...rest } = submission;
@@ -174,6 +157,7 @@ export function accept(
 ): void {
   const { submissionId, signal } = submission;
   const taskId = submission.execution.task.id;
+  releaseLoad(submission);
   context.observe(observed.taskAccepted({ submissionId, taskId, executionId, isDuplicate }));
   if (signal !== undefined && isDuplicate) return signalExisting(context, state, submission, executionId, signal);
   respond(context, submission, { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate });

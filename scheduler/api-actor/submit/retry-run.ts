@@ -18,9 +18,11 @@ import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, respond } from '../../requests/responses.js';
 import { isBlockedByVersion, isTaskBlocked, keepsBuffers, TYPED_INPUT } from '../version-gate.js';
 import { VERSION_12 } from '../../model/cluster-versions.js';
-import { createManualRun, isStoreFull, validateSubmissionId } from './create.js';
+import { validateSubmissionId } from './create.js';
 import type { RetryContinuation } from '../continuations.js';
 import { resumedCompensationId, resumesCompensation } from '../../workflows/resumed-compensation.js';
+import { createManualRun } from './capacity.js';
+import { attachInput, inputAmong, readInput } from '../../store/inputs.js';
 
 /**
  * Retries a finished run as a new run. A workflow keeps its completed steps. A durable function starts again with an
@@ -34,10 +36,13 @@ export function retryRun(context: ApiContext, state: ApiState, request: RequestO
   const reason = validateSubmissionId(submissionId);
   if (reason !== undefined) return respond(context, submitter, { type: 'rejected', submissionId, reason });
   if (isTyped && isBlockedByVersion(context, state, submitter, VERSION_12, TYPED_INPUT)) return;
-  if (isStoreFull(context, state, submitter)) return;
   if (task !== undefined && isTaskBlocked(context, state, submitter, task)) return;
   const query = isTyped ? request : untyped;
-  readStore(context, state.store, readExecution(executionId), { kind: 'retry-read', query, ...submitter });
+  readStore(context, state.store, [...readExecution(executionId), readInput(executionId)], {
+    kind: 'retry-read',
+    query,
+    ...submitter,
+  });
 }
 
 export function retrySettled(context: ApiContext, state: ApiState, settled: Completed<RetryContinuation>): void {
@@ -46,7 +51,8 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const { executionId, submissionId } = query;
   const refuse = (reason: string): void => respond(context, request, { type: 'not-retried', executionId, reason });
   const done = settled.results.map(foundIn)[1];
-  const stored = done === undefined ? undefined : executionIn(done)?.value;
+  const record = done && executionIn(done)?.value;
+  const stored = record && attachInput(record, inputAmong(settled.results));
   const run = stored === undefined || isRememberedKey(stored) ? query.archived : stored;
   if (run === undefined) return refuse(NO_FINISHED_RUN);
   const resumesJournal = run.task.durable === true && resumesCompensation(run);

@@ -8,29 +8,29 @@ import {
   accept,
   createInOrder,
   createQueued,
-  createWithSlotIfFree,
   scheduleRemoval,
-  isStoreFull,
   takeDuplicates,
   validateSubmissionId,
 } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { isTaskBlocked, keepsBuffers, versionStatus } from '../version-gate.js';
-import { debounce, debouncedRunSettled } from './debounce.js';
+import { debouncedRunSettled } from './debounce.js';
 import { orderedWriteSettled } from './order-lines.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { createFromRow, isRowRefused, rowConflicted } from './outbox.js';
+import { isRowRefused, rowConflicted } from './outbox.js';
 import type { CreateContinuation, OutboxEpoch } from '../continuations.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { askToRetry, fail, reject, rejectSubmission, type Submitter } from '../../requests/responses.js';
 import { cancelUnstartedRuns } from '../schedules/unstarted-runs.js';
 import { findDefinitionFault, validateInput } from '../../definitions/validate/validate-definition.js';
 import { hasInputTypes, withoutBufferTypes } from '../../model/values/input-types.js';
-import { isVersionKnown } from '../../upgrade/cluster-version.js';
+import { isVersionKnown, withStorableInput } from '../../upgrade/cluster-version.js';
 import { register } from '../schedules/register.js';
 import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../requests/batch.js';
 import { isSignalRefused } from '../durable/signals.js';
+import { createIfRoom } from './capacity.js';
+import { withExpandedInput } from '../../model/values/opaque.js';
 
 /**
  * A new cluster raises its version within this time. Submissions with a trace context wait for the new version, because
@@ -46,8 +46,7 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
     ...(keepsSchedule === true && { keepsSchedule }),
     ...(signal && { signal }),
   };
-  const dropsBuffers = hasInputTypes(request.task) && !keepsBuffers(context, state);
-  const task = dropsBuffers ? withoutBufferTypes(request.task) : request.task;
+  const task = storableTask(context, state, request.task);
   const reason = validateSubmissionId(submissionId) ?? findDefinitionFault(task, context.calendar);
   if (reason !== undefined) return rejectSubmission(context, submitter, reason);
   if (!isReady(state)) return askToRetry(context, submitter);
@@ -56,7 +55,6 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
     return rejectSubmission(context, submitter, 'signal: a schedule cannot be signalled; signal one of its runs');
   if (signal !== undefined && isSignalRefused(context, state, submitter, signal)) return;
   if (task.schedule.kind === 'cron') return register(context, state, submissionId, task);
-  if (isStoreFull(context, state, submitter)) return;
   const trace = request.trace && traceIn(request.trace);
   const status = trace && versionStatus(context, state, versionForTrace(trace), TRACE_WAIT_MS);
   if (status === 'awaited') return askToRetry(context, submitter);
@@ -79,7 +77,8 @@ export function submitMany(context: ApiContext, state: ApiState, request: Submit
   const definitionError = findDefinitionFault(request.task, context.calendar);
   const responses = { missing: runs.length, others: [] };
   let isAllowed = false;
-  submissionsIn(request).forEach(({ submissionId, task }, index) => {
+  submissionsIn(request).forEach(({ submissionId, task: given }, index) => {
+    const task = storableTask(context, state, given);
     const inBatch = { index, responses };
     const submitter = keepsSchedule
       ? { submissionId, replyTo, inBatch, keepsSchedule }
@@ -87,10 +86,18 @@ export function submitMany(context: ApiContext, state: ApiState, request: Submit
     const reason = validateSubmissionId(submissionId) ?? definitionError ?? validateInput(task);
     if (reason !== undefined) return rejectSubmission(context, submitter, reason);
     if (!isReady(state)) return askToRetry(context, submitter);
-    isAllowed ||= !isTaskBlocked(context, state, submitter, task) && !isStoreFull(context, state, submitter);
-    if (isAllowed) submitRun(context, state, submitter, task, undefined);
+    if ((!isAllowed || hasInputTypes(task)) && isTaskBlocked(context, state, submitter, task)) return;
+    isAllowed = true;
+    submitRun(context, state, submitter, task, undefined);
   });
   askForSlots(context, state);
+}
+
+/** Converts the input to a form that all nodes can read. A schedule's definition is compared, so it is never opaque. */
+function storableTask(context: ApiContext, state: ApiState, given: TaskDefinition): TaskDefinition {
+  const mayBeOpaque = state.options.assigns && given.schedule.kind !== 'cron';
+  const task = mayBeOpaque ? withStorableInput(state.store, given) : withExpandedInput(given);
+  return hasInputTypes(task) && !keepsBuffers(context, state) ? withoutBufferTypes(task) : task;
 }
 
 function isReady({ epochMs, options, store }: ApiState): boolean {
@@ -115,11 +122,7 @@ function submitRun(
   const created = newExecution({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs });
   const execution = trace === undefined ? created : { ...created, trace };
   const submission: CreateContinuation = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...submitter };
-  if (submission.row) createFromRow(context, state, submission, submission.row);
-  else if (task.debounceMs !== undefined) debounce(context, state, submission);
-  else if (hasReusableKey(task)) createUnlessKeyIsHeld(context, state, submission);
-  else if (delayMs === 0) createWithSlotIfFree(context, state, submission);
-  else createQueued(context, state, submission);
+  createIfRoom(context, state, submission);
 }
 
 /** Handles the result of a submission's write, and applies it to the duplicates that were waiting for that write. */

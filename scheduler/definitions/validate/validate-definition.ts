@@ -51,9 +51,10 @@ export function findDefinitionFault(task: TaskDefinition, calendar: Calendar | n
   );
 }
 
-/** Validates a function's input and the flow keys, for a definition that is known to be valid with other values. */
+/** Validates a function's input and the keys, for a definition that is known to be valid with other values. */
 export function validateInput(task: TaskDefinition): string | undefined {
-  const { executor } = task;
+  const { executor, dedupeKey } = task;
+  if (dedupeKey !== '' && !isSubmissionKey(dedupeKey)) return `dedupeKey: use ${KEY_FORM}`;
   const flowError = validateFlow(task);
   if (flowError !== undefined) return `${flowError.field}: ${flowError.reason}`;
   if (executor.kind !== 'function') return undefined;

@@ -14,6 +14,7 @@ import {
 } from '../../model/executors/executor-fields.js';
 import { ID_FORM, isTaskId, LIMITS } from '../../model/limits.js';
 import type { WorkExecutor } from '../../model/task.js';
+import { formOf, ownTypesOf } from '../../model/values/opaque.js';
 
 export interface ExecutorError {
   readonly field: string;
@@ -26,7 +27,11 @@ export function validateExecutor(executor: WorkExecutor): string | undefined {
   switch (executor.kind) {
     case 'function': {
       const { name, input, inputTypes } = executor;
-      const error = validateSize(inputTypes === undefined ? input : [input, inputTypes], LIMITS.inputBytes);
+      const form = formOf(inputTypes);
+      if (form !== undefined && form !== 'verbatim' && (form !== 'json' || typeof input !== 'string'))
+        return 'inputTypes: must be the name of a type, or an object with the types of the fields';
+      const types = ownTypesOf(inputTypes);
+      const error = validateSize(types === undefined ? input : [input, types], LIMITS.inputBytes);
       return error === undefined ? validateLength(name, LIMITS.functionNameLength) : `input: ${error}`;
     }
     case 'shell':

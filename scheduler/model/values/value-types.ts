@@ -66,10 +66,18 @@ export function namesOnlyBuffers(types: ValueTypes): boolean {
 
 /** The length of a value as JSON, with bytes in base64. */
 export function jsonLength(value: Plain): number {
-  const text = JSON.stringify(value);
-  // JSON.stringify writes a byte array as {"0":…}, which takes about ten characters per byte.
-  if (!text.includes('{"0":')) return text.length;
-  const asBase64 = (_name: string, part: unknown): unknown =>
-    part instanceof Uint8Array ? '='.repeat(4 * Math.ceil(part.length / 3)) : part;
-  return JSON.stringify(value, asBase64).length;
+  if (!hasBytes(value)) return JSON.stringify(value).length;
+  let base64Length = 0;
+  const withoutBytes = (_name: string, part: unknown): unknown => {
+    if (!(part instanceof Uint8Array)) return part;
+    base64Length += 4 * Math.ceil(part.length / 3);
+    return '';
+  };
+  return JSON.stringify(value, withoutBytes).length + base64Length;
+}
+
+export function hasBytes(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  if (value instanceof Uint8Array) return true;
+  return (Array.isArray(value) ? value : Object.values(value)).some(hasBytes);
 }

@@ -109,7 +109,13 @@ function onElected(context: PlannerContext, state: PlannerState, leadership: Lea
   state.leadership = { ...leadership, sinceMs: clusterMs(context, state) };
   const resyncMs = SCHEDULES_RESYNC * state.options.store.resyncMs;
   openMirror(context, state.store, MIRRORS.schedules, KEYS.schedules, { resyncMs });
+  applyVersion(context, state, leadership);
+}
+
+function applyVersion(context: PlannerContext, state: PlannerState, { guard }: Leadership): void {
   mirrorClaims(context, state);
+  if (state.options.assigns && hasReached(state.store, VERSION_12))
+    context.send(addressOf(context.node, RETENTION_ACTOR), { type: 'follow-index', guard });
 }
 
 /** Caches open runs and claims, but only if workers claim runs. With a dispatcher there can be too many open runs. */
@@ -138,7 +144,7 @@ function onStepDown(context: PlannerContext, state: PlannerState): void {
 function onStore(context: PlannerContext, state: PlannerState, event: StoreEvent<PlannerContinuation>): void {
   if (!isLeader(state)) return;
   if (event.kind === 'settled') return onSettled(context, state, event.settled);
-  if (event.mirror === VERSION_MIRROR) return mirrorClaims(context, state);
+  if (event.mirror === VERSION_MIRROR) return applyVersion(context, state, state.leadership);
   if (event.mirror === MIRRORS.schedules) return schedulesChanged(context, state, event.changes);
   const endedId = event.mirror.startsWith(KEYS.openExecutions) ? endedRunOf(context, state, event.mirror) : undefined;
   if (endedId !== undefined) return executionGone(context, state, endedId);

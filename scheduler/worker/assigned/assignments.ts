@@ -20,6 +20,8 @@ import { abandon, attemptTimeMs, preempted } from '../attempt/machine.js';
 import { findAttempt, newAttempt, setPhase, type AttemptId } from '../attempt/state.js';
 import { machine, release } from './reports.js';
 import { slotsToAnnounce, type AssignedAttempt, type RunnerContext, type RunnerState } from './state.js';
+import { attachInput, detachedBytesOf, INPUT_MISSING, inputIn, readInput } from '../../store/inputs.js';
+import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
 
 const TOO_LATE = "not started: the workflow's deadline had passed";
 
@@ -55,7 +57,8 @@ function accept(context: RunnerContext, state: RunnerState, key: string, assignm
   // If the worker has lost its lease, older assignments may have been reclaimed. The checkpoint read also checks for
   // that.
   const mayBeStale = assignment.revision < (state.rejoinedRevision ?? Infinity);
-  if (mayBeStale || mayHaveLeftProgress(execution)) readCheckpoint(context, state, { executionId, token });
+  if (mayBeStale || mayHaveLeftProgress(execution) || detachedBytesOf(execution) > 0)
+    readCheckpoint(context, state, { executionId, token });
   else admit(context, state, attempt);
 }
 
@@ -80,7 +83,11 @@ export function adopt(
 }
 
 function readCheckpoint(context: RunnerContext, state: RunnerState, { executionId, token }: AttemptId): void {
-  const reads = [{ kind: 'get', key: openKey(executionId) } as const, readProgress(executionId)];
+  const reads = [
+    { kind: 'get', key: openKey(executionId) } as const,
+    readProgress(executionId),
+    readInput(executionId),
+  ];
   readStore(context, state.store, reads, { kind: 'checkpoint', executionId, token });
 }
 
@@ -88,7 +95,7 @@ export function checkpointRead(context: RunnerContext, state: RunnerState, id: A
   const attempt = findAttempt(state, id, 'acquiring');
   if (attempt === undefined) return;
   if (outcome.kind === 'failed') return readCheckpoint(context, state, id);
-  const [open, left] = outcome.results.map(foundIn);
+  const [open, left, input] = outcome.results.map(foundIn);
   // If the run has changed since the assignment, this attempt no longer owns the run or its progress.
   if (open?.modRevision !== attempt.assignment.revision) return abandon(context, state, attempt);
   const progress = progressIn(left);
@@ -96,6 +103,11 @@ export function checkpointRead(context: RunnerContext, state: RunnerState, id: A
   const { executionId, attempt: number } = attempt.execution;
   const confirmed: SchedulerObservation = { type: 'attempt-confirmed', executionId, attempt: number, token: id.token };
   context.observe(confirmed);
+  attempt.input = inputIn(input);
+  if (attempt.input === undefined && detachedBytesOf(attempt.execution) > 0) {
+    const classes = [PERMANENT_FAILURE];
+    return machine.fail(context, state, attempt, { ok: false, error: INPUT_MISSING, mayHaveHappened: false, classes });
+  }
   admit(context, state, attempt);
 }
 
@@ -127,7 +139,8 @@ export function startAssigned(
   const version = withProgress(startVersion(context, attempt.assignment), attempt.progress);
   const execution = leftMs < attempt.timeoutMs ? withTimeLeft(version, leftMs) : version;
   attempt.timeoutMs = Math.min(attempt.timeoutMs, leftMs);
-  machine.start(context, state, attempt, execution);
+  machine.start(context, state, attempt, attachInput(execution, attempt.input));
+  attempt.input = undefined;
   addStartDelays(state, execution, clusterMs(context, state));
 }
 

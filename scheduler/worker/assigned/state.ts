@@ -25,6 +25,7 @@ import {
 } from '../attempt/state.js';
 import type { AnyAddress } from '../../../runtime/actor/address.js';
 import type { JournalCallOf, JournalReply } from '../../model/durable/protocol.js';
+import type { StoredValue } from '../../model/values/value-types.js';
 
 const runnerTimers = messages('runner', {
   'end-overdue': {},
@@ -75,6 +76,8 @@ export interface AssignedAttempt extends Attempt {
   /** The store key of the assignment. */
   readonly key: string;
   readonly assignment: StoredPlaced;
+  /** The run's detached input, from when it was read until the attempt starts. */
+  input?: StoredValue | undefined;
   /** Set if the run was cancelled. The attempt then deletes this placeholder when it ends, and writes no result. */
   hold?: StoredHold;
   isWritingProgress?: boolean;

@@ -5,7 +5,7 @@ import { clearMissedLogs, closeGaps, noteMissedLogs, readCoverage, writeCoverage
 import { journalOf, readJournal } from './journals.js';
 import { appendLogs, exportLogs, listLogs, readLogs } from './logs.js';
 import { prune } from './pruning.js';
-import { executionOf, recordOf } from './records.js';
+import { executionOf, recordOf, withDetachedInput } from './records.js';
 import { findRun, insertRuns, reopenRuns } from './runs.js';
 import { disown } from './schema.js';
 import { readRuns, searchRuns } from './search.js';
@@ -18,6 +18,8 @@ export type StoredRuns = {
   readonly values: readonly Plain[];
   /** For durable runs: the values of the keys of each run's journal. */
   readonly journals?: readonly (readonly Plain[])[];
+  /** The value under each run's input key, or null if it has none. */
+  readonly inputs?: readonly Plain[];
 };
 
 /** Declares that the archive now has all runs through the revision `to`, or has recorded a gap for them. */
@@ -33,13 +35,17 @@ export type Advance = {
 /** Resolves with the newest end time among the runs, or 0 if there is none. */
 function append(
   db: Database,
-  { ids, values, journals }: StoredRuns,
+  { ids, values, journals, inputs }: StoredRuns,
   nowMs: number,
   advance?: Advance,
 ): Promise<number> {
   const runs = ids.map((id, at) => {
     const journal = journals && journalOf(journals[at]!);
-    return { id, record: recordOf(values[at]!), ...(journal && { journal }) };
+    return {
+      id,
+      record: recordOf(withDetachedInput(id, values[at]!, inputs?.[at] ?? null)),
+      ...(journal && { journal }),
+    };
   });
   return copy(db, runs, nowMs, advance);
 }

@@ -1,22 +1,38 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import { isTerminal, namespaceOf, storedKey, type Execution } from '../../../scheduler/model/index.js';
+import { expandedRun, isTerminal, namespaceOf, storedKey, type Execution } from '../../../scheduler/model/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
-import { doneKey, executionIn } from '../../../scheduler/store/index.js';
+import { attachInput, doneKey, inputIn, opaqueExecutionIn, packExecution } from '../../../scheduler/store/index.js';
 import type { ArchivedRun, SearchQuery } from '../../client/node-archive.js';
 import { decodeLine, encodeLine } from '../../control/wire.js';
 
 export const FINISHED_STATES = ['SUCCEEDED', 'FAILED', 'CANCELLED'] as const;
 
-/** Converts a run's value in the store. A packed run, which is a JSON array, stays as it is. */
+/** Converts a run's value in the store. A packed run, which is JSON already, stays as it is. */
 export function recordOf(value: Plain): string {
   return typeof value === 'string' ? value : encodeLine({ run: value });
 }
 
+/** Puts a detached input back into a run's value, so that the archived run is complete. */
+export function withDetachedInput(id: string, value: Plain, input: Plain): Plain {
+  const run = input === null ? undefined : decode(id, value);
+  const whole = run && attachInput(run, inputIn({ value: input }));
+  return whole === undefined ? value : (packExecution(whole) ?? whole);
+}
+
+function decode(id: string, value: Plain): Execution | undefined {
+  return opaqueExecutionIn({ key: doneKey(id), value, createRevision: 0, modRevision: 0, version: 0, leaseId: '' })
+    ?.value;
+}
+
 /** Undefined for a dedupe marker, and for a record that is damaged or was written by a newer build. */
-export function executionOf({ id, record }: ArchivedRun): Execution | undefined {
-  const value = record.startsWith('{') ? unpackedValue(record) : record;
-  const entry = { key: doneKey(id), value, createRevision: 0, modRevision: 0, version: 0, leaseId: '' };
-  const run = executionIn(entry)?.value;
+export function executionOf(archived: ArchivedRun): Execution | undefined {
+  const run = opaqueExecutionOf(archived);
+  return run && expandedRun(attachInput(run, undefined));
+}
+
+/** Like `executionOf`, but does not parse an opaque input or result. */
+export function opaqueExecutionOf({ id, record }: ArchivedRun): Execution | undefined {
+  const run = decode(id, record.startsWith('{') ? unpackedValue(record) : record);
   return run === undefined || isRememberedKey(run) || !isTerminal(run.state) ? undefined : run;
 }
 

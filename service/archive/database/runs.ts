@@ -1,7 +1,7 @@
 import { runIdOf, type Execution } from '../../../scheduler/model/index.js';
 import type { ArchivedRun } from '../../client/node-archive.js';
 import { durationOf, searchedError } from '../../client/run-facts.js';
-import { executionOf, tagsOf } from './records.js';
+import { executionOf, opaqueExecutionOf, tagsOf } from './records.js';
 import { addToRollups } from './rollups.js';
 import { insertRows, queryAmong, usingIndex, type Database } from './sql.js';
 import { addToTotals, type Kind } from './totals.js';
@@ -53,7 +53,7 @@ function nameOf({ createdMs, executionId }: RunIdentity): string {
 export async function insertRuns(db: Database, runs: readonly ArchivedRun[], nowMs: number): Promise<number> {
   const rows = new Map<string, Row>();
   for (const archived of runs) {
-    const run = executionOf(archived);
+    const run = opaqueExecutionOf(archived);
     if (run !== undefined) rows.set(nameOf(run), rowOf(run, archived));
   }
   if (rows.size === 0) return 0;

@@ -12,8 +12,8 @@ const RESERVED_BYTES = 512_000_000;
 const SETTINGS = `
   PRAGMA auto_vacuum = INCREMENTAL;
   PRAGMA journal_mode = WAL;
-  -- A power failure may lose the last commits. They include the cursor, so those runs are archived again.
-  PRAGMA synchronous = NORMAL;
+  -- The store may drop a run as soon as it is committed here, so a commit must survive a power failure.
+  PRAGMA synchronous = FULL;
   PRAGMA cache_size = -16000;
   PRAGMA wal_autocheckpoint = 8000;
   PRAGMA journal_size_limit = 64000000;`;

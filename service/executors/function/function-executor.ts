@@ -13,7 +13,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import type { DurableWork } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
-import { failure, resultOfReturnValue, resultOfError, withoutTypes } from './function-result.js';
+import { failure, resultOfError, resultOfReturnValue, withinShortLimit, withoutTypes } from './function-result.js';
 import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
@@ -69,7 +69,7 @@ export interface FunctionContext extends ProgressContext {
 
 /**
  * A function that a task can run. Its input and result keep types such as Date, and undefined becomes null. If the
- * result cannot be stored, for example because it exceeds 65,536 characters of JSON, it is replaced by `{ notKept:
+ * result cannot be stored, for example because it is larger than an input may be, it is replaced by `{ notKept:
  * reason }`.
  */
 export type TaskFunction = (input: Plain, context: FunctionContext) => unknown;
@@ -81,6 +81,11 @@ export const FUNCTION_GRACE_MS = 1_000;
 export interface FunctionHost {
   /** Whether the cluster version supports storing values such as Date and Map without losing their types. */
   keepsTypes(): boolean;
+  /**
+   * How the cluster takes results: `opaque` from version 13, and `short` before that and on gossip. A remote worker
+   * leaves both to its member.
+   */
+  resultForm?(): 'opaque' | 'short' | undefined;
   resultNotKept(work: WorkInput, reason: string): void;
   readonly durable?: DurableHost;
 }
@@ -108,10 +113,16 @@ export class FunctionExecutor implements Executor {
       const error = `no function ${JSON.stringify(name)} is registered on this node (it has: ${known})`;
       return rejectWork(error, done);
     }
-    const attempt = new FunctionAttempt(name, input, (result) => done(this.#storable(input, result)));
+    const attempt = new FunctionAttempt(name, input, this.#encode, (result) => done(this.#storable(input, result)));
     attempt.call(() => found(given, withSignal(this.#contextOf(input, beat, output), attempt)));
     return attempt;
   }
+
+  readonly #encode = (returned: unknown): AttemptResult => {
+    const form = this.host.resultForm?.();
+    const result = resultOfReturnValue(returned, form === 'opaque');
+    return form === 'short' ? withinShortLimit(result) : result;
+  };
 
   #storable(input: WorkInput, given: AttemptResult): AttemptResult {
     const result = this.host.keepsTypes() ? given : withoutSnooze(withoutTypes(given));
@@ -175,6 +186,7 @@ class FunctionAttempt implements CodeOwner, RunningWork {
   constructor(
     private readonly functionName: string,
     private readonly input: WorkInput,
+    private readonly encode: (returned: unknown) => AttemptResult,
     private readonly done: (result: AttemptResult) => void,
   ) {}
 
@@ -195,7 +207,7 @@ class FunctionAttempt implements CodeOwner, RunningWork {
     const failed = (error: unknown): void => this.#end(resultOfError(error));
     try {
       const returned = Promise.resolve(runUserCode(this, task));
-      this.#returned = returned.then((value) => this.#end(resultOfReturnValue(value)), failed);
+      this.#returned = returned.then((value) => this.#end(this.encode(value)), failed);
     } catch (error) {
       this.#returned = Promise.reject(error).catch(failed);
     }

@@ -5,8 +5,6 @@ import { formatFailure } from '../executor.js';
 import { adviceOfError } from '../retry-advice.js';
 import { resultOfSnooze } from './snooze.js';
 
-const MAX_RESULT_LENGTH = 65_536;
-
 type Failure = Extract<AttemptResult, { ok: false }>;
 
 /** Thrown by a function that decides its own result: a durable function, or a function in a worker thread. */
@@ -49,17 +47,22 @@ export function resultOfCrash(reason: string): AttemptResult {
  * Encodes a copy of a function's return value. The function has already done its work, so a value that cannot be stored
  * does not fail the attempt. It is replaced by `{ notKept: reason }`.
  */
-export function resultOfReturnValue(returned: unknown): AttemptResult {
+export function resultOfReturnValue(returned: unknown, isOpaque = false): AttemptResult {
   const snooze = resultOfSnooze(returned);
   if (snooze !== undefined) return snooze;
   try {
-    const { value, types } = encodeValue(returned, 'result', LIMITS.storedDepth);
-    const length = jsonLength(value) + (types === undefined ? 0 : jsonLength(types));
-    if (length <= MAX_RESULT_LENGTH) return types === undefined ? { ok: true, value } : { ok: true, value, types };
-    return notKept(`the result has ${length} characters of JSON; at most ${MAX_RESULT_LENGTH} can be stored`);
+    return { ok: true, ...encodeValue(returned, 'result', LIMITS.storedDepth, { isOpaque }) };
   } catch (error) {
     return notKept(thrownText(error));
   }
+}
+
+/** Applies the limit of gossip, and of clusters below version 13. */
+export function withinShortLimit(result: AttemptResult): AttemptResult {
+  if (!result.ok) return result;
+  const length = jsonLength(result.value) + (result.types === undefined ? 0 : jsonLength(result.types));
+  if (length <= LIMITS.shortValueLength) return result;
+  return notKept(`the result has ${length} characters of JSON; at most ${LIMITS.shortValueLength} can be stored`);
 }
 
 /** Strips type information from a result, for a cluster with older nodes that cannot read it. */

@@ -15,7 +15,7 @@ import { loadLibraries, withoutAddressAsServerName, type Libraries } from '../..
 import { thrownText } from '../../process/user-code.js';
 import type { GrpcConfig } from '../../config/executors-config.js';
 import { attemptHeaders, formatFailure, rejectWork, type Executor, type RunningWork } from '../executor.js';
-import { failure, resultOfReturnValue } from '../function/function-result.js';
+import { failure, resultOfReturnValue, withinShortLimit } from '../function/function-result.js';
 import { waitOf } from '../retry-advice.js';
 import { decodeMessage, encodeMessage } from './message-codec.js';
 import { loadMethods, type UnaryMethod } from './methods.js';
@@ -212,7 +212,7 @@ function requestOfStep(request: Type, { element = null, stepsBefore = {} }: Work
 /** The server returned OK, so an undecodable response does not fail the attempt or cause a retry. */
 function resultOfResponse(type: Type, bytes: Uint8Array = new Uint8Array()): AttemptResult {
   try {
-    const result = resultOfReturnValue(decodeMessage(type, bytes));
+    const result = withinShortLimit(resultOfReturnValue(decodeMessage(type, bytes)));
     return result.ok ? result : { ok: true, value: { notKept: 'the response is not plain data' } };
   } catch (error) {
     return { ok: true, value: { notKept: `the response is not a valid ${type.name}: ${thrownText(error)}` } };

@@ -73,10 +73,13 @@ export class ThreadPool {
   }
 }
 
+/** An argument can hold a whole batch of inputs. */
+const ARGUMENT_BYTES_MAX = 256 * 1024 * 1024;
+
 /** Prepares a value for `postMessage`. It is encoded only if it has types such as Buffer, and otherwise cloned. */
 function toThreadValue(value: unknown): ThreadValue {
   try {
-    const stored = encodeValue(value, 'argument', PLAIN_DEPTH_MAX);
+    const stored = encodeValue(value, 'argument', PLAIN_DEPTH_MAX, { bytesMax: ARGUMENT_BYTES_MAX });
     return stored.types === undefined ? { cloned: value } : stored;
   } catch {
     return { cloned: value };

@@ -1,0 +1,275 @@
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
+import { plainEqual } from '../../protocols/store/index.js';
+import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
+import { KEYS } from '../store/keys.js';
+import { put } from '../store/operations.js';
+import { packExecution } from '../store/packed-execution.js';
+import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.js';
+import type { Execution } from '../model/execution/records.js';
+import { opaqueExecutionIn } from '../store/stored-execution.js';
+import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } from './age-sample.js';
+import { forgottenMs, isRecentReceipt, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
+import { assert } from '../../runtime/assert.js';
+import { scanFinished } from './reminder.js';
+import { endedRunOf, retainedBytesOf } from '../store/ended-runs.js';
+import { deleteAttachments } from './listed-runs.js';
+import { batchesAfter, batchLength, fillsBatch, longestPage, pauseAfterMs } from './pace.js';
+import { noteExpiry, type Records, type Round } from './round.js';
+import { observed } from '../observations.js';
+import { ifUnchanged, removalOfOther } from './other-records.js';
+import {
+  ARCHIVE_TIMEOUT_MS,
+  type Cleanup,
+  type RetentionContext,
+  type RetentionState,
+  type ScanContinuation,
+} from './state.js';
+import { oldestOf } from './finished-runs.js';
+
+/*
+ * A scan reads a group of records page by page, and deletes the ones that have expired. From cluster version 12, finished
+ * runs are removed through their index (`trim.ts`), and their scan only has to find dedupe markers and unlisted runs.
+ */
+
+const OTHER_PREFIXES = Object.freeze([KEYS.ticks, KEYS.expiringKeys, KEYS.schedules, KEYS.rollouts]);
+/** Under heavy load, retention tolerates this fraction of excess finished runs before it starts an extra scan. */
+const SURPLUS_UNDER_LOAD = 1 / 4;
+/**
+ * The finished runs themselves are read at least this often. A node that had not yet seen cluster version 12 may have
+ * ended a run without listing it in the index.
+ */
+const SCAN_EVERY_MS = 3_600_000;
+/** With this many times `retentionCount`, the cluster is busy, and a scan would read mostly runs that must stay. */
+const BUSY_FACTOR = 4;
+
+type RoundStart = Cleanup & Pick<Round, 'of' | 'listedFromRevision' | 'archive'>;
+
+/** Starts a scan. If one is already running, it continues with the new guard. */
+export function scan(
+  context: RetentionContext,
+  state: RetentionState,
+  of: Records,
+  cleanup: Cleanup,
+  listedFromRevision = Infinity,
+): void {
+  const round = state.rounds.get(of);
+  const archive = of === 'executions' && state.options.hasArchive === true ? 'unasked' : 'none';
+  if (round === undefined) startRound(context, state, { ...cleanup, of, archive, listedFromRevision }, 0);
+  else round.guard = cleanup.guard;
+}
+
+/** Completes a cleanup that has gone through the index. The runs themselves are read only if that may find something. */
+export function scanIfDue(context: RetentionContext, state: RetentionState, cleanup: Cleanup): void {
+  const { options, trim, lastScan } = state;
+  const { entries, count } = trim.runs;
+  const isBusy = count > BUSY_FACTOR * Math.max(options.retentionCount, DEFAULT_SCHEDULER_OPTIONS.retentionCount);
+  if (trim.hasNewMarkers || (!isBusy && isScanDue(state, cleanup))) {
+    trim.hasNewMarkers &&= state.rounds.has('executions');
+    const listedFrom = [...entries.values()].reduce(
+      (lowest, { entry }) => Math.min(lowest, entry.createRevision),
+      Infinity,
+    );
+    return scan(context, state, 'executions', cleanup, listedFrom);
+  }
+  // Runs beyond the count or size limit are deleted as soon as they are old enough.
+  const hasExcess =
+    entries.size > 1 &&
+    (count - oldestOf(trim.runs)!.count >= options.retentionCount || trim.runs.bytes > options.retentionBytes);
+  const oldestExpiryMs = (oldestOf(trim.runs)?.finishedMs ?? Infinity) + options.retentionMs;
+  const expiryMs = hasExcess ? cleanup.nowMs : Math.min(oldestExpiryMs, lastScan?.dueMs ?? 0);
+  scanFinished(context, state, cleanup.startedMs + expiryMs - cleanup.nowMs);
+}
+
+export function resumeScan(context: RetentionContext, state: RetentionState): void {
+  const round = state.rounds.get('executions');
+  if (round?.archive !== 'asked') return;
+  context.cancelTimer('archive');
+  round.archive = 'ready';
+  proceed(context, state, round);
+}
+
+function startRound(context: RetentionContext, state: RetentionState, start: RoundStart, keysMs: number): void {
+  const { of, guard, nowMs, startedMs, includesRollouts, listedFromRevision } = start;
+  const others = OTHER_PREFIXES.filter((prefix) => includesRollouts || prefix !== KEYS.rollouts);
+  const reading = startScan(of === 'others' ? others : [KEYS.doneExecutions]);
+  const index = { listedFromRevision, scanDueMs: Infinity };
+  const rollouts = { includesRollouts, scheduledRollouts: new Set<string>() };
+  const { retentionMs, retentionLeastMs } = state.options;
+  const executionsMs = Math.max(nowMs - retentionMs, Math.min(state.roomFromMs, nowMs - retentionLeastMs));
+  const kept = { executionsMs: newAgeSample(), keysMs: newAgeSample() };
+  const from = { executionsMs, keysMs };
+  const pace = { pauseEndMs: 0, waitsSinceMs: context.nowMs() };
+  const changing = { changes: [], transactionsInFlight: 0, transactionsMax: 1, hasFailed: false };
+  const round: Round = {
+    of,
+    guard,
+    nowMs,
+    startedMs,
+    archive: start.archive,
+    expiryMs: Infinity,
+    from,
+    reading,
+    ...index,
+    ...rollouts,
+    ...pace,
+    ...changing,
+    kept,
+  };
+  state.rounds.set(of, round);
+  proceed(context, state, round);
+}
+
+/** Sends the pending writes if they fill a batch or the scan is finished. Otherwise reads the next page. */
+function proceed(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { changes, reading } = round;
+  if (reading !== undefined && !fillsBatch(changes)) return readAfterPause(context, state, round);
+  if (changes.length === 0) return endRound(context, state, round);
+  if (round.archive === 'unasked') return askArchive(context, round);
+  round.waitsSinceMs = context.nowMs();
+  do changeBatch(context, state, round);
+  while (fillsBatch(changes) && round.transactionsInFlight < round.transactionsMax);
+}
+
+/** Lets the archive read the finished runs before any is deleted. */
+function askArchive(context: RetentionContext, round: Round): void {
+  round.archive = 'asked';
+  context.observe(observed.retentionWaits());
+  context.setTimer('archive', ARCHIVE_TIMEOUT_MS, { type: 'archive-ready' });
+}
+
+function changeBatch(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { of, guard, changes } = round;
+  round.transactionsInFlight++;
+  // The gossip coordinator does not support nested transactions.
+  const flatUpTo = state.options.assigns ? -1 : changes.findIndex(({ kind }) => kind === 'txn');
+  const then = changes.splice(0, Math.min(batchLength(changes), flatUpTo < 0 ? Infinity : Math.max(flatUpTo, 1)));
+  const [inner] = then;
+  // `includesRollouts` stands for cluster version 12.
+  const noted = round.archive === 'ready' && round.includesRollouts ? [put(KEYS.pruned, state.pruned)] : [];
+  if (flatUpTo === 0 && inner?.kind === 'txn') {
+    const removal = { compare: [guard, ...inner.compare], then: [...inner.then, ...noted], else: [] };
+    return transact(context, state.store, removal, { kind: 'removal', of });
+  }
+  transact(context, state.store, { compare: [guard], then: [...then, ...noted], else: [] }, { kind: 'change', of });
+}
+
+/**
+ * Reads the next page after a pause. A local store responds immediately, so without the pause the scan would starve
+ * other work.
+ */
+function readAfterPause(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { of, pauseEndMs } = round;
+  const leftMs = pauseEndMs - context.nowMs();
+  if (leftMs <= 0) return readPage(context, state, round);
+  round.waitsSinceMs = pauseEndMs;
+  context.setTimer(`read-on/${of}`, leftMs, { type: 'read-on', of });
+}
+
+export function readPage(context: RetentionContext, { store }: RetentionState, { of, reading }: Round): void {
+  if (reading !== undefined) readStore(context, store, nextPage(reading), { kind: 'page', of });
+}
+
+/**
+ * Finishes a scan. If finished runs still exceed the count or size limit, another scan starts immediately. Under heavy
+ * load, the limits may be impossible to meet, because runs younger than `retentionLeastMs` cannot be deleted. To avoid
+ * endless scanning, an excess of up to `SURPLUS_UNDER_LOAD` is tolerated.
+ */
+function endRound(context: RetentionContext, state: RetentionState, round: Round): void {
+  const { of, nowMs, kept } = round;
+  state.rounds.delete(of);
+  const finish = (expiryMs: number): void => scanFinished(context, state, round.startedMs + expiryMs - nowMs);
+  if (of !== 'executions') return finish(round.expiryMs);
+  const { retentionCount, retentionBytes, retentionLeastMs, dedupeKeyCount } = state.options;
+  const { executionsMs: executions, keysMs: keys } = kept;
+  state.roomFromMs = Math.max(startOfNewest(executions, retentionCount), startWithin(executions, retentionBytes));
+  const keysFromMs = startOfNewest(keys, dedupeKeyCount);
+  const oldFromMs = nowMs - retentionLeastMs;
+  const surplus = shareBefore(executions, Math.min(state.roomFromMs, oldFromMs));
+  const isTooMuch = surplus > (state.roomFromMs > oldFromMs ? SURPLUS_UNDER_LOAD : 0);
+  if (isTooMuch || shareBefore(keys, keysFromMs) > 0) return startRound(context, state, round, keysFromMs);
+  state.lastScan = { guard: round.guard, atMs: nowMs, dueMs: round.scanDueMs };
+  // Runs beyond the count or size limit are deleted as soon as they are old enough.
+  if (shareBefore(executions, state.roomFromMs) > 0) return finish(nowMs);
+  finish(round.expiryMs);
+}
+
+/** Whether the runs themselves must be read. Another planner may have left records that the index no longer lists. */
+function isScanDue({ lastScan, options }: RetentionState, { guard, nowMs }: Cleanup): boolean {
+  if (lastScan === null || !plainEqual(lastScan.guard, guard)) return true;
+  return nowMs >= lastScan.dueMs || Math.abs(nowMs - lastScan.atMs) >= Math.min(SCAN_EVERY_MS, options.retentionMs);
+}
+
+export function scanSettled(
+  context: RetentionContext,
+  state: RetentionState,
+  settled: Settled<ScanContinuation>,
+): void {
+  const { kind, of } = settled.continuation;
+  const round = state.rounds.get(of);
+  assert(round !== undefined, 'a round exists while its store requests are in flight');
+  if (kind === 'page') return pageSettled(context, state, round, settled);
+  round.hasFailed ||= settled.kind === 'failed' || (kind === 'change' && settled.kind === 'lost');
+  if (--round.transactionsInFlight > 0) return;
+  round.transactionsMax = batchesAfter(context.nowMs() - round.waitsSinceMs);
+  if (round.hasFailed) state.rounds.delete(of);
+  else proceed(context, state, round);
+}
+
+function pageSettled(context: RetentionContext, state: RetentionState, round: Round, settled: Settled): void {
+  const { of, reading } = round;
+  assert(reading !== undefined && round.transactionsInFlight === 0, 'a round reads pages only between its writes');
+  if (settled.kind === 'failed') {
+    round.reading = settled.error === 'invalid' ? withoutPages(reading) : undefined;
+    return round.reading === undefined ? void state.rounds.delete(of) : proceed(context, state, round);
+  }
+  const { entries, rest } = consumePage(reading, settled.results);
+  round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };
+  const changeOf = of === 'executions' ? changeOfExecution : removalOfOther;
+  round.changes = round.changes.concat(entries.flatMap((entry) => changeOf(state, round, entry) ?? []));
+  round.pauseEndMs = context.nowMs() + pauseAfterMs(entries.length);
+  proceed(context, state, round);
+}
+
+/**
+ * Returns an operation that deletes or shrinks a finished run's record, if it has expired. Unreadable records are kept.
+ */
+function changeOfExecution(state: RetentionState, round: Round, entry: KeyValue): Operation | undefined {
+  const { options } = state;
+  const { key } = entry;
+  const execution = opaqueExecutionIn(entry)?.value;
+  if (execution === undefined) return undefined;
+  if (isRecentReceipt(execution, options, round.nowMs)) {
+    round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
+    return void noteExpiry(round, round.scanDueMs);
+  }
+  const left = leftOf(options, round, execution);
+  if (left !== undefined && isRememberedKey(left)) addToSample(round.kept.keysMs, left.finishedMs);
+  else if (left !== undefined) addToSample(round.kept.executionsMs, left.finishedMs, retainedBytesOf(left));
+  if (left !== undefined)
+    noteExpiry(round, isRememberedKey(left) ? forgottenMs(left) : left.finishedMs + options.retentionMs);
+  if (left !== undefined && isRememberedKey(left)) round.scanDueMs = Math.min(round.scanDueMs, forgottenMs(left));
+  else if (left !== undefined && entry.createRevision < round.listedFromRevision) round.scanDueMs = 0;
+  if (left === execution) return undefined;
+  if (!isRememberedKey(execution)) notePruned(state, entry.modRevision, execution.finishedMs);
+  const packed = left && typeof entry.value === 'string' ? packExecution(left) : undefined;
+  const change: Operation = left === undefined ? { kind: 'delete', key } : put(key, packed ?? left);
+  const attachments = deleteAttachments(endedRunOf(execution));
+  if (attachments.length === 0 && state.trim.guard === null) return change;
+  // A pass over the index may remove the run meanwhile, and a new run may then take its id.
+  return ifUnchanged(entry, [change, ...attachments]);
+}
+
+export function notePruned(state: RetentionState, endRevision: number, finishedMs: number): void {
+  const { revision, endedMs } = state.pruned;
+  state.pruned = { revision: Math.max(revision, endRevision), endedMs: Math.max(endedMs, finishedMs) };
+}
+
+/** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */
+function leftOf(options: SchedulerOptions, { nowMs, from }: Round, execution: Execution): Execution | undefined {
+  const isKey = isRememberedKey(execution);
+  if (!isKey && execution.finishedMs >= from.executionsMs) return execution;
+  if (!isKey && !isToBeRemembered(execution.executionId)) return undefined;
+  const key = isKey ? execution : rememberedKey(execution, options.dedupeKeyMs);
+  return forgottenMs(key) >= nowMs && key.finishedMs >= from.keysMs ? key : undefined;
+}

@@ -1,0 +1,105 @@
+import type { Context } from '../../runtime/actor/context.js';
+import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
+import { compareType, coordinatorAnswers, type Compare } from '../../protocols/coordinator/index.js';
+import { storeTimers, type StoreClient } from '../../protocols/recipes/client/client.js';
+import type { SchedulerOptions } from '../options.js';
+import type { Reminder } from './reminder.js';
+import { RECORDS, type Records, type Round } from './round.js';
+import type { PrunedRuns } from '../store/pruned-runs.js';
+import { timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
+import type { FinishedRuns } from './finished-runs.js';
+import type { Removal } from './selection.js';
+
+export const retentionRequests = messages('retention-request', {
+  /**
+   * Deletes the records that have expired by `nowMs`. Each deletion requires the planner's leadership condition,
+   * `guard`. If a scan is already running, it continues with the new `guard`.
+   */
+  'remove-old': {
+    guard: compareType,
+    nowMs: t.int,
+    /** Set from cluster version 12 on, because older nodes cannot read a rollout record that is marked as idle. */
+    includesRollouts: t.optional(t.bool),
+    /** Set from cluster version 12 on, when finished runs are listed in an index. See `store/ended-runs.ts`. */
+    readsIndex: t.optional(t.bool),
+    /** Set by a planner that sleeps until it is reminded. See `reminder.ts`. */
+    remindsPlanner: t.optional(t.bool),
+  },
+  /** Sent by a new leader from cluster version 12. Retention then removes finished runs as soon as they are in excess. */
+  'follow-index': { guard: compareType },
+  /**
+   * The response of this node's archive to the observation `retention-waits`, with the same `revision`. `isArchived` is
+   * true if the runs are on the archive's disk.
+   */
+  'archive-ready': { revision: t.optional(t.int), isArchived: t.optional(t.bool) },
+});
+
+export const retentionMessages = combineMessages(
+  'retention',
+  retentionRequests,
+  messages('retention', { 'read-on': { of: t.oneOf(...RECORDS) }, 'remind-planner': {}, 'trim-now': {} }),
+  timeUpdates,
+  coordinatorAnswers,
+  storeTimers,
+);
+export type RetentionMessage = MessageOf<typeof retentionMessages>;
+export type RetentionContext = Context<RetentionMessage>;
+
+export type ScanContinuation = { readonly kind: 'page' | 'change' | 'removal'; readonly of: Records };
+export type TrimContinuation =
+  | { readonly kind: 'usage' | 'trimmed' }
+  | { readonly kind: 'runs'; readonly batch: readonly Removal[] };
+export type RetentionContinuation = ScanContinuation | TrimContinuation;
+
+/** Finished runs are deleted after this long, even if the archive has not read them. */
+export const ARCHIVE_TIMEOUT_MS = 30_000;
+
+/** What a periodic cleanup passes on to its scans. */
+export type Cleanup = Pick<Round, 'guard' | 'nowMs' | 'startedMs' | 'includesRollouts'>;
+
+/** One pass over the oldest entries of the index of finished runs. */
+export interface Pass {
+  readonly guard: Compare;
+  /** Set if the pass is part of a periodic cleanup. Only then are runs removed because of their age. */
+  readonly cleanup: Cleanup | null;
+  /** True if an API actor waits for the end of this pass. */
+  makesRoom: boolean;
+  /** The removals that have not been sent yet, newest first. */
+  removals: Removal[];
+  /** While the pass waits for the archive: the revision that the archive must reach. Otherwise 0. */
+  awaitedRevision: number;
+  batchesInFlight: number;
+  /** When the batches in flight were sent (monotonic), or null before the first ones. */
+  sentMs: number | null;
+  hasFailed: boolean;
+}
+
+/** The state of `trim.ts`. */
+export interface Trim {
+  /** The planner's leadership condition, or null if this node is not known to lead. */
+  guard: Compare | null;
+  runs: FinishedRuns;
+  pass: Pass | null;
+  /** A periodic cleanup that waits for the next pass. */
+  cleanup: Cleanup | null;
+  /** The archive has all runs that ended up to this revision. */
+  archivedRevision: number;
+  /** Whether the archive has failed to confirm the last request. */
+  isArchiveBehind: boolean;
+  /** Whether runs have left dedupe markers since the last scan, which limits their number. */
+  hasNewMarkers: boolean;
+}
+
+export interface RetentionState extends KnowsTime {
+  readonly options: SchedulerOptions;
+  readonly store: StoreClient<RetentionContinuation>;
+  readonly rounds: Map<Records, Round>;
+  /** The cutoff from the last scan: runs that ended before this time exceed `retentionCount` or `retentionBytes`. */
+  roomFromMs: number;
+  readonly trim: Trim;
+  /** The last complete scan of the finished runs themselves: its planner, its time, and when the next one is due. */
+  lastScan: { readonly guard: Compare; readonly atMs: number; readonly dueMs: number } | null;
+  readonly reminder: Reminder;
+  /** Covers the finished runs that this actor has deleted, or is about to. */
+  pruned: PrunedRuns;
+}

@@ -1,0 +1,232 @@
+import type { Compare, Operation, OperationResult } from '../../protocols/coordinator/index.js';
+import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
+import {
+  closeMirror,
+  entriesOf,
+  isFilled,
+  openMirror,
+  suspendResync,
+  type Change,
+} from '../../protocols/recipes/client/mirror.js';
+import { assert } from '../../runtime/assert.js';
+import { clusterMs } from '../clock/cluster-time-user.js';
+import { observed } from '../observations.js';
+import { endedRunsIn } from '../store/ended-runs.js';
+import { doneKey, finishedMsOf, KEYS } from '../store/keys.js';
+import { foundIn, put } from '../store/operations.js';
+import { applyChange, noFinishedRuns } from './finished-runs.js';
+import { isReplaced, operationOf } from './listed-runs.js';
+import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
+import { notePruned, scanIfDue } from './scan.js';
+import { canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
+import {
+  ARCHIVE_TIMEOUT_MS,
+  type Pass,
+  type RetentionContext,
+  type RetentionState,
+  type Trim,
+  type TrimContinuation,
+} from './state.js';
+import { plainEqual } from '../../protocols/store/index.js';
+import { prunedRunsIn } from '../store/pruned-runs.js';
+
+/*
+ * The leader watches the index of finished runs, and removes runs at the rate at which they finish. A pass measures the
+ * store, selects the oldest entries, lets the archive read their runs, and removes them in small transactions.
+ */
+
+const INDEX_MIRROR = 'ended';
+const RESYNC_MS = 3_600_000;
+const PASS_TIMER = 'trim';
+const ARCHIVE_TIMER = 'trim-archive';
+/** The pause after a pass that removed runs, and after one that did not. */
+const BUSY_PAUSE_MS = 50;
+const IDLE_PAUSE_MS = 1_000;
+/** While submissions wait for room, the archive gets only this long. */
+const URGENT_ARCHIVE_TIMEOUT_MS = 3_000;
+/** The records of one read fit in a message. */
+const READ_BYTES = 2 * 1024 * 1024;
+
+export function newTrim(): Trim {
+  const archive = { archivedRevision: 0, isArchiveBehind: false };
+  return { guard: null, runs: noFinishedRuns(), pass: null, cleanup: null, hasNewMarkers: false, ...archive };
+}
+
+export function followIndex(context: RetentionContext, state: RetentionState, guard: Compare): void {
+  state.trim.guard = guard;
+  if (state.store.mirrors.has(INDEX_MIRROR)) startPass(context, state);
+  else openMirror(context, state.store, INDEX_MIRROR, KEYS.ended, { resyncMs: RESYNC_MS });
+}
+
+export function indexChanged(context: RetentionContext, state: RetentionState, changes: readonly Change[]): void {
+  const { pass, runs } = state.trim;
+  for (const change of changes) applyChange(runs, change);
+  if (pass === null) planPass(context, state, BUSY_PAUSE_MS, true);
+  else if (pass.awaitedRevision > 0 && changes.some(({ key, before }) => key === KEYS.spaceWanted && !before))
+    limitArchiveWait(context, state, pass);
+}
+
+function isSpaceWanted({ store }: RetentionState): boolean {
+  return entriesOf(store, INDEX_MIRROR).has(KEYS.spaceWanted);
+}
+
+function planPass(context: RetentionContext, state: RetentionState, pauseMs: number, triesArchive: boolean): void {
+  const { options, store, trim } = state;
+  if (trim.cleanup !== null || isSpaceWanted(state) || isUsageStale(trim.runs, store.usage))
+    return startPass(context, state);
+  const isWanted =
+    hasExcess(trim.runs, options, store.usage) || (triesArchive && canOffload(trim.runs, options, store.usage));
+  if (isWanted && !context.hasTimer(PASS_TIMER)) context.setTimer(PASS_TIMER, pauseMs, { type: 'trim-now' });
+}
+
+export function startPass(context: RetentionContext, { store, trim, epochMs }: RetentionState): void {
+  if (trim.pass !== null || !isFilled(store, INDEX_MIRROR)) return;
+  if (epochMs === null) return context.setTimer(PASS_TIMER, IDLE_PAUSE_MS, { type: 'trim-now' });
+  context.cancelTimer(PASS_TIMER);
+  const progress = { removals: [], awaitedRevision: 0, batchesInFlight: 0, sentMs: null, hasFailed: false };
+  trim.pass = { guard: trim.guard!, cleanup: trim.cleanup, makesRoom: false, ...progress };
+  trim.cleanup = null;
+  trim.runs.addedBytes = 0;
+  // The response to any read has the store's usage.
+  readStore(context, store, [{ kind: 'get', key: KEYS.pruned }], { kind: 'usage' });
+}
+
+export function trimSettled(
+  context: RetentionContext,
+  state: RetentionState,
+  settled: Settled<TrimContinuation>,
+): void {
+  const { continuation } = settled;
+  const { trim } = state;
+  const { pass } = trim;
+  assert(pass !== null, 'a pass exists while its store requests are in flight');
+  if (settled.kind === 'lost' && plainEqual(trim.guard, pass.guard)) trim.guard = null;
+  pass.hasFailed ||= settled.kind !== 'done';
+  if (continuation.kind === 'usage')
+    return settled.kind === 'done' ? select(context, state, pass, settled.results) : endPass(context, state, pass);
+  if (continuation.kind === 'runs' && settled.kind === 'done')
+    return write(context, state, pass, continuation.batch, settled.results);
+  if (--pass.batchesInFlight === 0) proceed(context, state, pass);
+}
+
+function select(
+  context: RetentionContext,
+  state: RetentionState,
+  pass: Pass,
+  [read]: readonly OperationResult[],
+): void {
+  // An earlier leader may have replaced newer runs than this pass removes.
+  const pruned = prunedRunsIn(read && foundIn(read));
+  if (pruned !== undefined) notePruned(state, pruned.revision, pruned.endedMs);
+  const { options, store, trim } = state;
+  const nowMs = clusterMs(context, state);
+  const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
+  pass.makesRoom = isSpaceWanted(state);
+  pass.removals = selectRemovals(trim.runs, options, store.usage, { nowMs, expiredMs }).reverse();
+  const needsArchive =
+    options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
+  if (!needsArchive) return proceed(context, state, pass);
+  pass.awaitedRevision = trim.runs.newestRevision;
+  context.observe(observed.retentionWaits(pass.awaitedRevision));
+  limitArchiveWait(context, state, pass);
+}
+
+/** Space for new work matters more than a complete archive, which reports the runs that it has missed. */
+function limitArchiveWait(context: RetentionContext, state: RetentionState, { awaitedRevision: revision }: Pass): void {
+  const urgentMs = state.trim.isArchiveBehind ? 0 : URGENT_ARCHIVE_TIMEOUT_MS;
+  context.setTimer(ARCHIVE_TIMER, isSpaceWanted(state) ? urgentMs : ARCHIVE_TIMEOUT_MS, {
+    type: 'archive-ready',
+    revision,
+  });
+}
+
+export function archiveResponded(
+  context: RetentionContext,
+  state: RetentionState,
+  revision: number,
+  isArchived: boolean,
+): void {
+  const { trim } = state;
+  const { pass } = trim;
+  trim.isArchiveBehind = !isArchived;
+  if (isArchived) trim.archivedRevision = Math.max(trim.archivedRevision, revision);
+  if (pass?.awaitedRevision !== revision) return;
+  context.cancelTimer(ARCHIVE_TIMER);
+  pass.awaitedRevision = 0;
+  if (!isArchived) pass.removals = pass.removals.filter(({ action }) => action !== 'offload');
+  proceed(context, state, pass);
+}
+
+/** Sends the next batches. The longer the previous ones took, the more are sent together. */
+function proceed(context: RetentionContext, state: RetentionState, pass: Pass): void {
+  const { removals, sentMs } = pass;
+  if (pass.hasFailed || (removals.length === 0 && !pass.makesRoom)) return endPass(context, state, pass);
+  if (removals.length === 0) {
+    pass.makesRoom = false;
+    pass.batchesInFlight++;
+    return commit(context, state, pass, [{ kind: 'delete', key: KEYS.spaceWanted }]);
+  }
+  const batchesMax = sentMs === null ? 1 : batchesAfter(context.nowMs() - sentMs);
+  pass.sentMs = context.nowMs();
+  while (removals.length > 0 && pass.batchesInFlight < batchesMax) sendBatch(context, state, pass);
+}
+
+function sendBatch(context: RetentionContext, state: RetentionState, pass: Pass): void {
+  const [batch, reads]: [Removal[], Operation[]] = [[], []];
+  const ids = new Set<string>();
+  for (
+    let operations = 0, bytes = 0;
+    pass.removals.length > 0 && operations < BATCH_OPERATIONS && bytes < READ_BYTES;
+  ) {
+    const removal = pass.removals.at(-1)!;
+    const runs = endedRunsIn(removal.entry);
+    // Two entries can list the same id, and a transaction cannot write a key twice.
+    if (runs.some(({ executionId }) => ids.has(executionId))) break;
+    for (const { executionId } of runs) ids.add(executionId);
+    batch.push(pass.removals.pop()!);
+    operations += 2 + runs.length;
+    for (const run of runs.filter((one) => isReplaced(removal, one))) {
+      reads.push({ kind: 'get', key: doneKey(run.executionId) });
+      bytes += run.bytes;
+      state.trim.hasNewMarkers ||= removal.action === 'mark';
+    }
+  }
+  pass.batchesInFlight++;
+  if (reads.length === 0) write(context, state, pass, batch, []);
+  else readStore(context, state.store, reads, { kind: 'runs', batch });
+}
+
+function write(
+  context: RetentionContext,
+  state: RetentionState,
+  pass: Pass,
+  batch: readonly Removal[],
+  results: readonly OperationResult[],
+): void {
+  const records = new Map(results.flatMap((result) => foundIn(result) ?? []).map((record) => [record.key, record]));
+  const then = batch.map((removal) => operationOf(removal, records, state.options));
+  for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
+  commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);
+}
+
+function commit(
+  context: RetentionContext,
+  { store }: RetentionState,
+  { guard }: Pass,
+  then: readonly Operation[],
+): void {
+  transact(context, store, { compare: [guard], then, else: [] }, { kind: 'trimmed' });
+}
+
+function endPass(context: RetentionContext, state: RetentionState, { cleanup, hasFailed, sentMs }: Pass): void {
+  const { trim } = state;
+  trim.pass = null;
+  if (trim.guard === null) {
+    trim.runs = noFinishedRuns();
+    return closeMirror(context, state.store, INDEX_MIRROR);
+  }
+  if (hasFailed) return context.setTimer(PASS_TIMER, IDLE_PAUSE_MS, { type: 'trim-now' });
+  suspendResync(context, state.store, INDEX_MIRROR);
+  if (cleanup !== null) scanIfDue(context, state, cleanup);
+  planPass(context, state, sentMs === null ? IDLE_PAUSE_MS : BUSY_PAUSE_MS, !trim.isArchiveBehind);
+}

@@ -1,0 +1,77 @@
+import { plainEqual, plainSizeBytes } from '../../protocols/store/index.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import { detachedBytesIn, keys } from '../../scheduler/store/index.js';
+import { mayBeDurable } from './database/journals.js';
+import type { StoredRuns } from './database/operations.js';
+import type { Feed } from './store-feed.js';
+
+/** A group of runs ends with the one that takes it beyond this size. */
+const GROUP_BYTES = 2_000_000;
+/** Small journals are read this many at a time. */
+const GROUP_MAX = 32;
+
+/** A run, with its data from other keys of the store. */
+export type CompleteRun = {
+  readonly id: string;
+  readonly value: Plain;
+  readonly journal: readonly Plain[];
+  /** Null unless the input is detached. */
+  readonly input: Plain;
+};
+
+export function sizeBytesOf({ value, journal, input }: CompleteRun): number {
+  return plainSizeBytes(value) + plainSizeBytes(journal) + plainSizeBytes(input);
+}
+
+/**
+ * Adds the runs' journals and detached inputs, and yields the runs in groups. A run is null if retention has removed it
+ * meanwhile. The size of a journal is unknown in advance, so each group is also sized by the one before.
+ */
+export async function* completeRuns(
+  feed: Feed,
+  { ids, values }: StoredRuns,
+): AsyncGenerator<readonly (CompleteRun | null)[]> {
+  const [partial, whole]: [CompleteRun[], CompleteRun[]] = [[], []];
+  for (const [at, value] of values.entries()) {
+    (mayBeDurable(value) || detachedBytesIn(value) > 0 ? partial : whole).push({
+      id: ids[at]!,
+      value,
+      journal: [],
+      input: null,
+    });
+  }
+  yield whole;
+  for (let at = 0, journalsMax = 2; at < partial.length;) {
+    const group: CompleteRun[] = [];
+    for (
+      let bytes = 0, journals = 0;
+      at < partial.length && group.length < GROUP_MAX && journals < journalsMax && bytes < GROUP_BYTES;
+    ) {
+      const run = partial[at++]!;
+      group.push(run);
+      bytes += plainSizeBytes(run.value) + detachedBytesIn(run.value);
+      journals += Number(mayBeDurable(run.value));
+    }
+    const completed = await complete(feed, group);
+    const largestBytes = Math.max(...completed.map((run) => plainSizeBytes(run?.journal ?? null)));
+    journalsMax = Math.min(4 * journalsMax, Math.ceil(GROUP_BYTES / largestBytes));
+    yield completed;
+  }
+}
+
+/** The records are read again last. If a record is unchanged, nothing else of its run had been deleted. */
+async function complete(feed: Feed, runs: readonly CompleteRun[]): Promise<readonly (CompleteRun | null)[]> {
+  const journals = await Promise.all(
+    runs.map(async ({ id, value }) => (mayBeDurable(value) ? readJournal(feed, id) : [])),
+  );
+  const found = await feed.get(runs.flatMap(({ id }) => [keys.doneKey(id), keys.inputKey(id)]));
+  return runs.map((run, at) =>
+    plainEqual(found[2 * at]!, run.value) ? { ...run, journal: journals[at]!, input: found[2 * at + 1]! } : null,
+  );
+}
+
+async function readJournal(feed: Feed, executionId: string): Promise<readonly Plain[]> {
+  const values: Plain[] = [];
+  for await (const page of feed.scan(keys.journalPrefix(executionId))) values.push(...page.map(({ value }) => value));
+  return values;
+}
