@@ -68,7 +68,7 @@ export function addRemoteNodeOptions(command: Command): Command {
     .addOption(
       new Option(
         '--url <address>',
-        'HTTP address of a node, such as https://10.0.0.1:7200 (env: ORRERY_URL)',
+        'HTTP address of a node, or several separated by commas (env: ORRERY_URL)',
       ).conflicts('config'),
     )
     .option('--token-file <file>', 'file with the API token for --url (default: the token in ORRERY_TOKEN)')

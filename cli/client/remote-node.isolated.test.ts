@@ -10,8 +10,11 @@ import { remoteNode } from './remote-node.js';
 afterEach(() => void vi.unstubAllEnvs());
 
 it('does not send a token to another machine unencrypted without --allow-plaintext', () => {
+  vi.stubEnv('ORRERY_TOKEN', tokenOf('monitor'));
   expect(() => remoteNode('http://node.invalid:7200', {})).toThrow('--allow-plaintext');
-  expect(remoteNode('http://node.invalid:7200', { allowPlaintext: true }).url.port).toBe('7200');
+  expect(remoteNode('http://node.invalid:7200', { allowPlaintext: true }).cluster.urls).toEqual([
+    'http://node.invalid:7200',
+  ]);
   expect(() => remoteNode('node.invalid:7200', {})).toThrow('such as https://');
 });
 

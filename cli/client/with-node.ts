@@ -1,11 +1,10 @@
 import { readConfig } from '../../service/config/config.js';
 import { ControlClient, ControlError } from '../../service/control/control-client.js';
 import type { Result } from '../../service/control/control-protocol.js';
-import { RemoteClient } from '../../service/control/remote-client.js';
 import { EXIT } from '../../terminal/exit-code.js';
 import { processOutput, type Output } from '../../terminal/output.js';
 import type { NodeFlags, TaskFlags } from './flags.js';
-import { remoteNode } from './remote-node.js';
+import type { RemoteClient } from './remote-client.js';
 
 export type NodeClient = ControlClient | RemoteClient;
 
@@ -44,7 +43,8 @@ export async function withNode(
 async function connect(flags: NodeFlags): Promise<NodeClient> {
   const { config = '', url } = flags;
   if (url === undefined) return ControlClient.open(readConfig(config).dataDirectory);
-  const client = new RemoteClient(remoteNode(url, flags));
+  const [remote, { remoteNode }] = await Promise.all([import('./remote-client.js'), import('./remote-node.js')]);
+  const client = new remote.RemoteClient(remoteNode(url, flags));
   // Detect a wrong address, certificate or token now, before sending a request that could change anything.
   await client.ask({ verb: 'status' });
   return client;

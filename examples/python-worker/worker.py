@@ -30,7 +30,8 @@ def post(url, request, timeout=5):
         with urllib.request.urlopen(sent, timeout=timeout) as response:
             return json.load(response)
     except (OSError, ValueError, http.client.HTTPException) as error:
-        code = "invalid" if getattr(error, "code", 0) in (400, 401, 403, 413) else "unavailable"
+        from_member = "orrery-member" in getattr(error, "headers", {})  # a proxy's page is not a verdict
+        code = "invalid" if from_member and error.code in (400, 401, 403, 413) else "unavailable"
         message = error.read().decode() if code == "invalid" else str(error)
         return {"type": "refused", "code": code, "message": message}
 

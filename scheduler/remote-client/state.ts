@@ -65,6 +65,8 @@ export interface HeldAttempt {
   progress: RemoteProgress | null;
   /** The keys of the attempt's entries in `RemoteWorker.calls`. */
   callKeys?: Set<string>;
+  /** How many times a proxy has refused the attempt's result or call for its size. */
+  tooLargeCount?: number;
 }
 
 export interface PendingRequest {

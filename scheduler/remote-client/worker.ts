@@ -5,6 +5,7 @@ import type { WorkerResponse, WorkerSettings } from './protocol.js';
 import { canReport, disconnect, send, sendDueRequests, sendReport, timeoutMsOf } from './requests.js';
 import { handleResponse, loseLease, requestFailed } from './responses.js';
 import type { RemoteWorker, RemoteWorkerPort } from './state.js';
+import { handleUndelivered, type Undelivered } from './undelivered.js';
 import type { JournalCall } from '../model/durable/protocol.js';
 import { addCall, canCall, dropCalls, sendCalls } from './calls.js';
 
@@ -29,19 +30,21 @@ export function wakeWorker(port: RemoteWorkerPort, worker: RemoteWorker): void {
   proceed(port, worker);
 }
 
-/** Pass a network error, or a response that is not from a member, as a refusal with the code `unavailable`. */
 export function receiveResponse(
   port: RemoteWorkerPort,
   worker: RemoteWorker,
   requestId: number,
-  response: WorkerResponse,
+  response: WorkerResponse | Undelivered,
 ): void {
   // The process may have been paused, so that this response is handled before an overdue timer.
   checkLease(port, worker);
   const request = worker.pending.get(requestId);
   worker.pending.delete(requestId);
   if (request?.type === 'close') return endClosing(port, worker);
-  if (request !== undefined) handleResponse(port, worker, request, response);
+  if (request !== undefined) {
+    if (response.type === 'undelivered') handleUndelivered(port, worker, request, response);
+    else handleResponse(port, worker, request, response);
+  }
   proceed(port, worker);
 }
 

@@ -7,6 +7,7 @@ import type { Gate } from './access/gate.js';
 import { Listener, peerOf, REQUEST_MS, type Site } from './listener.js';
 import { EVENTS_TYPE, findRoute, maxBodyBytesOf, plainText, type FoundRoute, type Reply, type Route } from './route.js';
 import { ANY_ROLE } from '../client/roles.js';
+import { MEMBER_HEADER } from '../control/member-headers.js';
 import { LINES_TYPE } from '../control/wire.js';
 import { isUtf8 } from 'node:buffer';
 import { readBytes } from '../parsing/read-body.js';
@@ -92,7 +93,14 @@ function send(
   const length = stream === undefined ? { 'content-length': Buffer.byteLength(body) } : {};
   // Close the connection instead of reading the rest of an oversized request.
   const ending = status === 413 ? { connection: 'close' } : {};
-  response.writeHead(status, { ...HEADERS, ...headers, ...ending, ...length, 'content-type': type });
+  response.writeHead(status, {
+    ...HEADERS,
+    [MEMBER_HEADER]: '1',
+    ...headers,
+    ...ending,
+    ...length,
+    'content-type': type,
+  });
   if (stream !== undefined && request.method !== 'HEAD' && !request.socket.destroyed) {
     return sendStream(stream, type, request, response);
   }
@@ -113,8 +121,11 @@ function sendStream(stream: Readable, type: string, { socket }: IncomingMessage,
 
 /** Most of these responses are one short write. `pipeline` would cost more than that write. */
 function sendLines(lines: Readable, response: ServerResponse): void {
-  // The first line may be a result that takes hours. Until the headers arrive, a client cannot tell that from an outage.
-  const headers = setTimeout(() => response.flushHeaders(), FLUSH_HEADERS_MS);
+  // The first line may be a result that takes hours. A blank line shows the client that the response is streamed.
+  const headers = setTimeout(
+    () => !lines.readableDidRead && !response.writableEnded && response.write('\n'),
+    FLUSH_HEADERS_MS,
+  );
   lines.once('close', () => {
     clearTimeout(headers);
     if (!response.writableEnded) response.destroy();

@@ -3,7 +3,8 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { LIMITS } from '../../scheduler/model/limits.js';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 import { ControlClient } from '../control/control-client.js';
-import { RemoteClient } from '../control/remote-client.js';
+import { RemoteClient } from '../../cli/client/remote-client.js';
+import { clusterOf } from '../tasks/remote/settings.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
 import { ServedNode, tokenOf } from './served-node.fixture.js';
 
@@ -13,7 +14,8 @@ afterAll(() => node.remove());
 
 const CLIENTS = {
   'the control socket': () => ControlClient.open(node.file('data')),
-  HTTP: async () => new RemoteClient({ url: node.url(), token: tokenOf('operator'), ca: undefined }),
+  HTTP: async () =>
+    new RemoteClient({ cluster: clusterOf({ url: node.url(), token: tokenOf('operator') }), ca: undefined }),
 };
 const MOST_CHARACTERS = LIMITS.inputBytes / 2 - 1;
 

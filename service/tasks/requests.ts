@@ -10,8 +10,8 @@ import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { storedInput } from './input.js';
 import { withoutUndefined } from '../client/without-undefined.js';
 
-/** How many times to send a submission whose outcome is unknown. Repeats are deduplicated by submission id. */
-const TRIES = 3;
+/** While the outcome of an idempotent request is unknown, a connection resends it for up to this many timeouts. */
+export const UNKNOWN_OUTCOME_TIMEOUTS = 3;
 
 /** Sends requests to the scheduler's API actor, and generates submission ids. */
 export interface SubmittingClient {
@@ -71,26 +71,17 @@ export async function runSchedule(client: () => SubmittingClient, taskId: string
   return (await sendSubmission(client, taskId, request)).executionId;
 }
 
-/** Sends a request that the cluster deduplicates, and repeats it while its outcome is unknown. */
+/** Sends a request that the cluster deduplicates. Rejects with `TaskRejected` or `SchedulerUnavailable`. */
 export async function sendSubmission(
   client: () => SubmittingClient,
   name: string,
   request: SchedulerRequest,
 ): Promise<Accepted> {
-  for (let triesLeft = TRIES; ; triesLeft--) {
-    try {
-      const reply = await client().ask(request);
-      if (!reply.ok) requireWellFormed(name, request);
-      const answer = unwrapReply(reply);
-      if (answer.type === 'accepted' || answer.type === 'signalled') return answer;
-      throw new TaskRejected(`${name}: ${rejectionReason(answer)}`);
-    } catch (error) {
-      if (!(error instanceof SchedulerUnavailable)) throw error;
-      if (error.mayHaveHappened && triesLeft > 1) continue;
-      // Even if this try had no effect, an earlier one may have had.
-      throw triesLeft === TRIES ? error : new SchedulerUnavailable(error.message, true);
-    }
-  }
+  const reply = await client().ask(request);
+  if (!reply.ok) requireWellFormed(name, request);
+  const answer = unwrapReply(reply);
+  if (answer.type === 'accepted' || answer.type === 'signalled') return answer;
+  throw new TaskRejected(`${name}: ${rejectionReason(answer)}`);
 }
 
 function rejectionReason(answer: SchedulerAnswer): string {

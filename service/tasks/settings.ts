@@ -85,7 +85,15 @@ export type SchedulerSettings = {
 export const DEFAULT_SLOTS = 32;
 /** The settings that apply both to an embedded node and to a remote worker. */
 export const COMMON_SETTINGS: readonly string[] = ['slots', 'concurrency', 'abortGraceMs', 'labels', 'queues', 'log'];
-export const REMOTE_SETTINGS: readonly string[] = ['url', 'token', 'ca', 'name', 'leaseMs', 'requestTimeoutMs'];
+export const REMOTE_SETTINGS: readonly string[] = [
+  'url',
+  'token',
+  'ca',
+  'allowPlaintext',
+  'name',
+  'leaseMs',
+  'requestTimeoutMs',
+];
 
 /** Earlier releases ignored a `url`, so a folder or a config takes precedence. */
 export function isRemote(settings: object): settings is RemoteSettings {

@@ -1,13 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
-import type { IncomingMessage } from 'node:http';
 import { dirname } from 'node:path';
 import { SingleBar } from 'cli-progress';
 import { syncDirectory } from '../../../runtime/node/durable-files.js';
 import { readBackupFile } from '../../../service/backup/backup-file.js';
 import { ControlError } from '../../../service/control/control-client.js';
-import type { RemoteClient } from '../../../service/control/remote-client.js';
+import type { Download, RemoteClient } from '../../client/remote-client.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 
 /** Downloads a backup to a temporary file, and renames it only after syncing it and verifying its checksum. */
@@ -26,11 +25,11 @@ export async function downloadBackup(client: RemoteClient, file: string): Promis
   }
 }
 
-async function copy(response: IncomingMessage, draft: FileHandle): Promise<void> {
+async function copy({ bytes, length }: Download, draft: FileHandle): Promise<void> {
   const bar = new SingleBar({ format: 'backup {bar} {percentage}%, ETA {eta_formatted}', clearOnComplete: true });
-  bar.start(Number(response.headers['content-length'] ?? 0), 0);
+  bar.start(length, 0);
   try {
-    for await (const chunk of response as AsyncIterable<Buffer>) {
+    for await (const chunk of bytes) {
       await draft.appendFile(chunk);
       bar.increment(chunk.length);
     }

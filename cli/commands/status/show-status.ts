@@ -3,7 +3,6 @@ import type { NodeOverview } from '../../../service/http/api/node-overview.js';
 import { adviceOn, clusterNodes, type NodeStatus } from '../../../service/status/node-status.js';
 import { readConfig } from '../../../service/config/config.js';
 import type { Diagnosis } from '../../../service/status/diagnosis.js';
-import { RemoteClient } from '../../../service/control/remote-client.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
@@ -60,7 +59,7 @@ async function readNodes(
   status: NodeStatus,
   { config = '' }: TaskFlags,
 ): Promise<NodeOverview['nodes']> {
-  if (client instanceof RemoteClient) return ((await client.read('/api/v1/status')) as NodeOverview).nodes;
+  if ('read' in client) return ((await client.read('/api/v1/status')) as NodeOverview).nodes;
   return clusterNodes(readConfig(config), status.connectedTo, status.members);
 }
 

@@ -20,6 +20,7 @@ export async function showLogs(id: string, flags: LogsFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
     const executionId = isFullTaskId(id) ? await latestRunOf(client, id) : id;
     if (executionId !== id) output.note(`the latest run of ${id} is ${executionId}`);
+    if (flags.follow === true && 'isPatient' in client) client.isPatient = true;
     const read = async (query: LogQuery): Promise<LogPage | null> =>
       ((await client.ask({ verb: 'logs', ...query })) as Result<'logs'>).page;
     const query = { executionId, attempt: flags.attempt, tail: flags.tail, limit: LOG_LIMITS.pageLines };

@@ -1,5 +1,6 @@
-import { Option, type Command } from 'commander';
-import { wholeNumber } from '../../../terminal/option-values.js';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { SESSION_LIMITS } from '../../../scheduler/remote-client/index.js';
+import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import type { WorkerFlags } from './flags.js';
 
 const EXAMPLES = `
@@ -9,11 +10,19 @@ Examples:
   orrery worker --allow-http https://api.example.org
 
 The worker runs only the kinds of task that its options enable. The token needs the role "worker".
+--lease replaces the "lease" of its tasks. A longer lease outlasts a reboot of the node, but delays retries if the worker dies.
 SIGTERM and SIGINT shut down gracefully: the worker stops taking work, waits for running attempts, and aborts the rest.
 
 Exit codes: 0 graceful shutdown, 1 no member responded at startup, 2 invalid options or a refused token.`;
 
 const collect = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
+
+function leaseMs(text: string): number {
+  const { leaseMsMin, leaseMsMax } = SESSION_LIMITS;
+  const ms = durationMs(text);
+  if (ms >= leaseMsMin && ms <= leaseMsMax) return ms;
+  throw new InvalidArgumentError(`Expected a duration from ${leaseMsMin / 1000}s to ${leaseMsMax / 60_000}m.`);
+}
 
 export function registerWorkerCommand(program: Command): void {
   program
@@ -26,6 +35,7 @@ export function registerWorkerCommand(program: Command): void {
     )
     .option('--token-file <file>', 'file with the token (default: the token in ORRERY_TOKEN)')
     .addOption(new Option('--ca <file>', 'CA certificate for verifying the members').env('ORRERY_CA'))
+    .option('--allow-plaintext', 'allow an http:// --url for a host other than this machine')
     .option('--shell', 'run shell commands, with your permissions')
     .option('--interpreter <name=program>', 'run scripts with this program, with your permissions; repeatable', collect)
     .option('--allow-http <origin>', 'send HTTP requests to this origin, or to any with "*"; repeatable', collect)
@@ -35,6 +45,7 @@ export function registerWorkerCommand(program: Command): void {
     .option('--slots <count>', 'how many attempts run concurrently', wholeNumber(1, 1_024), 8)
     .option('--label <label>', 'a label that routes can require, as NAME or NAME=VALUE; repeatable', collect)
     .option('--queue <queue>', 'take work from this queue instead of "default"; repeatable', collect)
+    .option('--lease <duration>', 'how long attempts continue while no member responds (default: 15s)', leaseMs)
     .option('--drain-seconds <count>', 'how long running attempts may take after SIGTERM', wholeNumber(0, 86_400), 5)
     .addHelpText('after', EXAMPLES)
     .action(async (flags: WorkerFlags) => {

@@ -2,6 +2,9 @@ export interface WorkerFlags {
   readonly url: string;
   readonly tokenFile?: string;
   readonly ca?: string;
+  readonly allowPlaintext?: true;
+  /** In milliseconds. */
+  readonly lease?: number;
   readonly shell?: true;
   readonly interpreter?: readonly string[];
   readonly allowHttp?: readonly string[];

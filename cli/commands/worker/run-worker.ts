@@ -2,12 +2,11 @@ import { resolve } from 'node:path';
 import { configSchema, type NodeConfig } from '../../../service/config/config.js';
 import { withAbsoluteExecutors } from '../../../service/config/executors-config.js';
 import { SchedulerUnavailable, TaskRejected } from '../../../service/tasks/errors.js';
-import { clusterOf } from '../../../service/tasks/remote/settings.js';
 import { runWorker, type WorkerProcessOptions } from '../../../service/tasks/remote/worker-process.js';
 import { workerSettingsOf } from '../../../service/tasks/remote/worker-settings.js';
 import { printError } from '../../../terminal/terminal-text.js';
 import { UsageError } from '../../../terminal/usage-error.js';
-import { readAuthority, tokenFrom } from '../../client/remote-node.js';
+import { remoteNode } from '../../client/remote-node.js';
 import type { WorkerFlags } from './flags.js';
 
 /** The flag that sets each field of `executors`. */
@@ -27,13 +26,11 @@ export async function runWorkerCommand(flags: WorkerFlags): Promise<number> {
 }
 
 function optionsOf(flags: WorkerFlags): WorkerProcessOptions {
-  const { url, tokenFile, ca, name, slots, label: labels, queue: queues, drainSeconds } = flags;
+  const { url, lease: leaseMs, name, slots, label: labels, queue: queues, drainSeconds } = flags;
   const executors = executorsOf(flags);
-  const token = tokenFrom(tokenFile);
-  const authority = ca === undefined ? undefined : readAuthority(ca);
   try {
-    const settings = workerSettingsOf({ name, slots, labels, queues });
-    return { cluster: clusterOf({ url, token }), ca: authority, settings, executors, drainMs: 1000 * drainSeconds };
+    const settings = workerSettingsOf({ name, slots, labels, queues, leaseMs });
+    return { ...remoteNode(url, flags), settings, executors, drainMs: 1000 * drainSeconds };
   } catch (error) {
     throw error instanceof TypeError ? new UsageError(error.message) : error;
   }

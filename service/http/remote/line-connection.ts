@@ -98,7 +98,7 @@ export abstract class LineConnection extends Duplex implements Connection {
   }
 
   sweep(): void {
-    if ((this.#quietMs += SWEEP_MS) >= KEEP_ALIVE_MS && !this.#isBackedUp) this.#append('');
+    if ((this.#quietMs += SWEEP_MS) >= KEEP_ALIVE_MS && !this.#isBackedUp) this.sendBlankLine();
   }
 
   /** Sends the reason, and closes the connection. */
@@ -120,6 +120,11 @@ export abstract class LineConnection extends Duplex implements Connection {
 
   protected send(message: object): void {
     if (!this.#isClosing) this.#append(encodeLine(message));
+  }
+
+  /** Keeps the connection alive, or ends it if it owes no more responses. */
+  protected sendBlankLine(): void {
+    this.#append('');
   }
 
   /** Calls `start` once the client reads again, within the limits on requests. */

@@ -62,8 +62,10 @@ export class ProducerPart implements NodePart, RequestServices {
     return reason === undefined ? undefined : retryLater(503, reason);
   }
 
-  #requestConnection({ caller, peer }: RouteRequest): RequestConnection {
-    return new RequestConnection(this, caller, { from: peer, path: REQUESTS_PATH });
+  #requestConnection({ caller, peer, headers }: RouteRequest): RequestConnection {
+    const [, seconds] = /\bwait=(\d{1,4})\b/.exec(String(headers['prefer'])) ?? [];
+    const waitMs = seconds === undefined ? undefined : 1000 * Number(seconds);
+    return new RequestConnection(this, caller, { from: peer, path: REQUESTS_PATH }, waitMs);
   }
 
   #serveBatch(asked: RouteRequest): Reply {

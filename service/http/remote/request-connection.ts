@@ -1,3 +1,4 @@
+import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { Execution } from '../../../scheduler/model/index.js';
 import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
@@ -33,6 +34,8 @@ const RECORD_WEIGHT = 16;
 const PAGE_WEIGHT = 256;
 /** A request also weighs 1 for each of these many characters. */
 const LENGTH_PER_WEIGHT = 16 * 1024;
+/** After its first response, a long poll collects further ones for this long. */
+const POLL_LINGER_MS = 100;
 /** While a client has this much to read, only the ids of its finished runs are kept. They are read again later. */
 const MAX_UNREAD_BYTES = 4 * 1024 * 1024;
 
@@ -40,20 +43,46 @@ const MAX_UNREAD_BYTES = 4 * 1024 * 1024;
 export class RequestConnection extends LineConnection {
   readonly #awaited = new Set<ResultListener & { stop(): void }>();
   #unanswered = 0;
+  /** How many of the unanswered requests wait for a service to change. */
+  #awaitedServices = 0;
+  #poll: 'none' | 'waiting' | 'ending' | 'over' = 'none';
+  #pollTimer: NodeJS.Timeout | undefined;
 
+  /**
+   * @param waitMs Makes this a long poll, for a proxy that buffers responses. It ends after this long, or soon after its
+   * first response. Requests that are still held then get no response.
+   */
   constructor(
     private readonly services: RequestServices,
     caller: Caller,
     private readonly source: { readonly from: string; readonly path: string },
+    waitMs?: number,
   ) {
     super(services.pool, caller);
+    if (waitMs !== undefined) this.#endPollIn(waitMs, 'waiting');
     this.once('close', () => {
+      clearTimeout(this.#pollTimer);
       for (const listener of this.#awaited) listener.stop();
     });
   }
 
   protected get owesResponses(): boolean {
+    if (this.#poll === 'over') return this.#unanswered > this.#awaitedServices;
     return this.#unanswered > 0 || this.#awaited.size > 0;
+  }
+
+  protected override send(message: object): void {
+    super.send(message);
+    if (this.#poll === 'waiting') this.#endPollIn(POLL_LINGER_MS, 'ending');
+  }
+
+  #endPollIn(delayMs: number, phase: 'waiting' | 'ending'): void {
+    this.#poll = phase;
+    clearTimeout(this.#pollTimer);
+    this.#pollTimer = setTimeout(() => {
+      this.#poll = 'over';
+      this.sendBlankLine();
+    }, delayMs);
   }
 
   /** A member that has lost its majority learns of no result, so its clients must wait on another member. */
@@ -151,7 +180,11 @@ export class RequestConnection extends LineConnection {
 
   #awaitInstances(request: RequestOf<'instances'>): void {
     if (!this.#hold(request.id)) return;
-    this.#respond(request.id, this.#execute(request), () => this.services.held.release(this.caller.name));
+    this.#awaitedServices++;
+    this.#respond(request.id, this.#execute(request), () => {
+      this.#awaitedServices--;
+      this.services.held.release(this.caller.name);
+    });
   }
 
   #hold(id: StreamRequest['id']): boolean {

@@ -5,7 +5,8 @@ import { reasonOf, type Execution } from '../../../scheduler/model/index.js';
 import { schedulerObservation } from '../../../scheduler/observations.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
-import type { SchedulerReply } from '../../client/scheduler-client.js';
+import { rowOf } from '../../client/request-table.js';
+import type { RequestFailure, SchedulerReply } from '../../client/scheduler-client.js';
 import type { NodeConfig } from '../../config/config.js';
 import { readHeldBack } from '../../control/held-back.js';
 import { resultsOf, type RunResults } from '../../control/run-results.js';
@@ -19,7 +20,7 @@ import { decodedResult, decodeValue } from '../../values/decode.js';
 import type { Backend, BackendOwner } from '../backend/backend.js';
 import { closedBefore } from '../connection.js';
 import type { AttemptDetails, AttemptEnd } from '../events.js';
-import { unwrapReply } from '../requests.js';
+import { UNKNOWN_OUTCOME_TIMEOUTS, unwrapReply } from '../requests.js';
 import type { NodeClient, SchedulerHost } from './host.js';
 import type { ReadConfig } from './node-config.js';
 
@@ -57,7 +58,9 @@ export class EmbeddedBackend implements Backend {
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
     const reply = this.#client.ask(request);
     if (request.type === 'submit') this.#results.track(request, reply);
-    return reply;
+    return rowOf(request.type).kind === 'idempotent'
+      ? reply.then((first) => (first.ok ? first : this.#resend(request, first)))
+      : reply;
   }
 
   nextSubmissionId(): string {
@@ -122,6 +125,16 @@ export class EmbeddedBackend implements Backend {
     });
     this.#client = this.host.connect(this.#node.node);
     this.#results = resultsOf(this.#node.node);
+  }
+
+  /** Repeats a request while its outcome is unknown. */
+  async #resend(request: SchedulerRequest, failure: RequestFailure, tries = 1): Promise<SchedulerReply> {
+    if (!failure.mayHaveHappened || tries === UNKNOWN_OUTCOME_TIMEOUTS) {
+      // Even if this try had no effect, an earlier one may have had.
+      return tries === 1 ? failure : { ok: false, error: failure.error, mayHaveHappened: true };
+    }
+    const reply = await this.#client.ask(request);
+    return reply.ok ? reply : this.#resend(request, reply, tries + 1);
   }
 
   #awaitEnd(runId: string): Promise<Execution | null> {

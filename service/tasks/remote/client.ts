@@ -24,7 +24,7 @@ export interface ClientSettings extends ConnectionSettings {
   readonly fetch?: typeof fetch;
 }
 
-const SETTINGS: readonly string[] = ['url', 'token', 'requestTimeoutMs', 'fetch'];
+const SETTINGS: readonly string[] = ['url', 'token', 'allowPlaintext', 'requestTimeoutMs', 'fetch'];
 
 /**
  * Submits and follows runs, on any platform that has `fetch`. It needs no `start`, and keeps the process alive only

@@ -11,17 +11,17 @@ const NOT_CONNECTED: ReadonlySet<unknown> = new Set([
 /** A transport that needs only the web platform. */
 export function fetchTransport(send: typeof fetch): Transport {
   return {
-    post(url, headers, body, receiver) {
+    send(url, headers, body, receiver) {
       const controller = new AbortController();
       const { signal } = controller;
       const sent = { mayHaveArrived: true, abort: () => controller.abort() };
       // A redirect could lead to a server that must not see the token.
       const respond = async (): Promise<Response> =>
-        send(url, { method: 'POST', headers, body, signal, redirect: 'manual' });
+        send(url, { ...(body !== undefined && { method: 'POST', body }), headers, signal, redirect: 'manual' });
       respond()
         .then((response) => receive(response, receiver, signal))
         .then(
-          () => signal.aborted || receiver.end(),
+          (isRead) => isRead && !signal.aborted && receiver.end(),
           (thrown: unknown) => {
             const error = networkErrorOf(thrown);
             sent.mayHaveArrived = !NOT_CONNECTED.has(error.code) && !isTlsError(error);
@@ -33,15 +33,17 @@ export function fetchTransport(send: typeof fetch): Transport {
   };
 }
 
-async function receive({ status, headers, body }: Response, receiver: Receiver, signal: AbortSignal): Promise<void> {
+/** Resolves with false if the receiver has taken over the body. */
+async function receive({ status, headers, body }: Response, receiver: Receiver, signal: AbortSignal): Promise<boolean> {
   signal.throwIfAborted();
-  receiver.status(status, headers.has('retry-after'));
-  if (body === null) return;
+  if (receiver.status(status, (name) => headers.get(name) ?? undefined, body)) return false;
+  if (body === null) return true;
   const reader = (body as ReadableStream<Uint8Array>).getReader();
   const decoder = new TextDecoder();
   for (let chunk = await reader.read(); !chunk.done && !signal.aborted; chunk = await reader.read()) {
     receiver.data(decoder.decode(chunk.value, { stream: true }));
   }
+  return true;
 }
 
 /** Node's `fetch` rejects with "fetch failed", and puts the reason into `cause`. */

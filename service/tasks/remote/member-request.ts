@@ -1,3 +1,4 @@
+import { isFromMember, type HeaderReader } from '../../control/member-headers.js';
 import { decodeLine, type Refusal } from '../../control/wire.js';
 import type { Cluster } from './settings.js';
 import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Transport } from './transport.js';
@@ -6,14 +7,25 @@ import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Tr
 export interface Failure {
   readonly error: string;
   readonly mayHaveHappened: boolean;
-  /** Set if the cluster refused the request, so that no member would accept it. */
+  /** Set if a member refused the request, so that no member would accept it. */
   readonly refusal?: Refusal | undefined;
   /** Set if the address or the certificate is wrong, so that waiting would not help. */
   readonly isMisconfigured?: boolean;
+  /** Set if another server responded, and not with a temporary error. It is a proxy, or the address is wrong. */
+  readonly isForeign?: boolean;
+  /** Set if a proxy refused the request for its size. */
+  readonly isTooLarge?: boolean;
+  /** Set if a proxy asked for the request to be sent again later, as a rate limiter does. */
+  readonly isDeclined?: boolean;
+  /** The address asked not to be used for this long. */
+  readonly retryAfterMs?: number | undefined;
 }
 
 export interface MessageListener {
-  message(message: object): void;
+  /** Returns false if this is not a message that a member would send. */
+  message(message: object): boolean;
+  /** If present, this gets the body of a member's successful response, and is the only call. */
+  download?(bytes: AsyncIterable<Uint8Array>, length: number): void;
   /** The last call. `failure` is set unless the response is complete. */
   end(failure?: Failure): void;
 }
@@ -25,12 +37,16 @@ export interface Target {
   readonly address: number;
   readonly path: string;
   readonly contentType: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** The longest message is a page of runs with their inputs and results. */
 const MESSAGE_LENGTH_MAX = 256 * 1024 * 1024;
 const QUOTED_LENGTH = 500;
 const ERROR_BODY_LENGTH_MAX = 16 * 1024;
+const RETRY_AFTER_MS_MAX = 300_000;
+/** No proxy has a limit this low, so status 413 for a smaller request says nothing about its size. */
+const SMALL_BYTES = 2_048;
 const REFUSALS: Readonly<Record<number, Refusal>> = Object.freeze({
   400: 'invalid',
   401: 'unauthorized',
@@ -38,31 +54,44 @@ const REFUSALS: Readonly<Record<number, Refusal>> = Object.freeze({
   413: 'invalid',
 });
 
-/** One POST to a member. It parses the response, which has one JSON message per line. */
+/**
+ * One HTTP request to a member. It parses the response, which has one JSON message per line. Only a member's own
+ * response is a verdict. After any other, the request may or may not have reached a member.
+ */
 export class MemberRequest implements Receiver {
   /** Set whenever bytes arrive. The owner resets it to detect silence. */
   hasProgressed = false;
   readonly #url: string;
-  readonly #token: string | undefined;
+  readonly #cluster: Cluster;
   readonly #sent: SentRequest;
   #status = 0;
-  #hasRetryAfter = false;
+  #isFromMember = false;
+  #hasMessages = true;
+  #retryAfterMs: number | undefined;
   #unparsed = '';
   #isOver = false;
 
   constructor(
-    { transport, cluster: { urls, token }, address, path, contentType }: Target,
-    body: string,
+    { transport, cluster, address, path, contentType, headers: more }: Target,
+    private readonly body: string | undefined,
     private readonly listener: MessageListener,
   ) {
+    const { urls, token } = (this.#cluster = cluster);
     this.#url = urls[address]!;
-    this.#token = token;
-    const headers = { 'content-type': contentType, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
-    this.#sent = transport.post(this.#url + path, headers, body, this);
+    const headers = {
+      ...more,
+      'content-type': contentType,
+      ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    };
+    this.#sent = transport.send(this.#url + path, headers, body, this);
   }
 
   get mayHaveArrived(): boolean {
     return this.#sent.mayHaveArrived;
+  }
+
+  get hasStatus(): boolean {
+    return this.#status !== 0;
   }
 
   /** Stops the request. The listener is not called again. */
@@ -72,20 +101,25 @@ export class MemberRequest implements Receiver {
   }
 
   /** Stops the request, and reports `problem` to the listener. */
-  fail(problem: string, isMisconfigured = false): void {
+  fail(problem: string, isForeign = false): void {
     const mayHaveHappened = this.mayHaveArrived;
     this.abort();
-    this.listener.end({ error: `${this.#url} ${problem}`, mayHaveHappened, isMisconfigured });
+    this.listener.end({ error: `${this.#url} ${problem}`, mayHaveHappened, isForeign });
   }
 
-  status(status: number, hasRetryAfter: boolean): void {
+  status(status: number, header: HeaderReader, bytes: AsyncIterable<Uint8Array> | null): boolean {
     this.#status = status;
-    this.#hasRetryAfter = hasRetryAfter;
+    this.#isFromMember = isFromMember(header);
+    this.#hasMessages = status === 200 || (this.#isFromMember && header('content-type') === 'application/json');
+    this.#retryAfterMs = retryAfterMsIn(header);
+    if (status !== 200 || !this.#isFromMember || bytes === null || this.listener.download === undefined) return false;
+    this.listener.download(bytes, Number(header('content-length') ?? 0));
+    return true;
   }
 
   data(text: string): void {
     this.hasProgressed = true;
-    if (this.#status !== 200) {
+    if (!this.#hasMessages) {
       if (this.#unparsed.length < ERROR_BODY_LENGTH_MAX) this.#unparsed += text;
       return;
     }
@@ -100,7 +134,7 @@ export class MemberRequest implements Receiver {
   }
 
   end(error?: NetworkError): void {
-    if (this.#status !== 200 && this.#status !== 0) return this.listener.end(this.#statusFailure());
+    if (!this.#hasMessages) return this.listener.end(this.#statusFailure());
     if (error !== undefined) return this.listener.end(this.#networkFailure(error));
     this.#parse(this.#unparsed);
     if (!this.#isOver) this.listener.end();
@@ -116,30 +150,53 @@ export class MemberRequest implements Receiver {
     } catch {
       // This is reported below, like any other value that is not a message.
     }
-    if (typeof message === 'object' && message !== null) this.listener.message(message);
+    if (typeof message === 'object' && message !== null && this.listener.message(message)) return;
+    if (this.#isFromMember) this.fail('sent an incomplete response');
     else this.fail('does not respond like an Orrery member; check the address', true);
   }
 
   #statusFailure(): Failure {
-    const status = this.#status;
+    const [status, retryAfterMs] = [this.#status, this.#retryAfterMs];
+    const isLasting = status < 500 && status !== 408 && status !== 429;
+    const prefix = `${this.#url} responded with ${status}`;
+    const isDeclined = status === 429 || (status === 503 && retryAfterMs !== undefined);
+    if (!this.#isFromMember)
+      return { ...this.#proxyFailure(prefix, isLasting && retryAfterMs === undefined), isDeclined, retryAfterMs };
     const refusal = REFUSALS[status];
-    const isMisconfigured = status < 500 && refusal === undefined && status !== 408 && status !== 429;
+    const isMisconfigured = isLasting && refusal === undefined;
+    const { token, remedies } = this.#cluster;
     const reason =
-      status === 401 && this.#token === undefined
-        ? 'a token is needed; create one with "orrery token create"'
+      status === 401 && token === undefined
+        ? `a token is needed; ${remedies.token}`
         : isMisconfigured
           ? 'check that this is the "http" address of a member, and that the member has been upgraded'
           : this.#quoted(this.#unparsed);
-    // A proxy may respond with 502 or 504 after it has forwarded the request.
-    const mayHaveHappened = status >= 500 && !this.#hasRetryAfter;
-    return { error: `${this.#url} responded with ${status}: ${reason}`, mayHaveHappened, refusal, isMisconfigured };
+    // A member sends Retry-After only if the request had no effect.
+    const mayHaveHappened = status >= 500 && retryAfterMs === undefined;
+    return { error: `${prefix}: ${reason}`, mayHaveHappened, refusal, isMisconfigured, retryAfterMs };
+  }
+
+  #proxyFailure(prefix: string, isForeign: boolean): Failure {
+    const bytes = this.#status === 413 ? utf8Bytes(this.body ?? '') : 0;
+    if (bytes > SMALL_BYTES) {
+      const remedy = "raise the proxy's limit (in nginx: client_max_body_size 8m), or pass a reference to the data";
+      return {
+        error: `${prefix}: a proxy does not accept a request of ${bytes} bytes; ${remedy}`,
+        mayHaveHappened: false,
+        isTooLarge: true,
+      };
+    }
+    const page = this.#quoted(this.#unparsed.replace(/<[^<>]*>/g, ' '));
+    return {
+      error: `${prefix}: ${page}; this is not a member's response, so check the address and any proxy`,
+      mayHaveHappened: true,
+      isForeign,
+    };
   }
 
   #networkFailure(error: NetworkError): Failure {
     const isMisconfigured = isTlsError(error);
-    const remedy = isMisconfigured
-      ? 'check that the member has "http.tls", and that this process trusts its certificate authority'
-      : 'check that a member is running at this address';
+    const remedy = remedyFor(error, this.#cluster);
     return {
       error: `${this.#url} cannot be reached: ${this.#quoted(error.message) || (error.code ?? '')}; ${remedy}`,
       mayHaveHappened: this.mayHaveArrived,
@@ -149,10 +206,33 @@ export class MemberRequest implements Receiver {
 
   /** An error page may repeat the request's headers. */
   #quoted(text: string): string {
-    const safe = this.#token === undefined ? text : text.replaceAll(this.#token, '(the token)');
+    const { token } = this.#cluster;
+    const safe = token === undefined ? text : text.replaceAll(token, '(the token)');
     return safe
-      .replace(/\p{Cc}+/gu, ' ')
+      .replace(/[\p{Cc} ]+/gu, ' ')
       .trim()
       .slice(0, QUOTED_LENGTH);
   }
+}
+
+function remedyFor(error: NetworkError, { remedies }: Cluster): string {
+  const { code = '' } = error;
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return "use a host name or address that is in the member's certificate";
+  if (code.endsWith('CERTIFICATE_REQUIRED')) return 'this may be the peer port; use the port configured under "http"';
+  if (/CERT|SIGNATURE/.test(code)) return remedies.authority;
+  return isTlsError(error) ? 'check that the member has "http.tls"' : 'check that a member is running at this address';
+}
+
+/** The header holds seconds or a date. A date is compared with the server's own clock. */
+function retryAfterMsIn(header: HeaderReader): number | undefined {
+  const text = header('retry-after');
+  if (text === undefined) return undefined;
+  const delayMs = /^[\d.]+$/.test(text)
+    ? 1000 * Number(text)
+    : Date.parse(text) - (Date.parse(header('date') ?? '') || Date.now());
+  return Number.isNaN(delayMs) ? undefined : Math.min(Math.max(0, delayMs), RETRY_AFTER_MS_MAX);
+}
+
+export function utf8Bytes(text: string): number {
+  return (globalThis as Partial<typeof globalThis>).Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
 }

@@ -9,19 +9,27 @@ const AGENT_OPTIONS: AgentOptions = Object.freeze({ keepAlive: true, timeout: 30
 
 /** Uses `node:http`, which needs less than a third of the CPU time of `fetch`. Idle connections let the process exit. */
 export class NodeTransport implements Transport {
-  readonly #plain = new Agent(AGENT_OPTIONS);
+  readonly #plain: Agent;
   readonly #secure: SecureAgent;
-  /** Parsed URLs. A client uses two paths on each member. */
+  /** Parsed URLs. A client uses a few paths on each member. */
   readonly #targets = new Map<string, RequestOptions>();
 
   /** @param ca Replaces the trusted certificate authorities. */
-  constructor(ca: string | undefined) {
-    this.#secure = new SecureAgent({ ...AGENT_OPTIONS, ...(ca !== undefined && { ca }) });
+  constructor(ca: string | undefined, maxSockets = Infinity) {
+    this.#plain = new Agent({ ...AGENT_OPTIONS, maxSockets });
+    this.#secure = new SecureAgent({ ...AGENT_OPTIONS, maxSockets, ...(ca !== undefined && { ca }) });
   }
 
-  post(url: string, headers: Readonly<Record<string, string>>, body: string, receiver: Receiver): SentRequest {
+  send(
+    url: string,
+    headers: Readonly<Record<string, string>>,
+    body: string | undefined,
+    receiver: Receiver,
+  ): SentRequest {
     // A connection outlives the caller that opened it, so it must not keep that caller's async context.
-    return inCleanContext(() => send({ ...this.#targetOf(url), headers }, body, receiver));
+    return inCleanContext(() =>
+      send({ ...this.#targetOf(url), method: body === undefined ? 'GET' : 'POST', headers }, body, receiver),
+    );
   }
 
   close(): void {
@@ -34,14 +42,14 @@ export class NodeTransport implements Transport {
     if (target === undefined) {
       const { protocol, hostname, port, path } = urlToHttpOptions(new URL(url));
       const agent = protocol === 'https:' ? this.#secure : this.#plain;
-      target = { protocol, hostname, port, path, agent, method: 'POST' };
+      target = { protocol, hostname, port, path, agent };
       this.#targets.set(url, target);
     }
     return target;
   }
 }
 
-function send(options: RequestOptions, body: string, receiver: Receiver): SentRequest {
+function send(options: RequestOptions, body: string | undefined, receiver: Receiver): SentRequest {
   let isOver = false;
   const end = (error?: NetworkError): void => {
     if (isOver) return;
@@ -49,7 +57,8 @@ function send(options: RequestOptions, body: string, receiver: Receiver): SentRe
     receiver.end(error);
   };
   const outgoing = request(options, (response) => {
-    receiver.status(response.statusCode ?? 0, response.headers['retry-after'] !== undefined);
+    isOver ||= receiver.status(response.statusCode ?? 0, (name) => response.headers[name]?.toString(), response);
+    if (isOver) return;
     response.setEncoding('utf8');
     response.on('data', (text: string) => isOver || receiver.data(text));
     response.on('end', end).on('error', end);
@@ -63,7 +72,11 @@ function send(options: RequestOptions, body: string, receiver: Receiver): SentRe
   };
   if (!outgoing.reusedSocket) {
     const connected = options.protocol === 'https:' ? 'secureConnect' : 'connect';
-    outgoing.once('socket', (socket) => socket.once(connected, () => (sent.mayHaveArrived = true)));
+    outgoing.once('socket', (socket) => {
+      // A request that has waited for a free connection gets one that is already open.
+      if (socket.bytesRead > 0) sent.mayHaveArrived = true;
+      else socket.once(connected, () => (sent.mayHaveArrived = true));
+    });
   }
   outgoing.on('error', end).end(body);
   return sent;

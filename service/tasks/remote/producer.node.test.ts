@@ -69,7 +69,7 @@ describe.each(Object.entries(CONNECT))('a %s', (kind, connect) => {
     const runs = await Promise.all(Array.from({ length: 50 }, (_, n) => count.submit(n, { key: `${kind}-${n}` })));
     expect(proxy.requests).toBeLessThanOrEqual(2);
     expect(await Promise.all(runs.map((run) => run.result()))).toEqual(runs.map(() => COUNTED));
-    expect(proxy.requests).toBeLessThanOrEqual(3);
+    expect(proxy.mostOpen).toBeLessThanOrEqual(2);
   });
 
   test('creates one run when a submission is resent to another member', async () => {
@@ -104,7 +104,8 @@ describe.each(Object.entries(CONNECT))('a %s', (kind, connect) => {
   });
 
   test('never shows the token, sends it in clear text or follows a redirect', async () => {
-    const submit = async (url: string): Promise<unknown> => (await connect({ url, token })).task('count').submit(null);
+    const submit = async (url: string): Promise<unknown> =>
+      (await connect({ url, token, requestTimeoutMs: 300 })).task('count').submit(null);
     const echo = await serve(({ headers }, response) => response.writeHead(403).end(headers.authorization));
     const moved = await serve((_, response) => response.writeHead(307, { location: echo.url }).end());
     const failures = {
@@ -121,6 +122,15 @@ describe.each(Object.entries(CONNECT))('a %s', (kind, connect) => {
     }
     expect(inspect(await connect({ url: node.url(), token }), { depth: null })).not.toContain(token);
   });
+});
+
+test('a client sends its token over plain HTTP if it opts in', async () => {
+  const mesh: typeof fetch = (address, request) =>
+    fetch(new URL(new URL(address as string).pathname, node.url()), request);
+  const settings = { url: 'http://orrery.invalid:7200', token, fetch: mesh };
+  expect(() => new Client(settings)).toThrow('allowPlaintext: true');
+  expect(() => new Client({ ...settings, allowPlaintext: 'false' as never })).toThrow('expected true or false');
+  expect(await new Client({ ...settings, allowPlaintext: true }).run('count=none').state()).toBeUndefined();
 });
 
 test('results that take long end up sharing a connection', async () => {

@@ -1,22 +1,23 @@
-import { failOver, newFailover, type Failover } from '../../../scheduler/remote-client/index.js';
-import { encodeLine, KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH, type FailureLine } from '../../control/wire.js';
+import { failOver, newFailover, skipBusyAddresses, type Failover } from '../../../scheduler/remote-client/index.js';
+import { encodeLine, KEEP_ALIVE_MS, LINES_TYPE, REQUESTS_PATH } from '../../control/wire.js';
 import type { RequestKind } from '../../client/request-table.js';
 import type { Clock } from '../clock.js';
-import { MemberRequest, type Failure } from './member-request.js';
+import { UNKNOWN_OUTCOME_TIMEOUTS } from '../requests.js';
+import { MemberRequest, utf8Bytes, type Failure } from './member-request.js';
+import { isOutcome, Tries, type Outcome } from './retry-rule.js';
 import type { Cluster } from './settings.js';
 import type { Transport } from './transport.js';
-
-export type Outcome = { readonly ok: true; readonly result: object } | ({ readonly ok: false } & Failure);
 
 interface Call {
   readonly id: number;
   readonly line: string;
   readonly kind: RequestKind;
-  readonly deadlineTick: number;
+  readonly bytes: number;
+  readonly sinceTick: number;
   readonly resolve: (outcome: Outcome) => void;
-  failures: number;
-  misconfigurations: number;
-  mayHaveHappened: boolean;
+  readonly tries: Tries;
+  /** The call fails after this many request timeouts. */
+  timeouts: number;
 }
 
 /** The calls that share one POST, and have not been answered yet. */
@@ -24,6 +25,10 @@ interface Batch {
   readonly calls: Map<number, Call>;
   readonly request: MemberRequest;
   readonly lane: Lane;
+  readonly address: number;
+  readonly bytes: number;
+  /** Set if the member ends the response early, and its open watches are then sent again. */
+  readonly isLongPoll: boolean;
   readonly sentTick: number;
   /** The number of failovers before the batch was sent. */
   readonly failovers: number;
@@ -43,8 +48,14 @@ const SILENT_TICKS = (KEEP_ALIVE_MS + 3_000) / TICK_MS;
 /** With this many POSTs in flight, further calls wait and then share a POST. */
 const BATCHES_MAX = 4;
 const BATCH_CALLS = 5_000;
-/** A character takes at most 3 bytes, and a member accepts 4 MiB. */
-const BATCH_LENGTH = 1_000_000;
+/** Below the default limit of nginx. If a proxy has a lower limit, batches stay smaller for `SMALL_BATCH_TICKS`. */
+const BATCH_BYTES = 1_000_000;
+const SMALL_BATCH_TICKS = 60_000 / TICK_MS;
+/** If only other servers have ever responded, the address is probably wrong. A call then fails after this long. */
+const WRONG_ADDRESS_TICKS = 5_000 / TICK_MS;
+/** A member starts each response within 50 ms, so a longer gap has another cause: a proxy's buffer, or overload. */
+const GAP_TICKS = 300 / TICK_MS;
+const LONG_POLL = Object.freeze({ prefer: `wait=${KEEP_ALIVE_MS / 1000}` });
 /** Watches that have been open for this long are merged, so that slow runs do not need a connection each. */
 const MERGE_TICKS = 2_000 / TICK_MS;
 const LINGER_MS_MAX = 100;
@@ -66,6 +77,10 @@ export class RequestQueue {
   #stopBackoff: (() => void) | undefined;
   #openCount = 0;
   #watchCount = 0;
+  #batchBytes = BATCH_BYTES;
+  #hasReachedMember = false;
+  /** A proxy may hold a response back until it is complete. So watches are long polls until a response was streamed. */
+  #isStreamed = false;
   #isClosed = false;
 
   /** @param failedOver Called with the reason when the queue moves to the next address. */
@@ -94,20 +109,11 @@ export class RequestQueue {
     return new Promise((resolve) => {
       const id = ++this.#lastId;
       const line = encodeLine({ id, ...request });
-      const deadlineTick = kind === 'watch' ? Infinity : this.#tick + this.cluster.requestTimeoutMs / TICK_MS + 1;
+      const tries = new Tries(kind, this.cluster.urls.length);
       this.#openCount++;
       if (kind === 'watch') this.#watchCount++;
       this.#stopTicker ??= this.clock.after(TICK_MS, () => this.#onTick());
-      this.#enqueue({
-        id,
-        line,
-        kind,
-        deadlineTick,
-        resolve,
-        failures: 0,
-        misconfigurations: 0,
-        mayHaveHappened: false,
-      });
+      this.#enqueue({ id, line, bytes: utf8Bytes(line) + 1, kind, sinceTick: this.#tick, timeouts: 1, resolve, tries });
     });
   }
 
@@ -137,10 +143,7 @@ export class RequestQueue {
     lane.isFlushing = true;
     const flush = (): void => {
       lane.isFlushing = false;
-      while (lane.queued.length > 0 && this.#stopBackoff === undefined) {
-        if (lane === this.#requests && lane.batches.size >= BATCHES_MAX) return;
-        this.#send(lane);
-      }
+      while (lane.queued.length > 0 && this.#canSend(lane)) this.#send(lane);
     };
     // Many open watches mean that results take a while. Waiting a little then saves connections.
     const excess = lane === this.#watches ? lane.batches.size - BATCHES_MAX : -1;
@@ -148,48 +151,75 @@ export class RequestQueue {
     else this.clock.after(Math.min(2 ** (excess / 2), LINGER_MS_MAX), flush);
   }
 
+  #canSend(lane: Lane): boolean {
+    if (this.#stopBackoff !== undefined || skipBusyAddresses(this.#failover, this.clock.monotonicMs()) > 0)
+      return false;
+    if (lane === this.#requests) return lane.batches.size < BATCHES_MAX;
+    // An overloaded member accepts connections slowly. More of them would delay the workers' connections.
+    const isOverdue = ({ sentTick, request, failovers }: Batch): boolean =>
+      !request.hasStatus && this.#tick - sentTick >= GAP_TICKS && failovers === this.#failovers;
+    return !this.#isStreamed || ![...lane.batches].some(isOverdue);
+  }
+
   #send(lane: Lane): void {
     const calls = new Map<number, Call>();
-    let body = '';
+    let [body, bytes] = ['', 0];
     for (const call of lane.queued) {
-      if (calls.size === BATCH_CALLS || (calls.size > 0 && body.length + call.line.length > BATCH_LENGTH)) break;
+      if (calls.size === BATCH_CALLS || (calls.size > 0 && bytes + call.bytes > this.#batchBytes)) break;
       calls.set(call.id, call);
       body += `${call.line}\n`;
+      bytes += call.bytes;
     }
     lane.queued = lane.queued.slice(calls.size);
     const { transport, cluster } = this;
-    const target = {
-      transport,
-      cluster,
-      address: this.#failover.current,
-      path: REQUESTS_PATH,
-      contentType: LINES_TYPE,
-    };
-    const request = new MemberRequest(target, body, {
-      message: (message) => this.#receive(batch, message as FailureLine),
+    const address = this.#failover.current;
+    const isLongPoll = lane === this.#watches && !this.#isStreamed;
+    const target = { transport, cluster, address, path: REQUESTS_PATH, contentType: LINES_TYPE };
+    const request = new MemberRequest(isLongPoll ? { ...target, headers: LONG_POLL } : target, body, {
+      message: (message) => this.#receive(batch, message),
       end: (failure) => this.#end(batch, failure),
     });
-    const batch = { calls, request, lane, sentTick: this.#tick, heardTick: this.#tick, failovers: this.#failovers };
+    const times = { sentTick: this.#tick, heardTick: this.#tick, failovers: this.#failovers };
+    const batch: Batch = { calls, request, lane, address, bytes, isLongPoll, ...times };
     lane.batches.add(batch);
   }
 
-  #receive(batch: Batch, response: FailureLine | (Outcome & { readonly id: number })): void {
+  #receive(batch: Batch, response: { readonly id?: number | null }): boolean {
+    const { id } = response;
+    if (id === undefined || !isOutcome(response)) return false;
+    this.#hasReachedMember = true;
     // The member is closing the stream, and may have executed some of its requests.
-    if (!response.ok && response.id === null) return batch.request.fail(`closed the connection: ${response.error}`);
-    const call = batch.calls.get(response.id as number);
-    if (call === undefined) return;
+    if (id === null && !response.ok) batch.request.fail(`closed the connection: ${response.error}`);
+    const call = batch.calls.get(id ?? 0);
+    if (call === undefined) return true;
     batch.calls.delete(call.id);
-    if (!response.ok) return this.#retry(batch, call, response);
-    this.#failover.failures = 0;
-    this.#lastError = undefined;
-    this.#settle(call, response);
+    if (response.ok) {
+      this.#failover.failures = 0;
+      this.#lastError = undefined;
+      this.#settle(call, response);
+    } else this.#retry(batch, call, response);
+    return true;
   }
 
   #end(batch: Batch, failure: Failure | undefined): void {
-    batch.lane.batches.delete(batch);
-    const cause = failure ?? { error: 'the member ended its response early', mayHaveHappened: true };
-    for (const call of batch.calls.values()) this.#retry(batch, call, cause);
-    this.#flushSoon(batch.lane);
+    const { lane, calls, address, request } = batch;
+    lane.batches.delete(batch);
+    if (failure?.retryAfterMs !== undefined)
+      this.#failover.notBeforeMs[address] = this.clock.monotonicMs() + failure.retryAfterMs;
+    if (failure?.isTooLarge === true && calls.size > 1) {
+      this.#batchBytes = Math.min(this.#batchBytes, batch.bytes / 2);
+      lane.queued = [...calls.values(), ...lane.queued].sort((left, right) => left.id - right.id);
+    } else if (
+      failure === undefined &&
+      batch.isLongPoll &&
+      (request.hasProgressed || batch.heardTick > batch.sentTick)
+    ) {
+      this.#postponed.push(...calls.values());
+    } else {
+      const cause = failure ?? { error: 'the response ended early', mayHaveHappened: true };
+      for (const call of calls.values()) this.#retry(batch, call, cause);
+    }
+    this.#flushSoon(lane);
   }
 
   /** Stops a batch without counting that as a failure, and returns its calls. */
@@ -203,13 +233,25 @@ export class RequestQueue {
     if (failure.refusal !== undefined) return this.#fail(call, failure);
     // All batches in flight fail for the same reason, which must move the address only once.
     if (batch.failovers === this.#failovers) this.#failOver(failure.error);
-    call.mayHaveHappened ||= failure.mayHaveHappened;
-    call.misconfigurations = failure.isMisconfigured === true ? call.misconfigurations + 1 : 0;
-    const addresses = this.cluster.urls.length;
-    const isHopeless = call.kind !== 'watch' && call.misconfigurations >= addresses;
-    if (isHopeless || (call.kind === 'once' && call.mayHaveHappened)) this.#fail(call, failure);
-    else if (++call.failures > addresses) this.#postponed.push(call);
+    if (failure.mayHaveHappened) this.#extend(call);
+    const isWrongAddress =
+      failure.isForeign === true &&
+      !this.#hasReachedMember &&
+      call.kind !== 'watch' &&
+      this.#tick - call.sinceTick >= WRONG_ADDRESS_TICKS;
+    if (!call.tries.canRetryAfter(failure) || isWrongAddress) this.#fail(call, failure);
+    else if (call.tries.failures > this.cluster.urls.length) this.#postponed.push(call);
     else this.#enqueue(call);
+  }
+
+  /** Gives a write whose outcome is unknown one more timeout in which to find out. */
+  #extend(call: Call): void {
+    if (call.kind === 'idempotent')
+      call.timeouts = Math.min(UNKNOWN_OUTCOME_TIMEOUTS, Math.ceil(this.#timeoutsSince(call)) + 1);
+  }
+
+  #timeoutsSince({ sinceTick }: Call): number {
+    return Math.max(1, this.#tick - sinceTick) / Math.ceil(this.cluster.requestTimeoutMs / TICK_MS + 1);
   }
 
   #failOver(reason: string): void {
@@ -225,16 +267,8 @@ export class RequestQueue {
     });
   }
 
-  #fail(call: Call, { error, refusal, ...last }: Failure): void {
-    const isWrite = call.kind === 'idempotent' || call.kind === 'once';
-    const mayHaveHappened = isWrite && (call.mayHaveHappened || last.mayHaveHappened);
-    // A refusal promises that nothing has happened, but an earlier try may have succeeded.
-    this.#settle(call, {
-      ok: false,
-      error,
-      mayHaveHappened,
-      ...(refusal !== undefined && !mayHaveHappened && { refusal }),
-    });
+  #fail(call: Call, failure: Failure): void {
+    this.#settle(call, call.tries.outcomeOf(failure));
   }
 
   #settle(call: Call, outcome: Outcome): void {
@@ -251,30 +285,41 @@ export class RequestQueue {
     this.#stopTicker = this.clock.after(TICK_MS, () => this.#onTick());
     for (const batch of [...this.#requests.batches, ...this.#watches.batches]) this.#check(batch);
     for (const call of this.#postponed.splice(0)) this.#enqueue(call);
-    this.#requests.queued = this.#requests.queued.filter((call) => !this.#expire(call, false));
-    this.#mergeWatches();
+    this.#requests.queued = this.#requests.queued.filter((call) => !this.#expire(call));
+    if (this.#tick % SMALL_BATCH_TICKS === 0) this.#batchBytes = BATCH_BYTES;
+    if (this.#isStreamed) this.#mergeWatches();
+    this.#flushSoon(this.#requests);
+    this.#flushSoon(this.#watches);
   }
 
   #check(batch: Batch): void {
-    const { request, calls } = batch;
+    const { request, calls, lane } = batch;
     if (request.hasProgressed) batch.heardTick = this.#tick;
     request.hasProgressed = false;
     const silentTicks = this.#tick - batch.heardTick;
-    if (silentTicks > (request.mayHaveArrived ? SILENT_TICKS : CONNECT_TICKS))
+    if (batch.heardTick > batch.sentTick && silentTicks === GAP_TICKS) this.#isStreamed = true;
+    if (silentTicks > (request.mayHaveArrived ? SILENT_TICKS : CONNECT_TICKS)) {
+      if (lane === this.#watches) this.#isStreamed = false;
       return request.fail(`did not respond for ${silentTicks * TICK_MS} ms`);
-    if (batch.lane === this.#watches || calls.size === 0) return;
-    for (const call of calls.values()) if (this.#expire(call, request.mayHaveArrived)) calls.delete(call.id);
-    if (calls.size > 0) return;
-    // With a short timeout, the silence above is never reached. Later calls must still try another member.
-    this.#abandon(batch);
-    if (batch.failovers === this.#failovers) this.#failOver('a request timed out');
-    this.#flushSoon(batch.lane);
+    }
+    if (lane === this.#watches) return;
+    // After each full timeout, a call moves to another member or expires. That can come before the silence above.
+    for (const call of calls.values()) {
+      if (!Number.isInteger(this.#timeoutsSince(call))) continue;
+      calls.delete(call.id);
+      const error = this.#lastError ?? 'a request timed out';
+      this.#retry(batch, call, { error, mayHaveHappened: request.mayHaveArrived });
+      if (calls.size === 0) this.#abandon(batch);
+    }
   }
 
-  #expire(call: Call, mayHaveHappened: boolean): boolean {
-    if (this.#tick < call.deadlineTick) return false;
+  #expire(call: Call): boolean {
+    if (this.#timeoutsSince(call) < call.timeouts) return false;
     const reason = this.#lastError === undefined ? '' : `: ${this.#lastError}`;
-    this.#fail(call, { error: `no response within ${this.cluster.requestTimeoutMs} ms${reason}`, mayHaveHappened });
+    this.#fail(call, {
+      error: `no response within ${this.cluster.requestTimeoutMs} ms${reason}`,
+      mayHaveHappened: false,
+    });
     return true;
   }
 

@@ -1,11 +1,19 @@
+import type { HeaderReader } from '../../control/member-headers.js';
+
 /** Sends HTTP requests. One implementation uses `fetch`, and a faster one for Node uses `node:http`. */
 export interface Transport {
-  /** Sends a POST, and streams the response to `receiver`. The receiver is never called synchronously. */
-  post(url: string, headers: Readonly<Record<string, string>>, body: string, receiver: Receiver): SentRequest;
+  /** Sends a POST, or a GET if there is no body. Streams the response to `receiver`, but never synchronously. */
+  send(
+    url: string,
+    headers: Readonly<Record<string, string>>,
+    body: string | undefined,
+    receiver: Receiver,
+  ): SentRequest;
 }
 
 export interface Receiver {
-  status(status: number, hasRetryAfter: boolean): void;
+  /** Returns true to take over `bytes`, the body. The receiver is then not called again. */
+  status(status: number, header: HeaderReader, bytes: AsyncIterable<Uint8Array> | null): boolean;
   data(text: string): void;
   /** The last call. `error` is set unless the response is complete. */
   end(error?: NetworkError): void;

@@ -21,6 +21,7 @@ import {
   type RemoteWorkerEvent,
   type RemoteWorkerPort,
   type StoredResult,
+  type Undelivered,
   type WorkerRequest,
   type WorkerResponse,
 } from '../../../scheduler/remote-client/index.js';
@@ -82,6 +83,7 @@ export class WorkerSession implements RemoteWorkerPort {
   readonly #logs = new LogBuffer((chunks) => this.#sendLogs(chunks));
   /** The address of the latest request. */
   #address = 0;
+  #logsNotBeforeMs = 0;
   #timeout: NodeJS.Timeout | undefined;
   #immediate: NodeJS.Immediate | undefined;
   #offeredTypes: readonly string[];
@@ -174,14 +176,13 @@ export class WorkerSession implements RemoteWorkerPort {
     const { transport, cluster } = this.options;
     this.#address = address;
     const target = { transport, cluster, address, path: WORKER_PATH, contentType: 'application/json' };
-    let response: object | undefined;
+    let response: WorkerResponse | undefined;
     const sent = new MemberRequest(target, encodeLine(request), {
-      message: (message) => (response = message),
+      message: (message) => (response = responseTo(request, message)) !== undefined,
       end: (failure) => {
         this.#requests.delete(requestId);
         this.#isTokenRefused = failure?.refusal === 'unauthorized' || failure?.refusal === 'forbidden';
-        const isValid = failure === undefined && response !== undefined && 'type' in response;
-        receiveResponse(this, this.#worker, requestId, isValid ? (response as WorkerResponse) : refusalOf(failure));
+        receiveResponse(this, this.#worker, requestId, response ?? refusalOf(failure));
         if (request.type === 'report' || this.#problem !== undefined) this.#forgetAcknowledged();
       },
     });
@@ -254,7 +255,9 @@ export class WorkerSession implements RemoteWorkerPort {
 
   async #sendLogs(chunks: readonly LogChunk[]): Promise<boolean> {
     const { transport, cluster, log } = this.options;
+    if (performance.now() < this.#logsNotBeforeMs) return false;
     const failure = await sendLogs({ transport, cluster, address: this.#address }, chunks);
+    this.#logsNotBeforeMs = performance.now() + (failure?.retryAfterMs ?? 0);
     if (failure?.refusal !== undefined) log('warn', 'logs-refused', { reason: failure.error });
     return failure === undefined || failure.refusal !== undefined;
   }
@@ -282,9 +285,33 @@ export class WorkerSession implements RemoteWorkerPort {
   }
 }
 
-function refusalOf(failure: Failure | undefined): WorkerResponse {
-  const { refusal, error = 'the server does not respond like an Orrery member; check the address' } = failure ?? {};
+/** The type of each request's response, and a field that it must have. */
+const RESPONSES: Readonly<Record<WorkerRequest['type'], readonly [type: WorkerResponse['type'], field: string]>> =
+  Object.freeze({
+    open: ['session', 'epoch'],
+    resume: ['session', 'epoch'],
+    heartbeat: ['renewed', 'isPolling'],
+    poll: ['commands', 'cursor'],
+    report: ['reported', 'stored'],
+    call: ['called', 'type'],
+    close: ['closed', 'type'],
+  });
+
+/** Returns undefined for other JSON, such as an error document of a gateway. */
+function responseTo(request: WorkerRequest, message: object): WorkerResponse | undefined {
+  const response = message as WorkerResponse;
+  const [type, field] = response.type === 'refused' ? ['refused', 'code'] : RESPONSES[request.type];
+  return response.type === type && field in response ? response : undefined;
+}
+
+function refusalOf(failure: Failure | undefined): WorkerResponse | Undelivered {
+  const {
+    refusal,
+    isTooLarge,
+    retryAfterMs,
+    error: message = 'the response is empty; check the address',
+  } = failure ?? {};
+  if (refusal === undefined) return { type: 'undelivered', message, isTooLarge, retryAfterMs };
   // The cluster ends the sessions of a revoked token, so their attempts must stop.
-  const code = refusal === undefined ? 'unavailable' : refusal === 'invalid' ? 'invalid' : 'ended';
-  return { type: 'refused', code, message: error };
+  return { type: 'refused', code: refusal === 'invalid' ? 'invalid' : 'ended', message };
 }
