@@ -1,7 +1,14 @@
 import { spawnSync } from 'node:child_process';
 
 /** The Debian package that provides each program. */
-const PACKAGES = { etcd: 'etcd-server', openssl: 'openssl', prometheus: 'prometheus', promtool: 'prometheus' } as const;
+const PACKAGES = {
+  etcd: 'etcd-server',
+  haproxy: 'haproxy',
+  nginx: 'nginx-light',
+  openssl: 'openssl',
+  prometheus: 'prometheus',
+  promtool: 'prometheus',
+} as const;
 
 export type ProgramName = keyof typeof PACKAGES;
 
