@@ -1,6 +1,11 @@
 import { InvalidArgumentError, type Command } from 'commander';
+import type { ExecutionState } from '../../scheduler/index.js';
+import type { MatchingChange } from '../../service/client/matching-runs.js';
 import { calendarTimeMs, durationMs } from '../../terminal/option-values.js';
 import { addAttribute } from './attributes.js';
+import { namespaceValue, stateOption, type ListFlags } from './flags.js';
+
+export type MatchingFlags = Omit<ListFlags, 'limit' | 'before'> & { readonly dryRun?: true };
 
 /** Parses a time, or a duration before now, into epoch milliseconds. */
 export function pastTimeMs(text: string): number {
@@ -11,16 +16,54 @@ export function pastTimeMs(text: string): number {
   }
 }
 
-export function addSearchOptions(command: Command): Command {
-  return addRangeOptions(command)
+export function addSearchOptions(command: Command, event?: string): Command {
+  return addRangeOptions(command, event)
     .option('--key <key>', 'only runs with this dedupe key')
     .option('--error <part>', "only runs whose last attempt's error contains this string")
     .option('--attribute <name=value>', 'only runs with this attribute (repeatable)', addAttribute);
 }
 
-export function addRangeOptions(command: Command): Command {
+export function addRangeOptions(command: Command, event = 'ended'): Command {
   return command
-    .option('--since <time>', 'only runs that ended at or after this time, or within a duration such as 7d', pastTimeMs)
-    .option('--until <time>', 'only runs that ended before this time, or longer ago than this duration', pastTimeMs)
+    .option(
+      '--since <time>',
+      `only runs that ${event} at or after this time, or within a duration such as 7d`,
+      pastTimeMs,
+    )
+    .option('--until <time>', `only runs that ${event} before this time, or longer ago than this duration`, pastTimeMs)
     .option('--name <part>', 'only tasks whose id contains this string');
+}
+
+/** Undefined fields are not sent, so older nodes accept a list without the newer filters. */
+export function filterOf(flags: MatchingFlags): Omit<MatchingChange, 'change'> {
+  const { task, namespace, name, key, error, attribute: attributes, since: fromMs, until: toMs } = flags;
+  const state = flags.state?.toUpperCase() as ExecutionState | undefined;
+  return { state, task, namespace, name, key, error, attributes, fromMs, toMs };
+}
+
+/** Lets a command take either a run id or the filters of `task list`. `singleFlags` apply only to a run id. */
+export function addRunOrFilters(
+  command: Command,
+  change: MatchingChange['change'],
+  singleFlags: readonly string[] = [],
+): Command {
+  const [states, event] = change === 'retry' ? ['failed', 'ended'] : ['pending and running', 'were created'];
+  return addSearchOptions(command, event)
+    .argument('[execution]', 'the run id, as printed by `list`; or use filters')
+    .addOption(stateOption(`only runs in this state (default: ${states})`))
+    .option('--namespace <name>', 'only runs in this namespace', namespaceValue)
+    .option('--task <id>', 'only runs of this task')
+    .option('--dry-run', 'print the runs that match the filters, and change nothing')
+    .hook('preAction', () => {
+      const flags = command.opts<MatchingFlags>();
+      const hasFilter = flags.dryRun === true || Object.values(filterOf(flags)).some((value) => value !== undefined);
+      const hasId = command.args.length > 0;
+      if (hasId && hasFilter) command.error('error: filters and --dry-run cannot be combined with a run id');
+      if (!hasId && !hasFilter)
+        command.error("error: missing required argument 'execution'; give a run id, or filters such as --task");
+      const single = command.options.find(
+        (option) => singleFlags.includes(option.name()) && option.attributeName() in flags,
+      );
+      if (!hasId && single !== undefined) command.error(`error: ${single.long} needs a run id`);
+    });
 }

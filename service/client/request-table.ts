@@ -71,6 +71,19 @@ export interface FieldTypes extends Readonly<StringTypes> {
   readonly CHOICE_FIELDS: Optional<{ balance: (typeof BALANCINGS)[number]; hashKey: string }>;
 }
 
+/** See `MatchingChange`. */
+export const MATCHING_CURSOR = /^\d(,\d{1,15},[ -~]{0,512})?$/;
+
+const filterFields = ({ z, taskId, namespaceName, timeMs, searchedAttributes, SEARCH_FIELDS }: FieldTypes) => ({
+  state: z.enum(EXECUTION_STATES).optional(),
+  task: taskId.optional(),
+  namespace: namespaceName.optional(),
+  ...SEARCH_FIELDS,
+  attributes: searchedAttributes.optional(),
+  fromMs: timeMs.optional(),
+  toMs: timeMs.optional(),
+});
+
 /**
  * Every request that a node takes from the CLI or a remote application. `ControlVerbs` handles some, and passes the
  * others to the API actor as the message of the same name.
@@ -153,17 +166,23 @@ export const REQUESTS = Object.freeze({
     kind: 'read',
     scope: { namespace: 'filter' },
     isPaged: true,
-    fields: ({ z, taskId, namespaceName, timeMs, searchedAttributes, SEARCH_FIELDS }) => ({
+    fields: ({ z, ...types }) => ({
       limit: z.int().min(1).max(1000),
-      state: z.enum(EXECUTION_STATES).optional(),
-      task: taskId.optional(),
       before: z.strictObject({ atMs: z.int(), executionId: z.string().max(300) }).optional(),
       workflows: z.boolean().optional(),
-      namespace: namespaceName.optional(),
-      ...SEARCH_FIELDS,
-      attributes: searchedAttributes.optional(),
-      fromMs: timeMs.optional(),
-      toMs: timeMs.optional(),
+      ...filterFields({ z, ...types }),
+    }),
+  },
+  'change-matching': {
+    role: 'operator',
+    kind: 'once',
+    scope: { namespace: 'filter' },
+    fields: ({ z, ...types }) => ({
+      change: z.enum(['cancel', 'retry']),
+      dryRun: z.boolean().optional(),
+      force: z.boolean().optional(),
+      cursor: z.string().regex(MATCHING_CURSOR).optional(),
+      ...filterFields({ z, ...types }),
     }),
   },
   'task-stats': {

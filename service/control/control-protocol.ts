@@ -35,6 +35,7 @@ import { decodeLine } from './wire.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { TaskStatsPage, WithGaps } from '../client/node-archive.js';
+import type { MatchingPage } from '../client/matching-runs.js';
 import type { Listed } from '../client/run-search.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import { MAX_BODY_BYTES } from '../parsing/read-body.js';
@@ -167,6 +168,7 @@ type WithoutId<Request> = Request extends unknown ? Omit<Request, 'id'> : never;
 export type ControlResult =
   | Exclude<SchedulerAnswer, { type: 'listed' }>
   | Listed
+  | ({ readonly type: 'matching-changed' } & MatchingPage)
   | ({ readonly type: 'task-stats' } & WithGaps<TaskStatsPage>)
   | ({ readonly type: 'status'; readonly confinedTo?: string } & NodeStatus)
   | ({ readonly type: 'diagnosis' } & Diagnosis)

@@ -10,6 +10,7 @@ import type { LogQuery } from '../run-logs/lines.js';
 import { logsOf } from '../run-logs/node-logs.js';
 import { SchedulerClient, type RequestFailure } from '../client/scheduler-client.js';
 import type { ControlRequestBody, ControlReply, ControlResult, Result } from './control-protocol.js';
+import type { MatchingChange } from '../client/matching-runs.js';
 import { requireArchive } from '../client/node-archive.js';
 
 type Operation = Extract<ControlRequestBody, { verb: 'task-stats' | 'backup' | 'change-members' | 'hand-over' }>;
@@ -29,6 +30,7 @@ export class ControlVerbs {
   /** Executes a request, ignoring its `id`. Never rejects. */
   ask(request: ControlRequestBody & { readonly id?: unknown }): Promise<ControlReply> {
     if (request.verb === 'submit') return this.#submit(request);
+    if (request.verb === 'change-matching') return this.#changeMatching(request);
     if (request.verb === 'logs') return this.readLogs(request);
     const { verb: type, id: _id, ...fields } = request;
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
@@ -78,6 +80,12 @@ export class ControlVerbs {
     const { submissionId } = submission;
     const reply = await this.scheduler.ask({ ...submission, submissionId: randomUUID() });
     return reply.ok && 'submissionId' in reply.result ? { ok: true, result: { ...reply.result, submissionId } } : reply;
+  }
+
+  async #changeMatching(request: MatchingChange & { verb: unknown; id?: unknown }): Promise<ControlReply> {
+    const { verb: _verb, id: _id, ...change } = request;
+    const page = await (await import('../client/matching-runs.js')).changeMatching(this.scheduler, change);
+    return 'ok' in page ? page : { ok: true, result: { type: 'matching-changed', ...page } };
   }
 
   async #describe(verb: 'status' | 'diagnose'): Promise<ControlReply> {

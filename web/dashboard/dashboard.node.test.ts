@@ -229,6 +229,19 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await listed().toHaveLength(2);
   });
 
+  it('counts, cancels and retries all runs that match the filters', async () => {
+    for (const submission of ['a', 'b']) await node.submit(submission, { id: 'flood', ...LATER });
+    await open('runs?task=flood&limit=1');
+    await press('Cancel all matching');
+    await text(page.locator('dialog')).toContain('This will cancel 2 unfinished runs.');
+    await confirm();
+    await text(page.getByRole('status')).toBe('Cancelled 2 runs.');
+    await follow('Cancelled');
+    await press('Retry all matching');
+    await confirm();
+    await text(page.getByRole('status')).toBe('Retried 2 runs.');
+  });
+
   it('runs, pauses, backfills and removes schedules, and shows their results', async () => {
     await open('schedules');
     await press('Run now: annual');
@@ -298,7 +311,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await page.setViewportSize({ width: 400, height: 800 });
     await page.emulateMedia({ colorScheme: 'dark' });
     expect(await brightness()).toBeLessThan(50);
-    for (const view of ['', 'runs', 'tasks', 'tasks/annual', 'schedules', 'limits', 'cluster', 'runs/flow=s']) {
+    for (const view of ['', 'runs?name=a', 'tasks', 'tasks/annual', 'schedules', 'limits', 'cluster', 'runs/flow=s']) {
       await open(view);
       await page.waitForSelector('main:has(.card):not(:has(.skeleton))');
       const overflows =

@@ -49,13 +49,10 @@ export function queueDepth(): QueueDepthResponse {
   const buckets = Array.from({ length: 57 }, (_, index) => {
     const atMs = newestMs - (56 - index) * bucketMs;
     const backlog = Math.max(0, 36 - 12 * Math.abs(index - 38));
-    return {
-      atMs,
-      waiting: Math.round(loadAt(atMs) * random.between(8, 16)) + backlog,
-      running: Math.round(8 * loadAt(atMs)),
-    };
+    const due = Math.round(loadAt(atMs) * random.between(8, 16)) + backlog;
+    return { atMs, waiting: due, due, running: Math.round(8 * loadAt(atMs)) };
   });
-  return { current: { waiting: 3, running: 1 }, sinceMs: 0, buckets };
+  return { current: { waiting: 3, due: 2, running: 1 }, sinceMs: 0, buckets };
 }
 
 /** Two weeks of runs. The CRM was down two days ago, and two tasks have become slower. */

@@ -16,7 +16,7 @@ import type { LogsFlags } from './show-logs.js';
 import type { ShowFlags } from './show-task.js';
 import type { SignalFlags } from './signal-run.js';
 import type { StatsFlags } from './task-stats.js';
-import { addRangeOptions, addSearchOptions } from '../../client/search-options.js';
+import { addRangeOptions, addRunOrFilters, addSearchOptions } from '../../client/search-options.js';
 import { TASK_ORDERS } from '../../../service/client/node-archive.js';
 import { addAttribute } from '../../client/attributes.js';
 
@@ -35,6 +35,8 @@ Examples:
   orrery task logs report --follow --config n1.yaml                  print the output of its latest run
   orrery task signal order~o17 review --config n1.yaml               send a signal to a durable run
   orrery task cancel report=nightly --config n1.yaml
+  orrery task cancel --task report --dry-run --config n1.yaml        print the runs that this would cancel
+  orrery task retry --error timeout --since 2h --config n1.yaml      retry these failures, each only once
   orrery task pause report --config n1.yaml                          hold its runs until "task resume report"
   orrery task list --json --config n1.yaml | jq '.open[].executionId'
 
@@ -72,13 +74,13 @@ export function registerTaskCommands(program: Command): void {
       process.exitCode = await (await import('./show-task.js')).showTask(executionId, flags);
     });
   registerLogsCommand(task);
-  addNodeOptions(task.command('retry'))
-    .summary('rerun a finished run')
+  addRunOrFilters(addNodeOptions(task.command('retry')), 'retry', ['with', 'input', 'from-step'])
+    .summary('rerun a finished run, or all that match filters')
     .description('Creates a new run from a finished one, with a new idempotency key, and prints its id.')
-    .argument('<execution>', 'the run id, as printed by `list`')
     .option('--with <file>', 'use the corrected task definition in this file')
     .option('--input <json>', "a new input for the task's function")
-    .action(async (executionId: string, flags: RetryFlags) => {
+    .action(async (executionId: string | undefined, flags: RetryFlags) => {
+      if (executionId === undefined) return changeMatching('retry', flags);
       process.exitCode = await (await import('./retry-execution.js')).retryExecution(executionId, flags);
     });
   addNodeOptions(task.command('workers'))
@@ -89,6 +91,10 @@ export function registerTaskCommands(program: Command): void {
     });
   registerRunControls(task);
   registerPauseCommands(task);
+}
+
+async function changeMatching(change: 'cancel' | 'retry', flags: TaskFlags): Promise<void> {
+  process.exitCode = await (await import('./change-matching.js')).changeMatchingRuns(change, flags);
 }
 
 function registerRunControls(task: Command): void {
@@ -104,12 +110,12 @@ function registerRunControls(task: Command): void {
     .action(async (id: string, name: string, flags: SignalFlags) => {
       process.exitCode = await (await import('./signal-run.js')).signalRun(id, name, flags);
     });
-  addNodeOptions(task.command('cancel'))
-    .summary('cancel a run')
+  addRunOrFilters(addNodeOptions(task.command('cancel')), 'cancel')
+    .summary('cancel a run, or all that match filters')
     .description('Cancels a run. A running attempt is aborted, but may already have had its effect.')
-    .argument('<execution>', 'the run id, as printed by `list`')
     .option('--force', 'end a durable run immediately, without compensating or cancelling its children')
-    .action(async (executionId: string, flags: CancelFlags) => {
+    .action(async (executionId: string | undefined, flags: CancelFlags) => {
+      if (executionId === undefined) return changeMatching('cancel', flags);
       process.exitCode = await (await import('./cancel-task.js')).cancelTask(executionId, flags);
     });
 }

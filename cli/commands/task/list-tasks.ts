@@ -5,7 +5,6 @@ import {
   type TaskDefinition,
 } from '../../../scheduler/model/index.js';
 import { placeInList, type PlaceInList } from '../../../scheduler/requests/index.js';
-import type { ExecutionState } from '../../../scheduler/index.js';
 import { isPaused } from '../../../scheduler/store/index.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { noteGaps } from '../../client/missing-history.js';
@@ -14,7 +13,7 @@ import { UsageError } from '../../../terminal/usage-error.js';
 import type { ListFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
 import { stripControls } from '../../client/format.js';
-import { pastTimeMs } from '../../client/search-options.js';
+import { filterOf, pastTimeMs } from '../../client/search-options.js';
 import { withNode, type NodeClient, type Result } from '../../client/with-node.js';
 
 /** Returns the exit code. */
@@ -33,18 +32,14 @@ export async function listTasks(flags: ListFlags): Promise<number> {
 /** Fetches the runs that match the options, newest first. */
 export async function fetchList(
   client: NodeClient,
-  { limit, state, task, before, namespace, name, key, error, attribute, since, until }: ListFlags,
+  { limit, before, ...flags }: ListFlags,
   only: { readonly workflows?: true } = {},
 ): Promise<Result<'listed'>> {
   const request = {
     verb: 'list',
     ...only,
     limit,
-    ...(state === undefined ? {} : { state: state.toUpperCase() as ExecutionState }),
-    ...(task === undefined ? {} : { task }),
-    ...(namespace === undefined ? {} : { namespace }),
-    // Undefined fields are not sent, so older nodes accept a list without these filters.
-    ...{ name, key, error, attributes: attribute, fromMs: since, toMs: until },
+    ...filterOf(flags),
     ...(before === undefined ? {} : { before: await placeOf(client, before) }),
   } as const;
   return (await client.ask(request)) as Result<'listed'>;

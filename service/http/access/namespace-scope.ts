@@ -7,7 +7,7 @@ import { plainText, type RouteRequest, type Reply, type Route } from '../route.j
 
 /** Routes that take a namespace in their query. */
 const COLLECTIONS =
-  /^\/api\/v1\/(tasks|workflows|schedules|schedules\/diff|quotas|paused-tasks|breakers|queue-depth|history\/\w+)$/;
+  /^\/api\/v1\/(tasks|workflows|schedules|schedules\/diff|quotas|paused-tasks|breakers|queue-depth|bulk\/\w+-matching|history\/\w+)$/;
 /** Routes whose path names one run, task, schedule or rollout. */
 const ITEMS = /^\/api\/v1\/((tasks|workflows)\/\{id\}|schedules\/\{task\}|(rollouts|tasks)\/\{name\})(\/[\w-]+)?$/;
 /** The routes that describe the API (OpenAPI and proto). Their responses are the same for every caller. */

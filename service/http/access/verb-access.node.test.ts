@@ -62,6 +62,7 @@ const VERBS: Readonly<Record<string, Row>> = {
   'held-back': [[...READERS, ...PRODUCERS], 'own', run],
   logs: [[...READERS, ...PRODUCERS], 'own', run],
   cancel: [OPERATORS, 'own', run],
+  'change-matching': [OPERATORS, 'own', (namespace) => ({ change: 'cancel', task: 'none', namespace })],
   list: [READERS, 'own', (namespace) => ({ limit: 1, namespace })],
   'task-stats': [READERS, 'own', (namespace) => ({ fromMs: 0, toMs: 1, sort: 'name', limit: 1, offset: 0, namespace })],
   schedules: [READERS, 'own', (namespace) => ({ limit: 1, namespace })],

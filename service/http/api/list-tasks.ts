@@ -128,7 +128,7 @@ function gapsOf({ gaps }: Pick<Listed, 'gaps'>): Pick<Found, 'gaps'> {
 }
 
 /** Undefined if the string is malformed. */
-function attributesIn(text: string): Readonly<Record<string, string>> | undefined {
+export function attributesIn(text: string): Readonly<Record<string, string>> | undefined {
   const pairs = (text.match(/(?:[^,]|,,)+/g) ?? ['']).map((pair) => /^([^=]+)=(.*)$/s.exec(pair.replaceAll(',,', ',')));
   if (pairs.includes(null)) return undefined;
   return searchedAttributes.safeParse(Object.fromEntries(pairs.map((pair) => [pair![1], pair![2]]))).data;

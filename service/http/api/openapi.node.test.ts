@@ -94,6 +94,8 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['post /api/v1/tasks/{id}/run', 'tasks/later=s/run?submission=again', '{"input":7}'],
   ['post /api/v1/bulk/cancel', 'bulk/cancel', '{"executionIds":["later=s"]}'],
   ['post /api/v1/bulk/retry', 'bulk/retry', '{"executionIds":["later=s"]}'],
+  ['post /api/v1/bulk/cancel-matching', 'bulk/cancel-matching?state=pending&dryRun=true'],
+  ['post /api/v1/bulk/retry-matching', 'bulk/retry-matching?state=cancelled&dryRun=true'],
   ['get /api/v1/history/series', 'history/series'],
   ['get /api/v1/history/tasks', 'history/tasks?sort=slowdown'],
   ['get /api/v1/caller', 'caller'],

@@ -1,11 +1,23 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import type { ExecutionState } from '../../../scheduler/index.js';
 import { isIn } from '../../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import { mapInBatches } from '../../client/map-in-batches.js';
+import {
+  changeMatching,
+  outcomeOf,
+  retrySubmissionId,
+  validateMatching,
+  type RunOutcome,
+} from '../../client/matching-runs.js';
+import { MATCHING_CURSOR } from '../../client/request-table.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
 import { outsideOf } from '../access/namespace-scope.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
+import { attributesIn, listQuery } from '../api/list-tasks.js';
+import { gapsField } from '../api/response-schemas.js';
+import { failureReply } from '../api/responses.js';
 import { onceQuery } from '../api/write-routes.js';
 import { jsonReply, plainText, type Reply, type RouteRequest } from '../route.js';
 
@@ -29,6 +41,20 @@ const bulkResponse = z.strictObject({
 });
 export type BulkResponse = z.infer<typeof bulkResponse>;
 
+const matchingQuery = listQuery.omit({ limit: true, before: true }).extend({
+  dryRun: z.stringbool().default(false).describe('Lists the runs without changing them.'),
+  cursor: z.string().regex(MATCHING_CURSOR).optional().describe('The `next` of the previous response.'),
+});
+const cancelMatchingQuery = matchingQuery.extend({
+  fromMs: listQuery.shape.fromMs.describe('Cancels only runs that were created at or after this time.'),
+  force: z.stringbool().default(false).describe('Ends durable runs immediately, without compensating.'),
+});
+const matchingResponse = bulkResponse.extend({
+  next: z.string().nullable().describe('Repeat the request with this cursor until it is null.'),
+  ...gapsField,
+});
+export type MatchingResponse = z.infer<typeof matchingResponse>;
+
 export function bulkRoutes(client: () => SchedulerClient): readonly DescribedRoute[] {
   return [
     postRoute('bulk/cancel', {
@@ -47,12 +73,37 @@ export function bulkRoutes(client: () => SchedulerClient): readonly DescribedRou
       response: bulkResponse,
       handle: (asked, { submission = randomUUID() }, { executionIds }) =>
         bulkReply(client(), asked, executionIds, (executionId) => {
-          // Two runs of one task need different submission ids, or they would be retried as one run.
-          const hash = createHash('sha256').update(`${submission} ${executionId}`).digest('hex');
-          return { type: 'retry-run', executionId, submissionId: `retry-${hash.slice(0, 24)}` };
+          return { type: 'retry-run', executionId, submissionId: retrySubmissionId(submission, executionId) };
         }),
     }),
+    postRoute('bulk/cancel-matching', {
+      name: 'cancelMatchingTasks',
+      summary: 'Cancel the next page of unfinished runs that match the filters',
+      query: cancelMatchingQuery,
+      response: matchingResponse,
+      handle: (_, query) => matchingReply(client(), 'cancel', query),
+    }),
+    postRoute('bulk/retry-matching', {
+      name: 'retryMatchingTasks',
+      summary: 'Retry the next page of failed runs that match the filters, each at most once',
+      query: matchingQuery,
+      response: matchingResponse,
+      handle: (_, query) => matchingReply(client(), 'retry', query),
+    }),
   ];
+}
+
+async function matchingReply(
+  client: SchedulerClient,
+  change: 'cancel' | 'retry',
+  query: z.infer<typeof matchingQuery>,
+): Promise<Reply> {
+  const attributes = query.attributes === undefined ? undefined : attributesIn(query.attributes);
+  const request = { ...query, change, attributes, state: query.state?.toUpperCase() as ExecutionState | undefined };
+  const invalid = validateMatching(request);
+  if (invalid !== undefined) return plainText(400, invalid);
+  const page = await changeMatching(client, request);
+  return 'ok' in page ? failureReply(page) : auditedReply(page);
 }
 
 async function bulkReply(
@@ -62,17 +113,13 @@ async function bulkReply(
   requestFor: (executionId: string) => SchedulerRequest,
 ): Promise<Reply> {
   if (!executionIds.every((id) => isIn(namespace, id))) return plainText(403, outsideOf(namespace ?? ''));
-  const results = await mapInBatches([...new Set(executionIds)], async (executionId) => {
-    const reply = await client.ask(requestFor(executionId));
-    if (!reply.ok) {
-      return {
-        executionId,
-        error: `${reply.error}${reply.mayHaveHappened ? '; the operation may have happened' : ''}`,
-      };
-    }
-    const { result } = reply;
-    if ('reason' in result) return { executionId, error: result.reason };
-    return { executionId, error: null, ...(result.type === 'accepted' && { retriedAs: result.executionId }) };
-  });
-  return { ...jsonReply({ results }), about: { count: String(results.length), runs: executionIds.join() } };
+  const results = await mapInBatches([...new Set(executionIds)], async (executionId) =>
+    outcomeOf(executionId, await client.ask(requestFor(executionId))),
+  );
+  return auditedReply({ results });
+}
+
+function auditedReply(body: { readonly results: readonly RunOutcome[] }): Reply {
+  const ids = body.results.map(({ executionId }) => executionId);
+  return { ...jsonReply(body), about: { count: String(ids.length), runs: ids.join() } };
 }

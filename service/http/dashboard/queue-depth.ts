@@ -6,6 +6,7 @@ import { KEYS } from '../../../scheduler/store/index.js';
 import { countIn, countKeys, readCoordinator } from '../../client/node-queries.js';
 import { namespaceName } from '../../control/control-protocol.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
+import { readBacklog } from '../../metrics/backlog.js';
 import { readQueueLengths } from '../../metrics/queue-lengths.js';
 import { getRoute, queryCount, type DescribedRoute } from '../api/described-route.js';
 import { cached } from '../api/response-cache.js';
@@ -19,6 +20,9 @@ const MAX_NAMESPACES = 32;
 const count = z.int().min(0);
 const depth = z.strictObject({
   waiting: count.describe('Runs that are delayed or waiting for a worker. For a namespace, all unfinished runs.'),
+  due: count
+    .exactOptional()
+    .describe('The backlog: waiting runs that are neither delayed nor sleeping. Absent for a namespace.'),
   running: count.nullable().describe('Runs that are assigned to a worker. Null for a namespace.'),
 });
 type Depth = z.infer<typeof depth>;
@@ -60,6 +64,7 @@ function addTo(buckets: Bucket[], bucketMs: number, sample: Bucket): void {
   const last = buckets.at(-1);
   if (last?.atMs !== atMs) return void buckets.push({ ...sample, atMs });
   last.waiting = Math.max(last.waiting, sample.waiting);
+  if (sample.due !== undefined) last.due = Math.max(last.due ?? 0, sample.due);
   if (sample.running !== null) last.running = Math.max(last.running ?? 0, sample.running);
 }
 
@@ -122,7 +127,8 @@ export class QueueDepthPart implements NodePart {
 async function readDepth(node: RunningNode, namespace: string | undefined): Promise<Depth | undefined> {
   if (namespace === undefined) {
     const lengths = await readQueueLengths(node);
-    return lengths && { waiting: lengths.waiting, running: lengths.given };
+    const backlog = lengths && (await readBacklog(node));
+    return lengths && backlog && { waiting: lengths.waiting, due: backlog.due, running: lengths.given };
   }
   const [result] = await readCoordinator(node, [countKeys(KEYS.openExecutions + qualified(namespace, ''))]);
   const waiting = countIn(result);

@@ -87,6 +87,12 @@ it.each([
   ['reader', 'bulk/retry', { executionIds: ['later=s'] }, /^403 this needs the role operator/],
   ['reader', 'tasks/nightly/run', {}, /^403 this needs the role operator/],
   ['tenant', 'bulk/cancel', { executionIds: ['acme:later=s', 'later=s'] }, /^403 this token is confined/],
+  ['operator', 'bulk/cancel-matching', '', /^400 .*give a filter/],
+  ['tenant', 'bulk/cancel-matching', '', /^400 .*give a filter/],
+  ['operator', 'bulk/cancel-matching?name=', '', /^400 name: /],
+  ['operator', 'bulk/retry-matching?state=running', '', /^400 state: cannot retry a running run/],
+  ['reader', 'bulk/cancel-matching?task=later', '', /^403 this needs the role operator/],
+  ['tenant', 'bulk/cancel-matching?task=later&namespace=zeta', '', /^403 this token is confined/],
   ['tenant', 'bulk/retry', { executionIds: ['keyed~once'] }, /^403 this token is confined/],
   ['tenant', 'tasks/nightly/run', {}, /^403 this token is confined/],
   ['tenant', 'queue-depth?namespace=zeta', undefined, /^403 this token is confined/],
@@ -107,4 +113,9 @@ it('lists only its own rollouts for a namespace token', async () => {
   expect((await call('tenant', 'rollouts?namespace=acme')).rollouts).toMatchObject([{ name: 'acme:x' }]);
   expect((await call('tenant', 'rollouts?namespace=acme&name=zeta:x')).rollouts).toEqual([]);
   expect((await call('reader', 'rollouts')).rollouts).toHaveLength(3);
+});
+
+it("a tenant's filter matches only its own runs", async () => {
+  const { results } = await call('tenant', 'bulk/cancel-matching?name=later&dryRun=true', '');
+  expect(results).toEqual([{ executionId: 'acme:later=s', error: null }]);
 });

@@ -42,18 +42,19 @@ export function get<T>(path: string, query: Query = {}): Promise<T> {
   return request(path, query, {});
 }
 
+/** Sends a change without refreshing the data on the page. */
+export function send<T>(path: string, query: Query = {}, json?: object): Promise<T> {
+  const body = json ? JSON.stringify(json) : null;
+  return request(path, query, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+}
+
+export function refresh(): void {
+  for (const delayMs of [0, NODE_CACHE_MS]) setTimeout(() => void queryClient.invalidateQueries(), delayMs);
+}
+
 /** Sends a change, and then refreshes the data on the page. */
-export async function post<T>(path: string, query: Query = {}, json?: object): Promise<T> {
-  const init = {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: json ? JSON.stringify(json) : null,
-  };
-  try {
-    return await request<T>(path, query, init);
-  } finally {
-    for (const delayMs of [0, NODE_CACHE_MS]) setTimeout(() => void queryClient.invalidateQueries(), delayMs);
-  }
+export function post<T>(path: string, query: Query = {}, json?: object): Promise<T> {
+  return send<T>(path, query, json).finally(refresh);
 }
 
 export type ApiQuery<T> = UseQueryResult<T, ApiError>;

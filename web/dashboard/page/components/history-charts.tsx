@@ -75,12 +75,13 @@ export function QueueDepthChart({ range: chosen }: { readonly range: Range }): V
       <Loaded query={useQueueDepth(range)}>
         {({ buckets }) => {
           const byTime = new Map(buckets.map((bucket) => [bucket.atMs, bucket]));
-          const valuesOf = (field: 'waiting' | 'running') => timesMs.map((atMs) => byTime.get(atMs)?.[field] ?? null);
+          const valuesOf = (field: 'waiting' | 'due' | 'running') =>
+            timesMs.map((atMs) => byTime.get(atMs)?.[field] ?? null);
           const series =
             buckets[0]?.running === null
               ? [{ label: 'Unfinished', tone: 'waiting', values: valuesOf('waiting') }]
               : [
-                  { label: 'Waiting', tone: 'waiting', values: valuesOf('waiting') },
+                  { label: 'Backlog', tone: 'waiting', values: valuesOf('due') },
                   { label: 'Running', tone: 'active', values: valuesOf('running') },
                 ];
           return (

@@ -59,6 +59,7 @@ function Totals({ range, series }: Props & { readonly series: Series | undefined
     series?.buckets.reduce((sum, bucket) => sum + bucket[field], 0);
   const [succeeded, failed] = [sumOf('succeeded'), sumOf('failed')];
   const percent = failed && succeeded !== undefined ? (100 * failed) / (failed + succeeded) : 0;
+  const later = current?.due === undefined ? 0 : current.waiting - current.due;
   const isSplit = current?.running !== null;
   return (
     <div class="tiles">
@@ -73,10 +74,12 @@ function Totals({ range, series }: Props & { readonly series: Series | undefined
       </Tile>
       {isSplit && <Tile label="Running now" count={current?.running} link={href('runs', { state: 'running' })} />}
       <Tile
-        label={isSplit ? 'Waiting now' : 'Unfinished now'}
-        count={current?.waiting}
+        label={isSplit ? 'Backlog' : 'Unfinished now'}
+        count={current?.due ?? current?.waiting}
         link={href('runs', isSplit ? { state: 'pending' } : {})}
-      />
+      >
+        {later > 0 && `+ ${formatCount(later)} sleeping or delayed`}
+      </Tile>
     </div>
   );
 }

@@ -5,6 +5,7 @@ import { isOpen, useCaller, useRuns } from '../api/queries.js';
 import { findRange, RANGES } from '../api/ranges.js';
 import { FIRST_PAGE, SelectFilter, TextFilter, TimeFilter } from '../components/filters.js';
 import { Loaded, Page } from '../components/layout.js';
+import { MatchingAction } from '../components/matching-action.js';
 import { BulkAction } from '../components/run-actions.js';
 import { Gaps, RunTable } from '../components/run-table.js';
 import { Pager, type Column } from '../components/table.js';
@@ -22,9 +23,13 @@ const TIMES = [
 ] as const;
 const PAGE_SIZES = ['50', '200'].map((size) => [size, size] as const);
 
+function filtersOf(query: Location['query']): Location['query'] {
+  return Object.fromEntries(Object.entries(query).filter(([field]) => FILTERS.includes(field)));
+}
+
 export function RunsView(): VNode {
   const { query } = useLocation();
-  const filters = Object.fromEntries(FILTERS.map((field) => [field, query[field]]));
+  const filters = filtersOf(query);
   // The API adds unfinished runs to a time range. A cursor at the end of the range leaves them out.
   const before = query['before'] ?? (query['toMs'] && query['state'] === undefined ? `${query['toMs']},` : undefined);
   const runs = useRuns({ ...filters, before, limit: query['limit'] }, findRange(query['range'])?.lastMs);
@@ -73,9 +78,22 @@ function Filters({ query }: Pick<Location, 'query'>): VNode {
         <button type="button" aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
           {isExpanded ? 'Fewer filters' : 'More filters'}
         </button>
+        <MatchingActions query={query} />
         {Object.keys(query).length > 0 && <a href={href('runs')}>Clear</a>}
       </div>
     </div>
+  );
+}
+
+function MatchingActions({ query }: Pick<Location, 'query'>): VNode | null {
+  const props = { filters: filtersOf(query), lastMs: findRange(query['range'])?.lastMs };
+  if (props.lastMs === undefined && Object.keys(props.filters).every((field) => field === 'namespace')) return null;
+  const state = query['state'] ?? '';
+  return (
+    <>
+      {['', 'failed', 'cancelled'].includes(state) && <MatchingAction verb="retry" {...props} />}
+      {['', 'pending', 'running'].includes(state) && <MatchingAction verb="cancel" {...props} />}
+    </>
   );
 }
 

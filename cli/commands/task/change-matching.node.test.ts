@@ -1,0 +1,66 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { freePort } from '../../../service/node/free-port.fixture.js';
+import { temporaryFolder, testScheduler } from '../../../service/tasks/open-schedulers.fixture.js';
+import { runHere } from '../../command-line.fixture.js';
+
+const WAIT = { timeout: 60_000, interval: 200 };
+
+async function start() {
+  const folder = temporaryFolder();
+  const http = `127.0.0.1:${await freePort()}`;
+  writeFileSync(
+    join(folder, 'orrery.yaml'),
+    JSON.stringify({ node: 'n1', cluster: 'c', listen: '127.0.0.1:0', coordinator: 'raft', dataDirectory: '.', http }),
+  );
+  const { scheduler } = testScheduler({ config: join(folder, 'orrery.yaml') });
+  await scheduler.start();
+  return {
+    scheduler,
+    depth: async () => (await (await fetch(`http://${http}/api/v1/queue-depth`)).json()).current,
+    task: (...args: string[]) => runHere(folder, 'task', ...args),
+  };
+}
+
+it('cancels a backlog by filter, and sleeping runs are not part of the backlog', async () => {
+  const { scheduler, task, depth } = await start();
+  const unhandled = scheduler.task('mail-unhandled');
+  await unhandled.submitMany(Array(300).fill(0), { priority: 7 });
+  await unhandled.submit(0, { priority: 7, delayMs: 3_600_000 });
+  await unhandled.submit(0, { priority: 8 });
+  await scheduler.durable('mail-later', (_, run) => run.waitFor('go')).submit(0);
+  await scheduler
+    .handle('mail-now', (_, { signal }) => new Promise((end) => signal.addEventListener('abort', () => end(0))))
+    .submit(0);
+  const other = await scheduler.durable('other', (_, run) => run.sleep('nap', { ms: 3_600_000 })).submit(0);
+  await expect.poll(depth, WAIT).toEqual({ waiting: 304, due: 301, running: 1 });
+
+  expect((await task('cancel', '--since', '2999-01-01T00:00Z')).stderr).toBe('cancelled 0 runs\n');
+  expect((await task('cancel', '--name', 'mail', '--dry-run')).stderr).toBe('would cancel 304 runs\n');
+  expect(await task('cancel', '--name', 'mail')).toMatchObject({ code: 0, stderr: 'cancelled 304 runs\n' });
+  await expect.poll(depth, WAIT).toEqual({ waiting: 1, due: 0, running: 0 });
+  expect(await other.state()).toBe('PENDING');
+});
+
+it('retries each matching failure once, however often the command is repeated', async () => {
+  const { scheduler, task } = await start();
+  let isFixed = false;
+  const work = (error: string) => (isFixed ? error : Promise.reject(new Error(error)));
+  const once = { retry: { maxAttempts: 1 } };
+  const sync = scheduler.handle('sync', work, once);
+  const flow = scheduler.workflow<string>('flow').step('only', [], work, once);
+  const runs = [
+    ...(await sync.submitMany(['timeout', 'timeout', 'denied'])),
+    await sync.submit('timeout', { key: 'k' }),
+    await flow.submit('timeout'),
+  ];
+  await Promise.allSettled(runs.map((run) => run.result()));
+  isFixed = true;
+  const { stdout, stderr } = await task('retry', '--error', 'timeout');
+  expect(stderr).toBe('retried 4 runs\n');
+  for (const id of stdout.trim().split('\n')) await scheduler.run(id).result();
+  expect((await task('retry', '--state', 'failed', '--dry-run')).stdout).toBe(`${runs[2]!.id}\n`);
+  for (const mistake of [[], ['--dry-run'], [runs[2]!.id, '--dry-run'], ['--task', 'sync', '--input', '1']])
+    expect((await task('retry', ...mistake)).code).toBe(2);
+});

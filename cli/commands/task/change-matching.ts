@@ -1,0 +1,72 @@
+import { SingleBar } from 'cli-progress';
+import { validateMatching, type MatchingChange, type RunOutcome } from '../../../service/client/matching-runs.js';
+import type { Gap } from '../../../service/client/node-archive.js';
+import { EXIT } from '../../../terminal/exit-code.js';
+import { formatCount } from '../../../terminal/output.js';
+import { UsageError } from '../../../terminal/usage-error.js';
+import { stripControls } from '../../client/format.js';
+import { noteGaps } from '../../client/missing-history.js';
+import { filterOf, type MatchingFlags } from '../../client/search-options.js';
+import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
+
+const PLAIN_PROGRESS_MS = 10_000;
+
+/** Returns the exit code. */
+export async function changeMatchingRuns(
+  change: MatchingChange['change'],
+  flags: MatchingFlags & { readonly force?: boolean },
+): Promise<number> {
+  const { dryRun, force, json } = flags;
+  const request = { change, dryRun, force, ...filterOf(flags) };
+  const invalid = validateMatching(request);
+  if (invalid !== undefined) throw new UsageError(invalid);
+  const done = dryRun ? `would ${change}` : { cancel: 'cancelled', retry: 'retried' }[change];
+  return withNode(flags, async (client, output) => {
+    const outcomes = new Map<string, RunOutcome>();
+    const gaps = await changeAll(client, request, outcomes).catch((error: unknown) => {
+      output.note(`stopped after ${formatCount(outcomes.size, 'run')}; it is safe to repeat the command`);
+      throw error;
+    });
+    const results = [...outcomes.values()];
+    const changed = results.filter(({ error }) => error === null).length;
+    if (json) output.print(JSON.stringify({ results, gaps }, null, 2));
+    for (const { executionId, error, retriedAs } of json ? [] : results) {
+      if (error !== null) output.note(`cannot ${change} ${executionId}: ${stripControls(error)}`);
+      else output.print(retriedAs ?? executionId);
+    }
+    noteGaps(output, gaps);
+    const hint = change === 'retry' && results.length === 0 ? '; a filter retries each run only once' : '';
+    output.note(`${done} ${formatCount(changed, 'run')}${hint}`);
+    return changed === results.length ? EXIT.fine : REFUSED;
+  });
+}
+
+/** Adds to `outcomes` page by page. The total is unknown until the last page, so the progress is only a count. */
+async function changeAll(
+  client: NodeClient,
+  request: MatchingChange,
+  outcomes: Map<string, RunOutcome>,
+): Promise<readonly Gap[] | undefined> {
+  const format = '{value} runs so far';
+  const progress = new SingleBar({ format, clearOnComplete: true });
+  const printPlain = (): void => void process.stderr.write(`${outcomes.size} runs so far\n`);
+  const plain = process.stderr.isTTY ? undefined : setInterval(printPlain, PLAIN_PROGRESS_MS);
+  progress.start(Infinity, 0);
+  try {
+    for (let cursor: string | undefined; ;) {
+      const { results, next, gaps } = (await client.ask({
+        verb: 'change-matching',
+        ...request,
+        cursor,
+      })) as Result<'matching-changed'>;
+      for (const outcome of results)
+        if (outcomes.get(outcome.executionId)?.error !== null) outcomes.set(outcome.executionId, outcome);
+      progress.update(outcomes.size);
+      if (next === null) return gaps;
+      cursor = next;
+    }
+  } finally {
+    clearInterval(plain);
+    progress.stop();
+  }
+}

@@ -1,0 +1,134 @@
+import { createHash } from 'node:crypto';
+import type { ExecutionState } from '../../scheduler/index.js';
+import { isTerminal, submittedExecutionId, type Execution } from '../../scheduler/model/index.js';
+import type { PlaceInList } from '../../scheduler/requests/index.js';
+import { mapInBatches } from './map-in-batches.js';
+import type { SearchQuery, WithGaps } from './node-archive.js';
+import type { Listed } from './run-search.js';
+import type { RequestFailure, SchedulerClient, SchedulerReply } from './scheduler-client.js';
+import { withoutUndefined } from './without-undefined.js';
+
+const PAGE_RUNS = 200;
+
+type Client = Pick<SchedulerClient, 'ask'>;
+type Filter = Omit<SearchQuery, 'limit' | 'before' | 'workflows'>;
+
+/** Cancels or retries the runs that match the filters of a list. */
+export type MatchingChange = { readonly [Name in keyof Filter]: Filter[Name] | undefined } & {
+  readonly change: 'cancel' | 'retry';
+  readonly dryRun?: boolean | undefined;
+  readonly force?: boolean | undefined;
+  /** The `next` of the previous page: a pass over one state, and a place in that state's list. */
+  readonly cursor?: string | undefined;
+};
+
+export type RunOutcome = { readonly executionId: string; readonly error: string | null; readonly retriedAs?: string };
+
+/** A page can be empty and still have a `next`. A run that changes its state meanwhile can be on several pages. */
+export type MatchingPage = WithGaps<{ readonly results: readonly RunOutcome[]; readonly next: string | null }>;
+
+/** Returns a message if the request is probably a mistake. */
+export function validateMatching(request: MatchingChange): string | undefined {
+  const { change, state, task, name, key, error, attributes = {}, fromMs, toMs } = request;
+  if ((state ?? task ?? name ?? key ?? error ?? Object.keys(attributes)[0] ?? fromMs ?? toMs) === undefined)
+    return `to ${change} several runs, give a filter other than the namespace, such as a state or a task`;
+  if (state === undefined || isTerminal(state) === (change === 'retry')) return undefined;
+  const states = change === 'retry' ? 'failed, cancelled or succeeded' : 'pending or running';
+  return `state: cannot ${change} a ${state.toLowerCase()} run; use ${states}`;
+}
+
+/** Handles one page, so that a request is short and its caller can show progress or stop. */
+export async function changeMatching(client: Client, request: MatchingChange): Promise<MatchingPage | RequestFailure> {
+  const invalid = validateMatching(request);
+  if (invalid !== undefined) return { ok: false, error: invalid, mayHaveHappened: false };
+  const { change, dryRun = false, force = false, cursor = '0', ...filter } = request;
+  const states = statesFor(request);
+  const { pass, ...place } = parseCursor(cursor);
+  const state = states[pass];
+  if (state === undefined) return { results: [], next: null };
+  const reply = await client.ask({
+    ...(withoutUndefined(filter) as Filter),
+    ...place,
+    type: 'list',
+    state,
+    limit: PAGE_RUNS,
+  });
+  if (!reply.ok) return reply;
+  const { open, done, next, gaps } = reply.result as Listed;
+  // A list has all open runs, whatever the start of its range. Cancelling all of them would be a surprise.
+  const runs = [...open.filter(({ createdMs }) => createdMs >= (filter.fromMs ?? 0)), ...done];
+  const outcomes = await mapInBatches(
+    // A step is cancelled or retried with its workflow.
+    runs.filter(({ stepsBefore }) => stepsBefore === undefined),
+    (run) => (change === 'retry' ? retryOnce(client, run, dryRun) : cancel(client, run, dryRun, force)),
+  );
+  const nextPass = pass + 1 < states.length ? String(pass + 1) : null;
+  return {
+    results: outcomes.filter((outcome) => outcome !== undefined),
+    next: next === undefined ? nextPass : `${pass},${next.atMs},${next.executionId}`,
+    ...(gaps && { gaps }),
+  };
+}
+
+function statesFor({ change, state, dryRun }: MatchingChange): readonly ExecutionState[] {
+  if (state !== undefined || change === 'retry') return [state ?? 'FAILED'];
+  // Waiting runs go first, or they would take the freed slots. A running one may fail and wait again meanwhile.
+  return dryRun === true ? ['PENDING', 'RUNNING'] : ['PENDING', 'RUNNING', 'PENDING'];
+}
+
+function parseCursor(cursor: string): { readonly pass: number; readonly before?: PlaceInList } {
+  const [pass, atMs, ...id] = cursor.split(',');
+  // An unescaped `+` in a query arrives as a space.
+  const executionId = id.join().replaceAll(' ', '+');
+  return { pass: Number(pass), ...(atMs !== undefined && { before: { atMs: Number(atMs), executionId } }) };
+}
+
+/** Resolves with undefined if the run has finished meanwhile. */
+async function cancel(
+  client: Client,
+  { executionId }: Execution,
+  dryRun: boolean,
+  force: boolean,
+): Promise<RunOutcome | undefined> {
+  if (dryRun) return { executionId, error: null };
+  const reply = await client.ask({ type: 'cancel', executionId, ...(force && { force }) });
+  const isRefused = reply.ok && reply.result.type === 'not-cancelled';
+  const run = isRefused ? runIn(await client.ask({ type: 'show', executionId })) : null;
+  return run !== null && isTerminal(run.state) ? undefined : outcomeOf(executionId, reply);
+}
+
+/**
+ * A retried run still matches the filter. So the new run's id is derived from it, and an interrupted command is safe to
+ * repeat. Resolves with undefined if that run exists, in the store or the archive.
+ */
+async function retryOnce(client: Client, run: Execution, dryRun: boolean): Promise<RunOutcome | undefined> {
+  const { executionId, createdMs, task } = run;
+  const submissionId = retrySubmissionId(String(createdMs), executionId);
+  const earlier = await client.ask({ type: 'show', executionId: submittedExecutionId(task.id, submissionId) });
+  if (runIn(earlier) !== null) return undefined;
+  if (dryRun || !earlier.ok) return outcomeOf(executionId, earlier);
+  // The id of a run with a key can be used again, and a retry would then take the newer run.
+  const newest = task.dedupeKey === '' ? run : runIn(await client.ask({ type: 'show', executionId }));
+  if (newest !== null && newest.createdMs !== createdMs) return { executionId, error: 'a newer run has the same id' };
+  const reply = await client.ask({ type: 'retry-run', executionId, submissionId });
+  return reply.ok && reply.result.type === 'accepted' && reply.result.isDuplicate
+    ? undefined
+    : outcomeOf(executionId, reply);
+}
+
+function runIn(reply: SchedulerReply): Execution | null {
+  return reply.ok && reply.result.type === 'shown' ? reply.result.execution : null;
+}
+
+/** Two runs of one task need different submission ids, or they would be retried as one run. */
+export function retrySubmissionId(key: string, executionId: string): string {
+  return `retry-${createHash('sha256').update(`${key} ${executionId}`).digest('hex').slice(0, 24)}`;
+}
+
+export function outcomeOf(executionId: string, reply: SchedulerReply): RunOutcome {
+  if (!reply.ok)
+    return { executionId, error: `${reply.error}${reply.mayHaveHappened ? '; the operation may have happened' : ''}` };
+  const { result } = reply;
+  if ('reason' in result) return { executionId, error: result.reason };
+  return { executionId, error: null, ...(result.type === 'accepted' && { retriedAs: result.executionId }) };
+}

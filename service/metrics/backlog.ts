@@ -1,0 +1,43 @@
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { RunningNode } from '../../runtime/node/index.js';
+import { wallClockMs } from '../../runtime/node/real-time.js';
+import { dueMsOf, endOfQueue, keys, queueOf, WAITING_PLACES } from '../../scheduler/store/index.js';
+import { countIn, readCoordinator } from '../client/node-queries.js';
+
+const PAGE_KEYS = 250;
+/** With more queues than fit in this many pages, all runs in the remaining queues count as due. */
+const PAGES_MAX = 100;
+
+/** The runs that are due but have not started. Delayed runs and sleeping durable runs are not part of it. */
+export type Backlog = { readonly due: number; readonly oldestDueMs: number | undefined };
+
+/**
+ * Reads only keys. Short queues are counted from the pages, and the store counts the rest of a long one. Undefined if
+ * the coordinator does not respond or does not support counting.
+ */
+export async function readBacklog(node: RunningNode, nowMs = wallClockMs()): Promise<Backlog | undefined> {
+  let [due, oldestMs] = [0, Infinity];
+  const add = (entries: readonly KeyValue[]): void => {
+    const times = entries.map(({ key }) => dueMsOf(key)).filter((dueMs) => dueMs <= nowMs);
+    [due, oldestMs] = [due + times.length, Math.min(oldestMs, ...times)];
+  };
+  for (const prefix of WAITING_PLACES) {
+    let from: string = prefix;
+    for (let pagesLeft = PAGES_MAX; pagesLeft > 0; pagesLeft--) {
+      const [page] = await readCoordinator(node, [{ kind: 'range', prefix, from, limit: PAGE_KEYS, keysOnly: true }]);
+      if (page?.kind !== 'range') return undefined;
+      add(page.found);
+      if (!page.more) break;
+      const { key } = page.found.at(-1)!;
+      from = endOfQueue(queueOf(key));
+      const counting = { kind: 'range', prefix, limit: 0, countOnly: true } as const;
+      const counts: Operation[] = pagesLeft === 1 ? [{ ...counting, from }] : [];
+      const end = queueOf(key) + keys.inKey(Math.floor(nowMs) + 1);
+      if (key < end) counts.push({ ...counting, from: `${key}\0`, end });
+      const results = counts.length === 0 ? [] : await readCoordinator(node, counts);
+      if (results.length < counts.length) return undefined;
+      for (const result of results) due += countIn(result) ?? 0;
+    }
+  }
+  return { due, oldestDueMs: oldestMs === Infinity ? undefined : oldestMs };
+}
