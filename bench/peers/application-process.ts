@@ -62,13 +62,14 @@ const commands = {
   },
 
   /** Submits on a fixed timetable, whether or not the queue keeps up. */
-  async submitSteadily({ count, perSecond }: { readonly count: number; readonly perSecond: number }): Promise<void> {
+  async submitSteadily({ count, perSecond, inputBytes }: SteadyLoad): Promise<void> {
+    const payload = inputBytes !== undefined && { items: orderItems(inputBytes) };
     const fromMs = nowMs();
     const submissions: Promise<unknown>[] = [];
     while (submissions.length < count) {
       const earlyMs = fromMs + (1000 * submissions.length) / perSecond - nowMs();
       if (earlyMs > 0) await wait(earlyMs);
-      submissions.push(queue.submit({ submittedMs: nowMs() }));
+      submissions.push(queue.submit({ submittedMs: nowMs(), ...payload }));
     }
     await Promise.all(submissions);
   },
@@ -93,6 +94,7 @@ const commands = {
   },
 
   progress: (): { readonly started: number; readonly lastStartMs: number } => ({ started, lastStartMs }),
+  residentBytes: (): number => process.memoryUsage.rss(),
   takeLatenciesMs: (): readonly number[] => latenciesMs.splice(0),
 };
 
@@ -104,6 +106,8 @@ export interface Load {
   readonly style?: 'keyed' | 'awaited';
   readonly inFlight: number;
 }
+
+export type SteadyLoad = Pick<Load, 'count' | 'inputBytes'> & { readonly perSecond: number };
 
 export type Commands = typeof commands;
 

@@ -33,6 +33,34 @@ export async function startPostgresql(place: Place): Promise<number> {
   return port;
 }
 
+/** Starts an etcd server that compacts its history every minute, with its data in `etcd/`. Resolves to its address. */
+export async function startEtcd(place: Place): Promise<string> {
+  const [port, peerUrl] = [await freePort(), `http://${HOST}:${await freePort()}`];
+  const url = `http://${HOST}:${port}`;
+  const client = ['--listen-client-urls', url, '--advertise-client-urls', url];
+  const peer = [
+    '--listen-peer-urls',
+    peerUrl,
+    '--initial-advertise-peer-urls',
+    peerUrl,
+    '--initial-cluster',
+    `default=${peerUrl}`,
+  ];
+  // etcd keeps its log in memory and on disk until a snapshot, which by default comes after 100,000 writes.
+  place.run('etcd', [
+    '--data-dir',
+    'etcd',
+    '--auto-compaction-retention',
+    '1m',
+    '--snapshot-count',
+    '5000',
+    ...client,
+    ...peer,
+  ]);
+  await place.until('etcd listens', () => isListening(port));
+  return `${HOST}:${port}`;
+}
+
 /** Starts `orrery node` as a cluster of one, with a token for each role that an application can have. */
 export async function startOrreryServer(
   place: Place,

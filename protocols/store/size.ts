@@ -11,7 +11,7 @@ export const DEFAULT_MAX_STATE_BYTES = 1024 * 1024 * 1024;
 
 /** The history may take this share of the store's capacity, in addition to the entries. */
 const HISTORY_SHARE = 1 / 8;
-/** A snapshot encodes the history in one turn, so a larger history would block the node. */
+/** Every snapshot writes the history again. */
 const HISTORY_BYTES_MAX = 16 * 1024 * 1024;
 const REVISION_BYTES = 8;
 

@@ -14,7 +14,7 @@ export type Removal = { readonly entry: KeyValue; readonly action: 'delete' | 'm
 /** The index counts two bytes for a character, and the store counts one. */
 const INDEX_BYTES_PER_BYTE = 2;
 /** With an archive, the store keeps only this much of the large runs, because every snapshot writes them again. */
-const LARGE_BYTES_KEPT = 16_000_000;
+const LARGE_BYTES_KEPT = 8_000_000;
 /** The other members' archives get this long to read a large run. */
 const PEERS_READ_MS = 3_000;
 /** Between cleanups, a pass waits for this many runs beyond `retentionCount`, so that it fills a transaction. */

@@ -4,7 +4,7 @@ import type { Executor, TaskDefinition } from '../model/task.js';
 import type { Attempt, Execution } from '../model/execution/records.js';
 import { functionCall } from '../model/values/input-types.js';
 import { storedValue } from '../model/values/value-types.js';
-import { formOf, inputOf, withInput } from '../model/values/opaque.js';
+import { formOf, inputOf } from '../model/values/opaque.js';
 
 /*
  * Packs a run into a short JSON array. The array omits field names, common values and the id (which is in the key).
@@ -86,8 +86,10 @@ export function packExecution(execution: Execution, writes = 0, position = 0): s
   const input = inputOf(execution.task);
   const inputText = rawTextOf(input?.value, input?.types);
   const resultText = rawTextOf(execution.result, execution.resultTypes);
+  const task = taskRow(execution.task);
+  if (inputText !== undefined && Array.isArray(task[2])) task[2][1] = null;
   const row: Row = [
-    taskRow(inputText === undefined ? execution.task : withInput(execution.task, { ...input, value: null })),
+    task,
     execution.state,
     createdMs,
     execution.notBeforeMs - createdMs,
@@ -130,30 +132,36 @@ export function unpackExecution(executionId: string, text: string): { readonly e
   }
 }
 
+/** A packed run without its opaque input and result. Use it to search a run without unpacking it. */
+export function headOf(text: string): string {
+  const end = text.indexOf('\n');
+  return end < 0 ? text : text.slice(0, end);
+}
+
 const LIMIT = '"limit":';
 const KEY = '{"key":"';
 
 /** Checks a packed run without unpacking it. False means that the task definitely has no limit. */
 export function mayHaveLimit(text: string): boolean {
-  return text.includes(LIMIT);
+  return headOf(text).includes(LIMIT);
 }
 
 /** Whether the only limit in a packed run has this key. False if the run's input also contains a `limit` field. */
 export function namesOnlyLimit(text: string, key: string): boolean {
-  const at = text.indexOf(LIMIT);
+  const at = headOf(text).indexOf(LIMIT);
   const keyAt = at + LIMIT.length + KEY.length;
   const isThatKey = text.startsWith(KEY, at + LIMIT.length) && text.startsWith(key, keyAt);
-  return at >= 0 && isThatKey && text[keyAt + key.length] === '"' && !text.includes(LIMIT, keyAt);
+  return at >= 0 && isThatKey && text[keyAt + key.length] === '"' && !headOf(text).includes(LIMIT, keyAt);
 }
 
 /** Checks a packed run without unpacking it. False means that it has no circuit breaker and no retry budget. */
 export function mayHaveBreakerOrBudget(text: string): boolean {
-  return /"(?:breaker|retryBudget)":/.test(text);
+  return /"(?:breaker|retryBudget)":/.test(headOf(text));
 }
 
 /** Checks a packed run without unpacking it. False means that it has no priority and no fairness key. */
 export function mayHavePriorityOrFairness(text: string): boolean {
-  return /"(?:priority|fairnessKey)":/.test(text);
+  return /"(?:priority|fairnessKey)":/.test(headOf(text));
 }
 
 function taskRow(task: TaskDefinition): TaskRow {

@@ -4,7 +4,7 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
 import { isTerminal, submittedExecutionId, type Execution, type TaskDefinition } from '../../scheduler/model/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { KEYS, lastPartOf, executionIn } from '../../scheduler/store/index.js';
+import { KEYS, lastPartOf, opaqueExecutionIn } from '../../scheduler/store/index.js';
 import { StoreReader } from '../backup/store-reader.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
 import type { NodePart } from '../lifecycle/node-part.js';
@@ -132,7 +132,7 @@ export class RunResults {
   /** Passes a run's record to its listeners. If the record is not the whole run, `show` provides the rest. */
   #finished(executionId: string, entry: KeyValue): void {
     this.#forget(executionId);
-    const run = executionIn(entry)?.value;
+    const run = opaqueExecutionIn(entry)?.value;
     if (run === undefined || isRememberedKey(run)) this.#queueRead(executionId);
     else this.#notify(executionId, run);
   }

@@ -18,6 +18,8 @@ export interface SubmittingClient {
   /** Sends a request, and retries while the cluster is unavailable. Never rejects. */
   ask(request: SchedulerRequest): Promise<SchedulerReply>;
   nextSubmissionId(): string;
+  /** True if the node is in this process, and so takes an input in its opaque form. */
+  readonly takesOpaqueInputs?: boolean;
   /** The namespace that the client's token is confined to, if the client has asked the cluster. */
   readonly namespace?: string | undefined;
 }

@@ -21,11 +21,10 @@ import { assert } from '../../../runtime/assert.js';
  */
 export const TRANSACTIONS_MAX = 64;
 /**
- * The maximum total size of the values in a batch, as estimated by `plainSizeBytes` (two bytes per character). The Raft
- * log holds each batch as one string, and this limit usually keeps that string below 128 KiB. V8 allocates larger
- * strings separately, and freeing them after log compaction pauses the process for 0.3 ms per megabyte.
+ * The maximum total size of the values in a batch, as estimated by `plainSizeBytes` (two bytes per character). Even at
+ * three bytes per character, such a batch is well within etcd's request limit of 1.5 MiB.
  */
-export const BATCH_BYTES = 192 * 1024;
+export const BATCH_BYTES = 512 * 1024;
 /**
  * Maximum number of batches in flight per queue. Each batch costs every replica a disk write, so while one batch is in
  * flight, further batches are sent only if they are full.

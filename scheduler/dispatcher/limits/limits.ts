@@ -9,7 +9,7 @@ import type { StartLimit } from '../../model/start-limit.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
-import { mayHaveLimit, namesOnlyLimit } from '../../store/packed-execution.js';
+import { headOf, mayHaveLimit, namesOnlyLimit } from '../../store/packed-execution.js';
 import { decodePlaced, placeIn, type Placed } from '../../store/places.js';
 import { mirrorRevision, MIRRORS } from '../base-state.js';
 import { countRetry } from '../breakers/budgets.js';
@@ -76,7 +76,7 @@ const NO_KEYS: readonly string[] = Object.freeze([]);
  */
 function keysIn({ limited }: Reservations, executionId: string, entry: KeyValue): readonly string[] {
   const { value } = entry;
-  if (typeof value === 'string' && namespaceOf(executionId) === '' && !value.includes('"shard":')) {
+  if (typeof value === 'string' && namespaceOf(executionId) === '' && !headOf(value).includes('"shard":')) {
     const named = limited.get(executionId)?.key;
     if (named !== undefined && namesOnlyLimit(value, named)) return [named];
     if (!mayHaveLimit(value)) return NO_KEYS;

@@ -3,6 +3,7 @@ import { plainSizeBytes } from '../../../protocols/store/index.js';
 import type { NodeArchive } from '../../client/node-archive.js';
 import { decodeLine, encodeLine } from '../../control/wire.js';
 import type { Database } from './sql.js';
+import { headOf } from '../../../scheduler/store/index.js';
 
 /** A page ends after the record that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
@@ -36,6 +37,6 @@ export async function readJournal(db: Database, id: string, from: number): Retur
 
 /** Checks a run without decoding it on the node's thread. An input can make a run look durable, which costs one read. */
 export function mayBeDurable(value: Plain): boolean {
-  if (typeof value === 'string') return value.includes('"durable":true');
+  if (typeof value === 'string') return headOf(value).includes('"durable":true');
   return (value as { readonly task?: { readonly durable?: boolean } } | null)?.task?.durable === true;
 }

@@ -126,7 +126,13 @@ function rowOf(run: Execution, { record, journal }: ArchivedRun): Row {
   const tags = tagsOf(run);
   const tagBytes = tags.reduce((sum, tag) => sum + 2 * tag.length + ROW_BYTES / 2, 0);
   const nameBytes = 2 * (run.executionId.length + run.task.id.length);
-  const bytes = ROW_BYTES + nameBytes + tagBytes + Buffer.byteLength(record + error + (journal ?? ''));
+  const bytes =
+    ROW_BYTES +
+    nameBytes +
+    tagBytes +
+    Buffer.byteLength(record) +
+    Buffer.byteLength(error) +
+    Buffer.byteLength(journal ?? '');
   const isScheduled = run.task.schedule.kind === 'cron' && !isStep(run);
   return { run, record, journal: journal ?? null, error, tags, bytes, kind: isScheduled ? 'kept' : kindOf(run.state) };
 }

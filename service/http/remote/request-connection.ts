@@ -1,5 +1,5 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
-import type { Execution } from '../../../scheduler/model/index.js';
+import { expandedResult, withInput, type Execution } from '../../../scheduler/model/index.js';
 import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
 import { rowOf } from '../../client/request-table.js';
@@ -214,9 +214,9 @@ function isSubmission(request: StreamRequest): request is RequestOf<'submit' | '
   return request.verb === 'submit' || request.verb === 'submit-row';
 }
 
-/** A run that succeeded and has no steps is reported without its record, which holds the whole input. */
+/** A run that succeeded and has no steps is reported without its record. No caller needs the input. */
 function resultOf(execution: Execution | null): object {
-  if (execution?.state !== 'SUCCEEDED' || execution.steps !== undefined) return { type: 'shown', execution };
-  const { result, resultTypes } = execution;
-  return { type: 'succeeded', result, ...(resultTypes !== undefined && { resultTypes }) };
+  if (execution?.state === 'SUCCEEDED' && execution.steps === undefined)
+    return { type: 'succeeded', ...expandedResult(execution) };
+  return { type: 'shown', execution: execution && { ...execution, task: withInput(execution.task, { value: null }) } };
 }

@@ -1,0 +1,81 @@
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { wholeNumbers } from '../flags.js';
+import { Place, type Application } from './place.js';
+import { startEtcd, writeCluster } from './servers.js';
+
+const HELP = `Submits large tasks at a steady rate, and prints each minute's peak memory and disk use. A refusal ends the run.
+
+  --cluster NAME  one, three (Raft) or etcd (one)
+  --minutes N     how long to run (30)
+  --rate N        tasks per second (60)
+  --bytes N       size of each input (50000)
+  --json          print one JSON object per minute`;
+
+const SAMPLES_PER_MINUTE = 12;
+const COLUMNS = ['minute', 'seconds', 'started', 'residentMb', 'storeDiskMb'] as const;
+
+const { values } = parseArgs({
+  options: {
+    cluster: { type: 'string', default: 'one' },
+    minutes: { type: 'string', default: '30' },
+    rate: { type: 'string', default: '60' },
+    bytes: { type: 'string', default: '50000' },
+    json: { type: 'boolean', default: false },
+    help: { type: 'boolean', short: 'h', default: false },
+  },
+});
+
+async function writeConfigs(place: Place): Promise<readonly string[]> {
+  if (values.cluster === 'one' || values.cluster === 'three')
+    return writeCluster(place, values.cluster === 'one' ? 1 : 3);
+  if (values.cluster !== 'etcd')
+    throw new RangeError(`--cluster: "${values.cluster}" is unknown; use one, three or etcd`);
+  return writeCluster(place, 1, { coordinator: 'etcd', etcd: { endpoints: [await startEtcd(place)] } });
+}
+
+function bytesUnder(folder: string): number {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return names.reduce((sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0), 0);
+}
+
+async function soak(place: Place): Promise<void> {
+  const [minutes = 0] = wholeNumbers('minutes', values.minutes, 1, 1_440);
+  const [rate = 0] = wholeNumbers('rate', values.rate, 1, 10_000);
+  const [inputBytes = 0] = wholeNumbers('bytes', values.bytes, 0, 400_000);
+  const configs = await writeConfigs(place);
+  const members = configs.map(() => place.startApplication());
+  const onEach = <T>(call: (member: Application, index: number) => Promise<T>): Promise<T[]> =>
+    Promise.all(members.map(call));
+  await onEach((member, n) => member('open', { library: 'orrery', settings: { config: configs[n]! }, slots: 8 }));
+  const storeFolder = join(place.folder, values.cluster === 'etcd' ? 'etcd' : 'n1/log');
+  const perSecond = rate / members.length;
+  const count = Math.ceil((60 * perSecond) / SAMPLES_PER_MINUTE);
+  const fromMs = performance.now();
+  if (!values.json) console.log(COLUMNS.join('  '));
+  for (let minute = 1; minute <= minutes; minute++) {
+    let [residentMb, storeDiskMb] = [0, 0];
+    for (let sample = 0; sample < SAMPLES_PER_MINUTE; sample++) {
+      await onEach((member) => member('submitSteadily', { count, perSecond, inputBytes }));
+      residentMb = Math.max(
+        residentMb,
+        Math.round(Math.max(...(await onEach((member) => member('residentBytes')))) / 1e6),
+      );
+      storeDiskMb = Math.max(storeDiskMb, Math.round(bytesUnder(storeFolder) / 1e6));
+    }
+    const started = (await onEach((member) => member('takeLatenciesMs'))).flat().length;
+    const row = { minute, seconds: Math.round((performance.now() - fromMs) / 1000), started, residentMb, storeDiskMb };
+    console.log(
+      values.json ? JSON.stringify(row) : COLUMNS.map((name) => String(row[name]).padStart(name.length)).join('  '),
+    );
+  }
+}
+
+if (values.help) console.log(HELP);
+else {
+  const place = new Place();
+  const interrupt = (): void => void place.close().finally(() => process.exit(1));
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  await soak(place).finally(() => place.close());
+}
