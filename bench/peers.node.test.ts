@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { measureRound, measureSteps } from './peers/measure.js';
+import { measurePayloads, measureRound, measureSteps } from './peers/measure.js';
 import { Place } from './peers/place.js';
 import { SYSTEMS } from './peers/systems.js';
 
@@ -12,6 +12,14 @@ it('measures every figure of a round on a real node', async () => {
   expect(Object.keys(figures)).toEqual(['single', 'bulk', 'medianMs', 'p99Ms', 'importMs', 'firstTaskMs']);
   for (const value of Object.values(figures)) expect(value).toBeGreaterThan(0);
   expect(singleCpuUs).toBeGreaterThanOrEqual(0);
+});
+
+it('measures tasks with inputs, keys and waiting callers', async () => {
+  const place = new Place();
+  onTestFinished(() => place.close());
+  const roles = await SYSTEMS.find(({ id }) => id === 'orrery')!.start(place);
+  const { small, keyed, awaited, large } = await measurePayloads(place, roles, 10);
+  expect(Math.min(small!, keyed!, awaited!, large!)).toBeGreaterThan(0);
 });
 
 it('measures the steps of durable functions', async () => {

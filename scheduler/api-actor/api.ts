@@ -61,7 +61,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     version: { seen: 0, sinceMs: 0 },
     slotLines: new Map(),
     duplicates: new Map(),
-    intake: { waiting: [], inFlight: { bytes: 0 }, isMakingRoom: false },
+    intake: { waiting: [], inFlight: { bytes: 0 }, isMakingRoom: false, hasWritten: false },
     admissions: new Map(),
     orderLines: new Map(),
     debounceLines: new Map(),

@@ -55,6 +55,7 @@ interface Intake {
   /** The size of the submissions that were admitted and have no response yet. */
   readonly inFlight: { bytes: number };
   isMakingRoom: boolean;
+  hasWritten: boolean;
 }
 
 export interface ApiState extends KnowsTime {

@@ -40,8 +40,8 @@ class History extends SingleNode {
     // A new leader reads the runs once.
     this.prune();
   }
-  end(id: string, minutesAgo: number, isListed = true): void {
-    const run = execution(id, 'SUCCEEDED', 1, NOW_MS - minutesAgo * MINUTE_MS);
+  end(id: string, minutesAgo: number, isListed = true, result: string | null = null): void {
+    const run = { ...execution(id, 'SUCCEEDED', 1, Math.round(NOW_MS - minutesAgo * MINUTE_MS)), result };
     const ending = { compare: [], then: [put(doneKey(id), run)], else: [] };
     this.write((isListed ? withEndListed(ending, run) : ending).then);
   }
@@ -150,6 +150,26 @@ it('runs whose markers would exceed dedupeKeyCount are deleted without one', () 
   history.prune();
   expect(history.ids()).toEqual(['a~10', 'a~20', 'a~30']);
   expect(history.markersWritten).toBe(2);
+});
+
+it('runs beyond the count limit are deleted as they turn a minute old, without a periodic cleanup', () => {
+  const history = new History({ retentionCount: 10 });
+  for (let n = 0; n < 300; n++) history.end(`a=${n}`, 0.9 - n / 1_200);
+  const counts = [6_000, 3_000, 3_000].map((ms) => (history.passMs(ms, 10), history.ids().length));
+  // Twenty runs a second reach that age, and a pass comes at least once a second.
+  for (const at of [1, 2]) expect(Math.abs(counts[at - 1] - counts[at] - 60)).toBeLessThanOrEqual(21);
+});
+
+it.each([true, false])('large runs leave the store early only if the archive has them: %s', (isArchived) => {
+  const history = new History({ hasArchive: true, isSole: true });
+  history.write([put(KEYS.clusterVersion, { version: 13 })]);
+  for (let n = 10; n < 22; n++) history.end(`a=${n}`, 0, true, 'x'.repeat(400_000));
+  history.prune();
+  const receipts = () => history.read(KEYS.doneExecutions).filter((entry) => isRememberedKey(executionIn(entry).value));
+  expect(receipts()).toEqual([]);
+  history.answerForArchive(isArchived);
+  history.passMs(200, 5);
+  expect(receipts().map(({ key }) => lastPartOf(key))).toEqual(isArchived ? ['a=10', 'a=11', 'a=12'] : []);
 });
 
 describe('with 20,000 expired runs, listed 20 to an entry', () => {

@@ -2,7 +2,7 @@ import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/i
 import type { SchedulerOptions } from '../options.js';
 import { endedRunsIn, lineOf, type EndedRun } from '../store/ended-runs.js';
 import { deleteInput, LARGE_BYTES } from '../store/inputs.js';
-import { deleteJournalAndInbox } from '../store/journal.js';
+import { deleteJournal, deleteJournalAndInbox } from '../store/journal.js';
 import { doneKey, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged, put } from '../store/operations.js';
 import { packExecution } from '../store/packed-execution.js';
@@ -23,9 +23,12 @@ export function isReplaced({ action }: Removal, { executionId, bytes }: EndedRun
 }
 
 /** Deletes what a run stores outside its record. */
-export function deleteAttachments({ executionId, isDurable, hasDetachedInput }: EndedRun): readonly Operation[] {
+export function deleteAttachments(
+  { executionId, isDurable, hasDetachedInput }: EndedRun,
+  keepsInbox = false,
+): readonly Operation[] {
   return [
-    ...(isDurable ? [deleteJournalAndInbox(executionId)] : []),
+    ...(isDurable ? [(keepsInbox ? deleteJournal : deleteJournalAndInbox)(executionId)] : []),
     ...(hasDetachedInput ? [deleteInput(executionId)] : []),
   ];
 }
@@ -49,8 +52,9 @@ export function operationOf(
       const record = records.get(key);
       if (record === undefined || record.createRevision > entry.createRevision) continue;
       compare.push(isUnchanged(key, record.modRevision));
-      then.push(...replacementOf(record, run, stubOf));
-      lines.push(lineOf({ executionId, bytes: RECEIPT_BYTES, isDurable: false, hasDetachedInput: false }));
+      // The conductor may not have passed on a recent run's unread signals yet, so its inbox stays with the receipt.
+      then.push(...replacementOf(record, stubOf), ...deleteAttachments(run, staysListed));
+      lines.push(lineOf({ ...run, bytes: RECEIPT_BYTES, hasDetachedInput: false }));
     } else if (staysListed) lines.push(lineOf(run));
     else {
       const attachments = deleteAttachments(run);
@@ -66,13 +70,9 @@ export function operationOf(
 }
 
 /** An unreadable record is kept. */
-function replacementOf(
-  record: KeyValue,
-  listed: EndedRun,
-  stubOf: (run: Execution) => Execution,
-): readonly Operation[] {
+function replacementOf(record: KeyValue, stubOf: (run: Execution) => Execution): readonly Operation[] {
   const run = opaqueExecutionIn(record)?.value;
   if (run === undefined || isRememberedKey(run)) return [];
   const stub = stubOf(run);
-  return [put(record.key, packExecution(stub) ?? stub), ...deleteAttachments(listed)];
+  return [put(record.key, packExecution(stub) ?? stub)];
 }

@@ -18,9 +18,9 @@ export interface SchemaOption<Schema extends StandardSchemaV1> {
 const ISSUES_SHOWN = 10;
 
 /** Copies the input into its stored form. Throws TaskRejected if it cannot be stored. */
-export function storedInput(input: unknown, name = 'input'): StoredValue {
+export function storedInput(input: unknown, name = 'input', isOpaque = false): StoredValue {
   try {
-    return encodeValue(input, name, LIMITS.inputDepth);
+    return encodeValue(input, name, LIMITS.inputDepth, { isOpaque });
   } catch (error) {
     throw error instanceof UnstorableValue ? new TaskRejected(error.message) : error;
   }
@@ -40,8 +40,9 @@ export async function validInput(
   name: string,
   schema: StandardSchemaV1 | undefined,
   input: unknown,
+  isOpaque = false,
 ): Promise<StoredValue> {
-  const stored = storedInput(input);
+  const stored = storedInput(input, 'input', isOpaque);
   const issues = schema && (await parse(schema, decodeValue(stored.value, stored.types))).issues;
   if (issues !== undefined) throw new TaskRejected(`${name}: ${describe(issues)}`, { cause: issues });
   return stored;

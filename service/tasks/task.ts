@@ -70,7 +70,7 @@ export class Task<Input, Result> extends Submittable {
   }
 
   /** Stays synchronous without a schema, so that `submitAll` can measure how long encoding blocks the event loop. */
-  #define(input: Input, options: SubmitOptions): TaskDefinition | Promise<TaskDefinition> {
+  #define(input: Input, options: SubmitOptions, isOpaque = false): TaskDefinition | Promise<TaskDefinition> {
     const ownOptions = optionsOfSubmission(this.options, options);
     const schedule = scheduleOfSubmission(options, this.submitter.clock.wallMs());
     const define = (stored: StoredValue): TaskDefinition => {
@@ -79,8 +79,8 @@ export class Task<Input, Result> extends Submittable {
       return this.#withKind(routedAs(task, options));
     };
     return this.schema === undefined
-      ? define(storedInput(input))
-      : validInput(this.name, this.schema, input).then(define);
+      ? define(storedInput(input, 'input', isOpaque))
+      : validInput(this.name, this.schema, input, isOpaque).then(define);
   }
 
   /**
@@ -95,7 +95,8 @@ export class Task<Input, Result> extends Submittable {
    */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result>> {
     const { transaction } = options;
-    const defined = this.#define(input, options);
+    const isOpaque = (transaction ?? this.fanOut) === undefined && this.submitter.client().takesOpaqueInputs === true;
+    const defined = this.#define(input, options, isOpaque);
     const task = 'then' in defined ? await defined : defined;
     if (transaction !== undefined) return (await submitInTransaction<Result>(this.submitter, transaction, [task]))[0]!;
     return this.submitter.runs.submitted(await submitTask(this.submitter.client, task));

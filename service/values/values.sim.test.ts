@@ -6,6 +6,7 @@ import { isPlain } from '../../runtime/schema/data.js';
 import { decodeValue } from './decode.js';
 import { encodeValue } from './encode.js';
 import { jsonOf } from './json.js';
+import { bytesOfValue, expandedValue } from '../../scheduler/model/index.js';
 
 const encoded = (value: unknown, depthMax = 44) => encodeValue(value, 'input', depthMax);
 const restored = (given: unknown) => {
@@ -154,6 +155,31 @@ test.each([
   [multiplying, 'input: is too large'],
 ])('a value that cannot be stored is rejected with its path: %#', (value, message) => {
   expect(() => encoded(value)).toThrow(message);
+});
+
+test('the codec measures a value as the scheduler does, and its opaque form decodes to the same value', () => {
+  const property = fc.property(values, (part) => {
+    const given = { part, padding: 'x'.repeat(200) };
+    const plain = encoded(given);
+    const bytesMax = bytesOfValue(plain);
+    expect(() => encodeValue(given, 'input', 44, { bytesMax: bytesMax - 1 })).toThrow('is too large');
+    const opaque = encodeValue(given, 'input', 44, { bytesMax, isOpaque: true });
+    expect(opaque.types).toBeInstanceOf(Array);
+    expect(expandedValue(opaque)).toEqual(plain);
+    expect(encoded(decodeValue(opaque.value, opaque.types))).toEqual(plain);
+  });
+  fc.assert(property);
+});
+
+test.each([
+  ['a Buffer', Buffer.alloc(500_000)],
+  ['a string', 'x'.repeat(300_000)],
+  ['a list', Array(60_000).fill(1)],
+])('encoding stops at the limit if a value repeats %s 800 times', (_, shared) => {
+  let reads = 0;
+  const row = { toJSON: () => (reads++, shared) };
+  expect(() => encoded(Array(800).fill(row))).toThrow('input: is too large');
+  expect(reads).toBe(2);
 });
 
 test('depth is limited, and a Map counts as two levels', () => {

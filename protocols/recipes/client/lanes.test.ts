@@ -143,14 +143,15 @@ test('a refused transaction does not affect the others in its batch', () => {
   expect(kinds).toEqual(['done', 'done', 'done', 'failed', 'done']);
 });
 
-test('keeps batches of large transactions under 128 KiB, and sends full ones concurrently', () => {
+test('keeps the text of large batches under 128 KiB and their values within the limit of etcd, and sends full ones concurrently', () => {
   const owner = new Owner(emptyStore());
   for (let n = 0; n < 50; n++) {
-    owner.transact(`key-${n}`, n, 'x'.repeat(5_000));
+    owner.transact(`key-${n}`, n, '語'.repeat(13_000));
     owner.endMoment();
   }
   for (const { question } of owner.asked) {
-    expect(JSON.stringify(packTransaction(question)).length).toBeLessThan(128 * 1024);
+    expect(packTransaction(question, 13).text.length).toBeLessThan(128 * 1024);
+    expect(Buffer.byteLength(JSON.stringify(question))).toBeLessThan(1024 * 1024);
   }
   expect(owner.asked).toHaveLength(3);
   owner.answerAll();

@@ -31,6 +31,8 @@ export const SPACE_MIRROR = 'space-wanted';
 /** Other members write too, so one member's submissions in flight may take only this share of the capacity. */
 const IN_FLIGHT_SHARE = 1 / 8;
 const IN_FLIGHT_BYTES_MAX = 32 * 1024 * 1024;
+/** The limit until the response to the first submission reports the store's size, or shows that it has none. */
+const UNMEASURED_BYTES = 256 * 1024;
 /** The size of a waiting run apart from its work. */
 const RECORD_BYTES = 200;
 /** Retention needs a leader, and may wait for the archive. */
@@ -74,8 +76,9 @@ export function admitWaiting(context: ApiContext, state: ApiState): void {
 }
 
 function hasRoom({ store: { isFull, usage }, intake }: ApiState): boolean {
+  const assumedBytes = intake.hasWritten ? Infinity : UNMEASURED_BYTES;
   const freeBytes =
-    usage === null ? Infinity : Math.min(usage.maxBytes - usage.bytes, IN_FLIGHT_SHARE * usage.maxBytes);
+    usage === null ? assumedBytes : Math.min(usage.maxBytes - usage.bytes, IN_FLIGHT_SHARE * usage.maxBytes);
   return !isFull && intake.inFlight.bytes < Math.max(1, Math.min(freeBytes, IN_FLIGHT_BYTES_MAX));
 }
 

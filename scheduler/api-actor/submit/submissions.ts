@@ -129,6 +129,7 @@ function submitRun(
 export function submissionSettled(context: ApiContext, state: ApiState, settled: Settled<CreateContinuation>): void {
   const { continuation: submission } = settled;
   if (settled.kind === 'done' && submission.stopped) cancelUnstartedRuns(context, state, submission.stopped, null);
+  state.intake.hasWritten ||= settled.kind !== 'failed';
   countGiven(context, state, submission, settled);
   if (submission.isDebounced && !debouncedRunSettled(context, state, settled)) return;
   if (submission.inOrder) {

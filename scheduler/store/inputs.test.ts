@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import { MAIL, Member } from '../api-actor/member.fixture.js';
+import { functionCall } from '../model/values/input-types.js';
+import { inputKey, KEYS } from './keys.js';
+
+const input = { text: 'needle'.padEnd(20_000, 'x') };
+const executor = functionCall('noop', { value: input });
+const delayed = { executor, schedule: { kind: 'delay', delayMs: 100 } };
+
+function keysWithInput(member: Member): readonly string[] {
+  return member
+    .read('')
+    .flatMap(({ key, value, modRevision }) =>
+      JSON.stringify(value).includes('needle') ? `${key} ${modRevision}` : [],
+    );
+}
+
+test.each([
+  [13, 1],
+  [12, 3],
+])('at cluster version %i, a large input is written %i times while its run waits, runs and ends', (version, writes) => {
+  const member = new Member(1, version);
+  const steps = [() => member.send('a', delayed), () => member.passMs(200), () => member.endOldestWork()];
+  expect(new Set(steps.flatMap((step) => (step(), keysWithInput(member)))).size).toBe(writes);
+  expect(member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' }).execution.task.executor).toEqual(executor);
+});
+
+test('a run whose input is missing fails, and its handler is not called', () => {
+  const member = new Member();
+  member.send('a', delayed);
+  member.write([{ kind: 'delete', key: inputKey('mail=a') }]);
+  member.passMs(200);
+  expect(member.running).toEqual([]);
+  expect(member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' }).execution.state).toBe('FAILED');
+});
+
+test.each(['{', '{"__proto__":1}', '[1e999]', '[\n1]', '', '['.repeat(99) + ']'.repeat(99)])(
+  'hand-written opaque text %j stays harmless',
+  (value) => {
+    const member = new Member();
+    member.send('a', { executor: functionCall('noop', { value, types: ['json'] }) });
+    member.endOldestWork();
+    expect(member.ask('n1/scheduler', { type: 'list', limit: 1 }).done).toMatchObject([{ state: 'SUCCEEDED' }]);
+  },
+);
+
+test('a submission cannot claim to have a detached input', () => {
+  const member = new Member();
+  const task = { ...MAIL, executor: functionCall('noop', { value: 1, types: ['detached'] }) };
+  expect(member.ask('n1/scheduler', { type: 'submit', submissionId: 'a', task })).toMatchObject({ type: 'rejected' });
+  expect(member.read(KEYS.openExecutions)).toEqual([]);
+});

@@ -1,0 +1,119 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { freePort } from '../../testing/cluster/free-port.js';
+import { TaskRejected } from './index.js';
+import { BACKENDS, temporaryFolder, testScheduler } from './open-schedulers.fixture.js';
+
+const CAPACITY_BYTES = 1_000_000;
+
+async function smallStore(settings: object = {}) {
+  const config = join(temporaryFolder(), 'n1.json');
+  const node = { node: 'n1', cluster: 'small', listen: `127.0.0.1:${await freePort()}`, coordinator: 'raft' };
+  const coordinatorOptions = { maxStateBytes: CAPACITY_BYTES };
+  writeFileSync(config, JSON.stringify({ ...node, dataDirectory: 'data', coordinatorOptions, ...settings }));
+  return testScheduler({ config }).scheduler;
+}
+
+const page = (n: number, length = 50_000) => ({ n, text: '語"\n'.padEnd(length, 'x') });
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+test.each(BACKENDS)(
+  '%s: values of every size and form reach handlers, callers, lists and retries',
+  async (_, settings) => {
+    const { scheduler } = testScheduler(await settings());
+    const echo = scheduler.handle(
+      'echo',
+      (input: unknown, { attempt }) => (attempt === 1 ? Promise.reject(new Error('once')) : input),
+      { retry: { initialMs: 1 } },
+    );
+    await scheduler.start();
+    const inputs = [
+      page(1, 500),
+      page(2),
+      { ...page(3), at: new Date(5) },
+      '語'.repeat(449_000),
+      { file: Buffer.alloc(800_000, 7) },
+      Array(30_000).fill(Math.PI),
+    ];
+    for (const input of inputs) {
+      const run = await echo.submit(input);
+      expect(await run.result()).toEqual(input);
+      expect(await (await run.retry()).result()).toEqual(input);
+    }
+    const listed = await all(scheduler.runs({ state: 'SUCCEEDED' }));
+    expect(listed.map(({ input }) => input).reverse()).toEqual(inputs.flatMap((input) => [input, input]));
+  },
+);
+
+test('finished tasks, results, workflows and journals make room, and the archive keeps them whole', async () => {
+  const scheduler = await smallStore();
+  const echo = scheduler.handle('echo', (input: unknown) => input);
+  const render = scheduler.handle('render', (n: number) => page(n));
+  const flow = scheduler.workflow<{ n: number }>('flow').step('only', {}, ({ n }) => n);
+  const steps = scheduler.durable('steps', async (n: number, run) => (await run.step('fetch', () => page(n))).n);
+  await scheduler.start();
+  const kinds = [
+    (n: number) => echo.submit(page(n), { key: `k${n}` }),
+    (n: number) => render.submit(n),
+    (n: number) => flow.submit(page(n)),
+    (n: number) => steps.submit(n),
+  ];
+  const results = new Map<string, unknown>();
+  for (const submit of kinds) {
+    for (let n = 0; n < 25; n++) {
+      const run = await submit(n);
+      results.set(run.id, await run.result());
+    }
+  }
+  for (const [id, result] of results) expect(await scheduler.run(id).result()).toEqual(result);
+  expect((await echo.submit(null, { key: 'k0' })).isDuplicate).toBe(true);
+  expect(await (await scheduler.run('echo~k0').retry()).result()).toEqual(page(0));
+});
+
+test.each([
+  ['off', async () => ({ enabled: false })],
+  ['down', async () => ({ url: `postgresql://nobody@127.0.0.1:${await freePort()}/none` })],
+])('with the archive %s, new work wins', async (state, archive) => {
+  const scheduler = await smallStore({ archive: await archive() });
+  const echo = scheduler.handle('echo', (input: { n: number }) => (input.n === 0 ? 'small' : input));
+  await scheduler.start();
+  for (let n = 0; n < 30; n++) await (await echo.submit(page(n), { key: `k${n}` })).result();
+  expect((await echo.submit(page(0), { key: 'k0' })).isDuplicate).toBe(true);
+  if (state === 'down') return;
+  expect(await scheduler.run('echo~k0').result()).toBe('small');
+  expect(await scheduler.run('echo~k1').result()).toEqual({ notKept: expect.any(String) });
+});
+
+test.each([3_000, 50_000])(
+  'one burst of inputs of %i bytes cannot overfill the store, and cancelling makes room',
+  async (length) => {
+    const scheduler = await smallStore();
+    await scheduler.start();
+    const submit = (n: number) =>
+      scheduler.task('waiting').submit(page(n, length), { key: `k${n}`, delayMs: 3_600_000 });
+    const outcomes = await Promise.allSettled(
+      Array.from({ length: (3 * CAPACITY_BYTES) / length }, (_, n) => submit(n)),
+    );
+    const runs = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? outcome.value : []));
+    expect(runs.length * length).toBeGreaterThan(0.8 * CAPACITY_BYTES);
+    expect(runs.length * length).toBeLessThanOrEqual(CAPACITY_BYTES + length);
+    await expect(submit(-1)).rejects.toThrow(TaskRejected);
+    expect((await submit(0)).isDuplicate).toBe(true);
+    await Promise.all(runs.slice(0, 10).map((run) => run.cancel()));
+    expect((await submit(-1)).isDuplicate).toBe(false);
+  },
+);
+
+test('below cluster version 13, inputs stay in the record and results keep the earlier limit', async () => {
+  const scheduler = await smallStore({ stayAtVersion: 12 });
+  const echo = scheduler.handle('echo', (input: unknown) => input);
+  await scheduler.start();
+  expect(await (await echo.submit(page(1))).result()).toEqual(page(1));
+  expect(await (await echo.submit(page(2, 70_000))).result()).toEqual({ notKept: expect.stringContaining('65536') });
+});
