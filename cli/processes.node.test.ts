@@ -61,9 +61,9 @@ test('a hunt reports the step at which a process exhausts the heap', () => {
 });
 
 test('verify quotes the first output that differs', () => {
-  // Processes share the built-in prototypes, so this counter survives from one run to the next.
-  const server = `Map.prototype.runs = (Map.prototype.runs ?? 0) + 1;
-    require('node:fs').writeFileSync('/log', 'the same\\nrun ' + Map.prototype.runs);`;
+  // The properties of a built-in method are not isolated, so this counter survives from one run to the next.
+  const server = `Math.abs.runs = (Math.abs.runs ?? 0) + 1;
+    require('node:fs').writeFileSync('/log', 'the same\\nrun ' + Math.abs.runs);`;
   const folder = writeProject({ 'server.cjs': server, 'client.mjs': '', 'scenario.ts': scenarioSource('server.cjs') });
   const { code, text } = orrery(
     folder,

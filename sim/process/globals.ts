@@ -2,6 +2,11 @@ import { compileFunction } from 'node:vm';
 import type { Process } from './process.js';
 
 const hostGlobal = globalThis;
+// A process sees wrappers of these functions, and may replace them.
+const { defineProperty, deleteProperty, get, getOwnPropertyDescriptor, set } = Reflect;
+const { keys } = Object;
+
+type Key = string | symbol;
 
 /** A property of a shared object that has its own value in each process. */
 export type Replacement = readonly [owner: object, key: string, value: unknown];
@@ -40,19 +45,20 @@ class ValueSlot implements Slot {
   }
 }
 
-/** A slower slot for a global that the program has added, redefined or deleted. */
+/** A slower slot for a property that the program has added, redefined or deleted. */
 class DescriptorSlot implements Slot {
   constructor(
     private readonly owner: object,
-    private readonly key: string,
+    private readonly key: Key,
     private other: PropertyDescriptor | undefined,
   ) {}
 
   swap(): void {
     const { owner, key, other } = this;
-    this.other = Reflect.getOwnPropertyDescriptor(owner, key);
-    if (other === undefined) Reflect.deleteProperty(owner, key);
-    else Reflect.defineProperty(owner, key, other);
+    this.other = getOwnPropertyDescriptor(owner, key);
+    if (other !== undefined) defineProperty(owner, key, other);
+    // A global that a `vm` script has declared cannot be deleted.
+    else if (!deleteProperty(owner, key)) set(owner, key, undefined);
   }
 }
 
@@ -64,12 +70,10 @@ const restorers: (() => void)[] = [];
  * each callback would clear V8's inline caches for the whole object.
  */
 function makeAssignable(owner: object, key: string): void {
-  const found = Reflect.getOwnPropertyDescriptor(owner, key);
+  const found = getOwnPropertyDescriptor(owner, key);
   if (found?.writable === true || found?.set !== undefined) return;
-  Reflect.defineProperty(owner, key, { value: Reflect.get(owner, key), writable: true, configurable: true });
-  restorers.push(() =>
-    found === undefined ? Reflect.deleteProperty(owner, key) : Reflect.defineProperty(owner, key, found),
-  );
+  defineProperty(owner, key, { value: get(owner, key), writable: true, configurable: true });
+  restorers.push(() => (found === undefined ? deleteProperty(owner, key) : defineProperty(owner, key, found)));
 }
 
 let installed: Globals | undefined;
@@ -83,8 +87,10 @@ let swapping: Globals | undefined;
 export class Globals {
   private readonly slots: Slot[] = [];
   private nextSlot = 0;
-  /** The index of each global's slot. */
-  private readonly slotIndexes = new Map<string, number>();
+  /** The index of each property's slot. */
+  private readonly slotIndexes = new Map<object, Map<Key, number>>();
+  /** The enumerable globals at the start of the current callback. */
+  private namesBefore: readonly string[] = [];
   /** The process's `globalThis`. */
   readonly object: Record<PropertyKey, unknown> = this.createGlobalObject();
 
@@ -98,8 +104,53 @@ export class Globals {
     });
     for (const [owner, key, value] of replacements) {
       makeAssignable(owner, key);
-      if (owner === hostGlobal) this.slotIndexes.set(key, this.slots.length);
-      this.slots.push(new ValueSlot(owner, exchangeFor(key), value));
+      this.addSlot(owner, key, new ValueSlot(owner, exchangeFor(key), value));
+    }
+  }
+
+  /** Installs the globals for a callback. */
+  enter(): void {
+    this.swap();
+    this.namesBefore = keys(hostGlobal);
+  }
+
+  /** Restores the host's globals, and takes away those that the callback created by assigning an undeclared variable. */
+  leave(): void {
+    const names = keys(hostGlobal);
+    const { namesBefore } = this;
+    if (names.length !== namesBefore.length || names[names.length - 1] !== namesBefore[names.length - 1])
+      for (const name of names) if (!namesBefore.includes(name)) this.keep(hostGlobal, name, undefined);
+    this.swap();
+  }
+
+  /** Adds a slot unless the property has one. `other` is the version that is not installed at the moment. */
+  readonly keep = (owner: object, key: Key, other: PropertyDescriptor | undefined): void => {
+    if (this.slotIndexes.get(owner)?.has(key) !== true) this.addSlot(owner, key, new DescriptorSlot(owner, key, other));
+  };
+
+  /** Gives the running process its own version of a property that it is about to assign. */
+  adopt(owner: object, key: Key): void {
+    this.keep(owner, key, getOwnPropertyDescriptor(owner, key));
+  }
+
+  /** Like `adopt`, for a property that is about to be redefined or deleted. It may then no longer be assignable. */
+  adoptDescriptor(owner: object, key: Key): void {
+    this.adopt(owner, key);
+    const index = this.slotIndexes.get(owner)!.get(key)!;
+    const slot = this.slots[index]!;
+    if (slot instanceof DescriptorSlot) return;
+    const value: unknown = get(owner, key);
+    slot.swap();
+    this.slots[index] = new DescriptorSlot(owner, key, getOwnPropertyDescriptor(owner, key));
+    defineProperty(owner, key, { value, writable: true });
+  }
+
+  /** Like `replace`, for the running process. The properties must be assignable. */
+  assign(replacements: readonly Replacement[]): void {
+    for (const [owner, key, value] of replacements) {
+      const old = exchangeFor(key)(owner, value);
+      if (this.slotIndexes.get(owner)?.has(key) !== true)
+        this.addSlot(owner, key, new ValueSlot(owner, exchangeFor(key), old));
     }
   }
 
@@ -123,53 +174,39 @@ export class Globals {
     return new Proxy<Record<PropertyKey, unknown>>(
       { [Symbol.toStringTag]: 'global' },
       {
-        get: (own, key) => Reflect.get(ownerOf(own, key), key),
+        get: (own, key) => get(ownerOf(own, key), key),
         has: (own, key) => Reflect.has(ownerOf(own, key), key),
         ownKeys: (own) => [...new Set([...Object.getOwnPropertyNames(hostGlobal), ...Reflect.ownKeys(own)])],
         getOwnPropertyDescriptor(own, key) {
-          const found = Reflect.getOwnPropertyDescriptor(ownerOf(own, key), key);
+          const found = getOwnPropertyDescriptor(ownerOf(own, key), key);
           return found === undefined || Object.hasOwn(own, key) ? found : { ...found, configurable: true };
         },
         set: (own, key, value) => {
-          if (Object.hasOwn(own, key) && !Reflect.set(own, key, value)) return false;
-          if (typeof key === 'symbol') return Reflect.set(own, key, value);
-          this.adopt(key);
-          return Reflect.set(hostGlobal, key, value);
+          if (Object.hasOwn(own, key) && !set(own, key, value)) return false;
+          if (typeof key === 'symbol') return set(own, key, value);
+          this.adopt(hostGlobal, key);
+          return set(hostGlobal, key, value);
         },
         defineProperty: (own, key, descriptor) => {
-          if (typeof key === 'symbol') return Reflect.defineProperty(own, key, descriptor);
+          if (typeof key === 'symbol') return defineProperty(own, key, descriptor);
           // The real property must stay removable, so the view keeps the permanent copy.
-          if (descriptor.configurable === false) Reflect.defineProperty(own, key, descriptor);
-          this.adoptDescriptor(key);
+          if (descriptor.configurable === false) defineProperty(own, key, descriptor);
+          this.adoptDescriptor(hostGlobal, key);
           const isReadOnly = descriptor.writable === false && Object.hasOwn(hostGlobal, key);
           const overrides = { configurable: true, ...(isReadOnly ? { writable: true } : {}) };
-          return Reflect.defineProperty(hostGlobal, key, { ...descriptor, ...overrides });
+          return defineProperty(hostGlobal, key, { ...descriptor, ...overrides });
         },
         deleteProperty: (own, key) => {
-          if (typeof key === 'string') this.adoptDescriptor(key);
-          return Reflect.deleteProperty(ownerOf(own, key), key);
+          if (typeof key === 'string') this.adoptDescriptor(hostGlobal, key);
+          return deleteProperty(ownerOf(own, key), key);
         },
       },
     );
   }
 
-  /** Gives the running process its own version of a global that it is about to assign. */
-  private adopt(name: string): void {
-    if (this.slotIndexes.has(name)) return;
-    this.slotIndexes.set(name, this.slots.length);
-    this.slots.push(new DescriptorSlot(hostGlobal, name, Reflect.getOwnPropertyDescriptor(hostGlobal, name)));
-  }
-
-  /** Like `adopt`, for a global that is about to be redefined or deleted. It may then no longer be assignable. */
-  private adoptDescriptor(name: string): void {
-    this.adopt(name);
-    const index = this.slotIndexes.get(name)!;
-    const slot = this.slots[index]!;
-    if (slot instanceof DescriptorSlot) return;
-    const value: unknown = Reflect.get(hostGlobal, name);
-    slot.swap();
-    this.slots[index] = new DescriptorSlot(hostGlobal, name, Reflect.getOwnPropertyDescriptor(hostGlobal, name));
-    Reflect.defineProperty(hostGlobal, name, { value, writable: true });
+  private addSlot(owner: object, key: Key, slot: Slot): void {
+    if (!this.slotIndexes.has(owner)) this.slotIndexes.set(owner, new Map());
+    this.slotIndexes.get(owner)!.set(key, this.slots.push(slot) - 1);
   }
 }
 

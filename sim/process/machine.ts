@@ -15,8 +15,8 @@ import { EventLoop } from './event-loop.js';
 import { ProcessMessages, type ProcessParams } from './messages.js';
 import { requireWorkingDrain } from './microtasks.js';
 import { Network } from './net/network.js';
-import type { Device, OperatingSystem } from './process.js';
-import { SimulatedProcess, type Ending } from './simulated-process.js';
+import type { Device, Ending, OperatingSystem } from './process.js';
+import { SimulatedProcess } from './simulated-process.js';
 import { Durations } from './timing/durations.js';
 import { PhasedLoop } from './timing/phased-loop.js';
 import { TimerHistory } from './timing/timer-history.js';
@@ -162,7 +162,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
       work();
       this.flush();
       if (this.blockedUs > 0) this.stayBusy();
-      const callbackDueUs = Math.max(this.process?.loop.nextDueUs ?? Infinity, this.busyUntilUs);
+      const callbackDueUs = Math.max(this.process?.threads.nextDueUs ?? Infinity, this.busyUntilUs);
       this.setTimer(context, 'callback', callbackDueUs, startUs);
       this.setTimer(context, 'system', this.loop.nextDueUs, startUs);
     } finally {
@@ -191,7 +191,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     this.dueUs[timer] = Infinity;
     this.turn(context, () => {
       if (timer === 'system') this.loop.take()?.run();
-      else if (this.busyUntilUs === 0) this.process?.runNextCallback();
+      else if (this.busyUntilUs === 0) this.process?.threads.runNextCallback();
     });
   }
 
@@ -220,10 +220,8 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   pendingTimers(): readonly PendingTimer[] {
-    const loop = this.process?.loop;
-    if (!(loop instanceof PhasedLoop)) return [];
-    return loop
-      .timers()
+    return (this.process?.threads.members ?? [])
+      .flatMap(({ loop }) => (loop instanceof PhasedLoop ? loop.timers() : []))
       .flatMap(([timer, dueUs]) => this.device(TimerHistory).pending(timer, dueUs + this.runAheadUs) ?? []);
   }
 

@@ -33,4 +33,5 @@ export type ProcessParams = {
   readonly restart: boolean;
   readonly hiddenFiles?: readonly string[];
   readonly extraFiles?: readonly string[];
+  readonly replaceModules?: Readonly<Record<string, string>>;
 };

@@ -6,6 +6,7 @@ import { runInline, type InlineOptions } from '../world/run-inline.js';
 // Captured early, because a simulated process and a test's fake timers both replace the globals. A browser has neither.
 const { process: hostProcess, setImmediate: hostSetImmediate } = globalThis;
 const resolved = Promise.resolve();
+const then = Reflect.get(Promise.prototype, 'then');
 
 /**
  * Runs all pending `process.nextTick` and promise callbacks, in Node's own order. V8 ignores the request while a
@@ -15,15 +16,20 @@ export function drainMicrotasks(): void {
   (hostProcess as { _tickCallback?: () => void })._tickCallback?.();
 }
 
+/** Tries `drainMicrotasks`, and returns whether it worked. */
+export function canDrainMicrotasks(): boolean {
+  let hasRun = false;
+  void then.call(resolved, () => (hasRun = true));
+  drainMicrotasks();
+  return hasRun;
+}
+
 /**
  * Checks that promise callbacks can be run from here. Otherwise a process would stop at its first `await`, and a buggy
  * program would pass. This also runs the host's own pending callbacks, so that they do not run inside a process.
  */
 export function requireWorkingDrain(): void {
-  let hasRun = false;
-  void resolved.then(() => (hasRun = true));
-  drainMicrotasks();
-  if (hasRun) return;
+  if (canDrainMicrotasks()) return;
   throw new InvalidRun(
     'a scenario with processes cannot run synchronously after an await or at the top level of an ES module, because ' +
       'its promises would never settle; use `await runInlineAsync(scenario, spec, options)`, or wrap the call, as in ' +

@@ -158,11 +158,8 @@ describe('failures', () => {
 
   test.each([
     ['child_process', 'spawn("true")', 'child_process.spawn()'],
-    ['worker_threads', 'Worker("./w.js")', 'worker_threads.Worker()'],
     ['cluster', 'fork()', 'cluster.fork()'],
-    ['http2', 'createServer()', 'http2.createServer()'],
     ['dgram', 'createSocket("udp4")', 'dgram.createSocket()'],
-    ['crypto', 'generateKeyPairSync("ed25519")', 'crypto.generateKeyPairSync()'],
   ])('%s is refused with the line, even if the error is caught', async (name, call, named) => {
     const { violation } = await simulateProgram(`import it from 'node:${name}';\ntry { new it.${call}; } catch {}`, {
       restart: true,
@@ -182,7 +179,9 @@ describe('failures', () => {
       ...packages,
     });
     expect(lines).toEqual(['fallback']);
-    expect(violation).toMatch(/the native addon native.addon.node cannot be simulated \(\S+main.cjs:2\)/);
+    expect(violation).toMatch(
+      /the native addon addon.node of the package native cannot be simulated \(\S+main.cjs:2\)/,
+    );
   });
 
   test('a real timer that gets past the simulated APIs is reported', async () => {

@@ -24,9 +24,15 @@ export interface NodeProcessOptions {
    * are absolute or relative to the project's folder. The real files never change. Default: none.
    */
   readonly extraFiles?: readonly string[] | undefined;
+  /**
+   * Modules to load instead of others, such as `{ bcrypt: 'bcryptjs', './src/mailer.ts': './test/fake-mailer.ts' }`. Each
+   * side is a package, a built-in module, a file URL or a path relative to the project's folder. It also applies to the
+   * imports of packages. A replacement that imports the replaced module gets the original. Default: none.
+   */
+  readonly replaceModules?: Readonly<Record<string, string | URL>> | undefined;
 }
 
-const OPTION_NAMES = ['env', 'args', 'restart', 'hiddenFiles', 'extraFiles'];
+const OPTION_NAMES = ['env', 'args', 'restart', 'hiddenFiles', 'extraFiles', 'replaceModules'];
 
 const definition: MachineActorDefinition = {
   messages: ProcessMessages,
@@ -74,6 +80,7 @@ export function nodeProcess(module: URL | string, options: NodeProcessOptions = 
     restart,
     hiddenFiles: pathList('hiddenFiles', hiddenFiles),
     extraFiles: pathList('extraFiles', extraFiles),
+    ...(options.replaceModules !== undefined && { replaceModules: moduleNames(options.replaceModules) }),
   };
   return { name: PROCESS_ACTOR, definition, params };
 }
@@ -82,5 +89,18 @@ function pathList(option: string, paths: unknown): readonly string[] {
   if (Array.isArray(paths) && paths.every((path) => typeof path === 'string')) return [...paths];
   throw new TypeError(
     `nodeProcess needs an array of paths for ${option}, such as ['data'], got ${JSON.stringify(paths)}`,
+  );
+}
+
+function moduleNames(given: unknown): Readonly<Record<string, string>> {
+  const entries =
+    typeof given === 'object' && given !== null && !Array.isArray(given) ? Object.entries(given) : undefined;
+  const wrong = entries?.find(([, value]) => !(typeof value === 'string' ? value !== '' : value instanceof URL));
+  if (entries !== undefined && wrong === undefined)
+    return Object.fromEntries(entries.map(([name, value]) => [name, String(value)]));
+  throw new TypeError(
+    wrong === undefined
+      ? `nodeProcess needs an object for replaceModules, such as { bcrypt: 'bcryptjs' }, got ${JSON.stringify(given)}`
+      : `nodeProcess needs a package name or a path for replaceModules['${wrong[0]}']; put the fake in a file, because each process loads its own copy`,
   );
 }

@@ -54,7 +54,45 @@ export interface OperatingSystem {
   narrate(record: Observation): void;
 }
 
-/** One start of a program. */
+/** How a process ended. */
+export interface Ending {
+  readonly code: number | null;
+  readonly signal: string | null;
+  /** What to report, unless the scenario restarts the process. */
+  readonly failure?: { readonly property: string; readonly text: string; readonly place: string };
+  /** Whether the failure must be reported even if the scenario restarts the process. */
+  readonly isFatal?: boolean;
+  /** If the process ran out of work: the user's awaits that had not finished. */
+  readonly awaits?: readonly string[];
+  /** Whether one of them belongs to the program's `main()`. */
+  readonly isStuck?: boolean;
+  /** The uncaught error that ended a worker thread. */
+  readonly error?: unknown;
+}
+
+/** The modules of one process. */
+export interface Modules {
+  /** The files that have been loaded, in order. */
+  readonly files: readonly string[];
+  readonly commonJs: { readonly Module: object; readonly main: object | undefined };
+  /** Evaluates the source, or else the file. */
+  runMain(file: string, source?: string): void;
+  loadAddon(file: string): never;
+}
+
+/** What sets a worker thread apart from the main thread. */
+export interface Thread {
+  readonly id: number;
+  readonly main: Process;
+  /** Whether the thread's promise callbacks can run while another thread is blocked (see `PromiseQueue`). */
+  readonly hasOwnPromiseQueue: boolean;
+  readonly nextTick: (callback: () => void) => void;
+  readonly print: (stream: 'stdout' | 'stderr', text: string) => void;
+  /** Runs the thread's ticks and promise callbacks. */
+  drain(): void;
+}
+
+/** One start of a program, or one of its worker threads. */
 export interface Process {
   readonly system: OperatingSystem;
   readonly params: ProcessParams;
@@ -65,8 +103,9 @@ export interface Process {
   /** False once the process has ended. Its code may still be on the stack, but must have no effect. */
   readonly isAlive: boolean;
   cwd: string;
-  /** The files of the modules that have been loaded, in order. */
-  readonly moduleFiles: readonly string[];
+  readonly modules: Modules;
+  /** Undefined in the main thread. */
+  readonly thread: Thread | undefined;
   /** The time since the process started. Each call counts as a little work, so that a busy wait ends. */
   uptimeUs(): number;
   /** The wall clock. Each call counts as a little work. */
@@ -94,8 +133,15 @@ export interface Process {
    * Fails the run because the program used something that cannot be simulated, and throws. The report gives the user's
    * file and line.
    * @param what The API as the user wrote it, such as `child_process.spawn()`.
+   * @param blamesCaller Whether to suggest replacing the package that made the call. Default true.
    */
-  refuse(what: string, remedy: string): never;
+  refuse(what: string, remedy: string, blamesCaller?: boolean): never;
   /** Registers a function that releases something outside the process's heap. It is called however the process ends. */
   onDispose(release: () => void): void;
+  /** Creates a worker thread. Call it from outside the process. `onEnded` must arrange the call of `dispose`. */
+  createThread(params: ProcessParams, thread: Thread, onEnded: (ending: Ending) => void): Process;
+  /** Ends the process or thread, unless it has ended. */
+  end(ending: Ending): void;
+  /** Drops the process or thread without running any of its code. */
+  dispose(): void;
 }

@@ -8,31 +8,22 @@ import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import { createBuiltin, globalReplacements, prepareThread } from './builtins/index.js';
 import { ProcessObject } from './builtins/process-object.js';
 import type { EventLoop } from './event-loop.js';
-import { Globals, onHost, runningProcess } from './globals.js';
+import { Globals, runningProcess } from './globals.js';
+import { Locale } from './isolation/locale.js';
+import { SharedObjects } from './isolation/shared-objects.js';
+import { StackTraces } from './isolation/stack-traces.js';
 import type { ProcessParams } from './messages.js';
 import { drainMicrotasks, requireWorkingDrain } from './microtasks.js';
 import { ModuleLoader } from './modules/loader.js';
-import { packageFolderOf } from './modules/resolve.js';
-import { mapStack, userPlaceIn } from './modules/source-places.js';
+import { packageFolderOf } from './modules/packages.js';
+import { replacementRemedy } from './modules/replaced-modules.js';
+import { packageIn, userPlaceIn } from './modules/source-places.js';
 import { keepWarm } from './modules/warm-code.js';
-import type { OperatingSystem, Process } from './process.js';
+import type { Ending, OperatingSystem, Process, Thread } from './process.js';
 import { isRealResource, ResourceWatch } from './resource-watch.js';
+import { groupOf, type ThreadGroup } from './threads/thread-group.js';
 import { CallbackTracer } from './tracer.js';
 import { trackProcess } from './tracing/thread-control.js';
-
-/** How a process ended. */
-export interface Ending {
-  readonly code: number | null;
-  readonly signal: string | null;
-  /** What to report, unless the scenario restarts the process. */
-  readonly failure?: { readonly property: string; readonly text: string; readonly place: string };
-  /** Whether the failure must be reported even if the scenario restarts the process. */
-  readonly isFatal?: boolean;
-  /** If the process ran out of work: the user's awaits that had not finished. */
-  readonly awaits?: readonly string[];
-  /** Whether one of them belongs to the program's `main()`. */
-  readonly isStuck?: boolean;
-}
 
 /** Unwinds the stack of a process that has ended. */
 class ProcessEnded extends Error {}
@@ -45,18 +36,20 @@ const IGNORED_SIGNALS = new Set(['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIG
 
 const resourceWatch = new ResourceWatch((type) => (runningProcess() as SimulatedProcess | undefined)?.created(type));
 
-/** One start of a Node.js program: its modules, globals and event loop. */
+/** One start of a Node.js program, or one of its worker threads: its modules, globals and event loop. */
 export class SimulatedProcess implements Process {
   readonly mainFile: string;
   readonly pid: number;
   readonly loop: EventLoop;
+  readonly threads: ThreadGroup;
   isAlive = true;
   cwd: string;
   private readonly startUs: number;
-  private readonly globals = new Globals(this);
-  private readonly tracer = new CallbackTracer(this, (what) => this.stopEndlessLoop(what));
-  private readonly modules = new ModuleLoader(this, this.tracer);
   private readonly locals = new Map<unknown, unknown>();
+  private readonly globals = this.local(Globals);
+  private readonly shared = this.local(SharedObjects);
+  private readonly tracer = new CallbackTracer(this, (what) => this.stopEndlessLoop(what));
+  readonly modules = new ModuleLoader(this, this.tracer);
   private readonly builtins = new Map<string, unknown>();
   private readonly releases: (() => void)[] = [];
   private ending: Ending | undefined;
@@ -68,13 +61,15 @@ export class SimulatedProcess implements Process {
     readonly params: ProcessParams,
     startCount: number,
     private readonly onEnded: (ending: Ending) => void,
+    readonly thread: Thread | undefined = undefined,
   ) {
     prepareThread();
     this.mainFile = params.module.startsWith('file:') ? fileURLToPath(params.module) : params.module;
     this.cwd = packageFolderOf(this.mainFile);
     this.pid = FIRST_PID + startCount;
     this.loop = system.newLoop();
-    this.startUs = system.nowUs;
+    this.threads = groupOf(this);
+    this.startUs = thread === undefined ? system.nowUs : this.main.startUs;
     const { globals } = this;
     globals.replace([
       ...globalReplacements(this),
@@ -89,37 +84,41 @@ export class SimulatedProcess implements Process {
     trackProcess(this, { place: () => this.tracer.lastPlace(), abandon: () => this.abandon() });
   }
 
-  get moduleFiles(): readonly string[] {
-    return this.modules.files;
-  }
-
   start(): void {
-    this.run('start', () => this.modules.runMain(this.mainFile));
+    this.run('start', () => {
+      this.local(Locale).apply(this.params.env['TZ']);
+      this.modules.runMain(this.mainFile);
+    });
   }
 
-  runNextCallback(): void {
-    const callback = this.loop.take();
-    if (callback !== undefined) this.run(callback.cause, callback.run, callback.resource);
+  createThread(params: ProcessParams, thread: Thread, onEnded: (ending: Ending) => void): Process {
+    return new SimulatedProcess(this.system, params, this.pid - FIRST_PID, onEnded, thread);
   }
 
   run(cause: string, callback: () => void, resource?: AsyncResource): void {
     if (!this.isAlive) return;
-    requireWorkingDrain();
+    const { main, thread, threads } = this;
+    if (!threads.isBlocked) requireWorkingDrain();
     this.callbackCount++;
     this.clockReadings = 0;
     this.tracer.start(resource);
-    this.globals.swap();
+    this.globals.enter();
     try {
       this.call(callback, resource);
-      if (this.loop.referenced === 0) this.exitIfIdle();
+      if (this.loop.referenced === 0 && !threads.isMainBlocked) this.exitIfIdle();
     } finally {
       this.tracer.finish();
-      this.globals.swap();
+      this.globals.leave();
+      this.shared.takeChanges();
     }
-    if (this.system.isNarrated) this.system.narrate({ type: 'process-callback', cause, lines: this.tracer.lines() });
-    if (this.ending === undefined) return this.loop.finishCallback(cause);
-    this.dispose();
-    this.onEnded(this.ending);
+    const shownCause = thread === undefined ? cause : `${cause} in worker thread ${thread.id}`;
+    if (this.system.isNarrated)
+      this.system.narrate({ type: 'process-callback', cause: shownCause, lines: this.tracer.lines() });
+    if (main.ending === undefined) return this.loop.finishCallback(cause);
+    // A blocked thread must first unwind its stack.
+    if (threads.isBlocked) return;
+    main.dispose();
+    main.onEnded(main.ending);
   }
 
   attempt(callback: () => void): void {
@@ -140,6 +139,7 @@ export class SimulatedProcess implements Process {
   }
 
   signal(name: string): void {
+    if (this.thread !== undefined) return this.main.signal(name);
     if (this.isHandled(name)) this.loop.after(0, name, () => this.handleSignal(name)).setRef(false);
     else this.handleSignal(name);
     if (!this.isAlive) throw new ProcessEnded();
@@ -166,12 +166,13 @@ export class SimulatedProcess implements Process {
   }
 
   createRequire(file: string): NodeJS.Require {
-    return this.modules.createRequire(file);
+    return this.modules.commonJs.createRequire(file);
   }
 
   print(stream: 'stdout' | 'stderr', text: string): void {
+    if (this.isAlive && this.thread !== undefined) return this.thread.print(stream, text);
     if (!this.isAlive || !this.system.isNarrated) return;
-    this.system.narrate({ type: 'process-output', stream, text: mapStack(text) });
+    this.system.narrate({ type: 'process-output', stream, text: this.local(StackTraces).forReport(text) });
   }
 
   exit(code: number): never {
@@ -179,8 +180,8 @@ export class SimulatedProcess implements Process {
     throw new ProcessEnded();
   }
 
-  refuse(what: string, remedy: string): never {
-    this.failRun('process-unsupported', `${what} cannot be simulated (${this.currentPlace()}); ${remedy}`);
+  refuse(what: string, remedy: string, blamesCaller = true): never {
+    this.failUnsupported(`${what} cannot be simulated (${this.currentPlace()}); ${remedy}`, blamesCaller);
     throw new ProcessEnded();
   }
 
@@ -188,7 +189,13 @@ export class SimulatedProcess implements Process {
     this.releases.push(release);
   }
 
-  /** Drops the process without running any of its code. */
+  end(ending: Ending): void {
+    if (this.ending !== undefined) return;
+    this.ending = ending;
+    this.isAlive = false;
+    if (this.thread !== undefined) this.onEnded(ending);
+  }
+
   dispose(): void {
     this.isAlive = false;
     for (const release of this.releases.splice(0)) release();
@@ -203,10 +210,13 @@ export class SimulatedProcess implements Process {
   created(resourceType: string): void {
     this.tracer.countMicrotask();
     if (!this.isAlive || !isRealResource(resourceType)) return;
-    this.failRun(
-      'process-unsupported',
+    this.failUnsupported(
       `a call at ${this.currentPlace()} started a real asynchronous operation (${resourceType}), which cannot be simulated; replace that call in the simulation`,
     );
+  }
+
+  private get main(): SimulatedProcess {
+    return this.threads.main as SimulatedProcess;
   }
 
   private get object(): ProcessObject {
@@ -220,7 +230,8 @@ export class SimulatedProcess implements Process {
 
   private call(callback: () => void, resource = new AsyncResource('SimulatedCallback')): void {
     resource.runInAsyncScope(this.attempt, this, callback);
-    drainMicrotasks();
+    if (this.thread === undefined) drainMicrotasks();
+    else this.thread.drain();
   }
 
   private exitIfIdle(): void {
@@ -239,6 +250,8 @@ export class SimulatedProcess implements Process {
 
   /** Receives the events that Node emits on the real `process` while this process runs. */
   private hostEvent(event: string, args: readonly unknown[]): boolean {
+    const owner = (this.threads.ownerOf(args[1]) ?? this) as SimulatedProcess;
+    if (owner !== this) return Boolean(owner.loop.immediately(event, () => owner.hostEvent(event, args)));
     const { object } = this;
     this.attempt(() => {
       if (event === 'uncaughtException') throw args[0];
@@ -252,14 +265,14 @@ export class SimulatedProcess implements Process {
     if (!this.isAlive) return;
     const { object } = this;
     try {
-      object.emit('uncaughtExceptionMonitor', error, origin);
-      if (object.emit('uncaughtException', error, origin)) return;
+      if (object.emitUncaught(error, origin)) return;
       object.exitCode = 1;
       object.emitExit();
     } catch (second) {
       if (!(second instanceof ProcessEnded)) error = second;
     }
-    const details = mapStack(inspect(error));
+    if (this.thread !== undefined) return this.end({ code: 1, signal: null, error });
+    const details = this.local(StackTraces).forReport(inspect(error));
     this.print('stderr', `${details}\n`);
     // A message such as "fetch failed" means little without its cause.
     const cause = types.isNativeError(error) && error.cause !== undefined ? ` (${summaryOf(error.cause)})` : '';
@@ -307,24 +320,25 @@ export class SimulatedProcess implements Process {
     this.end({ code, signal: null, failure: { property: 'process-failed', text, place }, isFatal });
   }
 
-  private failRun(property: string, text: string): void {
-    this.end({ code: 1, signal: null, failure: { property, text, place: this.tracer.lastPlace() }, isFatal: true });
+  private failUnsupported(text: string, blamesCaller = true): void {
+    const caller = blamesCaller ? packageIn(this.local(StackTraces).current()) : undefined;
+    this.failRun('process-unsupported', caller === undefined ? text : `${text}, or ${replacementRemedy(caller)}`);
   }
 
-  private end(ending: Ending): void {
-    this.ending ??= ending;
-    this.isAlive = false;
+  private failRun(property: string, text: string): void {
+    const ending = {
+      code: 1,
+      signal: null,
+      failure: { property, text, place: this.tracer.lastPlace() },
+      isFatal: true,
+    };
+    if (this.isAlive) this.main.end(ending);
+    this.end(ending);
   }
 
   /** The user's file and line that led to the current call. */
   private currentPlace(): string {
-    return onHost(() => {
-      const { stackTraceLimit, prepareStackTrace } = Error;
-      Object.assign(Error, { stackTraceLimit: 200, prepareStackTrace: undefined });
-      const stack = String(new Error().stack);
-      Object.assign(Error, { stackTraceLimit, prepareStackTrace });
-      return userPlaceIn(mapStack(stack)) ?? this.tracer.lastPlace();
-    });
+    return userPlaceIn(this.local(StackTraces).current()) ?? this.tracer.lastPlace();
   }
 }
 

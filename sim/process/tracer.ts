@@ -12,6 +12,8 @@ export const MICROTASKS_MAX = 2_000_000;
 /** The most loop iterations in one callback. Only loops in instrumented modules are counted. */
 export const ITERATIONS_MAX = 500_000_000;
 
+// A process sees wrappers of these functions, which would take the tracer's changes for the program's.
+const { assign, defineProperties } = Object;
 const promisePrototype = Object.getOwnPropertyDescriptors(Promise.prototype);
 
 /**
@@ -46,7 +48,7 @@ export class CallbackTracer {
   finish(): void {
     if (this.microtasks < MICROTASKS_MAX) return;
     const { then, constructor } = promisePrototype;
-    void Object.defineProperties(Promise.prototype, {
+    void defineProperties(Promise.prototype, {
       then,
       constructor: constructor as unknown as PropertyDescriptor,
     });
@@ -130,7 +132,7 @@ export class CallbackTracer {
     this.onEndlessLoop(`one callback created ${MICROTASKS_MAX} promises and ticks`);
     // V8 cannot be told to stop running microtasks, so the loop is starved instead. `then` now ignores its callbacks,
     // and without the usual constructor `await` has to call `then`.
-    void Object.assign(Promise.prototype, { then: (): object => new Promise(() => undefined), constructor: undefined });
+    void assign(Promise.prototype, { then: (): object => new Promise(() => undefined), constructor: undefined });
   }
 
   private get recording(): LineRecorder | undefined {

@@ -69,19 +69,25 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
     ...plans(clients.keys(), 'client', 'client'),
     ...plans([SUBMITTER_NODE], 'submitter', 'sink'),
   ];
-  const envOf = (host: string): NodeProcessOptions['env'] =>
-    typeof options.env === 'function' ? options.env(host) : options.env;
+  const optionsOf = (host: string): NodeProcessOptions => ({
+    env: typeof options.env === 'function' ? options.env(host) : options.env,
+    replaceModules: options.replaceModules,
+  });
   const programs: Readonly<Record<string, Program>> = {
     worker: (node) => [
       ...schedulerRaftScenario.programs['member']!(node, memberParams(workers)),
       changeRelayActor,
       { name: 'history', definition: historyReader, params: null },
-      applicationProcess(main, { env: envOf(node), restart: options.restart }, { workers, isWorker: true, maxWaitMs }),
+      applicationProcess(
+        main,
+        { ...optionsOf(node), restart: options.restart },
+        { workers, isWorker: true, maxWaitMs },
+      ),
     ],
-    service: (node) => [nodeProcess(services.get(node)!, { env: envOf(node) })],
+    service: (node) => [nodeProcess(services.get(node)!, optionsOf(node))],
     client: (node) => [
       { name: RELAY_ACTOR, definition: relay, params: workers },
-      applicationProcess(clients.get(node)!, { env: envOf(node) }, { workers, isWorker: false }),
+      applicationProcess(clients.get(node)!, optionsOf(node), { workers, isWorker: false }),
     ],
     submitter: () => [{ name: SUBMITTER_ACTOR, definition: submitter, params: { workers } }],
   };

@@ -47,6 +47,8 @@ export interface HandlerSimulation {
   readonly workers?: number;
   /** The environment variables of all programs, or a function that returns them for a host name. Default: none. */
   readonly env?: NodeProcessOptions['env'] | ((host: string) => NodeProcessOptions['env']);
+  /** Modules that all programs load instead of others, as in `nodeProcess`. Default: none. */
+  readonly replaceModules?: NodeProcessOptions['replaceModules'];
   /** Restarts a worker after an uncaught error or a non-zero exit code, instead of failing the seed. Default: false. */
   readonly restart?: boolean;
   /** The kinds of faults to inject. Default: `crash`, `pause`, `partition` and `reset`. */
@@ -98,6 +100,7 @@ const schema = z
     properties: z.strictObject({ always: section, eventually: section, sometimes: section }),
     workers: z.int().min(1).max(9),
     env: z.union([variables, z.custom(isFunction)], 'expected an object of strings, or a function that returns one'),
+    replaceModules: z.record(z.string(), z.union([z.string(), z.instanceof(URL)], 'expected a package name or a path')),
     restart: z.boolean(),
     faults: z.array(z.enum(HANDLER_FAULTS)).min(1, 'list at least one kind, or set maxFaults to 0'),
     maxFaults: z.int().min(0).max(100),

@@ -1,5 +1,6 @@
 import { createHistogram } from 'node:perf_hooks';
-import { currentProcess, runningProcess } from '../globals.js';
+import { currentProcess } from '../globals.js';
+import type { Locale } from '../isolation/locale.js';
 import type { Process } from '../process.js';
 import { patchedModule, type Exports } from './host-modules.js';
 
@@ -9,50 +10,18 @@ const HostDate = Date.prototype.constructor as DateConstructor;
 const nowMs = (): number => Math.floor(currentProcess().wallUs() / 1000);
 
 /** Returns a `Date` class that reads the node's wall clock. Its instances are ordinary dates. */
-export function createDate(): unknown {
+export function createDate(locale: Locale): unknown {
+  const parse = (text: unknown): number => locale.zone?.parse(String(text)) ?? HostDate.parse(text as string);
+  function inZone(args: unknown[]): unknown[] {
+    if (args.length > 1 && locale.zone !== undefined) return [locale.zone.toUtc(HostDate.UTC(...(args as [number])))];
+    return args.length === 1 && typeof args[0] === 'string' ? [parse(args[0])] : args;
+  }
   function Date(...args: unknown[]): unknown {
     if (new.target === undefined) return new HostDate(nowMs()).toString();
     const target = (new.target as unknown) === Date ? HostDate : new.target;
-    return Reflect.construct(HostDate, args.length === 0 ? [nowMs()] : args, target);
+    return Reflect.construct(HostDate, args.length === 0 ? [nowMs()] : inZone(args), target);
   }
-  return Object.assign(Date, { prototype: HostDate.prototype, now: nowMs, parse: HostDate.parse, UTC: HostDate.UTC });
-}
-
-/** `Atomics.wait`. No other thread can notify a process, so the call sleeps for its whole timeout. */
-export function waitSynchronously(
-  array: ArrayLike<unknown>,
-  index: number,
-  value: unknown,
-  timeoutMs = Infinity,
-): string {
-  const process = currentProcess();
-  if (array[index] !== value) return 'not-equal';
-  if (!Number.isFinite(timeoutMs)) process.refuse('Atomics.wait() without a timeout', 'no other thread could end it');
-  process.system.block(Math.max(0, Math.round(timeoutMs * 1000)));
-  return 'timed-out';
-}
-
-const hostFormat = Object.getOwnPropertyDescriptor(Intl.DateTimeFormat.prototype, 'format')!;
-
-/** `Intl`, in which a formatter that is given no date uses the node's wall clock. */
-export const SIMULATED_INTL: unknown = Object.create(Intl, {
-  DateTimeFormat: {
-    writable: true,
-    value: new Proxy(Intl.DateTimeFormat, {
-      construct: (type, args, target) => withSimulatedNow(Reflect.construct(type, args, target) as Intl.DateTimeFormat),
-      apply: (type, _this, args) => withSimulatedNow(Reflect.construct(type, args) as Intl.DateTimeFormat),
-    }),
-  },
-});
-
-function withSimulatedNow(formatter: Intl.DateTimeFormat): Intl.DateTimeFormat {
-  const format = hostFormat.get!.call(formatter) as (date: unknown) => string;
-  const formatToParts = formatter.formatToParts.bind(formatter);
-  const orNow = <T>(date: T): T | number => date ?? (runningProcess() === undefined ? HostDate.now() : nowMs());
-  return Object.defineProperties(formatter, {
-    format: { value: (date?: Date) => format(orNow(date)), configurable: true },
-    formatToParts: { value: (date?: Date) => formatToParts(orNow(date)), configurable: true },
-  });
+  return Object.assign(Date, { prototype: HostDate.prototype, now: nowMs, parse, UTC: HostDate.UTC });
 }
 
 interface Entry {

@@ -1,40 +1,42 @@
 // What a process gets for each built-in module and global. A module that is not listed here is refused.
-import { builtinModules, isBuiltin } from 'node:module';
+import { isBuiltin } from 'node:module';
 import hostProcess from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { cryptoModule } from '../crypto/crypto-module.js';
+import { WebCrypto } from '../crypto/web-crypto.js';
 import { fsModule, fsPromisesModule } from '../fs/fs-module.js';
-import type { Replacement } from '../globals.js';
+import { onHost, type Replacement } from '../globals.js';
+import { isolate } from '../isolation/index.js';
+import { Locale } from '../isolation/locale.js';
+import { markMembers, markShared, SharedObjects } from '../isolation/shared-objects.js';
 import { dnsModule, dnsPromisesModule, dnsReplacements } from '../net/dns-module.js';
 import { netModule, netReplacements } from '../net/net-module.js';
 import { tlsModule, tlsReplacements } from '../net/tls-module.js';
 import { HTTP_MODULES, httpReplacements } from '../http/index.js';
 import type { Process } from '../process.js';
+import { http2Module } from '../http2/index.js';
+import { ATOMICS } from '../threads/atomics.js';
+import { BroadcastChannel, MessageChannel, MessagePort } from '../threads/ports.js';
+import { workerThreadsModule } from '../threads/worker.js';
 import { asyncHooksModule, diagnosticsChannelModule } from './async-context.js';
-import {
-  createDate,
-  perfHooksModule,
-  Performance,
-  PerformanceObserver,
-  SIMULATED_INTL,
-  waitSynchronously,
-} from './clocks.js';
+import { createDate, perfHooksModule, Performance, PerformanceObserver } from './clocks.js';
 import { ProcessConsole } from './console.js';
-import { cryptoModule } from './crypto.js';
+import { domainModule } from './domain.js';
+import { acceptingEnvironment } from './environment.js';
 import { hostModule, refusedFunction, refusedModule, type Exports } from './host-modules.js';
 import { osModule } from './os.js';
 import { microtaskQueue, ProcessObject } from './process-object.js';
 import { Randomness } from './randomness.js';
 import { compressionReplacements, simulatedWebAssembly } from './thread-pool.js';
 import { Timers } from './timers.js';
-import { WebCrypto } from './web-crypto.js';
 
 /** These modules do no I/O of their own, so all processes use the real ones. */
 const SHARED =
   /^(assert|buffer|constants|events|path|punycode|querystring|readline|stream|_stream_\w+|string_decoder|url|util|vm|zlib)(\/|$)/;
 
 const ONE_NODE_EACH = 'run each program as a node of its own with nodeProcess()';
-const ONE_THREAD = 'call the code directly in the simulation';
 const NOT_NEEDED = 'turn this feature off in the simulation';
+
+const clone = acceptingEnvironment(structuredClone<unknown>);
 
 const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
   async_hooks: asyncHooksModule,
@@ -43,9 +45,11 @@ const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
   diagnostics_channel: diagnosticsChannelModule,
   dns: dnsModule,
   'dns/promises': dnsPromisesModule,
+  domain: domainModule,
   fs: fsModule,
   'fs/promises': fsPromisesModule,
   ...HTTP_MODULES,
+  http2: http2Module,
   module: moduleModule,
   net: netModule,
   os: osModule,
@@ -54,18 +58,35 @@ const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
   timers: (process) => ({ ...process.local(Timers).functions, promises: process.local(Timers).promises }),
   'timers/promises': (process) => process.local(Timers).promises,
   tls: tlsModule,
+  worker_threads: workerThreadsModule,
 
   child_process: (process) => refusedModule(process, 'child_process', ONE_NODE_EACH),
   cluster: (process) => refusedModule(process, 'cluster', ONE_NODE_EACH),
   dgram: (process) => refusedModule(process, 'dgram', 'UDP is not supported, so use TCP'),
-  http2: (process) => refusedModule(process, 'http2', 'HTTP/2 is not supported, so use HTTP/1.1'),
   inspector: (process) => refusedModule(process, 'inspector', NOT_NEEDED, { url: () => undefined }),
   tty: (process) => refusedModule(process, 'tty', NOT_NEEDED, { isatty: () => false }),
   v8: v8Module,
-  worker_threads: workerThreadsModule,
 };
 
+/** The classes of these simulated modules are the same for all processes. */
+const SHARED_CLASSES = /^(crypto|http2|net|tls|worker_threads)$/;
+const markedModules = new Set<string>();
+
 export function createBuiltin(name: string, process: Process): unknown {
+  const exports = exportsOf(name, process) as object;
+  if (markedModules.has(name)) return exports;
+  markedModules.add(name);
+  onHost(() => {
+    if (SHARED.test(name)) markShared(exports);
+    if (SHARED.test(name) || SHARED_CLASSES.test(name)) markMembers(exports);
+    if (name === 'http') markMembers(hostModule(name));
+    if (name === 'fs') for (const key of ['Stats', 'Dir', 'Dirent']) markShared(Reflect.get(exports, key));
+  });
+  process.local(SharedObjects).noticeNewObjects();
+  return exports;
+}
+
+function exportsOf(name: string, process: Process): unknown {
   if (Object.hasOwn(MODULES, name)) return MODULES[name]!(process);
   const provided = process.system.host.embedding?.packages.get(name);
   if (provided !== undefined) return provided();
@@ -79,32 +100,35 @@ export function createBuiltin(name: string, process: Process): unknown {
 export function globalReplacements(process: Process): readonly Replacement[] {
   const object = process.local(ProcessObject) as unknown as NodeJS.Process;
   const timers = process.local(Timers);
-  const date = createDate();
+  const date = createDate(process.local(Locale));
   const globals = {
     ...timers.functions,
     queueMicrotask: microtaskQueue(process),
     process: object,
     console: process.local(ProcessConsole).object,
     Date: date,
-    Intl: SIMULATED_INTL,
+    Intl: process.local(Locale).createIntl(),
+    structuredClone: clone,
     performance: process.local(Performance),
     PerformanceObserver,
     crypto: process.local(WebCrypto),
     WebAssembly: simulatedWebAssembly(process),
     WeakRef: StrongRef,
     FinalizationRegistry: SilentRegistry,
-    MessageChannel: refusedFunction(process, 'MessageChannel', ONE_THREAD),
-    BroadcastChannel: refusedFunction(process, 'BroadcastChannel', ONE_THREAD),
+    ...{ MessageChannel, MessagePort, BroadcastChannel },
   };
   return [
     ...Object.entries(globals).map(([name, value]): Replacement => [globalThis, name, value]),
+    ...isolate(process),
     [Math, 'random', process.local(Randomness).fraction],
     [Date.prototype, 'constructor', date],
     [AbortSignal, 'timeout', timers.timeoutSignal],
-    [Atomics, 'wait', waitSynchronously],
+    ...ATOMICS,
     // Node's own modules, such as streams and `path`, call these on the real object.
     [hostProcess, 'nextTick', object.nextTick],
     [hostProcess, 'cwd', object.cwd],
+    [hostProcess, 'argv', object.argv],
+    [hostProcess, 'execArgv', object.execArgv],
     ...compressionReplacements(),
     ...netReplacements(),
     ...dnsReplacements(),
@@ -146,40 +170,27 @@ class SilentRegistry {
   }
 }
 
-function moduleModule(process: Process): Exports {
-  const exports = refusedModule(process, 'module', 'the simulator loads modules itself, including TypeScript', {
-    builtinModules,
-    isBuiltin,
-    createRequire: (file: string | URL) =>
-      process.createRequire(String(file).startsWith('file:') ? fileURLToPath(file) : String(file)),
-    syncBuiltinESMExports: () => undefined,
-    findSourceMap: () => undefined,
-    enableCompileCache: () => ({ status: 3 }),
-    _cache: {},
-    _extensions: {},
-    _pathCache: {},
-  });
-  return Object.assign(exports, { Module: exports, prototype: {} });
+function moduleModule(process: Process): object {
+  const { Module } = process.modules.commonJs;
+  const remedy = 'hooks for import are not supported, but hooks for require() and the option replaceModules are';
+  for (const [name, value] of Object.entries(hostModule('module'))) {
+    // A package that finds `registerHooks` prefers it to the hooks that work here.
+    if (name in Module || name === 'registerHooks') continue;
+    Reflect.set(
+      Module,
+      name,
+      typeof value === 'function' ? refusedFunction(process, `module.${name}()`, remedy) : value,
+    );
+  }
+  return Module;
 }
 
 function v8Module(process: Process): Exports {
   const { serialize, deserialize, Serializer, Deserializer, DefaultSerializer, DefaultDeserializer } = hostModule('v8');
   return refusedModule(process, 'v8', NOT_NEEDED, {
-    ...{ serialize, deserialize, Serializer, Deserializer, DefaultSerializer, DefaultDeserializer },
+    serialize: acceptingEnvironment(serialize as (value: unknown) => Buffer),
+    ...{ deserialize, Serializer, Deserializer, DefaultSerializer, DefaultDeserializer },
     getHeapStatistics: () => ({ total_heap_size: 32e6, used_heap_size: 16e6, heap_size_limit: 4e9 }),
     getHeapSpaceStatistics: () => [],
-  });
-}
-
-function workerThreadsModule(process: Process): Exports {
-  const { MessagePort, markAsUncloneable, markAsUntransferable } = hostModule('worker_threads');
-  return refusedModule(process, 'worker_threads', ONE_THREAD, {
-    ...{ MessagePort, markAsUncloneable, markAsUntransferable },
-    isMainThread: true,
-    threadId: 0,
-    parentPort: null,
-    workerData: null,
-    resourceLimits: {},
-    getEnvironmentData: () => undefined,
   });
 }

@@ -9,6 +9,8 @@ import { toMode } from '../fs/arguments.js';
 import { changeDirectory } from '../fs/fs-module.js';
 import type { Process } from '../process.js';
 import { outputStream } from './console.js';
+import { createEnvironment } from './environment.js';
+import { createReport } from './report.js';
 import { refusedFunction, requireFunction } from './host-modules.js';
 
 type Handler = (...args: unknown[]) => void;
@@ -25,34 +27,51 @@ export class ProcessObject extends EventEmitter {
   exitCode: number | string | undefined;
   /** Node has this field, and some packages read it. */
   _exiting = false;
+  /** Set by `node:domain`. Returns true if a domain has handled the error. */
+  emitInDomain: ((error: unknown) => boolean) | undefined;
+  #capture: Handler | null = null;
 
   constructor(process: Process) {
     super();
+    const queueTick = process.thread?.nextTick ?? hostNextTick;
     // All members are own properties that ignore `this`, because programs import them by name.
     Object.assign(this, describe(process), clocks(process), lifecycle(process, this), {
       nextTick: (callback: Handler, ...args: unknown[]): void => {
         requireFunction('callback', callback);
         // An error that escaped from a tick would corrupt Node's record of the current async context.
-        hostNextTick(() => process.attempt(() => callback(...args)));
+        queueTick(() => process.attempt(() => callback(...args)));
       },
       emitWarning: (warning: string | Error, type?: string | { type?: string }): void => {
         const name = (typeof type === 'object' ? type.type : type) ?? 'Warning';
         const error = typeof warning === 'string' ? Object.assign(new Error(warning), { name }) : warning;
         process.print('stderr', `${error.name}: ${error.message}\n`);
-        hostNextTick(() => process.attempt(() => this.emit('warning', error)));
+        queueTick(() => process.attempt(() => this.emit('warning', error)));
       },
       getBuiltinModule: (name: string) => (isBuiltin(name) ? process.builtin(name.replace(/^node:/, '')) : undefined),
       binding: refusedFunction(process, 'process.binding()', 'use the public module instead'),
-      dlopen: refusedFunction(process, 'process.dlopen()', 'native addons cannot run in a simulation'),
+      dlopen: (_module: unknown, file: string) => process.modules.loadAddon(file),
+      setUncaughtExceptionCaptureCallback: (callback: Handler | null) => void (this.#capture = callback),
+      hasUncaughtExceptionCaptureCallback: () => this.#capture !== null,
     });
     defineLazily(this, 'stdout', () => outputStream(process, 'stdout'));
     defineLazily(this, 'stderr', () => outputStream(process, 'stderr'));
     defineLazily(this, 'stdin', () => Object.assign(Readable.from([]), { fd: 0 }));
+    defineLazily(this, 'report', () => createReport(process));
+    defineLazily(this, 'mainModule', () => process.modules.commonJs.main);
     defineLazily(this, 'allowedNodeEnvironmentFlags', () => new Set());
   }
 
   get [Symbol.toStringTag](): string {
     return 'process';
+  }
+
+  /** Passes an uncaught error to the program. Returns false if it has no handler. */
+  emitUncaught(error: unknown, origin: string): boolean {
+    this.emit('uncaughtExceptionMonitor', error, origin);
+    if (this.emitInDomain?.(error) === true) return true;
+    if (this.#capture === null) return this.emit('uncaughtException', error, origin);
+    this.#capture(error);
+    return true;
   }
 
   /** Emits the `exit` event, unless it has been emitted. */
@@ -67,7 +86,8 @@ export class ProcessObject extends EventEmitter {
 export function microtaskQueue(process: Process): (callback: () => void) => void {
   return (callback) => {
     requireFunction('callback', callback);
-    hostQueueMicrotask(() => process.attempt(callback));
+    if (process.thread?.hasOwnPromiseQueue === true) void Promise.resolve().then(() => process.attempt(callback));
+    else hostQueueMicrotask(() => process.attempt(callback));
   };
 }
 
@@ -81,7 +101,7 @@ function describe(process: Process): object {
     argv: [hostProcess.execPath, process.mainFile, ...process.params.args],
     argv0: 'node',
     execArgv: [],
-    env: new Proxy({ ...process.params.env }, { set: (env, name, value) => Reflect.set(env, name, String(value)) }),
+    env: createEnvironment(process),
     cwd: () => process.cwd,
     chdir: (folder: string) => changeDirectory(process, folder),
     loadEnvFile(path = '.env'): void {
@@ -134,5 +154,10 @@ function lifecycle(process: Process, object: ProcessObject): object {
 
 function defineLazily(object: object, key: string, create: () => unknown): void {
   let value: unknown;
-  Object.defineProperty(object, key, { get: () => (value ??= create()), configurable: true, enumerable: true });
+  Object.defineProperty(object, key, {
+    get: () => (value ??= create()),
+    set: (given) => (value = given),
+    configurable: true,
+    enumerable: true,
+  });
 }

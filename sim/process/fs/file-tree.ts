@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { constants } from 'node:fs';
 import { fail } from './errors.js';
-import { Directory, Sink, Symlink, type Inode } from './inodes.js';
+import { Directory, Sink, Source, Symlink, type Inode } from './inodes.js';
 import { realFile } from './real-files.js';
 
 const NAME_BYTES_MAX = 255;
@@ -36,6 +36,7 @@ export class FileTree {
     const devices = this.makeDirectories(['dev'])!;
     for (const name of ['null', 'stdin']) devices.set(name, new Sink());
     for (const name of ['stdout', 'stderr'] as const) devices.set(name, new Sink(name));
+    for (const name of ['random', 'urandom', 'zero']) devices.set(name, new Source(name === 'zero' ? name : 'random'));
   }
 
   numberOf(inode: Inode): number {

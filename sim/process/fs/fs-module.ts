@@ -76,8 +76,8 @@ export function fsPromisesModule(process: Process): Exports {
   const functions = Object.fromEntries(
     Object.entries<Operation>(PATH_OPERATIONS).map(([name, operation]) => [name, promised(process, name, operation)]),
   ) as Record<keyof typeof PATH_OPERATIONS, Promised>;
-  const open = async (...args: unknown[]): Promise<FileHandle> =>
-    new FileHandle(process, (await functions.open(...args)) as number);
+  const open = (...args: unknown[]): Promise<FileHandle> =>
+    functions.open(...args).then((fd) => new FileHandle(process, fd as number));
   const writer =
     (flag: string, writePath: Promised): Promised =>
     async (file, data, given) => {

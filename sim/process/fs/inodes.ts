@@ -85,6 +85,13 @@ export class Sink extends Inode {
   }
 }
 
+/** A file without an end, such as /dev/urandom. It discards what is written to it. */
+export class Source extends Sink {
+  constructor(readonly content: 'random' | 'zero') {
+    super();
+  }
+}
+
 export class Directory extends Inode {
   readonly type = constants.S_IFDIR;
   readonly size = DIRECTORY_BYTES;

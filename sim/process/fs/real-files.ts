@@ -8,7 +8,7 @@ import { codeOf, fail } from './errors.js';
 export type RealKind = 'file' | 'directory' | 'symlink';
 
 const CACHED_BYTES_MAX = 256 * 1024 * 1024;
-/** These change while a hunt runs. */
+/** These change while a hunt runs, and so does `node_modules/.cache`. */
 const NEVER_VISIBLE = new Set(['.git', 'orrery-out']);
 
 const results = new Map<string, unknown>();
@@ -36,6 +36,7 @@ export function realEntries(folder: string): readonly (readonly [name: string, k
   const list = (): (readonly [string, RealKind])[] =>
     readdirSync(folder, { withFileTypes: true })
       .filter((each) => !NEVER_VISIBLE.has(each.name) && (each.isFile() || each.isDirectory() || each.isSymbolicLink()))
+      .filter(({ name }) => name !== '.cache' || !folder.endsWith('/node_modules'))
       .map((each) => [each.name, each.isFile() ? 'file' : each.isDirectory() ? 'directory' : 'symlink']);
   return cachedRead('entries', folder, list) ?? [];
 }

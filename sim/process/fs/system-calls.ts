@@ -1,10 +1,11 @@
 import { Buffer } from 'node:buffer';
 import { constants } from 'node:fs';
+import { Randomness } from '../builtins/randomness.js';
 import type { Process } from '../process.js';
 import { fail } from './errors.js';
 import { FileSystem, type NameOperation, type Sync } from './file-system.js';
 import { requireAccess, type Location } from './file-tree.js';
-import { Directory, File, Sink, Symlink, type Inode } from './inodes.js';
+import { Directory, File, Sink, Source, Symlink, type Inode } from './inodes.js';
 import { VisibleFiles } from './visible-files.js';
 
 const { O_APPEND, O_CREAT, O_DIRECTORY, O_DSYNC, O_EXCL, O_NOFOLLOW, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY } = constants;
@@ -12,6 +13,7 @@ const { R_OK, W_OK } = constants;
 
 export const OWNER_ID = 1000;
 const DESCRIPTORS_MAX = 1024;
+const SOURCE_BYTES_MAX = 32 * 1024 * 1024;
 const SPECIAL_NAMES = ['.', '..', '/'];
 
 interface OpenFile {
@@ -32,6 +34,7 @@ export class SystemCalls {
 
   constructor(readonly process: Process) {
     this.files = process.system.device(FileSystem);
+    if (process.thread !== undefined) this.descriptors = process.thread.main.local(SystemCalls).descriptors;
     this.visible = new VisibleFiles(process);
   }
 
@@ -99,6 +102,10 @@ export class SystemCalls {
     const { inode } = opened;
     if (!isReadable(opened.flags)) fail('EBADF');
     if (inode instanceof Directory) fail('EISDIR');
+    if (inode instanceof Source) {
+      if (length > SOURCE_BYTES_MAX) fail('EFBIG');
+      return inode.content === 'zero' ? Buffer.alloc(length) : this.process.local(Randomness).bytes(length);
+    }
     if (!(inode instanceof File)) return Buffer.alloc(0);
     if (!inode.isOriginal && this.process.system.host.diskFaults().readFails === true) fail('EIO');
     const from = position ?? opened.position;

@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path';
 import { onHost } from '../globals.js';
-import { packageFolderOf } from '../modules/resolve.js';
+import { packageFolderOf } from '../modules/packages.js';
 import type { Process } from '../process.js';
 import { FileSystem } from './file-system.js';
 import type { FileTree } from './file-tree.js';
@@ -30,7 +30,7 @@ export class VisibleFiles {
 
   /** The node's files, including the packages of all modules that have been loaded so far. */
   get tree(): FileTree {
-    const { moduleFiles } = this.process;
+    const moduleFiles = this.process.modules.files;
     if (this.moduleCount < moduleFiles.length) {
       const files = moduleFiles.slice(this.moduleCount);
       this.moduleCount = moduleFiles.length;

@@ -1,6 +1,6 @@
 import type { AnyNode } from 'acorn';
 
-interface Edit {
+export interface Edit {
   readonly start: number;
   readonly end: number;
   /** Orders the edits that start at the same position. */
@@ -8,22 +8,34 @@ interface Edit {
   readonly text: string;
 }
 
+/** These comments enclose all inserted text. The space keeps the first from merging with a division sign. */
+const [OPEN, CLOSE] = [' /*<o*/', '/*o>*/'];
+/** The source of an arrow function can end inside an insertion. */
+const INSERTION = / \/\*<o\*\/.*?(?:\/\*o>\*\/|$)/g;
+
+/** Returns the original source of an instrumented function. */
+export function withoutInsertions(source: string): string {
+  return source.includes(OPEN) ? source.replace(INSERTION, '') : source;
+}
+
 /** Collects changes to a module's source. No change adds or removes a line, so stack traces keep their line numbers. */
 export class Edits {
-  private readonly edits: Edit[] = [];
-
-  constructor(readonly source: string) {}
+  constructor(
+    readonly source: string,
+    readonly edits: Edit[] = [],
+  ) {}
 
   /** Inserts text before the code that starts here. Call it for outer nodes first. */
   prepend(at: number, text: string): void {
-    this.edits.push({ start: at, end: at, rank: 1, text });
+    this.edits.push({ start: at, end: at, rank: 1, text: OPEN + text + CLOSE });
   }
 
   /** Inserts text after the code that ends here. Call it for inner nodes first. */
   append(at: number, text: string): void {
-    this.edits.push({ start: at, end: at, rank: 0, text });
+    this.edits.push({ start: at, end: at, rank: 0, text: OPEN + text + CLOSE });
   }
 
+  /** Use it only outside of functions, because `withoutInsertions` cannot undo it. */
   replace(start: number, end: number, text: string): void {
     this.edits.push({ start, end, rank: 2, text: text + this.source.slice(start, end).replace(/[^\n]/g, '') });
   }

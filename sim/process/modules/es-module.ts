@@ -65,12 +65,16 @@ export class EsModule implements Importable {
   constructor(
     private readonly file: string,
     private readonly requests: readonly ModuleRequest[],
-    private readonly instantiate: (module: EsModule) => () => Promise<void>,
+    private readonly run: (module: EsModule) => Promise<void>,
     private readonly find: (specifier: string) => Importable,
   ) {}
 
   get namespace(): object {
     return (this.ownNamespace ??= fillNamespace(newNamespace(), this));
+  }
+
+  get hasFailed(): boolean {
+    return this.status === 'failed';
   }
 
   evaluate(): Promise<void> | undefined {
@@ -79,7 +83,7 @@ export class EsModule implements Importable {
       this.dependencies.forEach((_, index) => this.link(index));
     } else if (this.status === 'new') {
       this.status = 'importing';
-      this.completion = this.instantiate(this)();
+      this.completion = this.run(this);
     }
     if (this.status === 'failed') throw this.error;
     if (this.status === 'finished') return undefined;

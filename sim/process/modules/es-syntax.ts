@@ -3,6 +3,7 @@
 import type { AnyNode, ExportDefaultDeclaration, Identifier, ImportDeclaration, Literal, Program } from 'acorn';
 import { boundNames, type Edits } from './edits.js';
 import { instrument, SCOPE } from './instrument.js';
+import type { SiteCollector } from './source-places.js';
 
 /** Stands for `* as name` in place of an export's name. */
 export const NAMESPACE = '*';
@@ -30,7 +31,7 @@ const FUNCTION_KEYWORDS = new RegExp(`^(?:async${GAP})?function(?:${GAP}\\*)?`);
 export function rewriteEsModule(
   program: Program,
   edits: Edits,
-  file: string,
+  sites: SiteCollector | undefined,
 ): { readonly body: string; readonly requests: readonly ModuleRequest[] } {
   const requests: ModuleRequest[] = [];
   const variables: (readonly string[])[] = [];
@@ -51,19 +52,19 @@ export function rewriteEsModule(
     }
   }
   const exported = new Set(exports.values());
-  instrument(program, edits, file, exported);
+  instrument(program, edits, sites, exported);
   for (const statement of program.body) {
     const declaration = 'declaration' in statement ? statement.declaration : statement;
     const isDefault = statement.type === 'ExportDefaultDeclaration';
     if (isDefault || boundNames(declaration).some((name) => exported.has(name)))
-      edits.append(statement.end, `;${SCOPE}.changed();`);
+      edits.append(statement.end, `;${SCOPE}.module.changed();`);
   }
   const declarations = variables.flat().map((name) => `let ${name};`);
   const getters = [...exports].map(([name, variable]) => `[${JSON.stringify(name)},()=>${variable}]`);
   const links = variables.map((names) => `(${SCOPE})=>{[${names.join()}]=${SCOPE}}`);
-  const start = `${declarations.join('')}if(${SCOPE}.start([${getters.join()}],[${links.join()}]))await ${SCOPE}.imports;`;
+  const start = `${declarations.join('')}if(${SCOPE}.module.start([${getters.join()}],[${links.join()}]))await ${SCOPE}.module.imports;`;
   // The function runs synchronously unless the module or one of its imports has a top-level await.
-  const body = `return async function(){'use strict';try{${start}${edits.apply()}\n;${SCOPE}.finish()}catch(error){${SCOPE}.fail(error)}}`;
+  const body = `return async function(){'use strict';try{${start}${edits.apply()}\n;${SCOPE}.module.finish()}catch(error){${SCOPE}.module.fail(error)}}`;
   return { body, requests };
 }
 

@@ -1,15 +1,30 @@
 import type { AnyNode, ExpressionStatement, Function as FunctionNode, Program, VariableDeclarator } from 'acorn';
 import { boundNames, forEachChild, type Edits } from './edits.js';
-import { addEdits, addSite, isPackageFile, NO_SITE } from './source-places.js';
+import { NO_SITE, type SiteCollector } from './source-places.js';
 
 /** The names under which compiled code finds its `CallbackTracer` and its `ModuleScope`. */
 export const TRACER = '$orreryTracer';
 export const SCOPE = '$orreryModule';
+/** A module numbers its sites from this variable, so its code does not depend on the modules that were loaded before. */
+export const FIRST_SITE = '$orrerySite';
 
 /** A function that pauses a debugger on the current line. It can stand where a statement cannot. */
 const PAUSE = '(()=>{debugger})';
 const WITHOUT_EFFECT = /^(Import|Export|Function|Empty|Block|Try)/;
 const OBVIOUS_VALUE = /^(Literal|.*FunctionExpression|ClassExpression)$/;
+
+const BUILT_IN =
+  '(?:Object|Function|Array|String|Number|BigInt|Boolean|Symbol|Date|RegExp|Error|Promise|Map|Set|JSON|Math|Reflect|Buffer|URL|EventEmitter)';
+const BUILT_IN_OBJECT = new RegExp(String.raw`^${BUILT_IN}(\.prototype)?$`);
+const BUILT_IN_ASSIGNMENT = new RegExp(
+  String.raw`\b${BUILT_IN}(\.prototype)?\.(?!stackTraceLimit|prepareStackTrace)\w+ ?=[^=]`,
+);
+const DYNAMIC_IMPORT = /(?<![{|<] ?)\bimport\s*\(/;
+
+/** Whether `instrument` may have to change a package's CommonJS module. */
+export function needsInstrumentation(source: string): boolean {
+  return /\bawait\b/.test(source) || DYNAMIC_IMPORT.test(source) || BUILT_IN_ASSIGNMENT.test(source);
+}
 
 /** Text to insert before and after a node's children. */
 type Wrapping = readonly [start: number, before: string, end: number, after: string];
@@ -17,24 +32,25 @@ type Wrapping = readonly [start: number, before: string, end: number, after: str
 /**
  * Makes a module report to the tracer at each `await` and loop iteration. The user's own modules also report each
  * statement, function call and assigned value. `import()` and `import.meta` are redirected to the simulated loader.
+ * @param sites Set for the user's own modules.
  * @param exported The variables that an ES module exports. Assignments to them update the importing modules.
  */
-export function instrument(program: Program, edits: Edits, file: string, exported: ReadonlySet<string>): void {
-  const isUsers = !isPackageFile(file);
-  const siteOf = ({ loc }: AnyNode): number =>
-    isUsers ? addSite(file, loc!.start.line, loc!.start.column + 1) : NO_SITE;
+export function instrument(
+  program: Program,
+  edits: Edits,
+  sites: SiteCollector | undefined,
+  exported: ReadonlySet<string>,
+): void {
+  const isUsers = sites !== undefined;
+  const siteOf = ({ loc }: AnyNode): string =>
+    isUsers ? `${FIRST_SITE}+${sites.add(loc!.start.line, loc!.start.column + 1)}` : String(NO_SITE);
 
   function wrappingOf(node: AnyNode): Wrapping | undefined {
     switch (node.type) {
       case 'AwaitExpression': {
         const site = siteOf(node);
-        const awaited = `await ${TRACER}.awaiting(${site},`;
-        edits.replace(
-          node.start,
-          node.start + 'await'.length,
-          site === NO_SITE ? awaited : `${TRACER}.resumed(${site},${awaited}`,
-        );
-        return [node.start, '', node.end, site === NO_SITE ? ')' : `),${PAUSE})`];
+        edits.append(node.start + 'await'.length, `${TRACER}.awaiting(${site},`);
+        return [node.start, isUsers ? `${TRACER}.resumed(${site},` : '', node.end, isUsers ? `),${PAUSE})` : ')'];
       }
       case 'WhileStatement':
       case 'DoWhileStatement':
@@ -52,37 +68,62 @@ export function instrument(program: Program, edits: Edits, file: string, exporte
       case 'AssignmentExpression':
       case 'UpdateExpression': {
         const names = boundNames(node.type === 'UpdateExpression' ? node.argument : node.left);
-        return names.some((name) => exported.has(name)) ? [node.start, ` ${SCOPE}.changed(`, node.end, ')'] : undefined;
+        return names.some((name) => exported.has(name))
+          ? [node.start, ` ${SCOPE}.module.changed(`, node.end, ')']
+          : undefined;
       }
-      case 'ImportExpression':
-        edits.prepend(node.start, `${SCOPE}.`);
-        return undefined;
-      case 'MetaProperty':
-        if (node.meta.name === 'import') edits.replace(node.start, node.end, `${SCOPE}.meta`);
-        return undefined;
       default:
-        return undefined;
+        return importWrapping(node, edits.source);
     }
   }
 
   function visit(node: AnyNode): void {
-    const wrapping = wrappingOf(node);
-    if (wrapping !== undefined && wrapping[1] !== '') edits.prepend(wrapping[0], wrapping[1]);
+    const wrappings = [wrappingOf(node), changeWrapping(node, edits.source, isUsers)].filter(
+      (each) => each !== undefined,
+    );
+    for (const [start, before] of wrappings) if (before !== '') edits.prepend(start, before);
     const statements = isUsers ? statementsOf(node) : [];
     for (const statement of statements) edits.prepend(statement.start, lineReport(siteOf(statement)));
     forEachChild(node, visit);
-    if (wrapping !== undefined && wrapping[3] !== '') edits.append(wrapping[2], wrapping[3]);
+    for (const [, , end, after] of wrappings.reverse()) if (after !== '') edits.append(end, after);
   }
 
   visit(program);
-  if (isUsers) addEdits(file, edits);
 }
 
-function lineReport(site: number): string {
+/** Redirects `import()` and `import.meta`, also inside the text that is passed to `eval` or `Function`. */
+function importWrapping(node: AnyNode, source: string): Wrapping | undefined {
+  const inScope = ({ start, end }: AnyNode): Wrapping => [start, `${SCOPE}.`, end, ''];
+  if (node.type === 'ImportExpression' || (node.type === 'MetaProperty' && node.meta.name === 'import'))
+    return inScope(node);
+  if ((node.type !== 'CallExpression' && node.type !== 'NewExpression') || node.callee.type !== 'Identifier')
+    return undefined;
+  const { name } = node.callee;
+  const text = node.arguments.at(-1);
+  if ((name !== 'eval' && name !== 'Function') || text === undefined) return undefined;
+  if (!DYNAMIC_IMPORT.test(source.slice(text.start, text.end))) return undefined;
+  return name === 'Function' ? inScope(node.callee) : [text.start, `${SCOPE}.redirectImports(`, text.end, ')'];
+}
+
+/** Reports an assignment that may change a built-in object. In a package, that is only one that names the object. */
+function changeWrapping(node: AnyNode, source: string, isUsers: boolean): Wrapping | undefined {
+  const isUnary = node.type === 'UpdateExpression' || (node.type === 'UnaryExpression' && node.operator === 'delete');
+  const target = node.type === 'AssignmentExpression' ? node.left : isUnary ? node.argument : undefined;
+  if (node.type === 'AssignmentExpression' && target?.type === 'Identifier' && BUILT_IN_OBJECT.test(target.name))
+    return [node.right.start, `${SCOPE}.shared.assigning('${target.name}',(`, node.right.end, '))'];
+  if (target?.type !== 'MemberExpression' || /^(ThisExpression|Super|ChainExpression)$/.test(target.object.type))
+    return undefined;
+  const { start, end } = target.object;
+  return isUsers || BUILT_IN_OBJECT.test(source.slice(start, end))
+    ? [start, `${SCOPE}.shared.changing((`, end, '))']
+    : undefined;
+}
+
+function lineReport(site: string): string {
   return `if(${TRACER}.line(${site}))debugger;`;
 }
 
-function functionEntry({ body }: FunctionNode, site: number): Wrapping {
+function functionEntry({ body }: FunctionNode, site: string): Wrapping {
   if (body.type !== 'BlockStatement') return [body.start, `(${TRACER}.line(${site})&&${PAUSE}(),`, body.end, ')'];
   // A directive such as 'use strict' counts only at the start of the body.
   const lastDirective = body.body.findLast((statement) => 'directive' in statement);

@@ -1,20 +1,25 @@
 // Finds the file that an `import` or `require` refers to, as Node does. Results are kept for the life of the thread.
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { moduleResolve } from 'import-meta-resolve';
 import { onHost } from '../globals.js';
+import { cacheOf, inputOf } from './disk-cache.js';
+import { packageFolderOf, packageNameOf } from './packages.js';
+import { isPackageFile } from './source-places.js';
+import { isTypeScript, projectOf } from './tsconfig.js';
 
 export type RequestKind = 'import' | 'require';
+type Found = string | Pick<NodeJS.ErrnoException, 'message' | 'code'>;
 
 const IMPORT_CONDITIONS = new Set(['node', 'import', 'module-sync']);
 
-const resolved = new Map<string, string | NodeJS.ErrnoException>();
-const packageFolders = new Map<string, string | undefined>();
+/** By kind, parent file and request. */
+const resolved = { import: new Map<string, Map<string, Found>>(), require: new Map<string, Map<string, Found>>() };
 
-export function isTypeScript(file: string): boolean {
-  return /\.([cm]?ts|tsx)$/.test(file);
+export function isPath(request: string): boolean {
+  return /^(\.\.?([\\/]|$)|\/|[A-Za-z]:[\\/])/.test(request);
 }
 
 /**
@@ -22,55 +27,59 @@ export function isTypeScript(file: string): boolean {
  * @throws The error that Node would throw, such as `MODULE_NOT_FOUND`.
  */
 export function resolveModule(kind: RequestKind, request: string, parentFile: string): string {
-  const key = `${kind}\0${parentFile}\0${request}`;
-  let found = resolved.get(key);
-  if (found === undefined) {
-    found = onHost(() => search(kind, request, parentFile));
-    resolved.set(key, found);
-  }
+  let requests = resolved[kind].get(parentFile);
+  if (requests === undefined) resolved[kind].set(parentFile, (requests = new Map<string, Found>()));
+  let found = requests.get(request);
+  if (found === undefined) requests.set(request, (found = searchCached(kind, request, parentFile)));
   if (typeof found === 'string') return found;
   throw Object.assign(new Error(found.message), { code: found.code });
 }
 
-/** The closest folder with a package.json, or else the file's own folder. */
-export function packageFolderOf(file: string): string {
-  return findPackageFolder(dirname(file)) ?? dirname(file);
-}
-
-/** Whether the closest package.json has `"type": "module"`. */
-export function isInModulePackage(file: string): boolean {
-  const folder = findPackageFolder(dirname(file));
-  if (folder === undefined) return false;
-  const manifest = readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '');
-  return (JSON.parse(manifest) as { type?: string }).type === 'module';
-}
-
-function findPackageFolder(folder: string): string | undefined {
-  if (!packageFolders.has(folder)) {
-    const parent = dirname(folder);
-    const isHere = existsSync(join(folder, 'package.json'));
-    packageFolders.set(folder, isHere ? folder : parent === folder ? undefined : findPackageFolder(parent));
+/** Only the requests of installed packages are cached on disk. In a project, any new file can change the result. */
+function searchCached(kind: RequestKind, request: string, parentFile: string): Found {
+  if (!parentFile.includes('node_modules')) return onHost(() => search(kind, request, parentFile));
+  const cache = cacheOf(parentFile);
+  const key = `${kind} ${request} ${dirname(parentFile)}`;
+  const cached = cache.get<string>(key);
+  if (cached !== undefined) return cached;
+  const found = onHost(() => search(kind, request, parentFile));
+  if (typeof found === 'string' && packageNameOf(found) !== undefined) {
+    const manifests = [parentFile, found].map((file) => join(packageFolderOf(file), 'package.json'));
+    cache.set(key, [found, ...manifests, ...searchedManifests(request, parentFile)].map(inputOf), found);
   }
-  return packageFolders.get(folder);
+  return found;
 }
 
-function search(kind: RequestKind, request: string, parentFile: string): string | NodeJS.ErrnoException {
+/** The places where a package would have been found, up to the one where it is installed. */
+function searchedManifests(request: string, parentFile: string): readonly string[] {
+  if (isPath(request)) return [];
+  const name = packageNameOf(`/node_modules/${request}`) ?? request;
+  const folders = createRequire(join(packageFolderOf(parentFile), '-')).resolve.paths(request) ?? [];
+  const manifests = folders.map((folder) => join(folder, name, 'package.json'));
+  return manifests.slice(0, 1 + manifests.findIndex((file) => inputOf(file)[1] !== ''));
+}
+
+function search(kind: RequestKind, request: string, parentFile: string): Found {
+  const isTyped = isTypeScript(parentFile);
+  const aliases = isTyped && !isPath(request) && !isPackageFile(parentFile) ? projectOf(parentFile)?.paths : undefined;
+  const aliased = aliases?.(request).flatMap((path) => findTypeScript(path, true) ?? [])[0];
+  if (aliased !== undefined) return aliased;
   try {
     if (kind === 'require') return createRequire(parentFile).resolve(request);
     const url = moduleResolve(request, pathToFileURL(parentFile), IMPORT_CONDITIONS);
     return url.protocol === 'node:' ? url.href : fileURLToPath(url);
   } catch (error) {
-    return findTypeScript(request, parentFile) ?? (error as NodeJS.ErrnoException);
+    // The error itself is not kept, because its stack would keep the process's heap.
+    const { message, code } = error as NodeJS.ErrnoException;
+    const found = isPath(request) ? findTypeScript(resolve(dirname(parentFile), request), isTyped) : undefined;
+    return found ?? { message, code };
   }
 }
 
-/** TypeScript lets a relative path name the compiled file, or omit the extension. */
-function findTypeScript(request: string, parentFile: string): string | undefined {
-  if (!/^(\.|\/|[A-Za-z]:)/.test(request)) return undefined;
-  const path = resolve(dirname(parentFile), request);
-  const candidates = [path.replace(/\.([cm]?)js$/, '.$1ts'), path.replace(/\.jsx?$/, '.tsx')];
-  if (isTypeScript(parentFile))
-    candidates.push(...['.ts', '.tsx', '.js', '/index.ts', '/index.js'].map((end) => path + end));
+/** TypeScript lets a path name the compiled file, or omit the extension. */
+function findTypeScript(path: string, mayOmitExtension: boolean): string | undefined {
+  const candidates = [path.replace(/\.([cm]?)js$/, '.$1ts'), path.replace(/\.jsx?$/, '.tsx'), path];
+  if (mayOmitExtension) candidates.push(...['.ts', '.tsx', '.js', '/index.ts', '/index.js'].map((end) => path + end));
   const found = candidates.find((file) => statSync(file, { throwIfNoEntry: false })?.isFile() === true);
-  return found === undefined ? undefined : realpathSync(found);
+  return found === undefined || /\.d\.[cm]?ts$/.test(found) ? undefined : realpathSync(found);
 }

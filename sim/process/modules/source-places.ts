@@ -3,8 +3,9 @@ import { SourceMap, type SourceMapPayload } from 'node:module';
 import { isAbsolute, relative } from 'node:path';
 import { cwd } from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { Edits } from './edits.js';
+import { Edits, type Edit } from './edits.js';
 import { sourceMapComment } from './line-map.js';
+import { packageNameOf } from './packages.js';
 
 /** Stands for a position in a package. Packages have no sites. */
 export const NO_SITE = -1;
@@ -14,42 +15,77 @@ const OWN_FOLDER = fileURLToPath(new URL('../../..', import.meta.url));
 const SOURCE_LENGTH_MAX = 160;
 const hostFolder = cwd();
 
+/** What is known about the positions in one of the user's own modules. */
+export interface FilePlaces {
+  /** The original line of each site, and the text of that line. */
+  readonly sites: readonly (readonly [line: number, source: string])[];
+  /** Set if the module was compiled from TypeScript. The edits shift the columns in its stack traces. */
+  readonly compiled: { readonly source: string; readonly sourceMap: string; readonly edits: Edit[] } | undefined;
+}
+
 /** These tables grow with the compiled modules, which a thread keeps for all runs. */
 const sites: { readonly place: string; readonly source: string }[] = [];
-const userFiles = new Map<string, readonly string[]>();
+const userFiles = new Map<string, FilePlaces['compiled']>();
 const sourceMaps = new Map<string, SourceMap>();
-const instrumentation = new Map<string, Edits>();
+/** The source maps of the modules that were compiled without `await`, by file. */
+export const loweringMaps = new Map<string, string>();
 
-/** Orrery's own modules count as a package even if Orrery is linked. */
-export function isPackageFile(file: string): boolean {
+/** Whether this is one of Orrery's own modules. */
+export function isOwnFile(file: string): boolean {
   return (
-    /[\\/]node_modules[\\/]/.test(file) ||
-    (file.startsWith(OWN_FOLDER) && !/[\\/](examples|bench)[\\/]|\.fixture\./.test(file.slice(OWN_FOLDER.length - 1)))
+    file.startsWith(OWN_FOLDER) &&
+    !/[\\/](examples|bench|node_modules)[\\/]|\.fixture\./.test(file.slice(OWN_FOLDER.length - 1))
   );
 }
 
-/**
- * Registers one of the user's own modules. Returns the comment that tells a debugger about its source.
- * @param compiled Set if the module was compiled from TypeScript.
- */
-export function addUserFile(file: string, text: string, compiled?: { source: string; sourceMap: string }): string {
-  userFiles.set(file, text.split('\n'));
-  if (compiled !== undefined) sourceMaps.set(file, new SourceMap(JSON.parse(compiled.sourceMap) as SourceMapPayload));
-  const lines = (compiled?.source ?? text).split('\n');
-  const originals = lines.map((line, index) => originalLine(file, index + 1, Math.max(0, line.search(/\S/)) + 1));
-  return sourceMapComment(pathToFileURL(file).href, text, originals);
+/** Orrery's own modules count as a package even if Orrery is linked. */
+export function isPackageFile(file: string): boolean {
+  return /[\\/]node_modules[\\/]/.test(file) || isOwnFile(file);
 }
 
-/** Remembers how one of the user's modules was instrumented, which shifts the columns in its stack traces. */
-export function addEdits(file: string, edits: Edits): void {
-  if (sourceMaps.has(file)) instrumentation.set(file, edits);
+/** Numbers the positions at which one of the user's modules is instrumented. */
+export class SiteCollector {
+  private readonly sites: (readonly [number, string])[] = [];
+  private readonly lines: readonly string[];
+
+  constructor(
+    private readonly file: string,
+    private readonly text: string,
+    private readonly edits: Edits,
+    private readonly sourceMap: string | undefined,
+  ) {
+    this.lines = text.split('\n');
+  }
+
+  get places(): FilePlaces {
+    const {
+      sourceMap,
+      edits: { source, edits },
+    } = this;
+    return { sites: this.sites, compiled: sourceMap === undefined ? undefined : { source, sourceMap, edits } };
+  }
+
+  /** Returns the site's number within the module. Lines and columns start at 1. */
+  add(line: number, column: number): number {
+    const original = originalLine(this.sourceMap, line, column);
+    return this.sites.push([original, (this.lines[original - 1] ?? '').trim().slice(0, SOURCE_LENGTH_MAX)]) - 1;
+  }
+
+  /** The comment that tells a debugger about the module's source. */
+  debuggerComment(): string {
+    const originals = this.edits.source
+      .split('\n')
+      .map((line, index) => originalLine(this.sourceMap, index + 1, Math.max(0, line.search(/\S/)) + 1));
+    return sourceMapComment(pathToFileURL(this.file).href, this.text, originals);
+  }
 }
 
-/** Returns a number that stands for a position in instrumented code. Lines and columns start at 1. */
-export function addSite(file: string, line: number, column: number): number {
-  const original = originalLine(file, line, column);
-  const source = (userFiles.get(file)?.[original - 1] ?? '').trim().slice(0, SOURCE_LENGTH_MAX);
-  return sites.push({ place: `${shortPath(file)}:${original}`, source }) - 1;
+/** Registers one of the user's own modules. Returns the number of its first site in this thread. */
+export function addUserFile(file: string, places: FilePlaces): number {
+  const [first, path] = [sites.length, shortPath(file)];
+  userFiles.set(file, places.compiled);
+  for (const [line, source] of places.sites) sites.push({ place: `${path}:${line}`, source });
+  return first;
 }
 
 /** Returns `file:line`. The path is relative to the working directory if the file is inside it. */
@@ -64,10 +100,28 @@ export function sourceOfSite(site: number): string {
 
 /** Corrects the lines of TypeScript files in any stack traces that the text contains. */
 export function mapStack(text: string): string {
-  if (sourceMaps.size === 0) return text;
-  return text.replace(POSITION, (position, file: string, line: string, column: string) =>
-    sourceMaps.has(file) ? `${file}:${lineOfFrame(file, Number(line), Number(column))}:1` : position,
+  return text.replace(POSITION, (position, file: string, line: string, column: string) => {
+    const compiled = userFiles.get(file);
+    if (compiled === undefined) return position;
+    const originalColumn = new Edits(compiled.source, compiled.edits).originalColumn(Number(line), Number(column));
+    return `${file}:${originalLine(compiled.sourceMap, Number(line), originalColumn)}:1`;
+  });
+}
+
+/** Corrects the position in a frame of a module that was compiled without `await`. */
+export function withAwaitsRestored(frame: string, file: string): string {
+  const sourceMap = loweringMaps.get(file);
+  if (sourceMap === undefined) return frame;
+  return frame.replace(
+    /:(\d+):(\d+)(?=\)?$)/,
+    (_position, line: string, column: string) => `:${originalLine(sourceMap, Number(line), Number(column))}:${column}`,
   );
+}
+
+/** The package of the first frame of a stack trace, if that frame comes before all of the user's own. */
+export function packageIn(stack: string): string | undefined {
+  const file = [...stack.matchAll(POSITION)].find(([, path]) => !isOwnFile(path!))?.[1];
+  return file && packageNameOf(file);
 }
 
 /** The first frame of a stack trace that is in one of the user's own modules, as `file:line`. */
@@ -83,11 +137,9 @@ export function shortPath(file: string): string {
   return path.startsWith('..') || isAbsolute(path) ? file : path || '.';
 }
 
-function lineOfFrame(file: string, line: number, column: number): number {
-  return originalLine(file, line, instrumentation.get(file)?.originalColumn(line, column) ?? column);
-}
-
-function originalLine(file: string, line: number, column: number): number {
-  const entry = sourceMaps.get(file)?.findEntry(line - 1, column - 1);
-  return entry !== undefined && 'originalLine' in entry ? entry.originalLine + 1 : line;
+function originalLine(sourceMap: string | undefined, line: number, column: number): number {
+  if (sourceMap === undefined) return line;
+  if (!sourceMaps.has(sourceMap)) sourceMaps.set(sourceMap, new SourceMap(JSON.parse(sourceMap) as SourceMapPayload));
+  const entry = sourceMaps.get(sourceMap)!.findEntry(line - 1, column - 1);
+  return 'originalLine' in entry ? entry.originalLine + 1 : line;
 }

@@ -51,7 +51,11 @@ export class ClientHandle extends SocketHandle {
     if (port !== undefined) this.connectTcp(canonical(address), port);
     else {
       const path = socketPath(this.process.cwd, address);
-      this.open(this.process.system.host.node, { sourceAddress: '', sourcePort: 0, address: path, port: 0 });
+      // No segment moves while another thread waits for this one, as it may for the probe of a lock.
+      const isMissing =
+        this.process.thread !== undefined && ![...this.network.listeners].some((each) => each.address === path);
+      if (isMissing) this.routeError = 'ENOENT';
+      else this.open(this.process.system.host.node, { sourceAddress: '', sourcePort: 0, address: path, port: 0 });
     }
     this.scheduleEvents();
     return 0;

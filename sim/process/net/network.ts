@@ -3,7 +3,7 @@ import { resetFor, type TcpSegment } from '../../network/tcp-segments.js';
 import type { CrashKind } from '../../disk/index.js';
 import type { Callback } from '../event-loop.js';
 import { PROCESS_ACTOR } from '../messages.js';
-import type { Device, OperatingSystem } from '../process.js';
+import type { Device, OperatingSystem, Process } from '../process.js';
 import { Connection, type Syn } from './connection.js';
 import { ANY_V4, ANY_V6, isV6 } from './hosts.js';
 import { systemError } from './node-internals.js';
@@ -21,6 +21,7 @@ export interface Endpoint {
 }
 
 export interface EndpointOwner {
+  readonly process: Process;
   /** Called from outside the process when a segment has arrived. It may enter the process. */
   runEvents(): void;
   /** Called when the connection has changed at a time when the process cannot be entered. */
@@ -29,6 +30,7 @@ export interface EndpointOwner {
 
 /** A Unix socket has its path as `address`, and the port 0. */
 export interface Listener {
+  readonly process: Process;
   readonly address: string;
   readonly port: number;
   readonly isV6Only: boolean;
@@ -126,6 +128,11 @@ export class Network implements Device {
   processEnded(): void {
     this.listeners.clear();
     for (const endpoint of this.endpoints.values()) this.close(endpoint);
+  }
+
+  threadEnded(thread: Process): void {
+    for (const listener of this.listeners) if (listener.process === thread) this.listeners.delete(listener);
+    for (const endpoint of this.endpoints.values()) if (endpoint.owner?.process === thread) this.close(endpoint);
   }
 
   crash(kind: CrashKind): void {

@@ -20,7 +20,7 @@ export class ServerHandle implements Listener {
   private lastAccept: Callback | undefined;
 
   constructor(
-    protected readonly process: Process,
+    readonly process: Process,
     readonly address: string,
     readonly port = 0,
     readonly isV6Only = false,

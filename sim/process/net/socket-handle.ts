@@ -65,7 +65,7 @@ export class SocketHandle implements EndpointOwner {
 
   /** @param isPipe Whether this is a Unix socket. */
   constructor(
-    protected readonly process: Process,
+    readonly process: Process,
     readonly isPipe: boolean,
   ) {
     this.network = process.system.device(Network);

@@ -148,10 +148,10 @@ for (const name of [
   Object.defineProperty(TLSSocket.prototype, name, { value: ignore, writable: true, configurable: true });
 }
 
-/** HTTP/2 is never chosen, because it cannot be simulated. */
+/** Without a handshake, neither side knows what the other offers. So HTTP/2 is chosen only if there is no other offer. */
 function chooseProtocol(offered: unknown): string | false {
-  const names = Array.isArray(offered) ? offered.map(String).filter((name) => name !== 'h2') : [];
-  return names.includes('http/1.1') ? 'http/1.1' : (names[0] ?? false);
+  const names = Array.isArray(offered) ? offered.map(String) : [];
+  return names.includes('http/1.1') ? 'http/1.1' : (names.find((name) => name !== 'h2') ?? names[0] ?? false);
 }
 
 function connect(...args: unknown[]): TLSSocket {

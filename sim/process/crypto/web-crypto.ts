@@ -1,30 +1,22 @@
-import crypto, { type webcrypto } from 'node:crypto';
+import crypto from 'node:crypto';
 import type { Process } from '../process.js';
-import { Randomness } from './randomness.js';
-import { poolPromise } from './thread-pool.js';
+import { Randomness } from '../builtins/randomness.js';
+import { poolPromise } from '../builtins/thread-pool.js';
+import { bytesOf } from './numbers.js';
+import { publicEncrypt } from './rsa-padding.js';
+import { sign } from './signatures.js';
+import {
+  hashName,
+  keyBits,
+  parametersOf,
+  type Algorithm,
+  type Data,
+  type Key,
+  type Parameters,
+} from './web-algorithms.js';
+import { exportKey, generateKey, importKey } from './web-keys.js';
 
-export const KEY_REMEDY = 'the seed cannot control it, so load a fixed key instead';
-
-type Key = webcrypto.CryptoKey;
-type Data = ArrayBuffer | ArrayBufferView;
-
-/** The parameters of all supported algorithms. */
-interface Parameters {
-  readonly name: string;
-  readonly hash?: Algorithm;
-  readonly length?: number;
-  readonly salt?: Data;
-  readonly saltLength?: number;
-  readonly info?: Data;
-  readonly iterations?: number;
-  readonly iv?: Data;
-  readonly counter?: Data;
-  readonly additionalData?: Data;
-  readonly tagLength?: number;
-}
-type Algorithm = string | Parameters;
-
-const hostSubtle = crypto.webcrypto.subtle;
+const KEY_WRAP_IV = Buffer.alloc(8, 0xa6);
 
 /** The process's `crypto` global. */
 export class WebCrypto {
@@ -59,43 +51,57 @@ function createSubtle(process: Process): object {
         if (result === undefined) process.refuse(`crypto.subtle.${name}() with ${parameters.name}`, 'use node:crypto');
         return typeof result === 'boolean' ? result : new Uint8Array(result).buffer;
       });
-  const importKey = hostSubtle.importKey.bind(hostSubtle) as (...args: unknown[]) => Promise<Key>;
   const deriveBits = method('deriveBits', derive);
+  const encrypt = method('encrypt', (algorithm, key: Key, data: Data) =>
+    algorithm.name === 'RSA-OAEP'
+      ? publicEncrypt(process, oaepKey(algorithm, key), bytesOf(data))
+      : runCipher('encrypt', algorithm, key, bytesOf(data)),
+  );
+  const decrypt = method('decrypt', (algorithm, key: Key, data: Data) =>
+    algorithm.name === 'RSA-OAEP'
+      ? crypto.privateDecrypt(oaepKey(algorithm, key), bytesOf(data))
+      : runCipher('decrypt', algorithm, key, bytesOf(data)),
+  );
   return {
-    importKey,
-    exportKey: hostSubtle.exportKey.bind(hostSubtle),
+    ...{ importKey, encrypt, decrypt, deriveBits },
+    exportKey: exportKey.bind(null, process),
+    generateKey: generateKey.bind(null, process),
     digest: method('digest', ({ name }, data: Data) =>
       crypto.createHash(hashName(name)).update(bytesOf(data)).digest(),
     ),
-    sign: method('sign', sign),
+    sign: method('sign', (algorithm, key: Key, data: Data) =>
+      algorithm.name === 'HMAC'
+        ? hmac(algorithm, key, data)
+        : sign(process, signatureHash(algorithm, key), bytesOf(data), signingKey(algorithm, key) as object),
+    ),
     verify: method('verify', verify),
-    encrypt: method('encrypt', (algorithm, key: Key, data: Data) =>
-      runCipher('encrypt', algorithm, key, bytesOf(data)),
-    ),
-    decrypt: method('decrypt', (algorithm, key: Key, data: Data) =>
-      runCipher('decrypt', algorithm, key, bytesOf(data)),
-    ),
-    deriveBits,
-    deriveKey: async (algorithm: Algorithm, key: Key, derived: Parameters, ...options: unknown[]) =>
-      importKey('raw', await deriveBits(algorithm, key, keyBits(derived)), derived, ...options),
-    generateKey(algorithm: Parameters, ...options: unknown[]): Promise<Key> {
-      const { name } = parametersOf(algorithm);
-      if (!/^(HMAC|AES-)/.test(name)) process.refuse(`crypto.subtle.generateKey() with ${name}`, KEY_REMEDY);
-      return importKey('raw', process.local(Randomness).bytes(keyBits(algorithm) >> 3), algorithm, ...options);
+    deriveKey: async (algorithm: Algorithm, key: Key, derived: Algorithm, ...options: unknown[]) =>
+      importKey('raw', await deriveBits(algorithm, key, keyBits(parametersOf(derived))), derived, ...options),
+    async wrapKey(format: string, key: Key, wrappingKey: Key, algorithm: Algorithm) {
+      const exported = await exportKey(process, format, key);
+      if (format !== 'jwk') return encrypt(algorithm, wrappingKey, exported as Data);
+      const text = JSON.stringify(exported);
+      const length = parametersOf(algorithm).name === 'AES-KW' ? 8 * Math.ceil(text.length / 8) : 0;
+      return encrypt(algorithm, wrappingKey, Buffer.from(text.padEnd(length)));
     },
-    wrapKey: () => process.refuse('crypto.subtle.wrapKey()', 'use exportKey and encrypt'),
-    unwrapKey: () => process.refuse('crypto.subtle.unwrapKey()', 'use decrypt and importKey'),
+    async unwrapKey(format: string, wrapped: Data, wrappingKey: Key, algorithm: Algorithm, ...options: unknown[]) {
+      const bytes = bytesOf((await decrypt(algorithm, wrappingKey, wrapped)) as Data);
+      return importKey(format, format === 'jwk' ? JSON.parse(bytes.toString()) : bytes, ...options);
+    },
   };
 }
 
-function sign(algorithm: Parameters, key: Key, data: Data): Buffer {
-  if (algorithm.name !== 'HMAC')
-    return crypto.sign(signatureHash(algorithm, key), bytesOf(data), signingKey(algorithm, key));
+function hmac(algorithm: Parameters, key: Key, data: Data): Buffer {
   return crypto.createHmac(signatureHash(algorithm, key)!, crypto.KeyObject.from(key)).update(bytesOf(data)).digest();
 }
 
+function oaepKey({ label }: Parameters, key: Key): { key: crypto.KeyObject; oaepHash: string; oaepLabel: Buffer } {
+  const oaepHash = hashName((key.algorithm as Parameters).hash!);
+  return { key: crypto.KeyObject.from(key), oaepHash, oaepLabel: bytesOf(label ?? '') };
+}
+
 function verify(algorithm: Parameters, key: Key, signature: Data, data: Data): boolean {
-  if (algorithm.name === 'HMAC') return sign(algorithm, key, data).equals(bytesOf(signature));
+  if (algorithm.name === 'HMAC') return hmac(algorithm, key, data).equals(bytesOf(signature));
   return crypto.verify(signatureHash(algorithm, key), bytesOf(data), signingKey(algorithm, key), bytesOf(signature));
 }
 
@@ -109,7 +115,18 @@ function signingKey({ name, saltLength }: Parameters, key: Key): crypto.SignKeyO
   return { key: crypto.KeyObject.from(key), dsaEncoding: 'ieee-p1363', ...padding };
 }
 
-function derive({ name, hash, salt, info, iterations }: Parameters, key: Key, bits: number): Buffer | undefined {
+function derive(
+  { name, hash, salt, info, iterations, public: peer }: Parameters,
+  key: Key,
+  bits: number,
+): Buffer | undefined {
+  if (peer !== undefined) {
+    const shared = crypto.diffieHellman({
+      privateKey: crypto.KeyObject.from(key),
+      publicKey: crypto.KeyObject.from(peer),
+    });
+    return bits ? shared.subarray(0, bits >> 3) : shared;
+  }
   if (name !== 'PBKDF2' && name !== 'HKDF') return undefined;
   const secret = crypto.KeyObject.from(key).export();
   if (name === 'PBKDF2') return crypto.pbkdf2Sync(secret, bytesOf(salt!), iterations!, bits >> 3, hashName(hash!));
@@ -123,12 +140,13 @@ function runCipher(
   data: Buffer,
 ): Buffer | undefined {
   const { name, iv, counter, additionalData, tagLength = 128 } = algorithm;
-  const mode = /^AES-(GCM|CBC|CTR)$/.exec(name)?.[1]?.toLowerCase();
+  const mode = /^AES-(GCM|CBC|CTR|KW)$/.exec(name)?.[1]?.toLowerCase();
   if (mode === undefined) return undefined;
   const tagBytes = mode === 'gcm' ? tagLength >> 3 : 0;
-  const cipherName = `aes-${(key.algorithm as Parameters).length}-${mode}` as crypto.CipherGCMTypes;
+  const { length } = key.algorithm as Parameters;
+  const cipherName = (mode === 'kw' ? `id-aes${length}-wrap` : `aes-${length}-${mode}`) as crypto.CipherGCMTypes;
   const options = tagBytes === 0 ? undefined : { authTagLength: tagBytes };
-  const args = [cipherName, crypto.KeyObject.from(key), bytesOf((iv ?? counter)!), options] as const;
+  const args = [cipherName, crypto.KeyObject.from(key), bytesOf(iv ?? counter ?? KEY_WRAP_IV), options] as const;
   try {
     const cipher = direction === 'encrypt' ? crypto.createCipheriv(...args) : crypto.createDecipheriv(...args);
     const end = direction === 'encrypt' ? data.length : data.length - tagBytes;
@@ -140,22 +158,4 @@ function runCipher(
   } catch {
     throw new DOMException('The operation failed for an operation-specific reason', 'OperationError');
   }
-}
-
-/** The size of a secret key. For HMAC the default is the block size of the hash. */
-function keyBits({ length, hash }: Parameters): number {
-  return length ?? (/384|512/.test(hashName(hash!)) ? 1024 : 512);
-}
-
-function parametersOf(algorithm: Algorithm): Parameters {
-  const parameters = typeof algorithm === 'string' ? { name: algorithm } : algorithm;
-  return { ...parameters, name: parameters.name.toUpperCase() };
-}
-
-function hashName(hash: Algorithm): string {
-  return parametersOf(hash).name.replace(/^SHA-/, 'SHA');
-}
-
-function bytesOf(data: Data): Buffer {
-  return ArrayBuffer.isView(data) ? Buffer.from(data.buffer, data.byteOffset, data.byteLength) : Buffer.from(data);
 }

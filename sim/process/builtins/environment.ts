@@ -1,0 +1,48 @@
+import { types } from 'node:util';
+import { Locale } from '../isolation/locale.js';
+import type { Process } from '../process.js';
+
+type Variables = Record<string, string>;
+
+const environments = new WeakSet<object>();
+
+/** Returns a `process.env`, which converts its values to strings and applies `TZ`. */
+export function createEnvironment(process: Process): Variables {
+  const changed = (name: string | symbol): true => {
+    if (name === 'TZ') process.local(Locale).apply(environment[name]);
+    return true;
+  };
+  const environment: Variables = new Proxy(
+    { ...process.params.env },
+    {
+      set: (variables, name, value) => Reflect.set(variables, name, String(value)) && changed(name),
+      deleteProperty: (variables, name) => Reflect.deleteProperty(variables, name) && changed(name),
+    },
+  );
+  environments.add(environment);
+  return environment;
+}
+
+/** Lets a function such as `structuredClone` accept `process.env`. V8 cannot clone it, because it is a proxy here. */
+export function acceptingEnvironment<Rest extends unknown[], Result>(
+  clone: (value: unknown, ...rest: Rest) => Result,
+): typeof clone {
+  return (value, ...rest) => {
+    try {
+      return clone(value, ...rest);
+    } catch {
+      return clone(withoutProxies(value, new Map()), ...rest);
+    }
+  };
+}
+
+function withoutProxies(value: unknown, copies: Map<unknown, unknown>): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (copies.has(value)) return copies.get(value);
+  const isPlain = Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]';
+  if (!isPlain || (types.isProxy(value) && !environments.has(value))) return value;
+  const copy = (Array.isArray(value) ? [] : {}) as Record<string, unknown>;
+  copies.set(value, copy);
+  for (const [key, field] of Object.entries(value)) copy[key] = withoutProxies(field, copies);
+  return copy;
+}

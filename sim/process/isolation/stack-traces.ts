@@ -1,0 +1,71 @@
+// A stack trace can reach the network, as in Express's error page. So it must be the same in every folder and for
+// every command.
+import { dirname, relative, resolve, sep } from 'node:path';
+import { realFile } from '../fs/real-files.js';
+import { packageFolderOf } from '../modules/packages.js';
+import { isOwnFile, mapStack, withAwaitsRestored } from '../modules/source-places.js';
+import type { Process } from '../process.js';
+
+const RELATIVE_FILE = /(?<=\(|at |at async )\.\.?\/[^()\n]*?(?=:\d+:\d+)/g;
+const ENTRY_FILE = /[\\/]simulated-process\.[jt]s$/;
+
+/** Formats the stack traces of one process, with paths that are relative to its project. */
+export class StackTraces {
+  private readonly project: string;
+  private readonly realPaths = new Map<string, string>();
+
+  constructor(private readonly process: Process) {
+    const folder = packageFolderOf(process.mainFile);
+    this.project = realFile(folder)?.path ?? folder;
+  }
+
+  /** The process's `Error.prepareStackTrace`. It omits the simulator's frames. */
+  readonly format = (error: Error, frames: readonly NodeJS.CallSite[]): string => {
+    const { project } = this;
+    let text = project === dirname(project) ? titleOf(error) : titleOf(error).replaceAll(project + sep, './');
+    for (const frame of frames) {
+      const file =
+        frame.getFileName() ?? /\(((?:\/|[A-Z]:\\)[^()]*):\d+:\d+\)/.exec(frame.getEvalOrigin() ?? '')?.[1] ?? '';
+      // The frames of the simulator have URLs, because Node loaded its modules.
+      const isSimulator = file.startsWith('file:') || (isOwnFile(file) && file.includes(`${sep}sim${sep}`));
+      if (isSimulator && ENTRY_FILE.test(file) && frame.getFunctionName() === 'call') break;
+      if (!isSimulator) text += `\n    at ${this.describe(frame, file).replace(file, () => this.shorten(file))}`;
+    }
+    return text;
+  };
+
+  /** The stack of the caller, for a report. */
+  current(): string {
+    const { stackTraceLimit, prepareStackTrace } = Error;
+    [Error.stackTraceLimit, Error.prepareStackTrace] = [200, this.format];
+    const stack = String(new Error().stack);
+    [Error.stackTraceLimit, Error.prepareStackTrace] = [stackTraceLimit, prepareStackTrace];
+    return this.forReport(stack);
+  }
+
+  /** Gives the stack traces in a text their real paths and original lines, for a report. */
+  forReport(text: string): string {
+    return mapStack(text.replace(RELATIVE_FILE, (path) => this.realPaths.get(path) ?? resolve(this.project, path)));
+  }
+
+  private describe(frame: { toString(): string }, file: string): string {
+    return this.process.thread?.hasOwnPromiseQueue === true ? withAwaitsRestored(String(frame), file) : String(frame);
+  }
+
+  private shorten(file: string): string {
+    if (!/^(\/|[A-Za-z]:)/.test(file)) return file;
+    // Where a package is installed depends on the package manager.
+    const inPackage = file.lastIndexOf(`${sep}node_modules${sep}`);
+    const path = (inPackage === -1 ? relative(this.project, file) : file.slice(inPackage + 1)).replaceAll(sep, '/');
+    const short = path.startsWith('../') ? path : `./${path}`;
+    this.realPaths.set(short, file);
+    return short;
+  }
+}
+
+/** Node puts the code of its own errors after their name. */
+function titleOf(error: Error & { code?: unknown }): string {
+  const symbols = [error, (Object.getPrototypeOf(error) as object | null) ?? {}].flatMap(Object.getOwnPropertySymbols);
+  const isFromNode = symbols.some(({ description }) => description === 'kIsNodeError');
+  return isFromNode ? `${error.name} [${String(error.code)}]: ${error.message}` : Error.prototype.toString.call(error);
+}

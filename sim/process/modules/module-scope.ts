@@ -1,0 +1,32 @@
+import type { SharedObjects } from '../isolation/shared-objects.js';
+import type { EsModule } from './es-module.js';
+import { SCOPE } from './instrument.js';
+
+type Import = ((specifier: unknown) => Promise<object>) & { meta?: object };
+
+/** What the instrumented code of one module calls, apart from the tracer. */
+export class ModuleScope {
+  readonly import: Import;
+
+  constructor(
+    load: Import,
+    readonly shared: SharedObjects,
+    readonly module: EsModule | undefined,
+  ) {
+    this.import = load;
+  }
+
+  /** Serves `new Function('name', 'return import(name)')`, with which packages hide an import from compilers. */
+  get Function(): (...parts: string[]) => unknown {
+    const build = (parts: string[]): unknown =>
+      Function(SCOPE, `return ${this.redirectImports(String(Function(...parts)))}`)(this);
+    return function (...parts) {
+      return build(parts);
+    };
+  }
+
+  /** Makes source text that is evaluated in the module's scope use the simulated loader. */
+  redirectImports(source: string): string {
+    return source.replaceAll(/(?<![.\w$])import(?=\s*\()/g, `${SCOPE}.import`);
+  }
+}

@@ -1,0 +1,36 @@
+// Finds the package that a file belongs to. Results are kept for the life of the thread.
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+const packageFolders = new Map<string, string | undefined>();
+const packageTypes = new Map<string, string | undefined>();
+
+/** The closest folder with a package.json, or else the file's own folder. */
+export function packageFolderOf(file: string): string {
+  return findPackageFolder(dirname(file)) ?? dirname(file);
+}
+
+/** The name under which the package that contains a file is installed. */
+export function packageNameOf(file: string): string | undefined {
+  return /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file.replaceAll('\\', '/'))?.[1];
+}
+
+/** Whether the closest package.json has `"type": "module"`. */
+export function isInModulePackage(file: string): boolean {
+  const folder = findPackageFolder(dirname(file));
+  if (folder === undefined) return false;
+  if (!packageTypes.has(folder)) {
+    const manifest = readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '');
+    packageTypes.set(folder, (JSON.parse(manifest) as { type?: string }).type);
+  }
+  return packageTypes.get(folder) === 'module';
+}
+
+function findPackageFolder(folder: string): string | undefined {
+  if (!packageFolders.has(folder)) {
+    const parent = dirname(folder);
+    const isHere = existsSync(join(folder, 'package.json'));
+    packageFolders.set(folder, isHere ? folder : parent === folder ? undefined : findPackageFolder(parent));
+  }
+  return packageFolders.get(folder);
+}
