@@ -12,6 +12,7 @@ import type { Scenario } from '../../sim/index.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
 import { compareOnlyNewReplicas, mixing } from './mixing.js';
 import { upgrading } from './upgrading.js';
+import type { PlainObject } from '../../runtime/schema/data.js';
 
 const clone = process.env['OTHER_BUILD'];
 if (clone === undefined)
@@ -58,12 +59,22 @@ function withOneDown(scenario: Scenario): Scenario {
   return { ...scenario, faults: { ...(scenario.faults === 'none' ? {} : scenario.faults), maxDown: 1 } };
 }
 
+/** Gives this build's members so little capacity that they compact the history while older members still follow. */
+function withShortHistory(scenario: Scenario): Scenario {
+  const member: Scenario['programs'][string] = (node, params) => {
+    const { options } = params as { readonly options: { readonly coordinator: PlainObject | null } };
+    const coordinator = { ...options.coordinator, maxStateBytes: 1_000_000 };
+    return scenario.programs['member']!(node, { ...(params as PlainObject), options: { ...options, coordinator } });
+  };
+  return { ...scenario, programs: { ...scenario.programs, member } };
+}
+
 export const raft = await mixWithOtherBuild('raft');
 export const lease = await mixWithOtherBuild('lease');
 const replicated = await mixWithOtherBuild('lease-replicated');
 export const leaseReplicated = otherVersion === 1 ? compareOnlyNewReplicas(replicated) : replicated;
 export const gossip = await mixWithOtherBuild('gossip');
-export const schedulerRaft = await upgradeOf('scheduler-raft');
+export const schedulerRaft = await upgradeOf('scheduler-raft', withShortHistory);
 export const schedulerLease = await upgradeOf('scheduler-lease', withOneDown);
 export const schedulerGossip = await upgradeOf('scheduler-gossip');
 export const featuresRaft = await upgradeOf('scheduler-raft', featuresOn);

@@ -55,7 +55,7 @@ test('finished tasks, results, workflows and journals make room, and the archive
   const scheduler = await smallStore();
   const echo = scheduler.handle('echo', (input: unknown) => input);
   const render = scheduler.handle('render', (n: number) => page(n));
-  const flow = scheduler.workflow<{ n: number }>('flow').step('only', {}, ({ n }) => n);
+  const flow = scheduler.workflow<{ n: number }>('flow').step('only', [], ({ n }) => n);
   const steps = scheduler.durable('steps', async (n: number, run) => (await run.step('fetch', () => page(n))).n);
   await scheduler.start();
   const kinds = [
