@@ -67,9 +67,10 @@ async function produce(): Promise<void> {
     );
   };
   const jobs: Promise<unknown>[] = [];
-  while (!stopping.signal.aborted) {
+  // The schedule is fixed, so that a busy machine does not lower the offered rate.
+  for (const sinceMs = performance.now(); !stopping.signal.aborted;) {
     jobs.push(follow(`${name}-${jobs.length}`));
-    await wait(1000 / runsPerSecond);
+    await wait(Math.max(0, sinceMs + (1000 * jobs.length) / runsPerSecond - performance.now()));
   }
   await Promise.all(jobs);
   await report({ type: 'producer-finished' });

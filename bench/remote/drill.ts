@@ -15,7 +15,7 @@ const SESSIONS = 200;
 const PAUSE_MS = 2_000;
 
 const { values } = parseArgs({
-  options: { 'runs-per-second': { type: 'string', default: '48' }, 'lease-ms': { type: 'string', default: '15000' } },
+  options: { 'runs-per-second': { type: 'string', default: '160' }, 'lease-ms': { type: 'string', default: '15000' } },
 });
 const [runsPerSecond = 0] = wholeNumbers('runs-per-second', values['runs-per-second'], 8, 4_000);
 const [leaseMs = 0] = wholeNumbers('lease-ms', values['lease-ms'], 1_000, 60_000);
@@ -86,6 +86,8 @@ await ServedCluster.run(async (cluster) => {
   await untilTrue('all sessions are open', () => counts.sessions >= SESSIONS);
   const producers = PRODUCERS.map((name) => startClient(cluster, name));
   await untilTrue('the load has started', () => jobs.size >= 2 * runsPerSecond);
+  const countEnded = (): number => jobsThat(({ hasEnded }) => hasEnded).length;
+  const [sinceMs, endedBefore] = [performance.now(), countEnded()];
 
   // No worker dies in this phase, so a second start of a run means that a member's death has cost an attempt.
   await killMember(cluster, 'leader');
@@ -100,6 +102,9 @@ await ServedCluster.run(async (cluster) => {
 
   await killWorkers(cluster, WORKERS[0]!);
   await Promise.all([killMember(cluster, 'leader'), killWorkers(cluster, WORKERS[1]!)]);
+  const achieved = Math.floor((1000 * (countEnded() - endedBefore)) / (performance.now() - sinceMs));
+  console.log(`${achieved} runs a second ended during the kills, of ${runsPerSecond} offered`);
+  if (achieved < runsPerSecond / 2) cluster.problems.push('less than half of the offered rate was achieved');
   for (const send of producers) send('stop');
   await untilTrue('every accepted run has ended', () => counts.finishedProducers === PRODUCERS.length);
   expectNone(cluster, 'were accepted but had no effect', ({ isAccepted, effects }) => isAccepted && effects === 0);

@@ -4,7 +4,7 @@ import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/r
 import { actor, type Actor } from '../../runtime/actor/actor.js';
 import { assert } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { askForTime } from '../clock/cluster-time-user.js';
+import { askForTime, clusterMs } from '../clock/cluster-time-user.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
 import { observed } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
@@ -14,7 +14,8 @@ import { followVersion, isAssigning, VERSION_MIRROR } from '../upgrade/cluster-v
 import { assignmentSettled, dispatch, forgetShown } from './assign/dispatch.js';
 import { pausesChanged } from './assign/gates.js';
 import { reclaimSettled, SHORT_LEASES_MIRROR } from './assign/reclaim.js';
-import { MIRRORS } from './base-state.js';
+import { hasDueWork } from './assign/fair-order.js';
+import { isReady, MIRRORS } from './base-state.js';
 import { outcomeRead, readOutcomes } from './breakers/outcomes.js';
 import { breakersRead, breakersStored, storeBreakers } from './breakers/stored-breakers.js';
 import { countShown } from './limits/limits.js';
@@ -91,7 +92,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'slot-unused': asLeader((context, state, { executionId }) => reservation.returnSlot(context, state, executionId)),
       'work-ended': asLeader((context, state, message) => {
         reservation.workEnded(context, state, message);
-        fillSlots(context, state);
+        fillSlotsSoon(context, state);
       }),
       'answer-slot-questions': asLeader(reservation.serveRequests),
       'write-leader-record': asLeader(writeLeaderRecord),
@@ -107,7 +108,7 @@ export const dispatcher: Actor<DispatcherState, DispatcherMessage, SchedulerOpti
       'watch-events'(context, state, message) {
         if (!isQueueWatch(state, message.watchId)) return store['watch-events'](context, state, message);
         queues.queuesChanged(context, state, message.events);
-        fillSlots(context, state);
+        fillSlotsSoon(context, state);
         checkSoon(context, state);
       },
       'watch-ended'(context, state, message) {
@@ -186,6 +187,14 @@ function fillSlots(context: DispatcherContext, state: LeaderState): void {
   reservation.serveRequests(context, state);
 }
 
+/** A round visits every worker. There can be thousands of remote workers, so the events of one turn share a round. */
+function fillSlotsSoon(context: DispatcherContext, state: LeaderState): void {
+  if (!state.leadership.roster.hasRemoteWorkers) return fillSlots(context, state);
+  // Until that round, a new submission must not take a slot ahead of the waiting runs.
+  state.leadership.assignments.isBehind ||= isReady(state) && hasDueWork(state, clusterMs(context, state));
+  context.setTimer('fill', 0, { type: 'dispatch-now' });
+}
+
 function onStore(context: DispatcherContext, state: DispatcherState, event: StoreEvent<Continuation>): void {
   if (isLeader(state)) {
     if (event.kind === 'settled') onSettled(context, state, event.settled);
@@ -209,7 +218,7 @@ function onChanged(context: DispatcherContext, state: LeaderState, mirror: strin
     releaseGates(leadership, reservation.workChanged(state, changes, context.nowMs()));
   }
   forgetShown(context, state);
-  fillSlots(context, state);
+  fillSlotsSoon(context, state);
 }
 
 function onSettled(context: DispatcherContext, state: LeaderState, settled: Settled<Continuation>): void {

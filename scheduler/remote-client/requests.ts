@@ -1,7 +1,10 @@
 import { jsonLength } from '../model/values/value-types.js';
 import { SESSION_LIMITS } from './limits.js';
 import type { RemoteProgress, RemoteResult, SessionHandle, WorkerRequest } from './protocol.js';
+import { keepAbandoned, timeoutMsOf } from './slow-cluster.js';
 import type { RemoteWorker, RemoteWorkerPort } from './state.js';
+
+export { timeoutMsOf };
 
 /** A report waits for the store. A few in flight keep slots from waiting for the previous report. */
 const REPORTS_IN_FLIGHT = 8;
@@ -18,11 +21,6 @@ export function sendDueRequests(port: RemoteWorkerPort, worker: RemoteWorker, no
   if (worker.confirmedMs === -Infinity || countPending(worker, 'poll') > 0) return;
   const { waitMs } = SESSION_LIMITS;
   send(port, worker, { type: 'poll', ...handle, cursor, waitMs }, waitMs + leaseMs);
-}
-
-/** A heartbeat is sent after a third of the lease. This timeout leaves time to try two more members. */
-export function timeoutMsOf({ leaseMs }: RemoteWorker): number {
-  return leaseMs / 5;
 }
 
 function connect(port: RemoteWorkerPort, worker: RemoteWorker): void {
@@ -86,6 +84,7 @@ export function send(
 /** Ignores the responses to all requests in flight. They belong to an epoch that the next `resume` ends. */
 export function disconnect(port: RemoteWorkerPort, worker: RemoteWorker, reconnectInMs: number): void {
   for (const requestId of worker.pending.keys()) port.abandon(requestId);
+  keepAbandoned(worker, port.nowMs());
   worker.pending.clear();
   worker.handle = null;
   worker.nextMs = port.nowMs() + reconnectInMs;

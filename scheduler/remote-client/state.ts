@@ -32,7 +32,7 @@ export interface RemoteWorkerPort {
   random(): number;
   /** Sends a request to the address with this index. Pass the response, or a refusal, to `receiveResponse`. */
   send(requestId: number, address: number, request: WorkerRequest): void;
-  /** The response to this request is no longer wanted. */
+  /** The worker has stopped waiting for this request. A response that arrives within a lease is still useful. */
   abandon(requestId: number): void;
   /** Calls `wakeWorker` after the delay. Replaces the previous timer. 0 means after the current event loop turn. */
   setTimer(delayMs: number): void;
@@ -111,6 +111,10 @@ export interface RemoteWorker {
   /** Limits the results or calls in a request. It is 1 while the worker looks for one that the member refuses. */
   resultsMax: number;
   readonly pending: Map<number, PendingRequest>;
+  /** The requests for the lease that the worker has stopped waiting for. See `slow-cluster.ts`. */
+  readonly abandoned: Map<number, { readonly session: string; readonly sentMs: number }>;
+  /** How long such requests have recently taken. */
+  latencyMs: number;
   /** The last request id or work id. */
   lastId: number;
   /** When the timer fires. */
@@ -139,6 +143,8 @@ export function newRemoteWorker(options: RemoteWorkerOptions, random: number): R
     unsentCalls: new Set(),
     resultsMax: SESSION_LIMITS.batchItems,
     pending: new Map(),
+    abandoned: new Map(),
+    latencyMs: 0,
     lastId: 0,
     timerMs: Infinity,
     phase: 'working',

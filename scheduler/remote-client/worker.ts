@@ -4,6 +4,7 @@ import { storedValue, type ValueTypes } from '../model/values/value-types.js';
 import type { WorkerResponse, WorkerSettings } from './protocol.js';
 import { canReport, disconnect, send, sendDueRequests, sendReport, timeoutMsOf } from './requests.js';
 import { handleResponse, loseLease, requestFailed } from './responses.js';
+import { noteResponse } from './slow-cluster.js';
 import type { RemoteWorker, RemoteWorkerPort } from './state.js';
 import { handleUndelivered, type Undelivered } from './undelivered.js';
 import type { JournalCall } from '../model/durable/protocol.js';
@@ -38,6 +39,7 @@ export function receiveResponse(
 ): void {
   // The process may have been paused, so that this response is handled before an overdue timer.
   checkLease(port, worker);
+  if (response.type !== 'undelivered') noteResponse(worker, requestId, response, port.nowMs());
   const request = worker.pending.get(requestId);
   worker.pending.delete(requestId);
   if (request?.type === 'close') return endClosing(port, worker);

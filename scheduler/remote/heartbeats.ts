@@ -1,5 +1,7 @@
 import { askCoordinator } from '../../protocols/recipes/client/client.js';
 import type { ReplyTo } from '../../runtime/actor/context.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
+import { endedMessage } from './connect.js';
 import {
   askTag,
   findSession,
@@ -15,34 +17,63 @@ import {
 /** A heartbeat waits at most this fraction of its lease, so that the renewals of many sessions share a disk write. */
 const WAIT_FRACTION = 60;
 const WAIT_MS_MAX = 250;
+/**
+ * A renewal is repeated at the first fraction of its lease, and refused after the second. A refusal makes the worker
+ * resume. If all workers did so during an election, they would overload the new leader.
+ */
+const REPEAT_FRACTION = 20;
+const GIVE_UP_FRACTION = 2;
 
 /** This is the only way in which a session's lease is renewed, so the lease ends when the worker does. */
 export function heartbeat(context: SessionsContext, state: SessionsState, session: Session, replyTo: ReplyTo): void {
+  const { leaseId, record } = session;
   const earlier = state.heartbeats.get(session.session);
-  state.heartbeats.set(session.session, { ...refOf(session), replyTo });
-  if (earlier !== undefined) renewLease(context, state, earlier);
-  const waitMs = Math.min(WAIT_MS_MAX, Math.floor(session.record.leaseMs / WAIT_FRACTION));
-  const renewMs = context.nowMs() + waitMs;
-  if (renewMs >= state.renewMs) return;
-  state.renewMs = renewMs;
-  context.setTimer('renew', waitMs, { type: 'renew-leases' });
+  if (earlier !== undefined) renewLease(context, earlier);
+  const received = { ...refOf(session), replyTo, leaseId, leaseMs: record.leaseMs, sinceMs: context.nowMs() };
+  state.heartbeats.set(session.session, { ...received, dueMs: 0 });
+  renewAt(context, state, received.sinceMs + Math.min(WAIT_MS_MAX, Math.floor(record.leaseMs / WAIT_FRACTION)));
 }
 
 export function renewLeases(context: SessionsContext, state: SessionsState): void {
-  for (const waiting of state.heartbeats.values()) renewLease(context, state, waiting);
-  state.heartbeats.clear();
+  const nowMs = context.nowMs();
   state.renewMs = Infinity;
+  for (const [session, waiting] of state.heartbeats) {
+    const { replyTo, leaseMs, sinceMs, dueMs } = waiting;
+    if (dueMs > 0 && nowMs - sinceMs >= leaseMs / GIVE_UP_FRACTION) {
+      state.heartbeats.delete(session);
+      refuse(context, replyTo, 'unavailable', `${context.node} could not renew the lease in the cluster's store`);
+      continue;
+    }
+    if (dueMs <= nowMs) {
+      renewLease(context, waiting);
+      state.heartbeats.set(session, { ...waiting, dueMs: nowMs + leaseMs / REPEAT_FRACTION });
+    }
+    renewAt(context, state, state.heartbeats.get(session)!.dueMs);
+  }
 }
 
-function renewLease(context: SessionsContext, state: SessionsState, heartbeat: Heartbeat): void {
-  const session = findSession(state, heartbeat);
-  if (session === undefined) return refuse(context, heartbeat.replyTo, 'moved', 'the session was resumed or has ended');
-  const timeoutMs = Math.max(state.options.store.askTimeoutMs, session.record.leaseMs / 5);
-  const tag = askTag.make({ for: 'heartbeat', heartbeat });
-  askCoordinator(context, { type: 'lease-keep-alive', leaseId: session.leaseId }, timeoutMs, tag);
+function renewAt(context: SessionsContext, state: SessionsState, atMs: number): void {
+  if (atMs >= state.renewMs) return;
+  state.renewMs = atMs;
+  context.setTimer('renew', Math.max(1, Math.ceil(atMs - context.nowMs())), { type: 'renew-leases' });
 }
 
-export function leaseRenewed(context: SessionsContext, state: SessionsState, heartbeat: Heartbeat): void {
+/** An earlier request stays pending. It may be slow and not lost, and the first response counts. */
+function renewLease(context: SessionsContext, heartbeat: Heartbeat): void {
+  const { leaseId, leaseMs } = heartbeat;
+  askCoordinator(context, { type: 'lease-keep-alive', leaseId }, leaseMs, askTag.make({ for: 'heartbeat', heartbeat }));
+}
+
+/** Call when the store has renewed the lease, or has reported that the lease has ended. */
+export function renewalSettled(
+  context: SessionsContext,
+  state: SessionsState,
+  heartbeat: Heartbeat,
+  isRenewed: boolean,
+): void {
+  const { session, replyTo } = heartbeat;
+  if (plainEqual(state.heartbeats.get(session)?.replyTo ?? null, replyTo)) state.heartbeats.delete(session);
   const poll = findSession(state, heartbeat)?.outbox.poll ?? null;
-  respond(context, heartbeat.replyTo, { type: 'renewed', isPolling: poll !== null });
+  if (isRenewed) respond(context, replyTo, { type: 'renewed', isPolling: poll !== null });
+  else refuse(context, replyTo, 'ended', endedMessage(session));
 }

@@ -22,8 +22,8 @@ import { WORK_MIRROR, type RunnerContext, type RunnerState } from '../worker/ass
 import { advance } from './advance.js';
 import { announcementSettled } from './announcement.js';
 import { answerPoll, markAbsent } from './commands.js';
-import { endedMessage, leaseGranted, sessionRead, sessionWritten, storeFailed } from './connect.js';
-import { leaseRenewed, renewLeases } from './heartbeats.js';
+import { leaseGranted, sessionRead, sessionWritten, storeFailed } from './connect.js';
+import { renewalSettled, renewLeases } from './heartbeats.js';
 import { progressRead } from './inherit.js';
 import { dropIfReplaced, dropReplacedSessions, release } from './lifecycle.js';
 import { keepOwners, pollAbandoned, routeRequest } from './routing.js';
@@ -105,7 +105,7 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
     },
     'lease-kept'(context, state) {
       const tag = askTag.read(context.answerTag);
-      if (tag?.for === 'heartbeat') leaseRenewed(context, state, tag.heartbeat);
+      if (tag?.for === 'heartbeat') renewalSettled(context, state, tag.heartbeat, true);
     },
     'lease-revoked': () => undefined,
 
@@ -175,9 +175,7 @@ function askFailed(
   if (tag.for === 'grant') return storeFailed(context, state, tag.connecting);
   if (tag.for === 'forward')
     return refuse(context, tag.replyTo, 'unavailable', `${tag.member} did not respond to ${context.node}`);
-  const { replyTo, session } = tag.heartbeat;
-  if (error === 'lease-not-found') refuse(context, replyTo, 'ended', endedMessage(session));
-  else refuse(context, replyTo, 'unavailable', `${context.node} could not renew the lease in the cluster's store`);
+  if (error === 'lease-not-found') renewalSettled(context, state, tag.heartbeat, false);
 }
 
 function onStore(context: SessionsContext, state: SessionsState, event: StoreEvent<SessionsContinuation>): void {

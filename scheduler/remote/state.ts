@@ -85,7 +85,14 @@ export type AskTag =
   | { readonly for: 'forward'; readonly replyTo: ReplyTo; readonly member: string };
 export const askTag = tagOf<AskTag>('for');
 
-export type Heartbeat = SessionRef & { readonly replyTo: ReplyTo };
+/** Times are monotonic. `dueMs` is when to ask the store again, or 0 if it has not been asked. */
+export type Heartbeat = SessionRef & {
+  readonly replyTo: ReplyTo;
+  readonly leaseId: string;
+  readonly leaseMs: number;
+  readonly sinceMs: number;
+  readonly dueMs: number;
+};
 
 /** The part of a worker's announcement that changes within an epoch. */
 export type Capacity = { readonly slots: number; readonly prefetch: number };
@@ -149,13 +156,15 @@ export interface SessionsState extends KnowsTime {
   readonly inheriting: Set<string>;
   /** The number of `open` and `resume` requests that wait for the store. */
   connecting: number;
-  /** The heartbeats whose leases will be renewed together, by session id. */
+  /** The heartbeats that have no response yet, by session id. */
   readonly heartbeats: Map<string, Heartbeat>;
-  /** When those leases will be renewed (monotonic). */
+  /** When their leases will next be renewed, together (monotonic). */
   renewMs: number;
 }
 
-export function newSessionsState(options: SchedulerOptions): SessionsState {
+export function newSessionsState(given: SchedulerOptions): SessionsState {
+  // A timeout discards a slow response and repeats the request. With hundreds of sessions, that prolongs an overload.
+  const options = { ...given, store: { ...given.store, askTimeoutMs: 2 * given.store.askTimeoutMs } };
   const store = newStoreClient<SessionsContinuation>(options.store);
   return {
     options,

@@ -64,3 +64,26 @@ describe.each(BACKENDS)('%s', (_backend, settings) => {
     expect(results).toEqual(Array(300).fill(value));
   });
 });
+
+it('a read from before a run existed does not answer a later caller', async () => {
+  const { scheduler } = testScheduler();
+  await scheduler.start();
+  const { ask } = SchedulerClient.prototype;
+  let release: (() => void) | undefined;
+  const delayed = vi.spyOn(SchedulerClient.prototype, 'ask').mockImplementationOnce(async function (
+    this: SchedulerClient,
+    request,
+  ) {
+    const reply = await ask.call(this, request);
+    return new Promise((resolve) => (release = () => resolve(reply)));
+  });
+  onTestFinished(() => delayed.mockRestore());
+  const early = scheduler.run('late~k').result().catch(String);
+  await vi.waitUntil(() => release, POLL);
+  const run = await scheduler.task('late').submit(null, { key: 'k' });
+  const late = run.result().catch(String);
+  release!();
+  expect(await early).toContain(`there is no run ${run.id}`);
+  await run.cancel();
+  expect(await late).toContain('was cancelled');
+});

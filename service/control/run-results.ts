@@ -104,11 +104,14 @@ export class RunResults {
     else if (run.entry !== undefined) this.#finished(executionId, run.entry);
   }
 
-  unlisten(executionId: string, listener: ResultListener): void {
+  /** Returns false if the listener was not waiting. */
+  unlisten(executionId: string, listener: ResultListener): boolean {
     const listeners = this.#listeners.get(executionId);
-    if (listeners?.delete(listener) !== true || listeners.size > 0) return;
+    if (listeners?.delete(listener) !== true) return false;
+    if (listeners.size > 0) return true;
     this.#listeners.delete(executionId);
     this.#unread.delete(executionId);
+    return true;
   }
 
   /** Replaces a watch that may have missed a change, and reads all awaited runs again. */
@@ -137,16 +140,17 @@ export class RunResults {
     else this.#notify(executionId, run);
   }
 
-  #notify(executionId: string, run: Execution | null): void {
-    const listeners = this.#listeners.get(executionId);
-    if (listeners === undefined) return;
-    this.#listeners.delete(executionId);
-    this.#unread.delete(executionId);
-    for (const listener of listeners) listener.ended(run, listeners.size > 1);
+  #notify(executionId: string, run: Execution | null, listeners = this.#listenersOf(executionId)): void {
+    for (const listener of listeners)
+      if (this.unlisten(executionId, listener)) listener.ended(run, listeners.length > 1);
+  }
+
+  #listenersOf(executionId: string): readonly ResultListener[] {
+    return [...(this.#listeners.get(executionId) ?? [])];
   }
 
   #fail(executionId: string, error: string, isFinal = false): void {
-    for (const listener of this.#listeners.get(executionId) ?? []) listener.failed(error, isFinal);
+    for (const listener of this.#listenersOf(executionId)) listener.failed(error, isFinal);
   }
 
   #queueRead(executionId: string): void {
@@ -167,12 +171,14 @@ export class RunResults {
   async #read(executionId: string): Promise<void> {
     // The end of the run, or of the watch, removes this entry. So a late response cannot mark a finished run as open.
     const known = this.#remember(executionId, { wasOpen: false, entry: undefined });
+    // For a caller that comes later, the response may be out of date. That caller has its own read.
+    const listeners = this.#listenersOf(executionId);
     this.#reads++;
     const reply = await this.#client.ask({ type: 'show', executionId });
     this.#reads--;
     const run = reply.ok && reply.result.type === 'shown' ? reply.result.execution : undefined;
     if (run === undefined) this.#readFailed(executionId, reply.ok ? `cannot read ${executionId}` : reply.error);
-    else if (run === null || isTerminal(run.state)) this.#notify(executionId, run);
+    else if (run === null || isTerminal(run.state)) this.#notify(executionId, run, listeners);
     else known.wasOpen = true;
     this.#proceed();
   }

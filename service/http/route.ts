@@ -34,7 +34,7 @@ export type RouteRequest = {
   /** The client's address and port. */
   readonly peer: string;
   /** Emits `close` when the response has been sent, or the client has disconnected. Absent for gRPC. */
-  readonly exchange?: EventEmitter;
+  readonly exchange?: EventEmitter & { readonly destroyed: boolean };
 };
 
 /** A route's access class. `health` routes are public. `read` and `change` routes need authorization; see `access/`. */

@@ -29,6 +29,7 @@ import type { LeaderState } from '../state.js';
 import { isLive, probeWorkers } from '../workers/liveness.js';
 import {
   candidatesFor,
+  matches,
   matchingWorkers,
   releaseAwaiting,
   releaseGates,
@@ -86,6 +87,9 @@ export function dispatch(context: DispatcherContext, state: LeaderState): void {
 
 function workerFilter(roster: Roster, task: TaskDefinition, queue: string): (worker: FreeWorker) => boolean {
   if (isQueueOfClass(queue)) {
+    // Listing all candidates for each run would be slow with many workers.
+    if (task.route?.shard === undefined && roster.workers.some((worker) => matches(worker, task)))
+      return (worker) => matches(worker, task);
     const candidates = candidatesFor(roster, task);
     return ({ name }) => candidates.includes(name);
   }

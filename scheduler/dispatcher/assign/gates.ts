@@ -14,7 +14,7 @@ import type { DispatcherContext } from '../messages.js';
 import { releaseQueues, type Queues } from '../queues/heads.js';
 import { firstRun } from '../queues/queues.js';
 import type { LeaderState } from '../state.js';
-import { awaitWorkers, candidatesFor, noteMissingHandler, type FreeWorker } from '../workers/roster.js';
+import { awaitWorkers, candidatesFor, matches, noteMissingHandler, type FreeWorker } from '../workers/roster.js';
 import { hasSlot } from '../workers/slots.js';
 
 /**
@@ -80,6 +80,8 @@ function findWorkerGate(
   workers: readonly FreeWorker[],
   nowMs: number,
 ): string | undefined {
+  if (task.route?.shard === undefined && workers.some((worker) => hasSlot(worker) && matches(worker, task)))
+    return undefined;
   const candidates = candidatesFor(roster, task);
   const [first] = candidates;
   if (first === undefined) noteMissingHandler(roster, task, nowMs);

@@ -46,6 +46,7 @@ export interface Roster {
   workers: readonly KnownWorker[];
   /** The actors to probe, by address. Each has the session from its newest registration. */
   probed: ReadonlyMap<string, Probed>;
+  hasRemoteWorkers: boolean;
   /** Incremented when a worker joins, leaves, or changes its labels, queues or task types. */
   generation: number;
   /** How many runs are assigned to each worker, according to the watch cache. */
@@ -66,6 +67,7 @@ export function newRoster(): Roster {
   return {
     workers: [],
     probed: new Map(),
+    hasRemoteWorkers: false,
     generation: 0,
     held: new Map(),
     awaited: new Map(),
@@ -97,6 +99,7 @@ export function updateRoster({ store, leadership: { roster, queues } }: LeaderWi
       ? []
       : [worker];
   });
+  roster.hasRemoteWorkers = roster.workers.some(({ name }) => isRemoteWorker(name));
   const newest = new Map<string, KnownWorker>();
   for (const worker of roster.workers) {
     const { address } = worker.probed;
@@ -136,11 +139,13 @@ export function acceptsUnrouted({ unroutedTypes }: KnownWorker, type: string): b
   return unroutedTypes === null || unroutedTypes.has(type);
 }
 
-/** The names of the matching workers, ignoring shards. Excludes workers that have not published what they accept. */
+/** Whether a worker may run a task, ignoring shards. False if the worker has not published what it accepts. */
+export function matches({ name, announcement }: KnownWorker, demand: Demand): boolean {
+  return announcement.offer !== undefined && fits(name, announcement, demand);
+}
+
 export function matchingWorkers({ workers }: Roster, demand: Demand): readonly string[] {
-  return workers
-    .filter(({ name, announcement }) => announcement.offer !== undefined && fits(name, announcement, demand))
-    .map(({ name }) => name);
+  return workers.filter((worker) => matches(worker, demand)).map(({ name }) => name);
 }
 
 /**

@@ -8,6 +8,7 @@ import { ConcurrencyLimit, RateLimit } from './client-limits.js';
 import { isForChanges, type Caller } from '../../client/roles.js';
 import { audit } from './audit.js';
 import { confineRequest } from './namespace-scope.js';
+import { Pacer, type Urgency } from './pacer.js';
 import { RECHECK_MS, Revocations } from './revocations.js';
 
 const DEFAULT_REQUESTS_PER_SECOND = 1_000;
@@ -55,6 +56,7 @@ export class Gate {
   readonly #streams: ConcurrencyLimit;
   readonly #remoteRequests: ConcurrencyLimit;
   readonly #remoteBytes: ConcurrencyLimit;
+  readonly #pacer = new Pacer();
   readonly #revocations = new Revocations((headers) => identify(this.rules, headers));
 
   constructor(
@@ -131,7 +133,8 @@ export class Gate {
       const content = await read();
       if ('status' in content) return content;
       const asked = confineRequest(route, { ...content, headers, peer, caller });
-      const reply = 'status' in asked ? asked : await this.#ask(route, asked);
+      const reply =
+        'status' in asked ? asked : await this.#pacer.run(urgencyOf(route, asked), () => this.#ask(route, asked));
       return { ...reply, about: { ...content.named, ...reply.about } };
     } catch (error) {
       this.log('error', 'page-failed', { path: route.path, error: String(error) });
@@ -141,6 +144,9 @@ export class Gate {
 
   /** Calls the route. A long poll counts as a stream while it waits, so that long polls cannot block other requests. */
   async #ask(route: Route, asked: RouteRequest): Promise<Reply> {
+    // A remote client that has stopped waiting has sent its request to another member.
+    if (route.remote !== undefined && asked.exchange?.destroyed === true)
+      return plainText(408, 'the connection has closed');
     if (route.awaitsChange?.(asked) !== true) return route.respond(asked);
     const { name } = asked.caller;
     const excess = this.#streams.take(name);
@@ -153,4 +159,10 @@ export class Gate {
       this.#requests.retake(name);
     }
   }
+}
+
+/** Looks only at the start of the body, because parsing is a part of the work that has to wait. */
+function urgencyOf({ remote }: Route, { body }: RouteRequest): Urgency {
+  if (remote !== 'json') return 'new';
+  return /"type"\s*:\s*"(heartbeat|resume)"/.test(body.slice(0, 1_024)) ? 'lease' : 'work';
 }

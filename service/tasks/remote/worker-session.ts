@@ -71,6 +71,8 @@ const UNRESPONSIVE_MS = 500;
 
 /** A result, or the end of the session, waits at most this long for lines to be sent. */
 const LOGS_MS = 1_000;
+/** An abandoned request stays open for at most this long. */
+const ABANDONED_MS = 15_000;
 
 /** Runs the session state machine on real timers and HTTP, and passes its attempts to the executors. */
 export class WorkerSession implements RemoteWorkerPort {
@@ -152,7 +154,7 @@ export class WorkerSession implements RemoteWorkerPort {
     closeWorker(this, worker);
     await waitUntil(() => worker.phase === 'closed', REPORT_MS);
     this.#router.stop();
-    for (const requestId of this.#requests.keys()) this.abandon(requestId);
+    for (const requestId of this.#requests.keys()) this.#abort(requestId);
     this.#clearTimer();
   }
 
@@ -189,9 +191,9 @@ export class WorkerSession implements RemoteWorkerPort {
     this.#requests.set(requestId, sent);
   }
 
+  /** Aborting the request would close its connection, and a busy member is slow to accept a new one. */
   abandon(requestId: number): void {
-    this.#requests.get(requestId)?.abort();
-    this.#requests.delete(requestId);
+    setTimeout(() => this.#abort(requestId), Math.min(this.#worker.leaseMs, ABANDONED_MS)).unref();
   }
 
   setTimer(delayMs: number): void {
@@ -237,6 +239,11 @@ export class WorkerSession implements RemoteWorkerPort {
         log('warn', 'worker-disconnected', { url: cluster.urls[address], reason: message });
       this.#problem = { code, message };
     }
+  }
+
+  #abort(requestId: number): void {
+    this.#requests.get(requestId)?.abort();
+    this.#requests.delete(requestId);
   }
 
   #configure(slots: number): void {
