@@ -2,9 +2,10 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { configHere } from './node-config.js';
 import { isNamespace, NAMESPACE_FORM } from '../../scheduler/model/index.js';
 
-/** Selects a node: a local one by its configuration file, or a remote one by its URL. */
+/** Selects a node: a local one by its configuration file or data folder, or a remote one by its URL. */
 export interface NodeFlags {
   readonly config?: string | undefined;
+  readonly folder?: string;
   readonly url?: string | undefined;
   readonly tokenFile?: string;
   readonly ca?: string;
@@ -60,7 +61,7 @@ export function namespaceValue(text: string): string {
 
 const NO_CONFIG =
   "error: required option '-c, --config <file>' not specified, and there is no orrery.yaml here. " +
-  'Change to a node\'s folder, use --url, or start a node here with "orrery node".';
+  'Change to a node\'s folder, use --url or --folder, or start a node here with "orrery node".';
 
 /** Adds the options for connecting to a remote node. */
 export function addRemoteNodeOptions(command: Command): Command {
@@ -83,13 +84,19 @@ export function withDefaultNode(flags: NodeFlags): NodeFlags {
   return { ...flags, ...(url === '' ? { config: configHere() } : { url }) };
 }
 
-export function selectsNode({ config, url }: NodeFlags): boolean {
-  return config !== undefined || url !== undefined;
+export function selectsNode({ config, folder, url }: NodeFlags): boolean {
+  return (config ?? folder ?? url) !== undefined;
 }
 
 /** Adds `--json` and the options that select a node. */
 export function addNodeOptions(command: Command): Command {
   command.option('-c, --config <file>', 'configuration file of a node on this machine (default: ./orrery.yaml)');
+  command.addOption(
+    new Option('--folder <folder>', 'data folder of an application that has the setting "http"').conflicts([
+      'config',
+      'url',
+    ]),
+  );
   return addRemoteNodeOptions(command)
     .option('--json', 'print the result as JSON')
     .hook('preAction', (_, called) => {

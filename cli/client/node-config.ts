@@ -1,16 +1,18 @@
 import { existsSync, writeFileSync } from 'node:fs';
+import { ENVIRONMENT, hasNodeVariables } from '../../service/config/environment-source.js';
 
 /** The default node configuration file for every command. */
 const FILE = 'orrery.yaml';
 
-/** Returns the configuration file in the current folder, if there is one. */
+/** Returns the configuration file in the current folder, or else the environment if it configures a node. */
 export function configHere(): string | undefined {
-  return existsSync(FILE) ? FILE : undefined;
+  return existsSync(FILE) ? FILE : hasNodeVariables() ? ENVIRONMENT : undefined;
 }
 
-/** Returns the configuration file in the current folder. If there is none, creates one for a single-node cluster. */
+/** Like `configHere`, but without a configuration, creates a file for a single-node cluster. */
 export function ownConfig(mayRunCommands: boolean): { readonly file: string; readonly isNew: boolean } {
-  if (existsSync(FILE)) return { file: FILE, isNew: false };
+  const file = configHere();
+  if (file !== undefined) return { file, isNew: false };
   const shell = 'executors: { shell: { enabled: true, directory: . } }';
   const lines = [
     '# A single-node cluster. See "orrery node --help" for a multi-node example.',

@@ -42,7 +42,7 @@ export async function withNode(
 
 async function connect(flags: NodeFlags): Promise<NodeClient> {
   const { config = '', url } = flags;
-  if (url === undefined) return ControlClient.open(readConfig(config).dataDirectory);
+  if (url === undefined) return ControlClient.open(flags.folder ?? readConfig(config).dataDirectory);
   const [remote, { remoteNode }] = await Promise.all([import('./remote-client.js'), import('./remote-node.js')]);
   const client = new remote.RemoteClient(remoteNode(url, flags));
   // Detect a wrong address, certificate or token now, before sending a request that could change anything.

@@ -1,41 +1,18 @@
-# A three-member cluster with one volume per member. Create its secret first: see docs/operating/deploying.md.
+# Three members with one volume each, two workers and a nightly backup. Create the secrets first: see
+# docs/operating/deploying.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: orrery }
 data:
-  orrery-0.yaml: |
-    node: orrery-0
-    peers: { orrery-1: 'orrery-1.orrery-peers:7101', orrery-2: 'orrery-2.orrery-peers:7101' }
-    cluster: orrery
-    coordinator: raft
-    members: [orrery-0, orrery-1, orrery-2]
-    listen: 0.0.0.0:7101
-    dataDirectory: /var/lib/orrery/data
-    drainSeconds: 30
-    tls: { ca: ca.pem, cert: orrery-0.pem, key: orrery-0.key }
-    http: { listen: '0.0.0.0:7200', tokenFile: token, tls: { cert: orrery-0.pem, key: orrery-0.key } }
-  orrery-1.yaml: |
-    node: orrery-1
-    peers: { orrery-0: 'orrery-0.orrery-peers:7101', orrery-2: 'orrery-2.orrery-peers:7101' }
-    cluster: orrery
-    coordinator: raft
-    members: [orrery-0, orrery-1, orrery-2]
-    listen: 0.0.0.0:7101
-    dataDirectory: /var/lib/orrery/data
-    drainSeconds: 30
-    tls: { ca: ca.pem, cert: orrery-1.pem, key: orrery-1.key }
-    http: { listen: '0.0.0.0:7200', tokenFile: token, tls: { cert: orrery-1.pem, key: orrery-1.key } }
-  orrery-2.yaml: |
-    node: orrery-2
-    peers: { orrery-0: 'orrery-0.orrery-peers:7101', orrery-1: 'orrery-1.orrery-peers:7101' }
-    cluster: orrery
-    coordinator: raft
-    members: [orrery-0, orrery-1, orrery-2]
-    listen: 0.0.0.0:7101
-    dataDirectory: /var/lib/orrery/data
-    drainSeconds: 30
-    tls: { ca: ca.pem, cert: orrery-2.pem, key: orrery-2.key }
-    http: { listen: '0.0.0.0:7200', tokenFile: token, tls: { cert: orrery-2.pem, key: orrery-2.key } }
+  # These values are files, so that a member can be replaced without restarting the others.
+  peers: |
+    orrery-0=orrery-0.orrery-peers:7101
+    orrery-1=orrery-1.orrery-peers:7101
+    orrery-2=orrery-2.orrery-peers:7101
+  # The member that each pod runs. A pod that has lost its volume needs a new name.
+  orrery-0.name: orrery-0
+  orrery-1.name: orrery-1
+  orrery-2.name: orrery-2
 ---
 apiVersion: v1
 kind: Service
@@ -92,8 +69,24 @@ spec:
         - name: orrery
           image: orrery
           imagePullPolicy: IfNotPresent
-          args: [node, --config, /etc/orrery/$(POD).yaml]
-          env: [{ name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }]
+          args: [node]
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: ORRERY_NODE_FILE, value: /etc/orrery/$(POD).name }
+            - { name: ORRERY_PEERS_FILE, value: /etc/orrery/peers }
+            - { name: ORRERY_CLUSTER, value: orrery }
+            # The founding members. Never change this list.
+            - { name: ORRERY_MEMBERS, value: 'orrery-0,orrery-1,orrery-2' }
+            - { name: ORRERY_LISTEN, value: '0.0.0.0:7101' }
+            - { name: ORRERY_DATA_DIRECTORY, value: /var/lib/orrery/data }
+            - { name: ORRERY_DRAIN_SECONDS, value: '30' }
+            - { name: ORRERY_TLS_CA, value: /etc/orrery/ca.pem }
+            - { name: ORRERY_TLS_CERT, value: '/etc/orrery/{node}.pem' }
+            - { name: ORRERY_TLS_KEY, value: '/etc/orrery/{node}.key' }
+            - { name: ORRERY_HTTP_LISTEN, value: '0.0.0.0:7200' }
+            - { name: ORRERY_HTTP_TLS_CERT, value: $(ORRERY_TLS_CERT) }
+            - { name: ORRERY_HTTP_TLS_KEY, value: $(ORRERY_TLS_KEY) }
+            - { name: ORRERY_HTTP_TOKENS, value: /etc/orrery/tokens.json }
           ports: [{ name: peers, containerPort: 7101 }, { name: https, containerPort: 7200 }]
           resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 2Gi } }
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
@@ -120,3 +113,74 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: orrery-worker }
+spec:
+  replicas: 2
+  selector: { matchLabels: { app: orrery-worker } }
+  template:
+    metadata: { labels: { app: orrery-worker } }
+    spec:
+      terminationGracePeriodSeconds: 45
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext: { runAsNonRoot: true, seccompProfile: { type: RuntimeDefault } }
+      containers:
+        # This worker runs shell commands. For handlers, use your application's image and command.
+        - name: worker
+          image: orrery
+          imagePullPolicy: IfNotPresent
+          args: [worker, --shell, --token-file, /etc/orrery/worker.token, --drain-seconds, '30']
+          env:
+            - { name: ORRERY_URL, value: 'https://orrery:7200' }
+            - { name: ORRERY_CA, value: /etc/orrery/ca.pem }
+          resources: { requests: { cpu: 100m, memory: 256Mi }, limits: { memory: 1Gi } }
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          volumeMounts: [{ name: access, mountPath: /etc/orrery, readOnly: true }]
+      volumes: [{ name: access, secret: { secretName: orrery-worker } }]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: orrery-backups }
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: { requests: { storage: 30Gi } }
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: orrery-backup }
+spec:
+  schedule: '17 3 * * *'
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      activeDeadlineSeconds: 3600
+      template:
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext: { runAsNonRoot: true, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+          containers:
+            - name: backup
+              image: orrery
+              imagePullPolicy: IfNotPresent
+              command: [sh, -ec]
+              # Old backups are deleted only after a complete new one.
+              args:
+                - |
+                  orrery backup "/var/backups/orrery/$(date -u +%Y%m%dT%H%M%SZ).backup" --token-file /etc/orrery/admin.token
+                  find /var/backups/orrery -maxdepth 1 -name '*.backup' -mtime +6 -delete
+              env:
+                - { name: ORRERY_URL, value: 'https://orrery:7200' }
+                - { name: ORRERY_CA, value: /etc/orrery/ca.pem }
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+              volumeMounts:
+                - { name: access, mountPath: /etc/orrery, readOnly: true }
+                - { name: backups, mountPath: /var/backups/orrery }
+          volumes:
+            - { name: access, secret: { secretName: orrery-admin } }
+            - { name: backups, persistentVolumeClaim: { claimName: orrery-backups } }

@@ -16,6 +16,8 @@ import { scalingSchema } from './scaling-config.js';
 import { optionalExecutors, withAbsoluteExecutors } from './executors-config.js';
 import { validateCoordinatorOptions, type ConfigError } from './coordinator-options.js';
 import { endpoint, ENDPOINT_FORM } from './endpoint.js';
+import { ENVIRONMENT } from './environment-source.js';
+import { EnvironmentSettings } from './environment.js';
 import { httpServerSchema } from './http-config.js';
 import { MEMBERS_FILE, membersOf } from './topology.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
@@ -202,21 +204,29 @@ const FORMS: Readonly<Record<string, string>> = {
 
 /** Reads and validates a configuration. Throws FileFaultsError with the file, line and field of every error. */
 export function readConfig(file: string): NodeConfig {
-  return interpretFile(file, MAX_CONFIG_BYTES, (root) => validateConfig({ file, root }));
+  if (file === ENVIRONMENT) {
+    const settings = new EnvironmentSettings(configSchema);
+    return validateConfig(settings.read(), process.cwd(), (path, message) => settings.errorAt(path, message));
+  }
+  return interpretFile(file, MAX_CONFIG_BYTES, (root) =>
+    validateConfig(valueOf(file, root), dirname(resolve(file)), (path, message) =>
+      errorInFile(file, root, path, message),
+    ),
+  );
 }
 
-function validateConfig(source: Source): NodeConfig {
-  const { file } = source;
+/** Relative paths start from the folder `base`. */
+function validateConfig(values: unknown, base: string, errorAt: ErrorAt): NodeConfig {
   // Error messages quote the invalid value, which `reportInput` provides. A lookup by zod's path would fail for
   // shorthands: with `tasks: FILE`, the path `tasks.file` does not exist.
-  const parsed = configSchema.safeParse(valueOf(file, source.root), { reportInput: true, error: knownFieldsOf });
+  const parsed = configSchema.safeParse(values, { reportInput: true, error: knownFieldsOf });
   if (!parsed.success) {
-    throw new FileFaultsError(parsed.error.issues.flatMap((issue) => errorsOf(source, issue)));
+    throw new FileFaultsError(parsed.error.issues.flatMap((issue) => errorsOf(errorAt, issue)));
   }
-  const config = withAbsolutePaths(parsed.data, dirname(resolve(file)));
+  const config = withAbsolutePaths(parsed.data, base);
   const checks = [findContradictions, findExposure, findNoDirectory, validateWorkerConfig];
   const found = checks.flatMap((check) => check(config));
-  if (found.length > 0) throw new FileFaultsError(found.map(({ path, message }) => errorAt(source, path, message)));
+  if (found.length > 0) throw new FileFaultsError(found.map(({ path, message }) => errorAt(path, message)));
   return config.recording === undefined ? config : { journal: 'written', ...config };
 }
 
@@ -230,33 +240,30 @@ export function singleNodeConfig(folder: string, slots: number): NodeConfig {
   return withAbsolutePaths(configSchema.parse(values), process.cwd());
 }
 
-interface Source {
-  readonly file: string;
-  readonly root: SourceNode;
-}
+type ErrorAt = (path: Path, message: string) => FileFaultsError['faults'][number];
 
 /** A zod error hook that lists the valid names for an unknown field. The final zod issue does not include them. */
 function knownFieldsOf({ code, inst }: z.core.$ZodRawIssue): string | undefined {
   return code === 'unrecognized_keys' ? Object.keys((inst as z.ZodObject).shape).join(' ') : undefined;
 }
 
-function errorsOf(source: Source, issue: z.core.$ZodIssue): ReturnType<typeof errorAt>[] {
+function errorsOf(errorAt: ErrorAt, issue: z.core.$ZodIssue): ReturnType<ErrorAt>[] {
   const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
   const field = path.join('.').replace(/^healing\.[^.]+$/, 'healing');
   if (issue.code === 'unrecognized_keys') {
-    return issue.keys.map((key) => errorAt(source, [...path, key], unknownFieldMessage(key, issue.message.split(' '))));
+    return issue.keys.map((key) => errorAt([...path, key], unknownFieldMessage(key, issue.message.split(' '))));
   }
   const form = FORMS[field] ?? (path.length === 2 && path[0] === 'peers' ? ENDPOINT_FORM : undefined);
-  return [errorAt(source, path, issueMessage(issue, { found: issue.input, form, isSecret: mayHoldSecret(field) }))];
+  return [errorAt(path, issueMessage(issue, { found: issue.input, form, isSecret: mayHoldSecret(field) }))];
 }
 
-function errorAt({ file, root }: Source, path: Path, message: string): FileFaultsError['faults'][number] {
+function errorInFile(file: string, root: SourceNode, path: Path, message: string): ReturnType<ErrorAt> {
   const field = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${part}`)).join('');
   return { file, ...positionOf(root, path), field: field.replace(/^\./, ''), message };
 }
 
 /** Finds non-loopback addresses without TLS. The transport rejects them too, but cannot report a line number. */
-function findExposure({ listen, http, peers, tls, etcd, allowPlaintext }: NodeConfig): ConfigError[] {
+export function findExposure({ listen, http, peers, tls, etcd, allowPlaintext }: NodeConfig): ConfigError[] {
   const places: [Path, string, boolean][] = [[['listen'], listen.host, tls !== undefined]];
   for (const [id, { host }] of Object.entries(peers)) places.push([['peers', id], host, tls !== undefined]);
   etcd?.endpoints.forEach(({ host }, n) => places.push([['etcd', 'endpoints', n], host, etcd.tls !== undefined]));
@@ -345,7 +352,7 @@ function mayFoundersBeGone(config: NodeConfig): boolean {
   return coordinator === 'raft' && (hasRun || !membersOf(config).includes(node));
 }
 
-function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig {
+export function withAbsolutePaths(config: NodeConfig, base: string): NodeConfig {
   const absolute = (path: string): string => (isAbsolute(path) ? path : resolve(base, path));
   const withFiles = <T extends object>(object: T, ...fields: readonly (keyof T)[]): T => {
     const given = fields.filter((field) => object[field] !== undefined);

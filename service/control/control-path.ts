@@ -10,6 +10,6 @@ export function controlPath(directory: string): string {
   const path = join(directory, CONTROL_SOCKET);
   if (Buffer.byteLength(path) <= MAX_SOCKET_PATH_BYTES) return path;
   throw new NodeSetupError(
-    `${path} is too long for a socket (${MAX_SOCKET_PATH_BYTES} bytes); use a shorter "dataDirectory"`,
+    `${path} is too long for a socket (${MAX_SOCKET_PATH_BYTES} bytes); use a shorter "dataDirectory" or "folder"`,
   );
 }

@@ -1,4 +1,4 @@
-import { CHANNEL } from './table.js';
+export const CHANNEL = 'orrery_outbox';
 
 interface PooledClient {
   query(text: string): Promise<unknown>;

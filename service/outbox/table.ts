@@ -1,6 +1,7 @@
 import type { TaskDefinition } from '../../scheduler/model/index.js';
 import { encodeLine } from '../control/wire.js';
 import type { Driver } from './drivers.js';
+import { CHANNEL } from './listener.js';
 
 export type { Queryable } from './drivers.js';
 
@@ -22,7 +23,6 @@ CREATE TABLE IF NOT EXISTS orrery_outbox_id (
 );
 INSERT INTO orrery_outbox_id DEFAULT VALUES ON CONFLICT DO NOTHING;`;
 
-export const CHANNEL = 'orrery_outbox';
 const CLAIM_ROWS = 128;
 /** A claim ends with the row that brings it to this size. */
 const CLAIM_BYTES = 4_000_000;

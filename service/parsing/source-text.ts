@@ -33,7 +33,8 @@ export function parseSource(file: string, text: string): SourceNode {
   return read.node;
 }
 
-function readTextFile(file: string, maxBytes: number): string {
+/** Throws FileFaultsError. */
+export function readTextFile(file: string, maxBytes: number): string {
   const failed = (message: string): FileFaultsError =>
     new FileFaultsError([{ file, ...WHOLE_FILE, field: '', message }]);
   const bytes = readBytes(file, maxBytes, failed);

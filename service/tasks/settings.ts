@@ -32,6 +32,20 @@ export interface ArchiveSettings {
   readonly megabytes?: number;
 }
 
+/** The HTTP server of an embedded scheduler. Paths are relative to the current folder. */
+export interface HttpSettings {
+  /** `HOST:PORT`. Any host other than loopback needs `tls`. */
+  readonly listen: string;
+  /** Whether local clients may submit, cancel and retry runs when there are no tokens. Default false. */
+  readonly changes?: boolean;
+  /** The path of the file that `orrery token` manages. */
+  readonly tokens?: string;
+  /** The path of a file that holds one token with full access. */
+  readonly tokenFile?: string;
+  /** The paths of the certificate and its key, for HTTPS. */
+  readonly tls?: { readonly cert: string; readonly key: string };
+}
+
 /** The settings of a scheduler that connects to a cluster, and holds no data itself. */
 export interface RemoteSettings extends ConnectionSettings {
   /** The contents of a PEM file with the certificate authorities to trust, instead of the public ones. */
@@ -68,6 +82,11 @@ export type SchedulerSettings = {
   readonly history?: HistorySettings;
   /** The database that keeps finished runs for longer than the store does. Default: SQLite, in the data folder. */
   readonly archive?: ArchiveSettings;
+  /**
+   * Serves the dashboard, the API and the metrics at an address such as `127.0.0.1:7200`. It also lets the `orrery`
+   * command reach this process, with `--folder`. Default: off.
+   */
+  readonly http?: string | HttpSettings;
   /** Receives log events. By default, warnings and errors are written to standard error. */
   readonly log?: Log;
 } & (

@@ -25,11 +25,14 @@ export function registerMemberCommands(program: Command): void {
     .description('Changes the membership of a running Raft cluster.')
     .addHelpText('after', EXAMPLES);
   addNodeOptions(member.command('list').description('Lists the members.')).action(listMembers);
-  addNodeOptions(member.command('add <node>').description('Adds a node once it has caught up.'))
+  addNodeOptions(member.command('add <node...>').description('Adds nodes one at a time, each once it has caught up.'))
     .option('--learner', 'add it as a learner, which stores data and runs tasks but does not vote')
-    .action((add: string, flags: TaskFlags & { readonly learner?: true }) =>
-      change({ verb: 'change-members', add, asLearner: flags.learner }, flags),
-    );
+    .action(async (nodes: readonly string[], flags: TaskFlags & { readonly learner?: true }) => {
+      for (const add of nodes) {
+        await change({ verb: 'change-members', add, asLearner: flags.learner }, flags);
+        if (process.exitCode !== EXIT.fine) return;
+      }
+    });
   addNodeOptions(member.command('promote <node>').description('Makes a learner a voter once it has caught up.')).action(
     (add: string, flags: TaskFlags) => change({ verb: 'change-members', add }, flags),
   );

@@ -15,6 +15,8 @@ A complete configuration (see examples/cluster/n1.yaml):
   dataDirectory: data/n1
   executors: { shell: { enabled: true, directory: work } }
 
+Without a file, the node reads the same settings from variables such as ORRERY_NODE and ORRERY_HTTP_LISTEN.
+
 Examples:
   orrery node --shell                                   create orrery.yaml here and run a single-node cluster
   orrery node --config examples/cluster/n1.yaml
@@ -54,6 +56,7 @@ export function registerNodeCommand(program: Command): void {
       const { config: named, shell, findLeaks } = flags;
       if (flags.check) return (await import('./check-config.js')).checkConfig(named);
       const config = named ?? configOfFolder(shell === true);
+      (await import('./ignored-variables.js')).warnOfIgnoredVariables(config);
       const { runNode } = await import('../../../service/node/run-node.js');
       const run = findLeaks ? (await import('../../../service/node/run-node.js')).runNodeAndLogLeaks : runNode;
       // A running node disables `process.exit` for task functions, so keep the original.

@@ -57,10 +57,11 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
 async function readNodes(
   client: NodeClient,
   status: NodeStatus,
-  { config = '' }: TaskFlags,
+  { config }: TaskFlags,
 ): Promise<NodeOverview['nodes']> {
   if ('read' in client) return ((await client.read('/api/v1/status')) as NodeOverview).nodes;
-  return clusterNodes(readConfig(config), status.connectedTo, status.members);
+  // A data folder does not record the addresses of peers.
+  return config === undefined ? [] : clusterNodes(readConfig(config), status.connectedTo, status.members);
 }
 
 function statusSuffixOf(node: string, { diskProblems }: NodeStatus, { leader, behind }: Diagnosis): string {

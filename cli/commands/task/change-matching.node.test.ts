@@ -1,5 +1,3 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { freePort } from '../../../service/node/free-port.fixture.js';
 import { temporaryFolder, testScheduler } from '../../../service/tasks/open-schedulers.fixture.js';
@@ -10,16 +8,12 @@ const WAIT = { timeout: 60_000, interval: 200 };
 async function start() {
   const folder = temporaryFolder();
   const http = `127.0.0.1:${await freePort()}`;
-  writeFileSync(
-    join(folder, 'orrery.yaml'),
-    JSON.stringify({ node: 'n1', cluster: 'c', listen: '127.0.0.1:0', coordinator: 'raft', dataDirectory: '.', http }),
-  );
-  const { scheduler } = testScheduler({ config: join(folder, 'orrery.yaml') });
+  const { scheduler } = testScheduler({ folder, http });
   await scheduler.start();
   return {
     scheduler,
     depth: async () => (await (await fetch(`http://${http}/api/v1/queue-depth`)).json()).current,
-    task: (...args: string[]) => runHere(folder, 'task', ...args),
+    task: (...args: string[]) => runHere(folder, 'task', ...args, '--folder', '.'),
   };
 }
 

@@ -1,7 +1,14 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { archiveSchema } from '../../config/archive-config.js';
-import { configSchema, readConfig, singleNodeConfig, type NodeConfig } from '../../config/config.js';
+import {
+  configSchema,
+  findExposure,
+  readConfig,
+  singleNodeConfig,
+  withAbsolutePaths,
+  type NodeConfig,
+} from '../../config/config.js';
 import { prefetchOf, routingSchema, validateWorkerConfig } from '../../config/worker-config.js';
 import { scalingOf } from '../../config/scaling-config.js';
 import { DEFAULT_SLOTS, REMOTE_SETTINGS, type SchedulerSettings } from '../settings.js';
@@ -16,7 +23,7 @@ export type ReadConfig = typeof configOf;
 
 const SETTINGS: readonly string[] = [
   ...['folder', 'config', 'slots', 'concurrency', 'prefetch', 'abortGraceMs'],
-  ...['labels', 'queues', 'scaling', 'history', 'archive', 'log'],
+  ...['labels', 'queues', 'scaling', 'history', 'archive', 'http', 'log'],
 ];
 
 /**
@@ -44,6 +51,7 @@ export function configOf(settings: SchedulerSettings): { config: NodeConfig; ign
     ...scalingOf(settings.scaling),
     history: historyOf(settings, base, ignored),
     ...archiveOf(settings, base),
+    ...httpOf(settings, base),
   };
   return { config, ignored };
 }
@@ -92,6 +100,18 @@ function archiveOf({ archive }: SchedulerSettings, config: NodeConfig): Pick<Nod
   const [issue] = error?.issues ?? [];
   if (issue !== undefined) throw new TypeError(`${['archive', ...issue.path].join('.')}: ${issue.message}`);
   return { archive: { ...config.archive, ...data, ...(data?.directory && { directory: resolve(data.directory) }) } };
+}
+
+function httpOf({ http }: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'http'> {
+  if (http === undefined) return {};
+  const { data, error } = configSchema.shape.http.safeParse(typeof http === 'object' ? http : String(http));
+  const [issue] = error?.issues ?? [];
+  if (issue !== undefined) throw new TypeError(`${['http', ...issue.path].join('.')}: ${issue.message}`);
+  const served = withAbsolutePaths({ ...config, http: data }, process.cwd());
+  if (findExposure(served).length === 0) return { http: served.http };
+  throw new TypeError(
+    `http: ${data!.listen.host} is not a loopback address, and its traffic would not be encrypted; listen on 127.0.0.1, set http.tls, or use a config with "allowPlaintext: true"`,
+  );
 }
 
 function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'labels' | 'queues'> {

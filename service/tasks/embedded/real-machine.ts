@@ -7,8 +7,10 @@ import { defaultConfigOf } from './default-config.js';
 import { EmbeddedBackend } from './embedded-backend.js';
 import type { SchedulerHost } from './host.js';
 
-const REAL_MACHINE: SchedulerHost = Object.freeze({
-  startNode: startConfiguredNode,
+const REAL_MACHINE: SchedulerHost = Object.freeze<SchedulerHost>({
+  // The setting `http` also opens the control socket.
+  startNode: (config, options) =>
+    startConfiguredNode(config, { ...options, ...(config.http && { isControlled: true }) }),
   connect: (node: RunningNode) => Object.assign(new SchedulerClient(node), { nextSubmissionId: randomSubmissionIds() }),
 });
 

@@ -78,7 +78,7 @@ function Totals({ range, series }: Props & { readonly series: Series | undefined
         count={current?.due ?? current?.waiting}
         link={href('runs', isSplit ? { state: 'pending' } : {})}
       >
-        {later > 0 && `+ ${formatCount(later)} sleeping or delayed`}
+        {later > 0 && `+ ${formatCount(later)} later`}
       </Tile>
     </div>
   );
