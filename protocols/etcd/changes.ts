@@ -26,8 +26,10 @@ export const etcdChanges: Actor<Changes, ChangeMessage, ChangeParams> = actor(ch
   },
   on: {
     'store-execute': (context, changes, { command }) => acceptChange(context, changes, command),
-    'store-executed': (context, changes, { requestId, outcome }) =>
-      handleAttemptOutcome(context, changes, requestId, outcome),
+    'store-executed'(context, changes, { requestId, outcome, isFull, usage }) {
+      changes.size = { ...(isFull && { isFull }), ...(usage && { usage }) };
+      handleAttemptOutcome(context, changes, requestId, outcome);
+    },
     'store-read-done': (context, changes, { readId, results }) => handleRecoveryRead(context, changes, readId, results),
     'store-read-failed': (context, changes, { readId }) => handleRecoveryRead(context, changes, readId, undefined),
     'attempt-due': (context, changes) => attemptsDue(context, changes),
@@ -40,7 +42,7 @@ function acceptChange(context: ChangeContext, changes: Changes, command: StoreCo
     return refuse(context, requestId, 'invalid', `${command.kind}: the request needs a unique requestId`);
   }
   const outcome = changes.outcomes.get(requestId);
-  if (outcome !== undefined) return replyWith(context, requestId, outcome);
+  if (outcome !== undefined) return replyWith(context, requestId, outcome, changes.size);
   const inFlight = changes.underWay.get(requestId);
   if (inFlight !== undefined) {
     inFlight.asker = context.sender;
@@ -104,6 +106,6 @@ function refuse(context: ChangeContext, requestId: string, error: 'invalid' | 'u
   replyWith(context, requestId, { kind: 'failed', error, detail });
 }
 
-function replyWith(context: ChangeContext, requestId: string, outcome: Outcome): void {
-  context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome });
+function replyWith(context: ChangeContext, requestId: string, outcome: Outcome, size?: Changes['size']): void {
+  context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...size });
 }

@@ -14,7 +14,7 @@ export type EtcdCoordinatorOptions = {
   /** The same member options as for the `lease` coordinator. `namespace` is derived from `prefix`. */
   readonly member?: Plain;
   readonly changes?: Partial<ChangeOptions>;
-  /** Options of the store that stands in for etcd. Simulation only. */
+  /** `maxStateBytes` sets the capacity. The other fields apply only to the store that stands in for etcd in simulation. */
   readonly store?: Plain;
 };
 
@@ -55,14 +55,19 @@ export const etcdCoordinator: Coordinator = Object.freeze({
         params: {
           stores: [store],
           members,
-          options: { ...(member as object | null), namespace: `${prefix}store/` },
+          options: { ...(member as object | null), namespace: namespaceOf(prefix) },
           changesBy: addressOf(node, ETCD_CHANGES_ACTOR),
         },
       },
     ];
   },
   storeActors(_node: NodeId, _cluster: CoordinatorCluster, options: Plain) {
-    const { store = null } = (options ?? {}) as EtcdCoordinatorOptions;
-    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params: store }];
+    const { prefix = DEFAULT_ETCD_PREFIX, store } = (options ?? {}) as EtcdCoordinatorOptions;
+    const params = { ...(store as object | null), namespace: namespaceOf(prefix) };
+    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params }];
   },
 });
+
+function namespaceOf(prefix: string): string {
+  return `${prefix}store/`;
+}

@@ -4,6 +4,7 @@ import type { Outcome, Transaction } from '../store/index.js';
 import { attempt, endChange, forgetAttempts } from './attempts.js';
 import { isMarked, interpretMarker, unmarkedOutcome } from './markers.js';
 import type { EtcdObservation } from './observations.js';
+import { cacheOutcome } from './outcomes.js';
 import { recoveryReads, recoveredResults } from './result-recovery.js';
 import type { Attempt, Change, ChangeContext, Changes } from './state.js';
 
@@ -181,10 +182,6 @@ function handleCancelled(context: ChangeContext, changes: Changes, change: Chang
 function finishChange(context: ChangeContext, changes: Changes, change: Change, outcome: Outcome): void {
   const { requestId } = change.command;
   endChange(changes, change);
-  changes.outcomes.set(requestId, outcome);
-  for (const oldest of changes.outcomes.keys()) {
-    if (changes.outcomes.size <= changes.params.options.outcomesKept) break;
-    changes.outcomes.delete(oldest);
-  }
-  context.send(change.asker, { type: 'store-executed', requestId, outcome });
+  cacheOutcome(changes, requestId, outcome, changes.params.options.outcomesKept);
+  context.send(change.asker, { type: 'store-executed', requestId, outcome, ...changes.size });
 }

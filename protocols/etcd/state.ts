@@ -1,10 +1,12 @@
 import type { AnyAddress } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { combineMessages, messages, type MessageOf } from '../../runtime/schema/schema.js';
+import type { StoreUsage } from '../coordinator/index.js';
 import { storeAnswers, storeRequests } from '../lease/index.js';
 import type { Outcome, StoreCommand } from '../store/index.js';
 import type { Slot } from './markers.js';
 import type { ChangeOptions } from './options.js';
+import type { CachedOutcomes } from './outcomes.js';
 
 const timers = messages('etcd-timer', { 'attempt-due': {} });
 
@@ -23,7 +25,7 @@ export type ChangeParams = {
  * The state of the actor that executes writes on etcd. The state need not be durable, because the actor's clients stop
  * when the node stops, and writes in flight take effect at most once.
  */
-export interface Changes {
+export interface Changes extends CachedOutcomes {
   readonly params: ChangeParams;
   /** A name that is unique to this start of the actor. It is used in attempt ids. */
   name: string;
@@ -35,8 +37,8 @@ export interface Changes {
   readonly underWay: Map<string, Change>;
   /** In-flight attempts, by attempt id. */
   readonly attempts: Map<string, Attempt>;
-  /** The outcomes of finished writes by request id, oldest first. */
-  readonly outcomes: Map<string, Outcome>;
+  /** etcd's size according to its last response. */
+  size: { readonly isFull?: boolean; readonly usage?: StoreUsage };
   /** When the retry timer fires, or undefined if it is not set. */
   ringsAtMs: number | undefined;
 }
@@ -85,6 +87,9 @@ export function newChanges(params: ChangeParams): Changes {
     underWay: new Map(),
     attempts: new Map(),
     outcomes: new Map(),
+    largeOutcomes: new Map(),
+    largeOutcomeBytes: 0,
+    size: {},
     ringsAtMs: undefined,
   };
 }

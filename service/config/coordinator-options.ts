@@ -16,7 +16,7 @@ const REPLICA = Object.freeze({ extendMs: 0, raftTimeoutMs: 0, raft: RAFT });
 const SAMPLES = Object.freeze({
   raft: { ...RAFT, checkpointEveryMs: CHECKPOINT_EVERY_MS },
   lease: { member: defaultMemberOptions, store: { ...REPLICA, ...LEASE_STORE } },
-  etcd: { member: defaultMemberOptions, changes: defaultChangeOptions },
+  etcd: { member: defaultMemberOptions, changes: defaultChangeOptions, store: { maxStateBytes: 0 } },
   gossip: DEFAULT_GOSSIP_OPTIONS,
 });
 

@@ -36,8 +36,8 @@ export class EtcdClient {
 
   constructor(
     { Etcd3 }: typeof Library,
-    endpoint: string,
-    private readonly options: EtcdOptions,
+    readonly endpoint: string,
+    readonly options: EtcdOptions,
   ) {
     const { tls } = options;
     this.client = new Etcd3({

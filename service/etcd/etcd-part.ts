@@ -1,35 +1,48 @@
 import { readFileSync } from 'node:fs';
+import type { StoreUsage } from '../../protocols/coordinator/index.js';
 import { addresseeOf } from '../../protocols/etcd/index.js';
 import { LEASE_STORE_ACTOR, type StoreAnswer, type StoreRequest } from '../../protocols/lease/index.js';
+import { sizeFields, usageField } from '../../protocols/lease/server/state-size.js';
+import type { Outcome } from '../../protocols/store/index.js';
 import { NodeSetupError, type LocalClient, type RunningNode } from '../../runtime/node/index.js';
 import { performance, sleep } from '../../runtime/node/real-time.js';
 import type { NodeConfig } from '../config/config.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
+import { EtcdSpace } from './etcd-space.js';
 import { EtcdStore, type EtcdOptions } from './etcd-store.js';
 import { WAITING_PLACES } from '../../scheduler/store/index.js';
 import { readCoordinator } from '../client/node-queries.js';
 import { LONG_KEYS } from './long-ranges.js';
 
 type EtcdConfig = NonNullable<NodeConfig['etcd']>;
+type SizeOptions = { readonly store?: { readonly maxStateBytes?: number } | null } | null | undefined;
 
 /** etcd counts as down after being unreachable this long. An etcd election takes less time, so it is not an outage. */
 const OUTAGE_AFTER_MS = 3000;
 const LAST_COMMAND_MS = 1000;
 const POLL_MS = 10;
+/** The sender retries a write that fails like this. */
+const PAUSED: Outcome = Object.freeze({ kind: 'failed', error: 'unavailable', detail: 'etcd is close to its quota' });
 
 /** Connects the `etcd` coordinator's actor to a real etcd. Throws NodeSetupError if the configuration is unusable. */
-export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): NodePart {
+export function etcdPart({ node, coordinatorOptions }: NodeConfig, config: EtcdConfig, log: Log): NodePart {
   const options = etcdOptionsOf(config);
   const commands = new Set<string>();
   let client: LocalClient | undefined;
   let outage: { readonly reason: string; readonly sinceMs: number } | undefined;
   let healthProblem: string | undefined;
+  let running: RunningNode | undefined;
+  const respond = (message: StoreAnswer): void => {
+    if (message.type === 'store-read-done') void space.start();
+    if (message.type === 'store-executed') {
+      commands.delete(message.requestId);
+      space.ended(message.requestId);
+    }
+    client?.ask(addresseeOf(message), withUsage(message, space.usage, running?.version));
+  };
   const store = openStore(options, {
-    respond(message: StoreAnswer): void {
-      if (message.type === 'store-executed') commands.delete(message.requestId);
-      client?.ask(addresseeOf(message), message);
-    },
+    respond,
     reachable() {
       log('info', 'etcd-answers-again', { afterMs: outage === undefined ? 0 : Math.round(since(outage)) });
       outage = undefined;
@@ -47,13 +60,19 @@ export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): No
       else log('error', `etcd-${problem.kind}`, { reason: healthProblem });
     },
   });
+  const space = new EtcdSpace(store, (coordinatorOptions as SizeOptions)?.store?.maxStateBytes, log);
   return {
-    started(running) {
+    started(started) {
+      running = started;
       client = running.connect((questionId, message) => {
         // Ignore notifications that one of our responses could not be delivered.
         if (questionId !== 0) return;
         const request = message as StoreRequest;
-        if (request.type === 'store-execute' && 'requestId' in request.command) commands.add(request.command.requestId);
+        if (request.type === 'store-execute' && 'requestId' in request.command) {
+          const { requestId } = request.command;
+          if (!space.admit(request.command)) return respond({ type: 'store-executed', requestId, outcome: PAUSED });
+          commands.add(requestId);
+        }
         store.take(request);
       }, LEASE_STORE_ACTOR);
     },
@@ -63,9 +82,16 @@ export function etcdPart({ node }: NodeConfig, config: EtcdConfig, log: Log): No
       const untilMs = performance.now() + LAST_COMMAND_MS;
       while (commands.size > 0 && performance.now() < untilMs) await sleep(POLL_MS);
       client?.close();
+      space.close();
       await store.close();
     },
   };
+}
+
+function withUsage(message: StoreAnswer, usage: StoreUsage | undefined, clusterVersion = 1): StoreAnswer {
+  if (usage === undefined) return message;
+  if (message.type === 'store-executed') return { ...message, ...sizeFields(usage, clusterVersion) };
+  return message.type === 'store-read-done' ? { ...message, ...usageField(usage, clusterVersion) } : message;
 }
 
 function since({ sinceMs }: { readonly sinceMs: number }): number {

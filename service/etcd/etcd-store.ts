@@ -2,6 +2,7 @@ import type { StoreAnswer, StoreRequest } from '../../protocols/lease/index.js';
 import { execute } from './commands.js';
 import type { EtcdOptions } from './client.js';
 import { EtcdConnection } from './connection.js';
+import { readBytesInUse, readQuotaBytes } from './database-size.js';
 import { failureOf } from './errors.js';
 import { EtcdHealth, type HealthProblem } from './etcd-health.js';
 import { CoalescedReads } from './coalesced-reads.js';
@@ -77,6 +78,14 @@ export class EtcdStore {
       case 'store-watch-next':
         return this.watches.handleResend(request);
     }
+  }
+
+  bytesInUse(): Promise<number | undefined> {
+    return readBytesInUse(this.connection.present());
+  }
+
+  quotaBytes(): Promise<number | undefined> {
+    return readQuotaBytes(this.connection.present());
   }
 
   /** Uses these options for later calls. Calls in flight are not affected. */

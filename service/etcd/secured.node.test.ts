@@ -56,6 +56,7 @@ describe.skipIf(!hasPrograms('users of a store in etcd', 'etcd'))('a store in et
     const failed = asked.waitFor('store-watch-failed', () => true);
     new WatchingMember(asked, 'other', { prefix: 'other/' }, 0).sendRound();
     expect(await failed).toMatchObject({ session: 'other', error: 'invalid', detail: remedy });
+    expect(await asked.store.bytesInUse()).toBeGreaterThan(0);
     expect(asked.outages).toEqual([]);
   });
 
@@ -65,6 +66,8 @@ describe.skipIf(!hasPrograms('users of a store in etcd', 'etcd'))('a store in et
     const outcome = await asked.change(put('mine/a'));
     expect(outcome).toMatchObject({ error: 'unavailable', detail: expect.stringContaining('authentication failed') });
     expect(asked.outages).toEqual([expect.stringContaining('authentication failed')]);
+    // The status request fails too, so the size comes from the metrics.
+    expect(await asked.store.bytesInUse()).toBeGreaterThan(0);
     expect(JSON.stringify([outcome, asked.outages])).not.toContain('staple');
   });
 
@@ -117,7 +120,9 @@ describe.skipIf(!hasPrograms('a store in etcd over TLS', 'etcd', 'openssl'))('a 
 
     const asked = open(tlsOf(stranger));
     expect(await asked.change(put('a'))).toMatchObject({ kind: 'failed' });
+    expect(await asked.store.quotaBytes()).toBeUndefined();
     asked.store.renew(tlsOf(member));
+    expect(await asked.store.quotaBytes()).toBe(2 ** 31);
     expect(await asked.change(put('a'))).toMatchObject({ kind: 'txn-done', revision: 2 });
     asked.store.renew({ endpoints, tls: { ca: member.cert, cert: member.cert, key: member.key } });
     const distrusted = { error: 'unavailable', detail: expect.stringContaining('certificate') };

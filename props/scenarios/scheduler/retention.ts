@@ -56,7 +56,7 @@ export const schedulerRetentionScenario: Scenario = onAnyCoordinator({
   properties,
 });
 
-/** Sets `maxStateBytes` on Raft or on the lease store. */
+/** Sets `maxStateBytes` on Raft, the lease store or the simulated etcd. */
 export function withCapacity(setup: Setup, capacityBytes: number): Setup {
   const { options } = setup.nodes[0]!.params as { readonly options: DrawnOptions };
   const drawn = options.coordinator as PlainObject | null;
@@ -72,7 +72,7 @@ export function withCapacity(setup: Setup, capacityBytes: number): Setup {
 /** Inputs and results of all sizes pass through a store that holds only a few of them. */
 export const schedulerCapacityScenario: Scenario = onAnyCoordinator({
   name: 'scheduler-capacity',
-  coordinators: ['lease', 'raft'],
+  coordinators: ['lease', 'etcd', 'raft'],
   setup(random, idle, cluster) {
     const capacityBytes = pick(random, [60_000, 100_000, 300_000]);
     const history = pick(random, [{}, { dedupeKeyCount: 1, pruneEveryMs: 1_500 }, drawShortHistory(random)]);

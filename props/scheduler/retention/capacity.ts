@@ -1,3 +1,4 @@
+import { DEFAULT_ETCD_PREFIX } from '../../../protocols/etcd/index.js';
 import { LEASE_STORE_ACTOR } from '../../../protocols/lease/index.js';
 import { RAFT_ACTOR, type RaftState } from '../../../protocols/raft/index.js';
 import { imageOfStore, plainEqual, type Store } from '../../../protocols/store/index.js';
@@ -113,7 +114,10 @@ const storeShrinksAgain = ofEachStore((store, capacityBytes) => {
 });
 
 const inputsBelongToRuns = ofEachStore((store) => {
-  const { entries } = imageOfStore(store);
+  const entries = imageOfStore(store).entries.map((entry) => ({
+    ...entry,
+    key: entry.key.replace(`${DEFAULT_ETCD_PREFIX}store/`, ''),
+  }));
   const inputs = entries.flatMap(({ key }) => (key.startsWith(KEYS.inputs) ? lastPartOf(key) : []));
   const owners = entries
     .flatMap((entry) => (isPlace(entry.key) ? decodePlaced(entry)?.value.execution : executionIn(entry)?.value) ?? [])

@@ -43,5 +43,5 @@ export function handleSummary(
 }
 
 function learnVersion(server: ReplicaServer, { key, value }: KeyValue): void {
-  if (key === CLUSTER_VERSION_KEY) server.clusterVersion = clusterVersionOf(value);
+  if (key === (server.options.namespace ?? '') + CLUSTER_VERSION_KEY) server.clusterVersion = clusterVersionOf(value);
 }

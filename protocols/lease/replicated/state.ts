@@ -9,6 +9,8 @@ import type { ServerMessage, ServerMessageOf } from './server-messages.js';
 /** The options of a replicated store server. They must be the same on all servers. */
 export interface ReplicaOptions extends PlainObject, WatchOptions, LessorOptions {
   readonly limits: Partial<StoreLimits>;
+  /** The members' key prefix, under which the store finds the cluster version. */
+  readonly namespace?: string;
 }
 
 const { snapshotEvery: _snapshots, ...singleDefaults } = defaultServerOptions;

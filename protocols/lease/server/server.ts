@@ -61,7 +61,7 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
       const usage = usageOf(server);
       const revision = revisionToCompact(server.store, usage.maxBytes);
       if (revision !== undefined) execute(context, server, { kind: 'compact', requestId: '', revision });
-      const fullness = sizeFields(usage, clusterVersionIn(server.store));
+      const fullness = sizeFields(usage, clusterVersionIn(server.store, server.options.namespace));
       context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...fullness });
     },
     'store-read'(context, server, message) {
@@ -141,7 +141,7 @@ function readAnswer(server: LeaseServer, message: Extract<StoreRequest, { type: 
   const problem = findReadFault(operations, server.store.limits);
   if (problem !== undefined) return { type: 'store-read-failed', readId, detail: problem };
   const results = readStore(server.store, operations);
-  const usage = usageField(usageOf(server), clusterVersionIn(server.store));
+  const usage = usageField(usageOf(server), clusterVersionIn(server.store, server.options.namespace));
   return { type: 'store-read-done', readId, revision: server.store.revision, results, ...usage };
 }
 

@@ -76,8 +76,8 @@ export function mayPack(store: Store): boolean {
   return clusterVersionIn(store) >= PACKING_VERSION;
 }
 
-export function clusterVersionIn(store: Store): number {
-  return clusterVersionOf(entryOf(store, CLUSTER_VERSION_KEY)?.value ?? null);
+export function clusterVersionIn(store: Store, namespace = ''): number {
+  return clusterVersionOf(entryOf(store, namespace + CLUSTER_VERSION_KEY)?.value ?? null);
 }
 
 function partOf(page: Page, span: Span): KeyValue[] {
