@@ -115,6 +115,8 @@ export class EtcdClient {
 const GRPC_OPTIONS: NonNullable<IOptions['grpcOptions']> = {
   'grpc.max_receive_message_length': -1,
   'grpc.max_send_message_length': -1,
+  // With the default of 64 KiB, one large value takes twenty round trips.
+  'grpc-node.flow_control_window': 4 * 1024 * 1024,
   // Connect to the etcd members directly, ignoring proxy variables.
   'grpc.enable_http_proxy': 0,
   // Give each client its own connection. Otherwise a replacement client would reuse the failed connection.

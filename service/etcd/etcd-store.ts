@@ -7,6 +7,7 @@ import { failureOf } from './errors.js';
 import { EtcdHealth, type HealthProblem } from './etcd-health.js';
 import { CoalescedReads } from './coalesced-reads.js';
 import { keepAlive, listLeases, read, readPresent, readTimeToLive } from './reads.js';
+import { InputReads } from './input-reads.js';
 import { LongRanges } from './long-ranges.js';
 import { Watches } from './watches.js';
 
@@ -34,7 +35,8 @@ export class EtcdStore {
   private readonly joined = new CoalescedReads((operations) =>
     this.health.reading(() => readPresent(this.connection, operations)),
   );
-  private readonly ranges = new LongRanges((operations) => this.joined.read(operations));
+  private inputs = this.newInputReads();
+  private readonly ranges = new LongRanges((operations) => this.inputs.read(operations));
   /**
    * Maps the id of each read in flight to the etcd client that sent it. A duplicate read is ignored, because the
    * original will get a response. After a switch to another client, the duplicate is sent.
@@ -51,7 +53,11 @@ export class EtcdStore {
     this.connection = new EtcdConnection(options, {
       reachable: () => events.reachable(),
       unreachable: (reason) => events.unreachable(reason),
-      moved: () => this.watches.moved(),
+      moved: () => {
+        // Reads that hang on the previous connection must not hold up new ones.
+        this.inputs = this.newInputReads();
+        this.watches.moved();
+      },
     });
     this.health = new EtcdHealth(
       (command) => execute(this.connection, command),
@@ -99,6 +105,10 @@ export class EtcdStore {
     this.health.close();
     this.watches.close();
     this.connection.close();
+  }
+
+  private newInputReads(): InputReads {
+    return new InputReads((operations) => this.joined.read(operations));
   }
 
   private execute({ command }: Extract<StoreRequest, { type: 'store-execute' }>): void {

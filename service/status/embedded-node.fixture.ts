@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 import { Scheduler } from '../tasks/index.js';
 
 /** Creates a sole node with these configuration fields, and removes it after the test. The caller starts it. */
-export function embeddedNode(fields: object) {
+export function embeddedNode(fields: object): { scheduler: Scheduler; folder: string; logged: string[] } {
   const folder = mkdtempSync(join(tmpdir(), 'orrery-capacity-'));
   const config = join(folder, 'n1.json');
   const required = { node: 'n1', cluster: 'test', listen: '127.0.0.1:0', dataDirectory: 'data' };
