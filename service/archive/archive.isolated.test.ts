@@ -164,7 +164,9 @@ it('an application adopts an archive without an owner, and another application c
 
 it('after a restore into the same archive, a run that was cancelled after the backup is only open', async () => {
   const folder = temporaryFolder();
-  await configure(folder, ['n1'], { archive: { directory: 'kept' } });
+  await configure(folder, ['n1'], { archive: { directory: 'archive' } });
+  // Without a file, lists would read only the store.
+  await writeArchive(folder, [], 'c');
   const start = async () => {
     const { scheduler } = testScheduler({ config: join(folder, 'n1.json') });
     await scheduler.start();

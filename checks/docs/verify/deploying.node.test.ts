@@ -182,7 +182,7 @@ it(
   },
 );
 
-it('the systemd units run a task on a worker, and take a backup', { timeout: TIMEOUT_MS }, async () => {
+it('the systemd units run a task on a worker, and take a backup', { tags: 'long', timeout: TIMEOUT_MS }, async () => {
   const hosts = new Hosts();
   const start = (unit: string): Started => {
     const lines = example(`${unit}.service`)
