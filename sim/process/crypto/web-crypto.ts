@@ -106,7 +106,7 @@ function verify(algorithm: Parameters, key: Key, signature: Data, data: Data): b
 }
 
 function signatureHash(algorithm: Parameters, key: Key): string | undefined {
-  const hash = algorithm.hash ?? (key.algorithm as Parameters).hash;
+  const hash = algorithm.name === 'ECDSA' ? algorithm.hash : (key.algorithm as Parameters).hash;
   return hash === undefined ? undefined : hashName(hash);
 }
 

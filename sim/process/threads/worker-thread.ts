@@ -47,10 +47,15 @@ export class WorkerThread implements Thread {
   ) {
     const group = groupOf(parent);
     const params = { ...parent.params, env: setup.env, args: setup.args };
+    const onEnd = (ending: Ending): void => {
+      // V8 formats a stack when it is first read, and only this thread knows how its code was compiled.
+      if (types.isNativeError(ending.error)) void ending.error.stack;
+      setup.onEnd(ending);
+    };
     this.main = group.main;
     this.id = setup.id;
     this.print = setup.print;
-    this.process = onHost(() => parent.createThread(params, this, setup.onEnd));
+    this.process = onHost(() => parent.createThread(params, this, onEnd));
     this.process.cwd = parent.cwd;
     this.process.loop.after(startDelayUs, 'start', () => this.start());
     group.add(this.process);
