@@ -5,17 +5,22 @@ import type { Process } from '../process.js';
 
 export type Exports = Record<string, unknown>;
 
+const hostModules = new Map<string, unknown>();
+
 /** Returns the real version of a built-in module. */
 export function hostModule<T = Exports>(name: string): T {
   // A module that loads for the first time may keep the globals that it sees.
-  return onHost(() => getBuiltinModule(`node:${name}`) as T);
+  if (!hostModules.has(name)) hostModules.set(name, onHost(() => getBuiltinModule(`node:${name}`)));
+  return hostModules.get(name) as T;
 }
 
 /** Returns a copy of a real built-in module in which some exports are replaced. */
 export function patchedModule(name: string, replacements: object): Exports {
   const real = hostModule(name);
   const copy: Exports = {};
-  for (const key of Object.keys(real)) if (!(key in replacements)) copy[key] = onHost(() => real[key]);
+  onHost(() => {
+ for (const key of Object.keys(real)) if (!(key in replacements)) copy[key] = real[key];
+});
   return Object.assign(copy, replacements);
 }
 

@@ -1,5 +1,5 @@
 // What a process gets for each built-in module and global. A module that is not listed here is refused.
-import { isBuiltin } from 'node:module';
+import { createRequire, isBuiltin } from 'node:module';
 import hostProcess from 'node:process';
 import { cryptoModule } from '../crypto/crypto-module.js';
 import { WebCrypto } from '../crypto/web-crypto.js';
@@ -13,10 +13,11 @@ import { netModule, netReplacements } from '../net/net-module.js';
 import { tlsModule, tlsReplacements } from '../net/tls-module.js';
 import { HTTP_MODULES, httpReplacements } from '../http/index.js';
 import type { Process } from '../process.js';
-import { http2Module } from '../http2/index.js';
+import type * as Http2 from '../http2/index.js';
 import { ATOMICS } from '../threads/atomics.js';
 import { BroadcastChannel, MessageChannel, MessagePort } from '../threads/ports.js';
 import { workerThreadsModule } from '../threads/worker.js';
+import { warnOnce } from '../modules/warnings.js';
 import { asyncHooksModule, diagnosticsChannelModule } from './async-context.js';
 import { createDate, perfHooksModule, Performance, PerformanceObserver } from './clocks.js';
 import { ProcessConsole } from './console.js';
@@ -36,6 +37,9 @@ const SHARED =
 const ONE_NODE_EACH = 'run each program as a node of its own with nodeProcess()';
 const NOT_NEEDED = 'turn this feature off in the simulation';
 
+/** These hooks only add tracing or compile TypeScript, so a program also works without them. */
+const OPTIONAL_IMPORT_HOOK = /(?:^|\/node_modules\/)(import-in-the-middle|@opentelemetry|@sentry|@apm-js-collab|dd-trace|tsx|ts-node)(\/|$)/;
+
 const clone = acceptingEnvironment(structuredClone<unknown>);
 
 const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
@@ -49,7 +53,7 @@ const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
   fs: fsModule,
   'fs/promises': fsPromisesModule,
   ...HTTP_MODULES,
-  http2: http2Module,
+  http2: (process) => (onHost(() => createRequire(import.meta.url)('../http2/index.js')) as typeof Http2).http2Module(process),
   module: moduleModule,
   net: netModule,
   os: osModule,
@@ -182,7 +186,11 @@ function moduleModule(process: Process): object {
       typeof value === 'function' ? refusedFunction(process, `module.${name}()`, remedy) : value,
     );
   }
-  return Module;
+  const register = (specifier: unknown): void => {
+    const name = OPTIONAL_IMPORT_HOOK.exec(String(specifier))?.[1] ?? process.refuse('module.register()', remedy);
+    warnOnce(`the import hook of ${name} does not run in simulated processes; only hooks for require() do`);
+  };
+  return Object.assign(Module, { register });
 }
 
 function v8Module(process: Process): Exports {

@@ -61,6 +61,11 @@ export function sourceOf(file: string): string {
   return sources.get(file)!;
 }
 
+/** Whether a text is what `sourceOf` has returned for the file. */
+export function isSourceOf(file: string, text: string): boolean {
+  return sources.get(file) === text;
+}
+
 /** Call this after a run. V8 compiles a function when it is first called, so the bytecode is more complete by then. */
 export function saveCompiledModules(): void {
   for (const addEntry of pendingEntries.splice(0)) addEntry();

@@ -4,7 +4,7 @@ import { builtinModules, isBuiltin, SourceMap } from 'node:module';
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { invalidType } from '../builtins/host-modules.js';
-import { sourceOf } from './compile.js';
+import { isSourceOf, sourceOf } from './compile.js';
 import { isPath } from './resolve.js';
 
 /** The `module` object of a CommonJS module. */
@@ -76,7 +76,8 @@ export class CommonJs {
         this.loaded = true;
       },
       _compile(this: CommonJsModule, text, file) {
-        return source.evaluate(this, file, text);
+        // Most hooks change only a few files. The others may be cached, or be TypeScript.
+ return source.evaluate(this, file, isSourceOf(file, text) ? undefined : text);
       },
     };
     Object.assign(Module.prototype, this.methods);

@@ -70,7 +70,7 @@ describe('the disk cache', () => {
 
 test('NODE_OPTIONS preloads modules, whose hooks see the imports of TypeScript', async () => {
   const files = {
-    'main.ts': `import { sep } from 'node:path'; console.log(sep)`,
+    'main.ts': `import { sep } from 'node:path'; console.log(sep as string)`,
     'hook.cjs': `module.constructor.prototype.require = (name) => ({ sep: 'hooked ' + name })`,
     'first.mjs': `await null; console.log('first')`,
   };
@@ -78,6 +78,14 @@ test('NODE_OPTIONS preloads modules, whose hooks see the imports of TypeScript',
     env: { NODE_OPTIONS: '--import tsx --import=./first.mjs -r ./hook.cjs' },
   });
   expect(lines).toEqual(['first', 'hooked node:path']);
+});
+
+test("a tracing library's import hook is skipped, and any other one is refused", async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
+  const { violation } = await simulateProgram(`import { register } from 'node:module'; register('import-in-the-middle/hook.mjs');\nregister('./own.mjs')`);
+  expect(violation).toMatch(/module.register\(\) cannot be simulated \(\S+main.mjs:2/);
+  await expect.poll(() => warn.mock.calls).toEqual([[expect.stringContaining('hook of import-in-the-middle does not run')]]);
+  warn.mockRestore();
 });
 
 describe('replaceModules', () => {
@@ -110,7 +118,7 @@ describe('replaceModules', () => {
     await import('p-retry');
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     await simulateProgram(`import 'p-retry'`);
-    expect(warn.mock.calls).toEqual([
+    await expect.poll(() => warn.mock.calls).toEqual([
       [expect.stringMatching(/vi.mock\(\) does not apply.*replaceModules: \{ 'p-retry'/)],
     ]);
     expect(() => nodeProcess('/main.js', { replaceModules: { pg: {} as never } })).toThrow('put the fake in a file');

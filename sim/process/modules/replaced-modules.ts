@@ -1,18 +1,17 @@
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { onHost } from '../globals.js';
 import type { Process } from '../process.js';
 import { packageFolderOf, packageNameOf } from './packages.js';
 import { isPath, resolveModule, type RequestKind } from './resolve.js';
 import { shortPath } from './source-places.js';
+import { warnOnce } from './warnings.js';
 
 interface Mocker {
   getDependencyMock?(id: string): unknown;
 }
 
 const hostGlobal = globalThis as { __vitest_mocker__?: Mocker };
-const reportedMocks = new Set<string>();
 
 /** Shows how to replace a package or a file. */
 export function replacementRemedy(name: string): string {
@@ -69,10 +68,9 @@ export class ReplacedModules {
 
   private warnIfMocked(found: string): void {
     const id = found.replace(/^node:/, '').replaceAll('\\', '/');
-    if (reportedMocks.has(id) || this.mocker?.getDependencyMock?.(id) === undefined) return;
-    reportedMocks.add(id);
+    if (this.mocker?.getDependencyMock?.(id) === undefined) return;
     const name = packageNameOf(found) ?? found.replace(packageFolderOf(this.base), '.');
-    onHost(() => console.warn(`warning: vi.mock() does not apply to simulated processes; ${replacementRemedy(name)}`));
+    warnOnce(`vi.mock() does not apply to simulated processes; ${replacementRemedy(name)}`);
   }
 }
 

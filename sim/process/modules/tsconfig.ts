@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import type * as GetTsconfig from 'get-tsconfig';
 import { onHost } from '../globals.js';
+import { warnOnce } from './warnings.js';
 
 /** A tsconfig.json, merged with the files that it extends. */
 export interface Project {
@@ -38,7 +39,7 @@ function read(folder: string): Project | undefined {
     return { configFile: found.path, options: found.config.compilerOptions ?? {}, paths };
   } catch (error) {
     // esbuild can still compile the files, for example if only the base of the configuration is missing.
-    console.warn(`warning: ignoring the tsconfig.json for ${folder}: ${(error as Error).message}`);
+    warnOnce(`ignoring paths and emitDecoratorMetadata, because a tsconfig.json cannot be read: ${(error as Error).message}`);
     return undefined;
   }
 }

@@ -81,7 +81,7 @@ test.each([
 test("Orrery's own node takes over its directory after a crash", async () => {
   const n1 = `import { Scheduler } from 'orrery/tasks';
     const scheduler = new Scheduler({ folder: '/data' });
-    const stamp = scheduler.task('stamp').handle(() => process.pid);
+    const stamp = scheduler.handle('stamp', () => process.pid);
     await scheduler.start();
     console.log(process.pid, await (await stamp.submit(null, { key: 'once' })).result());
     if (process.pid > 101) await scheduler.close();`;
