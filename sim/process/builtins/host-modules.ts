@@ -10,7 +10,11 @@ const hostModules = new Map<string, unknown>();
 /** Returns the real version of a built-in module. */
 export function hostModule<T = Exports>(name: string): T {
   // A module that loads for the first time may keep the globals that it sees.
-  if (!hostModules.has(name)) hostModules.set(name, onHost(() => getBuiltinModule(`node:${name}`)));
+  if (!hostModules.has(name))
+    hostModules.set(
+      name,
+      onHost(() => getBuiltinModule(`node:${name}`)),
+    );
   return hostModules.get(name) as T;
 }
 
@@ -19,8 +23,8 @@ export function patchedModule(name: string, replacements: object): Exports {
   const real = hostModule(name);
   const copy: Exports = {};
   onHost(() => {
- for (const key of Object.keys(real)) if (!(key in replacements)) copy[key] = real[key];
-});
+    for (const key of Object.keys(real)) if (!(key in replacements)) copy[key] = real[key];
+  });
   return Object.assign(copy, replacements);
 }
 

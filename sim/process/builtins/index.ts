@@ -38,7 +38,8 @@ const ONE_NODE_EACH = 'run each program as a node of its own with nodeProcess()'
 const NOT_NEEDED = 'turn this feature off in the simulation';
 
 /** These hooks only add tracing or compile TypeScript, so a program also works without them. */
-const OPTIONAL_IMPORT_HOOK = /(?:^|\/node_modules\/)(import-in-the-middle|@opentelemetry|@sentry|@apm-js-collab|dd-trace|tsx|ts-node)(\/|$)/;
+const OPTIONAL_IMPORT_HOOK =
+  /(?:^|\/node_modules\/)(import-in-the-middle|@opentelemetry|@sentry|@apm-js-collab|dd-trace|tsx|ts-node)(\/|$)/;
 
 const clone = acceptingEnvironment(structuredClone<unknown>);
 
@@ -53,7 +54,8 @@ const MODULES: Readonly<Record<string, (process: Process) => unknown>> = {
   fs: fsModule,
   'fs/promises': fsPromisesModule,
   ...HTTP_MODULES,
-  http2: (process) => (onHost(() => createRequire(import.meta.url)('../http2/index.js')) as typeof Http2).http2Module(process),
+  http2: (process) =>
+    (onHost(() => createRequire(import.meta.url)('../http2/index.js')) as typeof Http2).http2Module(process),
   module: moduleModule,
   net: netModule,
   os: osModule,

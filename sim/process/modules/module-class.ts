@@ -77,7 +77,7 @@ export class CommonJs {
       },
       _compile(this: CommonJsModule, text, file) {
         // Most hooks change only a few files. The others may be cached, or be TypeScript.
- return source.evaluate(this, file, isSourceOf(file, text) ? undefined : text);
+        return source.evaluate(this, file, isSourceOf(file, text) ? undefined : text);
       },
     };
     Object.assign(Module.prototype, this.methods);

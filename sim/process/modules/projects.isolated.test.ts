@@ -82,9 +82,13 @@ test('NODE_OPTIONS preloads modules, whose hooks see the imports of TypeScript',
 
 test("a tracing library's import hook is skipped, and any other one is refused", async () => {
   const warn = vi.spyOn(console, 'warn').mockReturnValue();
-  const { violation } = await simulateProgram(`import { register } from 'node:module'; register('import-in-the-middle/hook.mjs');\nregister('./own.mjs')`);
+  const { violation } = await simulateProgram(
+    `import { register } from 'node:module'; register('import-in-the-middle/hook.mjs');\nregister('./own.mjs')`,
+  );
   expect(violation).toMatch(/module.register\(\) cannot be simulated \(\S+main.mjs:2/);
-  await expect.poll(() => warn.mock.calls).toEqual([[expect.stringContaining('hook of import-in-the-middle does not run')]]);
+  await expect
+    .poll(() => warn.mock.calls)
+    .toEqual([[expect.stringContaining('hook of import-in-the-middle does not run')]]);
   warn.mockRestore();
 });
 
@@ -118,9 +122,9 @@ describe('replaceModules', () => {
     await import('p-retry');
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     await simulateProgram(`import 'p-retry'`);
-    await expect.poll(() => warn.mock.calls).toEqual([
-      [expect.stringMatching(/vi.mock\(\) does not apply.*replaceModules: \{ 'p-retry'/)],
-    ]);
+    await expect
+      .poll(() => warn.mock.calls)
+      .toEqual([[expect.stringMatching(/vi.mock\(\) does not apply.*replaceModules: \{ 'p-retry'/)]]);
     expect(() => nodeProcess('/main.js', { replaceModules: { pg: {} as never } })).toThrow('put the fake in a file');
   });
 });

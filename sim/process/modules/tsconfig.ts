@@ -39,7 +39,9 @@ function read(folder: string): Project | undefined {
     return { configFile: found.path, options: found.config.compilerOptions ?? {}, paths };
   } catch (error) {
     // esbuild can still compile the files, for example if only the base of the configuration is missing.
-    warnOnce(`ignoring paths and emitDecoratorMetadata, because a tsconfig.json cannot be read: ${(error as Error).message}`);
+    warnOnce(
+      `ignoring paths and emitDecoratorMetadata, because a tsconfig.json cannot be read: ${(error as Error).message}`,
+    );
     return undefined;
   }
 }
