@@ -126,7 +126,7 @@ class DirectoryLock {
     }
     const isUnchanged = readOrNothing(this.#file) === holder;
     if (isUnchanged) {
-      writeFileSync(this.#draft, this.mine);
+      this.#writeDraft();
       renameSync(this.#draft, this.#file);
       for (const dead of this.#dead) removeBeaconOf(this.directory, dead);
     }
@@ -159,14 +159,19 @@ class DirectoryLock {
   #shutOldBuildsOut(): boolean {
     if (readOrNothing(this.#takeover) === this.mine || this.#create(this.#takeover)) return true;
     if (this.#isOldTakeover()) return false;
-    writeFileSync(this.#draft, this.mine);
+    this.#writeDraft();
     renameSync(this.#draft, this.#takeover);
     return true;
   }
 
+  /** Without the sync, a power failure could leave an empty `.lock.takeover`, which would block every later start. */
+  #writeDraft(): void {
+    writeFileSync(this.#draft, this.mine, { flush: true });
+  }
+
   /** Atomically creates a file that names this process. Returns false if the file already exists. */
   #create(file: string): boolean {
-    writeFileSync(this.#draft, this.mine);
+    this.#writeDraft();
     try {
       linkSync(this.#draft, file);
       return true;
