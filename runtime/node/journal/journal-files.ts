@@ -1,5 +1,6 @@
 import {
   closeSync,
+  copyFileSync,
   existsSync,
   fstatSync,
   ftruncateSync,
@@ -59,11 +60,12 @@ export interface JournalTail {
 }
 
 const CHUNK_BYTES = 1024 * 1024;
+const SECTOR_BYTES = 512;
 const NO_TAIL: JournalTail = Object.freeze({ tornBytes: 0, lamport: 0, step: 0, incarnation: 0, node: undefined });
 
 /**
- * Validates every line of a file and truncates an unfinished last line. If a complete line is damaged, throws
- * JournalError with the file and line, and changes nothing.
+ * Validates every line of a file and truncates what a crash has left unfinished. If a line is damaged in another way,
+ * throws JournalError with the file and line, and changes nothing.
  */
 export function repairTail(file: string): JournalTail {
   if (!existsSync(file)) return NO_TAIL;
@@ -76,6 +78,11 @@ export function repairTail(file: string): JournalTail {
     let lastRecord: string | undefined;
     let lastHeader: string | undefined;
     for (const line of wholeLines(fd, size)) {
+      if (hasUnwrittenSector(line, wholeBytes)) {
+        // A failing disk can look the same, so the later lines are kept for the operator.
+        copyFileSync(file, `${file}.torn`);
+        break;
+      }
       wholeBytes += line.length + 1;
       const json = lines.take(line.toString('utf8'));
       if (isHeaderLine(json)) lastHeader = json;
@@ -92,6 +99,12 @@ export function repairTail(file: string): JournalTail {
   } finally {
     closeSync(fd);
   }
+}
+
+/** A power failure can leave zeros up to the end of an unsynced sector, although later sectors were written. */
+function hasUnwrittenSector(line: Buffer, offset: number): boolean {
+  const last = line.lastIndexOf(0);
+  return last !== -1 && (offset + last + 1) % SECTOR_BYTES === 0;
 }
 
 /** Yields the complete lines, without their line breaks. */

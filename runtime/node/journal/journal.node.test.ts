@@ -110,6 +110,18 @@ describe('the journal of observations', () => {
     }
   });
 
+  it('cuts the file at a sector that a power failure left unwritten, and keeps a copy', () => {
+    const journal = open();
+    for (let step = 1; step <= 20; step++) journal.record(record(step));
+    journal.close();
+    const file = join(directory, CURRENT_FILE);
+    const torn = readFileSync(file).fill(0, 700, 1024);
+    writeFileSync(file, torn);
+    open().close();
+    expect(readFileSync(file)).toEqual(torn.subarray(0, torn.lastIndexOf('\n', 700) + 1));
+    expect(readFileSync(`${file}.torn`)).toEqual(torn);
+  });
+
   it('explains how to recover from damage', () => {
     const journal = open();
     journal.record(record(1));
