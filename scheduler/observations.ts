@@ -85,6 +85,8 @@ export type SchedulerObservation =
    * out.
    */
   | { readonly type: 'hold-released'; readonly executionId: string; readonly token: number }
+  /** A run has ended without reading signals with these names. */
+  | { readonly type: 'signals-unread'; readonly executionId: string; readonly names: readonly string[] }
   /** The store rejected the attempt's result because the worker no longer owns the run. */
   | ({ readonly type: 'report-refused' } & AttemptFields)
   | { readonly type: 'worker-lease'; readonly leaseId: string; readonly stage: string }

@@ -7,8 +7,10 @@ import { askForTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 import { ROLLOUT_CONTROLLER_ACTOR } from '../requests/rollouts.js';
 import { REGISTRY_ACTOR } from '../requests/services.js';
+import { LOOKUPS_MAX } from '../store/find-execution.js';
 import { followPausedTasks } from '../store/paused-tasks.js';
 import { followVersion } from '../upgrade/cluster-version.js';
+import { copyJournal, journalCopied, retryKeyRead } from './durable/retry-from-step.js';
 import { admissionSettled } from './submit/admission.js';
 import { changeTask, listPausedTasks, pauseSettled } from './pauses.js';
 import { listQuotas, quotaSettled, setQuota } from './quotas.js';
@@ -21,7 +23,7 @@ import { backfill, backfillSettled } from './schedules/backfill.js';
 import { cancel, NO_SUCH_RUN, runSettled, show } from './executions.js';
 import { noSchedule, unlessIdIsOverlong } from './overlong-ids.js';
 import { debounceSettled } from './submit/debounce.js';
-import { keySettled } from './submit/reusable-keys.js';
+import { createUnlessKeyIsHeld, keySettled } from './submit/reusable-keys.js';
 import { listSchedules, listTicks, schedulesSettled, ticksSettled } from './schedules/list-schedules.js';
 import { list, listingSettled } from './lists/listing.js';
 import { apiMessages, type ApiContext, type ApiMessage, type ApiState } from './state.js';
@@ -36,7 +38,7 @@ import { askToRetry, callerOf, fail, type Caller } from '../requests/responses.j
 import { runCreator } from './submit/create.js';
 import { forgetOutboxRows, listOutboxRows, outboxSettled } from './submit/outbox.js';
 import { EMPTY_INBOX, EMPTY_JOURNAL, inboxListed, journalListed, listInbox, listJournal } from './durable/reads.js';
-import { NO_RUN_TO_SIGNAL, signalRun, signalSettled } from './durable/signals.js';
+import { NO_RUN_TO_SIGNAL, signalGroupSettled, signalRun, signalSettled } from './durable/signals.js';
 import {
   admitWaiting,
   checkSpace,
@@ -65,6 +67,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     admissions: new Map(),
     orderLines: new Map(),
     debounceLines: new Map(),
+    signalLines: new Map(),
     position: 0,
     given: { count: 0, token: 0 },
   }),
@@ -89,6 +92,7 @@ export const api: Actor<ApiState, ApiMessage, SchedulerOptions & Plain> = actor(
     signal: unlessIdIsOverlong(onceTimeIsKnown(signalRun), ({ executionId }) => ({ ...NO_RUN_TO_SIGNAL, executionId })),
     'read-journal': unlessIdIsOverlong(listJournal, () => EMPTY_JOURNAL),
     'read-inbox': unlessIdIsOverlong(listInbox, () => EMPTY_INBOX),
+    'copy-journal': onceTimeIsKnown(copyJournal),
     'change-task': changeTask,
     'paused-tasks': listPausedTasks,
     'set-quota': setQuota,
@@ -159,7 +163,14 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   outbox: unlessFailed(outboxSettled),
   dedupe: unlessFailed(keySettled),
   debounce: debounceSettled,
-  signal: unlessFailed(signalSettled),
+  signal: unlessFailed((context, state, settled) => {
+    const { submission, isDetaching } = settled.continuation;
+    if (isDetaching === true) createUnlessKeyIsHeld(context, state, { ...submission!, triesLeft: LOOKUPS_MAX });
+    else signalSettled(context, state, settled);
+  }),
+  'signal-group': signalGroupSettled,
+  'copy-journal': unlessFailed(journalCopied),
+  'retry-key': unlessFailed(retryKeyRead),
   journal: unlessFailed(journalListed),
   inbox: unlessFailed(inboxListed),
   'retry-read': unlessFailed(retrySettled),

@@ -32,8 +32,28 @@ export type SignalContinuation = Caller & {
   readonly signal: Signal;
   readonly triesLeft: number;
   /** Set if the signal came with a submission. */
-  readonly submissionId?: string;
-  readonly isWriting?: true;
+  readonly submission?: CreateContinuation;
+  /** Set while the submission is being detached from a run that has ended. */
+  readonly isDetaching?: true;
+  /** Set while an empty transaction finds out whether the store is still full. */
+  readonly isMeasuring?: true;
+};
+
+/** The signals that one transaction adds to a run. */
+export type SignalGroupContinuation = {
+  readonly kind: 'signal-group';
+  readonly executionId: string;
+  readonly group: readonly SignalContinuation[];
+};
+
+export type CopyContinuation = Caller & { readonly kind: 'copy-journal' };
+
+/** Reads the holder of the dedupe key that a retry from a failed step is about to take. */
+export type RetryKeyContinuation = Submitter & {
+  readonly kind: 'retry-key';
+  readonly execution: Execution;
+  readonly failedId: string;
+  readonly holderId?: string;
 };
 
 export type JournalContinuation = Caller & {
@@ -197,8 +217,8 @@ export type CreateContinuation = Submitter & {
   readonly inOrder?: { readonly fromMs: number; readonly isAlone: boolean; readonly further?: FurtherWrites };
   /** Set if the other submissions with the same debounce key wait for this write. */
   readonly isDebounced?: true;
-  /** Set for a retry, and for a schedule's task that is run once on request. */
-  readonly isManual?: true;
+  /** Set for a retry, and for a schedule's task that is run once on request. It is added to the transaction. */
+  readonly manual?: FurtherWrites;
   /** Set if the namespace's quota had no room for the run. */
   readonly refusal?: string;
   /** Identifies the dispatcher that reserved a worker slot for this run. Null if no slot was reserved. */
@@ -209,6 +229,9 @@ export type CreateContinuation = Submitter & {
 export type ApiContinuation =
   | CreateContinuation
   | SignalContinuation
+  | SignalGroupContinuation
+  | CopyContinuation
+  | RetryKeyContinuation
   | JournalContinuation
   | InboxContinuation
   | KeyContinuation

@@ -7,7 +7,7 @@ import type { SlotLine } from '../dispatcher/reservation/api-side.js';
 import { slotAnswers } from '../dispatcher/reservation/protocol.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerRequests } from '../requests/messages.js';
-import type { CreateContinuation, ApiContinuation } from './continuations.js';
+import type { ApiContinuation, CreateContinuation, SignalContinuation } from './continuations.js';
 import { batchRequests } from '../requests/batch.js';
 
 const apiTimers = messages('scheduler', { 'ask-for-slots': {}, 'check-space': {}, 'read-back': { written: t.plain } });
@@ -58,6 +58,16 @@ interface Intake {
   hasWritten: boolean;
 }
 
+/** The signals for one run that wait for the group in flight. See `durable/signal-lines.ts`. */
+export interface SignalLine {
+  readonly waiting: SignalContinuation[];
+  readonly isDurable: boolean;
+  /** The number of messages that the inbox had at `revision`, and how many of them were long signals. */
+  count: number;
+  longCount: number;
+  revision: number;
+}
+
 export interface ApiState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient<ApiContinuation>;
@@ -74,6 +84,8 @@ export interface ApiState extends KnowsTime {
   readonly orderLines: Map<string, OrderLine>;
   /** The debounced submissions that wait for earlier ones, by key. A key is present while a group is in flight. */
   readonly debounceLines: Map<string, CreateContinuation[]>;
+  /** By run id. */
+  readonly signalLines: Map<string, SignalLine>;
   /** Duplicate requests, grouped by submission. They wait until the original request has been written to the store. */
   readonly duplicates: Map<string, CreateContinuation[]>;
   /**

@@ -1,6 +1,6 @@
 import type { Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
-import { packedText } from '../../protocols/store/index.js';
+import { packedText, plainSizeBytes } from '../../protocols/store/index.js';
 import { isPlain } from '../../runtime/schema/data.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
 import { childRunId } from '../model/durable/child-ids.js';
@@ -12,39 +12,84 @@ import type { Execution } from '../model/execution/records.js';
 import { LIMITS } from '../model/limits.js';
 import { isFullTaskId, namespaceOf } from '../model/namespaces/names.js';
 import type { TaskDefinition } from '../model/task.js';
+import { hashOf } from '../model/user-key.js';
+import { withOpaqueInput } from '../model/values/opaque.js';
 import { jsonLength } from '../model/values/value-types.js';
 import { CANCEL_CHILD, CANCEL_MESSAGE, putMarker } from '../store/inbox.js';
-import { idKeys, inboxKey, journalKey, openKey } from '../store/keys.js';
+import {
+  childrenPrefix,
+  dueMsOf,
+  idKeys,
+  inboxKey,
+  journalKey,
+  openKey,
+  submissionsPrefix,
+  TIME_DIGITS,
+} from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
+import { endsBefore, orderQueueOf, readLastFrom } from '../store/order-keys.js';
 import { putInPlace, type StoredPlaced } from '../store/places.js';
 
 type Append = JournalCallOf<'append'>;
 
 const MESSAGE_ID = /^[\w.:-]{1,200}$/;
+const RUN_ID_LENGTH = 500;
 /** A record wraps a value in a few levels of its own. */
 const RECORDS_DEPTH = LIMITS.storedDepth + 6;
+const RECORD_BYTES = LIMITS.valueBytes + 8_192;
+
+interface Circumstances {
+  readonly nowMs: number;
+  readonly isVersion13: boolean;
+  /** The first position that may be free in the queues of the children's order keys. */
+  readonly positionMs: number;
+}
 
 /**
  * Builds the transaction of an append, or returns why the append is invalid. The transaction commits only while the
  * attempt owns the run, and at most once.
  */
-export function appendTransaction(assignment: StoredPlaced, append: Append, nowMs: number): Transaction | string {
+export function appendTransaction(
+  assignment: StoredPlaced,
+  append: Append,
+  { nowMs, isVersion13, positionMs }: Circumstances,
+): Transaction | string {
   const { execution } = assignment.value;
   const { executionId, at, records, consume = [], children = [], cancel = [] } = append;
   const packed = packedText(records, DURABLE_LIMITS.appendLength);
-  const error = validateRecords(append, packed !== undefined) ?? validateChanges(execution, append);
+  const fits = packed !== undefined || (isVersion13 && records.length === 1 && plainSizeBytes(records) <= RECORD_BYTES);
+  const error = validateRecords(append, fits) ?? validateChanges(execution, append);
   if (error !== undefined) return error;
   const [open, key] = [openKey(executionId), journalKey(executionId, at)];
   const compare = [isUnchanged(open, assignment.revision), isAbsent(key)];
   const then = [put(key, packed ?? records)];
   const reads = [readKey(open), readKey(key)];
-  for (const id of consume) if (id !== CANCEL_MESSAGE) then.push({ kind: 'delete', key: inboxKey(executionId, id) });
-  for (const { step, task } of children) {
-    const child = newChild(execution, step, task, nowMs);
+  const listed = childrenPrefix(executionId);
+  for (const id of consume) {
+    if (id === CANCEL_MESSAGE) continue;
+    then.push({ kind: 'delete', key: inboxKey(executionId, id) });
+    if (isVersion13) then.push({ kind: 'delete', key: listed + id.slice(TIME_DIGITS + 1) });
+    if (execution.task.dedupeWhileOpen === true)
+      then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
+  }
+  const positions = new Map<string, number>();
+  for (const { step, task, retryOf } of children) {
+    const queue = orderQueueOf(task);
+    let child = newChild(execution, step, isVersion13 ? withOpaqueInput(task) : task, nowMs);
+    if (retryOf !== undefined && isVersion13) child = { ...child, retryOf };
+    if (queue !== undefined) {
+      child = { ...child, notBeforeMs: positions.get(queue) ?? positionMs };
+      positions.set(queue, child.notBeforeMs + 1);
+    }
     const keys = idKeys(child.executionId);
     compare.push(isAbsent(keys.open), isAbsent(keys.done));
     then.push(...putInPlace(child, 1, 0, 'packed'));
+    if (isVersion13) then.push(put(listed + hashOf(child.executionId), child.executionId));
     reads.push(readKey(keys.open), readKey(keys.done));
+  }
+  for (const queue of positions.keys()) {
+    compare.push(endsBefore(queue, positionMs));
+    reads.push(readLastFrom(queue, positionMs));
   }
   for (const { step, taskId } of cancel)
     then.push(putMarker(childRunId(scopeOf(execution), step, taskId), CANCEL_CHILD));
@@ -53,23 +98,29 @@ export function appendTransaction(assignment: StoredPlaced, append: Append, nowM
 
 /**
  * Explains a failed comparison. An append that is already `stored` was sent twice. `lost` means that the attempt was
- * fenced. `conflict` means that the journal position or a child's step was already in use.
+ * fenced. `conflict` means that the journal position or a child's step was already in use. A number is the position
+ * at which to try again, because the queue of a child's order key was longer.
  */
 export function whyNotAppended(
   { revision }: StoredPlaced,
   results: readonly OperationResult[],
-): 'stored' | 'lost' | 'conflict' {
-  const [open, entry, ...children] = results.map(foundIn);
+): 'stored' | 'lost' | 'conflict' | number {
+  const [open, entry, ...children] = results.filter(({ kind }) => kind !== 'range').map(foundIn);
   if (open?.modRevision !== revision) return 'lost';
   if (entry !== undefined) return entry.modRevision > revision ? 'stored' : 'conflict';
-  return children.some((child) => child !== undefined) ? 'conflict' : 'lost';
+  if (children.some((child) => child !== undefined)) return 'conflict';
+  const queued = results.flatMap((result) => (result.kind === 'range' ? result.found : []));
+  return queued.length === 0 ? 'lost' : Math.max(...queued.map(({ key }) => dueMsOf(key))) + 1;
 }
 
 function readKey(key: string): Operation {
   return { kind: 'get', key, keysOnly: true };
 }
 
-function newChild(parent: Execution, step: string, task: TaskDefinition, createdMs: number): Execution {
+function newChild(parent: Execution, step: string, given: TaskDefinition, createdMs: number): Execution {
+  const { fairnessKey, fairnessWeight } = parent.task;
+  const inherits = fairnessKey !== undefined && given.fairnessKey === undefined;
+  const task = inherits ? { ...given, fairnessKey, ...(fairnessWeight !== undefined && { fairnessWeight }) } : given;
   const executionId = childRunId(scopeOf(parent), step, task.id);
   const notBeforeMs = createdMs + (task.schedule.kind === 'delay' ? task.schedule.delayMs : 0);
   return {
@@ -96,27 +147,33 @@ function validateChanges(parent: Execution, { consume = [], children = [], cance
     return `the append consumes, creates and cancels ${count} messages and children, and the limit is ${appendChanges}; split it`;
   const id = consume.find((one) => !MESSAGE_ID.test(one)) ?? cancel.find(({ taskId }) => !isFullTaskId(taskId))?.taskId;
   if (id !== undefined) return `${JSON.stringify(id.slice(0, 100))} is not a valid message id or task id`;
-  for (const { step, task } of children) {
+  for (const { step, task, retryOf = '' } of children) {
     const error =
-      step.length > stepLength
-        ? `the name has more than ${stepLength} characters`
+      step.length > stepLength || retryOf.length > RUN_ID_LENGTH
+        ? `the name has more than ${stepLength} characters, or retryOf is no run id`
         : validateChild(parent.executionId, parent.task.orderKey, task);
     if (error !== undefined) return `the child of step ${JSON.stringify(step.slice(0, 100))} is invalid: ${error}`;
   }
   return validateLength('children', jsonLength(children), childrenLength);
 }
 
-/** A worker's token may not allow submissions, so a child can only call a function, within its parent's namespace. */
+/**
+ * A worker's token may not allow submissions, so a child can only call a function, within its parent's namespace. The
+ * HTTP layer knows the token, and checks the child's `onFailure`.
+ */
 export function validateChild(
   parentId: string,
   parentOrderKey: string | undefined,
   task: TaskDefinition,
 ): string | undefined {
   const namespace = namespaceOf(parentId);
-  const works = [task, task.onFailure ?? task, ...(task.rollout?.versions ?? [])];
+  const works = [task, ...(task.rollout?.versions ?? [])];
+  if (task.executor.kind === 'workflow')
+    return 'a child cannot be sharded or broadcast; submit the task from a step instead';
   if (works.some(({ executor }) => executor.kind !== 'function')) return 'a child must call a function';
   if (task.schedule.kind === 'cron' || task.dedupeKey !== '') return 'a child cannot have a schedule or a dedupe key';
-  if (task.debounceMs !== undefined) return 'a child cannot be debounced; submit the task from a step instead';
+  if (task.debounceMs !== undefined)
+    return 'debounceMs: a child cannot be debounced; submit the task from a step instead';
   if (task.orderKey !== undefined && task.orderKey === parentOrderKey && namespaceOf(task.id) === namespace)
     return `a child with its parent's order key, ${task.orderKey}, could never start; give it another key or none`;
   if (namespace !== '' && namespaceOf(task.id) !== namespace) return `${task.id} is not in namespace ${namespace}`;

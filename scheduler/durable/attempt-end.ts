@@ -1,17 +1,18 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
 import type { Random } from '../../runtime/ports.js';
 import { validateInput } from '../definitions/validate/validate-definition.js';
-import { paused, suspended, waitOf } from '../model/durable/durable-run.js';
+import { paused, suspended, unstarted, urgent, waitOf, withoutLastStep } from '../model/durable/durable-run.js';
 import type { DurableEnd } from '../model/durable/protocol.js';
 import { withEffect } from '../model/execution/attempt-effect.js';
-import { attemptFailed, cancelled } from '../model/execution/execution.js';
+import { attemptFailed, cancelled, isTerminal } from '../model/execution/execution.js';
 import type { Execution } from '../model/execution/records.js';
 import { snoozed } from '../model/execution/snooze.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import { functionCall } from '../model/values/input-types.js';
+import { withOpaqueInput } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import { shortened } from '../model/workflow/steps.js';
-import { wakeIfUnread } from '../store/inbox.js';
+import { markIfUnread, wakeIfUnread } from '../store/inbox.js';
 import { deleteJournal } from '../store/journal.js';
 import { pausedRunKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
@@ -31,7 +32,8 @@ export function afterDurableEnd(
   random: Random,
 ): Execution {
   // A producer need not know that the function is durable. The first attempt then only marks the run.
-  const run = before.task.durable === true ? before : { ...before, task: { ...before.task, durable: true } };
+  const run =
+    before.task.durable === true ? withoutLastStep(before) : { ...before, task: { ...before.task, durable: true } };
   const failed = (detail: string): Execution =>
     withEffect(attemptFailed(run, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true, true);
   switch (end.kind) {
@@ -55,6 +57,15 @@ export function afterDurableEnd(
   }
 }
 
+/** Adds the fields of cluster version 13 to the result of `afterDurableEnd`. */
+export function withHints(before: Execution, given: Execution, end: DurableEnd): Execution {
+  const after = 'lastStep' in end ? { ...given, lastStep: end.lastStep } : given;
+  if (after.state !== 'PENDING') return after;
+  if (end.kind === 'continued') return unstarted({ ...after, task: withOpaqueInput(after.task) });
+  if (before.task.durable !== true) return unstarted(after);
+  return end.kind === 'suspended' && end.isUrgent === true ? urgent(after) : after;
+}
+
 /** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */
 export function operationsOnReport(
   before: Execution,
@@ -67,6 +78,7 @@ export function operationsOnReport(
   const operations: Operation[] = [];
   if (after.continued !== before.continued) operations.push(deleteJournal(executionId));
   if (wait !== undefined) operations.push(wakeIfUnread(executionId, seen, token));
+  if (isTerminal(after.state)) operations.push(markIfUnread(executionId));
   if (wait?.kind === 'paused') operations.push(put(pausedRunKey(executionId), workTypeOf(after.task.executor)));
   else if (before.snooze?.pauses !== undefined) operations.push({ kind: 'delete', key: pausedRunKey(executionId) });
   return operations;

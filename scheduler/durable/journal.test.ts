@@ -49,22 +49,11 @@ it('an invalid append is refused with the reason, and has no effect', () => {
   const cases = [
     [{ records: [] }, 'at least one record'],
     [{ at: 500_000 }, 'continue the run as new'],
-    [{ records: ['x'.repeat(300_000)] }, 'the limit is 300000'],
+    [{ records: ['x'.repeat(300_000), 2] }, 'the limit is 300000'],
+    [{ records: ['x'.repeat(500_000)] }, 'the limit is 300000'],
     [{ consume: Array.from({ length: 26 }, String) }, 'the limit is 25'],
     [{ consume: ['../j/000000'] }, 'not a valid message id'],
     [child({ executor: { kind: 'shell', command: 'true' } }), 'must call a function'],
-    [
-      child({
-        onFailure: {
-          retry: MAIL.retry,
-          timeoutMs: 1,
-          leaseMs: 500,
-          simulate: MAIL.simulate,
-          executor: { kind: 'shell', command: 'true' },
-        },
-      }),
-      'must call a function',
-    ],
     [child({ dedupeKey: 'k' }), 'dedupe key'],
     [child({ timeoutMs: 0 }), 'timeoutMs'],
   ] as const;
@@ -167,8 +156,8 @@ it('a failed function is not retried, and `retry-run` starts it again with an em
   expect(member.attemptOf('order=b')?.durable?.isFirstStart).toBe(true);
 });
 
-it('a run that resumes a failed compensation reads the old journal, until retention deletes it', () => {
-  const member = new DurableMember(3, undefined, { retentionMs: 5_000, retentionLeastMs: 1_000 });
+it('at version 12, a run that resumes a failed compensation reads the old journal, until retention deletes it', () => {
+  const member = new DurableMember(3, 12, { retentionMs: 5_000, retentionLeastMs: 1_000 });
   const retry = (executionId: string, submissionId: string) =>
     member.attemptOf(
       (member.request({ type: 'retry-run', executionId, submissionId }) as { executionId: string }).executionId,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { waitOf } from '../model/durable/durable-run.js';
-import { sendMessage } from '../store/inbox.js';
+import { messageIdOf, putMessage } from '../store/inbox.js';
 import { KEYS } from '../store/keys.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
 
@@ -65,12 +65,14 @@ it('a signal is refused if it is invalid, or its run is unknown, has ended or ha
   member.start('a');
   expect(member.signal('order=none', 's')).toMatchObject({ code: 'unknown-run' });
   expect(member.signal('order=done', 's')).toMatchObject({ code: 'ended' });
-  expect(member.signal('order=a', 's', 'x'.repeat(65_536))).toMatchObject({ reason: expect.stringContaining('65538') });
+  expect(member.signal('order=a', 's', 'x'.repeat(450_000))).toMatchObject({
+    reason: expect.stringContaining('900001'),
+  });
   expect(member.signal('order=a', 'a/b')).toMatchObject({ reason: expect.stringContaining('signal.id') });
   // Each write stores 100 messages at one revision, which is more than a page.
   const message = (n: number) => ({ atMs: n, body: { kind: 'signal', name: 'add', value: n } }) as const;
   const numbers = Array.from({ length: 1_000 }, (_, n) => n);
-  member.write(numbers.map((n) => sendMessage('order=a', 'm', message(n))[0]!));
+  member.write(numbers.map((n) => putMessage('order=a', messageIdOf(n, 'm'), message(n))[0]!));
   expect(member.signal('order=a', 's')).toMatchObject({ code: 'inbox-full' });
   expect(valuesIn(member, 'order=a')).toEqual(numbers);
 });

@@ -1,4 +1,4 @@
-import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import {
   readStore,
   type Settled,
@@ -7,19 +7,28 @@ import {
   type Transaction,
 } from '../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
+import { tagOf } from '../../protocols/recipes/client/tags.js';
+import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
+import type { Plain } from '../../runtime/schema/data.js';
 import { clusterMs, type KnowsTime } from '../clock/cluster-time-user.js';
-import { waitOf, woken } from '../model/durable/durable-run.js';
+import { VERSION_13 } from '../model/cluster-versions.js';
+import { urgent, waitOf, woken } from '../model/durable/durable-run.js';
 import { cancelled } from '../model/execution/execution.js';
+import { isSnoozing } from '../model/execution/snooze.js';
+import type { SchedulerObservation } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
+import { SCHEDULER_ACTOR, type SchedulerRequest } from '../requests/messages.js';
 import { findExecution, lookupOperations, type Found } from '../store/find-execution.js';
-import { CANCEL_CHILD, deleteInbox } from '../store/inbox.js';
-import { KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
+import { CANCEL_CHILD, CANCEL_MESSAGE, putMarker, RUN_ENDED } from '../store/inbox.js';
+import { deleteJournalAndInbox } from '../store/journal.js';
+import { childrenPrefix, doneKey, inboxKey, KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
 import { decodePlaced, rewriteWaiting } from '../store/places.js';
-import { cancelPlaced } from '../upgrade/cluster-version.js';
+import { cancelPlaced, hasReached } from '../upgrade/cluster-version.js';
 import { closeMirror, openMirror, type Change } from '../../protocols/recipes/client/mirror.js';
 import { announcementType, decode, type Announcement } from '../model/execution/records.js';
+import { entriesIn, nextAction, readUnread } from './unread-signals.js';
 
 /*
  * The conductor's part in durable runs: it processes the wake markers (see `store/inbox.ts`). For each marked run it
@@ -44,9 +53,11 @@ export type WakeContinuation = {
   readonly keys: readonly string[];
   /** Absent while the run is being read. Otherwise the revision of that read. */
   readonly readRevision?: number;
+  /** For a run that has ended: its messages up to this sequence include no signal. */
+  readonly after?: number;
 };
 
-type WakerContext = StoreContext & Pick<Context, 'wallMs'>;
+type WakerContext = StoreContext & Pick<Context, 'wallMs' | 'node' | 'ask' | 'observe'>;
 
 interface WakerState extends KnowsTime {
   readonly options: SchedulerOptions;
@@ -59,6 +70,13 @@ export const NEW_WORKERS_MIRROR = 'new-workers';
 const IN_FLIGHT_MAX = 256;
 /** Together with a move or a cancellation, this many markers fit into one transaction of a batch. */
 const MARKERS_MAX = 48;
+/** Each child that is cancelled takes two operations of a transaction. */
+const CHILDREN_MAX = 30;
+/** Longer than the API actor's own retries take. */
+const SUBMIT_TIMEOUT_MS = 15_000;
+/** The markers that ask for more than a wake-up. Each is processed alone. */
+const SPECIAL_MARKERS = Object.freeze([CANCEL_CHILD, CANCEL_MESSAGE, RUN_ENDED]);
+const resubmitTag = tagOf<{ readonly resubmits: string; readonly wake: WakeContinuation }>('resubmits');
 const NOTHING: Transaction = Object.freeze({ compare: [], then: [], else: [] });
 
 export function newWakes(): Wakes {
@@ -117,16 +135,28 @@ export function processMarkers(context: WakerContext, state: WakerState): void {
     waiting.delete(executionId);
     inFlight.add(executionId);
     const own = markers.get(executionId)!;
-    const cancelKey = wakeKey(CANCEL_CHILD, executionId);
-    // A cancellation may leave the run waiting, so it must not delete the other markers.
-    const keys = own.has(cancelKey) ? [cancelKey] : [...own.keys()].slice(0, MARKERS_MAX);
+    const special = SPECIAL_MARKERS.map((name) => wakeKey(name, executionId)).find((key) => own.has(key));
+    const keys = special === undefined ? [...own.keys()].slice(0, MARKERS_MAX) : [special];
     read(context, state, { kind: 'wake', executionId, keys });
   }
 }
 
 function read(context: WakerContext, { store }: WakerState, wake: WakeContinuation, place?: string): void {
   const markers = wake.keys.map((key): Operation => ({ kind: 'get', key }));
-  readStore(context, store, [...markers, ...lookupOperations(wake.executionId, place)], wake);
+  readStore(context, store, [...markers, ...furtherReads(wake), ...lookupOperations(wake.executionId, place)], wake);
+}
+
+function isFor({ executionId, keys }: WakeContinuation, marker: string): boolean {
+  return keys[0] === wakeKey(marker, executionId);
+}
+
+function furtherReads(wake: WakeContinuation): readonly Operation[] {
+  const { executionId, after = 0 } = wake;
+  if (isFor(wake, RUN_ENDED)) return readUnread(executionId, after);
+  if (!isFor(wake, CANCEL_MESSAGE)) return [];
+  // The oldest children are running. Cancelling them first would free their slots for the others.
+  const sort = { by: 'create', order: 'descending' } as const;
+  return [{ kind: 'range', prefix: childrenPrefix(executionId), limit: CHILDREN_MAX, sort }];
 }
 
 export function wakeSettled(context: WakerContext, state: WakerState, wake: WakeContinuation, settled: Settled): void {
@@ -135,8 +165,11 @@ export function wakeSettled(context: WakerContext, state: WakerState, wake: Wake
   if (readRevision !== undefined) return finish(context, state, wake, readRevision);
   const markers = settled.results.slice(0, keys.length).flatMap((result) => foundIn(result) ?? []);
   if (markers.length === 0) return finish(context, state, wake, settled.revision);
-  const found = findExecution(settled.results.slice(keys.length));
+  const further = settled.results.slice(keys.length, keys.length + furtherReads(wake).length);
+  const found = findExecution(settled.results.slice(keys.length + further.length));
   if (found.movedTo !== undefined) return read(context, state, wake, found.movedTo);
+  if (isFor(wake, CANCEL_MESSAGE) && cancelsChildren(context, state, wake, entriesIn(further[0]))) return;
+  if (isFor(wake, RUN_ENDED) && found.open === undefined && handlesUnread(context, state, wake, found, further)) return;
   const change = changeOf(context, state, wake, found);
   if (change === undefined) return finish(context, state, wake, settled.revision);
   const transaction: Transaction = {
@@ -147,26 +180,97 @@ export function wakeSettled(context: WakerContext, state: WakerState, wake: Wake
   transactTogether(context, state.store, 'wakes', transaction, { ...wake, readRevision: settled.revision });
 }
 
+/** Does a part of a marker's work. The marker stays, and is processed again. */
+function writePart(context: WakerContext, state: WakerState, wake: WakeContinuation, then: readonly Operation[]): void {
+  transactTogether(context, state.store, 'wakes', { ...NOTHING, then }, { ...wake, readRevision: 0 });
+}
+
+/** The cancelled run would cancel its children itself, but they may occupy every slot. Returns false if none is left. */
+function cancelsChildren(
+  context: WakerContext,
+  state: WakerState,
+  wake: WakeContinuation,
+  children: readonly KeyValue[],
+): boolean {
+  const writes = children.flatMap(({ key, value }): Operation[] => [
+    { kind: 'delete', key },
+    putMarker(value as string, CANCEL_CHILD),
+  ]);
+  if (writes.length > 0) writePart(context, state, wake, writes);
+  return writes.length > 0;
+}
+
+/** Returns false once nothing is left to do about the messages of a run that has ended. */
+function handlesUnread(
+  context: WakerContext,
+  state: WakerState,
+  wake: WakeContinuation,
+  { execution }: Found,
+  results: readonly OperationResult[],
+): boolean {
+  const action = nextAction(execution, results);
+  if (action.kind === 'report') {
+    const unread: SchedulerObservation = { type: 'signals-unread', executionId: wake.executionId, names: action.names };
+    if (action.names.length > 0) context.observe(unread);
+    return false;
+  }
+  if (action.kind === 'read-more') read(context, state, { ...wake, after: action.after });
+  else if (action.request === undefined) writePart(context, state, wake, [{ kind: 'delete', key: action.key }]);
+  else {
+    const options = { timeoutMs: SUBMIT_TIMEOUT_MS, tag: resubmitTag.make({ resubmits: action.key, wake }) };
+    context.ask(addressOf<SchedulerRequest>(context.node, SCHEDULER_ACTOR), action.request, options);
+  }
+  return true;
+}
+
+/** Handles the outcome of a repeated submission. Returns false if `tag` belongs to another request. */
+export function resubmitted(
+  context: WakerContext,
+  state: WakerState,
+  tag: Plain,
+  outcome: 'accepted' | 'refused' | 'unknown',
+): boolean {
+  const request = resubmitTag.read(tag);
+  if (request === undefined) return false;
+  const { resubmits, wake } = request;
+  // A refused signal stays in the inbox, and is reported.
+  const keys = outcome === 'accepted' ? [resubmits, inboxKey(wake.executionId, lastPartOf(resubmits))] : [resubmits];
+  if (outcome === 'unknown') finish(context, state, wake, 0);
+  else
+    writePart(
+      context,
+      state,
+      wake,
+      keys.map((key) => ({ kind: 'delete', key })),
+    );
+  return true;
+}
+
 /** Returns undefined if this build cannot decode the run. The markers then stay for another conductor. */
 function changeOf(
   context: WakerContext,
   state: WakerState,
-  { executionId, keys }: WakeContinuation,
-  { open, placed, execution }: Found,
+  wake: WakeContinuation,
+  { open, done, placed, execution }: Found,
 ): Transaction | undefined {
+  const { executionId } = wake;
   if (open === undefined) {
     // Retention deletes the inbox of a finished durable run. Any other inbox has no owner.
     if (execution?.task.durable === true) return NOTHING;
-    return { compare: [isAbsent(openKey(executionId))], then: [deleteInbox(executionId)], else: [] };
+    if (!isFor(wake, RUN_ENDED)) return { ...NOTHING, then: [putMarker(executionId, RUN_ENDED)] };
+    const compare = [isAbsent(openKey(executionId)), isUnchanged(doneKey(executionId), done?.modRevision ?? 0)];
+    return { compare, then: [deleteJournalAndInbox(executionId)], else: [] };
   }
   const before = placed && decodePlaced(placed);
   if (before === undefined) return placed === undefined ? NOTHING : undefined;
   const run = before.value.execution;
   const nowMs = clusterMs(context, state);
-  if (keys[0] === wakeKey(CANCEL_CHILD, executionId)) {
+  if (isFor(wake, CANCEL_CHILD)) {
     const reason = 'cancelled by its parent';
     return cancelPlaced(state, before, cancelled(run, nowMs, reason), { reason });
   }
+  if (isFor(wake, CANCEL_MESSAGE) && isSnoozing(run) && hasReached(state.store, VERSION_13))
+    return rewriteWaiting(before, urgent(woken(run, Math.min(nowMs, run.notBeforeMs))));
   return waitOf(run) !== undefined && run.notBeforeMs > nowMs ? rewriteWaiting(before, woken(run, nowMs)) : NOTHING;
 }
 

@@ -48,6 +48,7 @@ export {
   OVERDUE_GRACE_MS,
   stillRunning,
   workInputType,
+  customOptionsOf,
   type AttemptFailure,
   type AttemptResult,
   type RunFailure,
@@ -120,6 +121,7 @@ export {
   opaqueValue,
   ownTypesOf,
   parsedText,
+  withExpandedInput,
   withInput,
   type Measure,
 } from './values/opaque.js';
@@ -128,6 +130,7 @@ export { findNotKept, whyNotKept } from './values/not-kept.js';
 export {
   hasBytes,
   jsonLength,
+  ABSENT_INPUT,
   namesOnlyBuffers,
   storedValue,
   typesAt,

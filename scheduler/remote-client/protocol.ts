@@ -1,6 +1,6 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
 import { attemptOutcomeType, executionStateType } from '../model/execution/records.js';
-import { workInputType } from '../model/executors/work.js';
+import { runDetailsType, workInputType } from '../model/executors/work.js';
 import { durableEndType, journalCallType, journalReplyType } from '../model/durable/protocol.js';
 
 /*
@@ -80,7 +80,8 @@ export const workerRequests = messages('worker-request', requestFields);
 export type WorkerRequest = MessageOf<typeof workerRequests>;
 
 const commandType = t.variants({
-  start: { work: workInputType },
+  /** `details` is outside `work`, because released workers reject work with a field that they do not know. */
+  start: { work: workInputType, details: t.optional(runDetailsType) },
   /** Signal the attempt to stop, and report its result when it has stopped. */
   abort: attemptIdFields,
   /** Stop the attempt, and report a result without waiting for it. */

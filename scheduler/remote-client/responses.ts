@@ -86,7 +86,7 @@ function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerComma
       result: null,
       progress: null,
     });
-    return port.startWork(workId, command.work);
+    return port.startWork(workId, command.details ? { details: command.details, ...command.work } : command.work);
   }
   for (const attempt of worker.attempts.values()) {
     const { id, workId, result } = attempt;

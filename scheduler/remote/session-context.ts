@@ -35,8 +35,8 @@ export function sessionContext(context: SessionsContext, session: Session, answe
     },
     // The fencing token serves as the work id, because an adopted attempt has no other.
     startWork(_kind, input) {
-      const work = withExpandedInput(input as WorkInput);
-      session.outbox.commands.push({ kind: 'start', work });
+      const { details, ...work } = withExpandedInput(input as WorkInput);
+      session.outbox.commands.push({ kind: 'start', work, ...(details && { details }) });
       return work.fencingToken;
     },
     abortWork: (token) => queueStop(session, 'abort', token),

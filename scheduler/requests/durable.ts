@@ -1,5 +1,6 @@
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { inboxMessageType, journalCursorType } from '../model/durable/protocol.js';
+import { executionType } from '../model/execution/records.js';
 
 export const signalType = t.object({
   /** Made by the client, in the form of a submission id. Resending a request with the same id adds no second signal. */
@@ -25,9 +26,23 @@ export const durableRequests = {
    * `scheduler-failed`.
    */
   'read-inbox': { executionId: t.string, after: t.optional(t.int) },
+  /**
+   * Writes a part of the journal and the inbox of a run that does not exist yet. That run is the retry `retryId`, or one
+   * of its descendants. Only a node's own client sends this. Response: `journal-copied` or `scheduler-failed`.
+   */
+  'copy-journal': {
+    executionId: t.string,
+    retryId: t.string,
+    at: t.int,
+    records: t.array(t.plain),
+    messages: t.array(inboxMessageType),
+  },
 };
 
 export const durableAnswers = {
+  /** The retry of `run` needs a journal. Send it with `copy-journal`, and repeat the request with `hasJournal`. */
+  'journal-needed': { run: executionType, retryId: t.string },
+  'journal-copied': {},
   /** The signal is stored. `isDuplicate` is true if an earlier request had stored it. */
   signalled: { executionId: t.string, isDuplicate: t.bool },
   'not-signalled': { executionId: t.string, code: t.oneOf('unknown-run', 'ended', 'inbox-full'), reason: t.string },

@@ -167,6 +167,10 @@ export const schedulerRequests = messages('scheduler-request', {
     inputTypes: t.optional(t.plain),
     /** The run as the node's archive has it. It is used if the store no longer has the run. */
     archived: t.optional(executionType),
+    /** A durable run keeps its recorded results and idempotency keys. Since cluster version 13. */
+    fromFailedStep: t.optional(t.bool),
+    /** See the response `journal-needed`. */
+    hasJournal: t.optional(t.bool),
   },
 });
 export type SchedulerRequest = MessageOf<typeof schedulerRequests>;

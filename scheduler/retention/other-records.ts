@@ -1,6 +1,7 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import type { SchedulerOptions } from '../options.js';
 import { expiringKeyIn } from '../store/expiring-key.js';
+import { putMarker, RUN_ENDED } from '../store/inbox.js';
 import { KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, isUnchanged } from '../store/operations.js';
 import { decode, decodeCursor, tickType } from '../model/execution/records.js';
@@ -8,7 +9,6 @@ import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
 import { changeOfIdleRollout, rolloutExpiryMs } from './idle-rollouts.js';
 import { noteExpiry, type Round } from './round.js';
-import { deleteInbox } from '../store/inbox.js';
 
 /** Returns the cleanup write for an expired dedupe key, schedule, rollout or tick. Unreadable records are kept. */
 export function removalOfOther(
@@ -38,7 +38,8 @@ function removalOfExpired(round: Round, entry: KeyValue, keptMs: number): Operat
   if (key === undefined) return undefined;
   noteExpiry(round, key.untilMs + keptMs);
   if (key.untilMs > round.nowMs - keptMs) return undefined;
-  const removals = [removalOf(entry), ...(key.hasInbox === true ? [deleteInbox(key.executionId)] : [])];
+  const owner = key.hasInbox === true ? key.executionId : key.preparedFor;
+  const removals = [removalOf(entry), ...(owner === undefined ? [] : [putMarker(owner, RUN_ENDED)])];
   return ifUnchanged(entry, removals, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
 }
 

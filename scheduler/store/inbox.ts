@@ -23,16 +23,18 @@ import { plainSizeBytes } from '../../protocols/store/index.js';
 export const CANCEL_MESSAGE = 'cancel';
 /** The name of the marker that asks the conductor to cancel a child. */
 export const CANCEL_CHILD = 'cancel-child';
+/** The name of the marker that asks the conductor to deal with the messages of a run that has ended. */
+export const RUN_ENDED = 'ended';
 const PAGE = 32;
 /** A page ends after the sequence that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
 
 /** `name` must be unique among the run's messages. */
-export function sendMessage(executionId: string, name: string, message: StoredMessage): readonly Operation[] {
-  return putMessage(executionId, `${inKey(message.atMs)}-${name}`, message);
+export function messageIdOf(atMs: number, name: string): string {
+  return `${inKey(atMs)}-${name}`;
 }
 
-function putMessage(executionId: string, id: string, message: StoredMessage): readonly Operation[] {
+export function putMessage(executionId: string, id: string, message: StoredMessage): readonly Operation[] {
   return [put(inboxKey(executionId, id), message), putMarker(executionId, id)];
 }
 
@@ -61,7 +63,7 @@ export function childEndOf(after: Execution): StoredMessage | undefined {
 }
 
 export function sendChildEnd(parentId: string, childId: string, message: StoredMessage): readonly Operation[] {
-  return sendMessage(parentId, hashOf(childId), message);
+  return putMessage(parentId, messageIdOf(message.atMs, hashOf(childId)), message);
 }
 
 /** Add this to the transaction that ends a run. */
@@ -71,14 +73,15 @@ export function messagesOnEnd(after: Execution): readonly Operation[] {
 }
 
 /** Add this to the transaction that suspends a run. It wakes the run if the inbox has a message after `seen`. */
-export function wakeIfUnread(executionId: string, seen: number, token: number): Operation {
+export function wakeIfUnread(executionId: string, seen: number, marker: number | string): Operation {
   const key = inboxPrefix(executionId);
   const isAllRead = { key, prefix: true, target: 'create', operator: '<', operand: seen + 1 } as const;
-  return { kind: 'txn', compare: [isAllRead], then: [], else: [putMarker(executionId, String(token))] };
+  return { kind: 'txn', compare: [isAllRead], then: [], else: [putMarker(executionId, String(marker))] };
 }
 
-export function deleteInbox(executionId: string): Operation {
-  return { kind: 'delete-prefix', prefix: inboxPrefix(executionId) };
+/** Add this to the transaction that ends a durable run. */
+export function markIfUnread(executionId: string): Operation {
+  return wakeIfUnread(executionId, 0, RUN_ENDED);
 }
 
 /** Finds the key of one message after `after`, if there is any. */
@@ -111,7 +114,7 @@ export function inboxPageIn([result]: readonly OperationResult[], upTo: number |
   return { messages: page.flatMap((entry) => messageIn(entry) ?? []), hasMore };
 }
 
-function messageIn(entry: KeyValue): InboxMessage | undefined {
+export function messageIn(entry: KeyValue): InboxMessage | undefined {
   const stored = decode(storedMessageType, entry)?.value;
   return stored && { id: lastPartOf(entry.key), sequence: entry.createRevision, ...stored };
 }

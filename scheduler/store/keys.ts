@@ -126,6 +126,12 @@ export const journalKey = (executionId: string, index: number): string =>
   `${journalPrefix(executionId)}${String(index).padStart(6, '0')}`;
 export const inboxPrefix = (executionId: string): string => `${durablePrefix(executionId)}i/`;
 export const inboxKey = (executionId: string, messageId: string): string => `${inboxPrefix(executionId)}${messageId}`;
+/** Covers the ids of a run's open children. Each key ends like the id of that child's message. */
+export const childrenPrefix = (executionId: string): string => `${durablePrefix(executionId)}c/`;
+/** Covers the submissions that came with a run's unread signals. Each key ends with the id of that signal's message. */
+export const submissionsPrefix = (executionId: string): string => `${durablePrefix(executionId)}s/`;
+/** Names the run that retries this one from its failed step, and gets its signals. */
+export const successorKey = (executionId: string): string => signalKey(executionId, 'next');
 export const wakeKey = (name: string, executionId: string): string => `${KEYS.wakes}${name}/${executionId}`;
 export const pausedRunKey = (executionId: string): string => `${KEYS.durableEvents}paused/${executionId}`;
 export const outboxKey = (outbox: string): string => `${KEYS.outboxes}${outbox}`;

@@ -3,6 +3,7 @@ import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { assert } from '../../runtime/assert.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { DEFAULT_PRIORITY } from '../model/fields.js';
+import { LIMITS } from '../model/limits.js';
 import { isRouted, routeClassOf } from '../model/routing/route-class.js';
 import { claimed, isTerminal } from '../model/execution/execution.js';
 import { awaitsRetry } from '../model/execution/hand-over.js';
@@ -98,7 +99,8 @@ export function placeOf(execution: Execution): string {
     return claim === null ? dueRunKey(notBeforeMs, executionId) : runKey(executionId);
   }
   if (claim !== null) return `${workPrefix(claim.worker)}${executionId}`;
-  const { priority = DEFAULT_PRIORITY, limit, fairnessKey } = task;
+  const { limit, fairnessKey } = task;
+  const priority = execution.snooze?.isUrgent === true ? LIMITS.priority : (task.priority ?? DEFAULT_PRIORITY);
   const routeClass = queueClassOf(execution);
   if (priority === DEFAULT_PRIORITY && (limit ?? fairnessKey) === undefined && routeClass === '')
     return dueKey(notBeforeMs, executionId);

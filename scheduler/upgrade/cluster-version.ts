@@ -11,7 +11,7 @@ import { withScheduleResult } from '../store/schedule-results.js';
 import { releaseVersionOf, VERSION_11, VERSION_12, VERSION_13 } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
-import { requestCancellation } from '../store/inbox.js';
+import { markIfUnread, requestCancellation } from '../store/inbox.js';
 import { withExpandedInput, withOpaqueInput } from '../model/values/opaque.js';
 import type { TaskDefinition } from '../model/task.js';
 
@@ -84,5 +84,6 @@ export function cancelPlaced(
   if (!force && cancelsItself(before.value.execution))
     return requestCancellation(after.executionId, after.finishedMs, reason);
   const mayHold = options.abortGraceMs !== undefined && hasReached(store, VERSION_12);
-  return listingEnd(store, after, cancelInPlace(before, after, mayHold));
+  const move = listingEnd(store, after, cancelInPlace(before, after, mayHold));
+  return after.task.durable === true ? { ...move, then: [...move.then, markIfUnread(after.executionId)] } : move;
 }

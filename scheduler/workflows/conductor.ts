@@ -29,6 +29,7 @@ import {
   markersChanged,
   NEW_WORKERS_MIRROR,
   processMarkers,
+  resubmitted,
   wakeSettled,
   workersChanged,
   type WakeContinuation,
@@ -74,10 +75,17 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
     },
     cancelled: (context, state) => stepCancelled(context, state, context.answerTag, true),
     'not-cancelled': (context, state, { isOpen }) => stepCancelled(context, state, context.answerTag, isOpen !== true),
-    'scheduler-failed': (context, state) => stepCancelled(context, state, context.answerTag, false),
+    accepted: (context, state) => void resubmitted(context, state, context.answerTag, 'accepted'),
+    rejected: (context, state) => void resubmitted(context, state, context.answerTag, 'refused'),
+    'not-signalled': (context, state) => void resubmitted(context, state, context.answerTag, 'refused'),
+    'scheduler-failed'(context, state) {
+      if (!resubmitted(context, state, context.answerTag, 'unknown'))
+        stepCancelled(context, state, context.answerTag, false);
+    },
   },
   signals: {
     askTimedOut(context, state, question) {
+      if (resubmitted(context, state, question.tag, 'unknown')) return;
       if (!onCancelResponse(context, state, question.tag, false)) storeTimedOut(context, state, question, onStore);
       else if (state.store.maySleep === true) reviewIfLeader(context, state);
     },

@@ -14,18 +14,22 @@ import { newDueTimes, type DueTimes } from '../../runtime/collections/timer-heap
 import type { Leadership } from '../election/leadership.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { newWakes, type WakeContinuation, type Wakes } from '../durable/waker.js';
+import { durableAnswers } from '../requests/durable.js';
 
 /** The API actor's responses to a request to cancel a step. See `schedulerAnswers`. */
-const cancelResponses = messages('cancel-answer', {
+const apiResponses = messages('cancel-answer', {
   cancelled: { executionId: t.string, isRequested: t.optional(t.bool) },
   'not-cancelled': { executionId: t.string, reason: t.string, isOpen: t.optional(t.bool) },
+  accepted: { submissionId: t.string, taskId: t.string, executionId: t.string, generation: t.int, isDuplicate: t.bool },
+  rejected: { submissionId: t.string, reason: t.string, awaitsVersion: t.optional(t.int) },
+  'not-signalled': durableAnswers['not-signalled'],
   'scheduler-failed': { error: t.string, mayHaveHappened: t.bool },
 });
 
 export const conductorMessages = combineMessages(
   'conductor',
   messages('conductor', { 'review-runs': {}, 'campaign-now': {} }),
-  cancelResponses,
+  apiResponses,
   timeUpdates,
   storeTimers,
   coordinatorAnswers,

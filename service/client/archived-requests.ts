@@ -1,9 +1,11 @@
+import { stepRetryId } from '../../scheduler/durable/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import type { NodeArchive } from './node-archive.js';
 import type { SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
+import type { prepareJournal } from './step-retry.js';
 
 /* The requests that also cover runs which have left the store. The API actor knows only the store. */
 
@@ -60,9 +62,31 @@ function lacksRun(reply: SchedulerReply): boolean {
   return reply.result.execution === null || isRememberedKey(reply.result.execution);
 }
 
-export async function retry(ask: Ask, archive: NodeArchive, request: RequestOf<'retry-run'>): Promise<SchedulerReply> {
+let prepare: typeof prepareJournal | undefined;
+
+/** Provides in advance the code that is otherwise loaded for the first retry. Virtual time cannot wait for an import. */
+export function useJournalPreparer(loaded: typeof prepareJournal): void {
+  prepare = loaded;
+}
+
+/** Wraps `ask`, so that the retry of a durable run gets its journal. `askArchive` also covers archived runs. */
+export function withJournals(ask: Ask, askArchive: Ask): Ask {
+  return async (request) => {
+    const reply = await ask(request);
+    if (request.type !== 'retry-run' || !reply.ok || reply.result.type !== 'journal-needed') return reply;
+    prepare ??= (await import('./step-retry.js')).prepareJournal;
+    return (await prepare(askArchive, request, reply.result)) ?? ask({ ...request, hasJournal: true });
+  };
+}
+
+export async function retry(
+  ask: Ask,
+  archive: NodeArchive | undefined,
+  request: RequestOf<'retry-run'>,
+): Promise<SchedulerReply> {
   const { executionId } = request;
   const reply = await ask(request);
+  if (archive === undefined) return reply;
   if (!reply.ok || reply.result.type !== 'not-retried' || !lacksRun(await ask({ type: 'show', executionId })))
     return reply;
   return (await retryArchived(ask, archive, request).catch(unreadable)) ?? reply;
@@ -76,13 +100,14 @@ async function retryArchived(
   const { executionId, submissionId } = request;
   const archived = await archive.find(executionId);
   if (archived === undefined) return undefined;
-  const resumedId = resumedCompensationId(archived);
+  const isFromStep = request.fromFailedStep === true && archived.task.durable === true;
+  const resumedId = isFromStep ? stepRetryId(archived) : resumedCompensationId(archived);
   if (resumedId === undefined) return ask({ ...request, archived });
-  // A compensation may be resumed only once, and the store may have forgotten that it was.
+  // A run may be resumed only once, and the store may have forgotten that it was.
   const { id: taskId } = archived.task;
   const { isCurrent, gaps } = await archive.search({ task: taskId, fromMs: archived.finishedMs, limit: 1 });
   if (!isCurrent || gaps !== undefined) {
-    const reason = 'its compensation may already have been resumed, because the archive lacks some later runs';
+    const reason = `${isFromStep ? 'it' : 'its compensation'} may already have been resumed, because the archive lacks some later runs`;
     return { ok: true, result: { type: 'not-retried', executionId, reason } };
   }
   if ((await archive.find(resumedId)) === undefined) return ask({ ...request, archived });

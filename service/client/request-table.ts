@@ -296,12 +296,13 @@ export const REQUESTS = Object.freeze({
     role: SUBMITS_RUNS,
     kind: 'idempotent',
     scope: { executionId: 'id' },
-    fields: ({ shortText, plain, task }) => ({
+    fields: ({ z, shortText, plain, task }) => ({
       executionId: shortText,
       submissionId: shortText,
       task: task.optional(),
       input: plain.optional(),
       inputTypes: plain.optional(),
+      fromFailedStep: z.boolean().optional(),
     }),
   },
   status: { role: 'monitor', kind: 'read', scope: {}, fields: () => ({}) },

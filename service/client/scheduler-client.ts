@@ -18,7 +18,7 @@ import {
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
-import { list, readJournal, retry, show } from './archived-requests.js';
+import { list, readJournal, retry, show, withJournals } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
 import { REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
 import { isWrite, rowOf } from './request-table.js';
@@ -83,9 +83,16 @@ export class SchedulerClient {
     const archive = archiveOf(this.node);
     const ask = (plain: SchedulerRequest): Promise<SchedulerReply> => this.#replyTo(plain);
     if (request.type === 'list') return this.#counted(list(ask, archive, request));
+    if (request.type === 'retry-run')
+      return this.#counted(
+        retry(
+          withJournals(ask, (read) => this.ask(read)),
+          archive,
+          request,
+        ),
+      );
     if (archive === undefined) return ask(request);
     if (request.type === 'show') return this.#counted(show(ask, archive, request));
-    if (request.type === 'retry-run') return this.#counted(retry(ask, archive, request));
     if (request.type === 'read-journal') return this.#counted(readJournal(ask, archive, request));
     return ask(request);
   }
@@ -217,7 +224,7 @@ export class SchedulerClient {
     const waiting = this.#take(questionId);
     if (waiting === undefined) return;
     const { type } = waiting.request;
-    waiting.reply(failure(reason, type === 'submit-many' || isWrite(rowOf(type).kind)));
+    waiting.reply(failure(reason, type === 'submit-many' || type === 'copy-journal' || isWrite(rowOf(type).kind)));
   }
 
   #take(questionId: number): Waiting | undefined {

@@ -72,9 +72,10 @@ function validateClassList(path: string, list: readonly string[] | undefined): s
   return list === undefined ? undefined : (t.array(t.string).check(list, path) ?? validateClasses(path, list));
 }
 
+/** A negative time counts as 0, because it usually comes from a deadline that has passed. */
 export function waitMsOf(place: string, option: string, ms: unknown): number {
-  if (typeof ms === 'number' && ms >= 0 && ms <= WAIT_MAX_MS) return Math.ceil(ms);
-  throw new TypeError(`${place}: ${option} must be a number of milliseconds from 0 to 100 years, got ${shown(ms)}`);
+  if (typeof ms === 'number' && ms <= WAIT_MAX_MS) return Math.max(0, Math.ceil(ms));
+  throw new TypeError(`${place}: ${option} must be a number of milliseconds up to 100 years, got ${shown(ms)}`);
 }
 
 export function timeMsOf(place: string, until: unknown): number {

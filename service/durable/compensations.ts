@@ -1,7 +1,7 @@
-import { Operation } from './operation.js';
+import { Operation, type Work } from './operation.js';
 import type { Compensation } from './port.js';
 import { restoreValue } from './recorded-values.js';
-import { labelOf, type Ended } from './records.js';
+import { labelOf, type Ended } from '../journal/records.js';
 
 /** The compensations that a run owes, in the order in which their steps ended. */
 export class Compensations {
@@ -46,10 +46,9 @@ export class Compensations {
     if (compensated === undefined) return undefined;
     this.#compensated = compensated;
     const { call, policy } = compensated.request.undo!;
-    return (this.#current = new Operation(compensated.step, {
-      kind: 'undo',
-      call: (context) => call(restoreValue(compensated.ended!), context),
-      policy,
-    }));
+    const undo: Work['call'] = (context) => call(restoreValue(compensated.ended!), context);
+    this.#current = new Operation(compensated.step, { kind: 'undo', call: undo, policy }, compensated.scope);
+    this.#current.earlier = compensated.earlier;
+    return this.#current;
   }
 }

@@ -1,8 +1,10 @@
 import type { Retry } from '../../scheduler/index.js';
+import type { Shard } from '../../scheduler/model/index.js';
 import type { RunLogger } from '../executors/run-logger.js';
 import type { Stored } from '../values/stored.js';
+import type { AnySignals, PayloadOf, SignalName } from './signal-types.js';
 
-/** The argument of a step's function, and the second argument of its `undo`. */
+/** What a step or a compensation knows about its attempt. */
 export interface StepContext {
   /**
    * Aborted when the attempt times out, the run is cancelled or ends, or the worker loses the run. Pass it to
@@ -23,6 +25,12 @@ export interface StepContext {
   readonly attempt: number;
   /** Writes to the log of the run. */
   readonly log: RunLogger;
+}
+
+/** The argument of a step's function, and the second argument of its `undo`. A test can build a `StepContext` alone. */
+export interface RunningStepContext extends StepContext {
+  /** Reports the progress of the run, as a handler does. `Run.progress` returns the latest value from any step. */
+  progress(this: void, value: unknown): void;
 }
 
 /** How a step or a compensation is retried, and how long each attempt may take. */
@@ -46,7 +54,7 @@ export interface UndoOptions<Result> {
    * step that threw an error in every attempt is not compensated. A compensation must be idempotent, and must succeed
    * when the step had no effect.
    */
-  readonly undo?: (result: Result | undefined, context: StepContext) => unknown;
+  readonly undo?: (result: Result | undefined, context: RunningStepContext) => unknown;
   /** Overrides the `retry` and `timeoutMs` that the compensation inherits from its step. */
   readonly undoOptions?: AttemptOptions;
 }
@@ -63,6 +71,10 @@ export type Callable<Input, Result> =
 export interface CallOptions<Result = unknown> extends UndoOptions<Result> {
   /** Overrides the task's priority for the child run. */
   readonly priority?: number;
+  /** Overrides the task's fairness key. A child without one gets its parent's key and weight. */
+  readonly fairnessKey?: string;
+  /** Overrides the task's order key. Children with the same key run one at a time, in the order of their calls. */
+  readonly orderKey?: string;
 }
 
 /**
@@ -78,10 +90,18 @@ export interface CallOptions<Result = unknown> extends UndoOptions<Result> {
  * Loops, `try`/`catch`, helper functions, `Promise.all` and `Promise.race` work as usual. A call is identified by its
  * name and by the number of earlier calls with that name. If the code no longer matches the journal, the run pauses
  * until matching code is deployed.
+ *
+ * `Signals` maps the name of each signal to the type of its payload. By default, every name is accepted.
  */
-export interface DurableContext {
-  /** The id of this run. */
+export interface DurableContext<Signals = AnySignals> {
+  /** The id of this run. A retry from a failed step keeps the id of the first run, and gets its signals. */
   readonly id: string;
+
+  /** For a run started by a schedule, the time when it was due. Otherwise undefined. */
+  readonly dueAt?: Date | undefined;
+
+  /** For a sharded task: this shard's index, starting at 0, and the number of shards. */
+  readonly shard?: Shard | undefined;
 
   /** Writes to the log of the run. It is silent during a replay, so a line is repeated only after a crash. */
   readonly log: RunLogger;
@@ -91,7 +111,7 @@ export interface DurableContext {
    * recorded, the step does run again, so pass `idempotencyKey` to the services that it calls.
    *
    * @param name Up to 120 characters. In a loop, include the element's id, as in `mail-${user.id}`.
-   * @param work Cannot call the methods of `run`. Its result can have up to 65,536 characters of JSON.
+   * @param work Cannot call the methods of `run`. Its result can be as large as an input.
    * @returns A copy of the result, as it is stored. See `Stored`.
    * @throws StepFailed if the last attempt fails, or the result cannot be stored.
    * @example
@@ -104,7 +124,7 @@ export interface DurableContext {
    */
   step<Result>(
     name: string,
-    work: (context: StepContext) => Result,
+    work: (context: RunningStepContext) => Result,
     options?: DurableStepOptions<Stored<Awaited<Result>>>,
   ): Promise<Stored<Awaited<Result>>>;
 
@@ -125,10 +145,12 @@ export interface DurableContext {
    *
    * A call that loses a `Promise.race` keeps waiting, and takes the next signal. To stop waiting, use `timeoutMs`.
    */
-  waitFor<Payload = unknown>(name: string): Promise<Stored<Payload>>;
+  waitFor<Payload = unknown, Name extends SignalName<Signals> = SignalName<Signals>>(
+    name: Name,
+  ): Promise<Stored<PayloadOf<Signals, Name, Payload>>>;
   /**
    * Waits for the next signal with this name. Returns its payload, or undefined if no signal is sent within
-   * `timeoutMs`. A signal that is sent later stays buffered for the next call.
+   * `timeoutMs`. A signal that is sent later stays buffered for the next call. A negative timeout counts as 0.
    *
    * @example
    * ```ts
@@ -136,16 +158,16 @@ export interface DurableContext {
    * if (review === undefined) return 'expired';
    * ```
    */
-  waitFor<Payload = unknown>(
-    name: string,
+  waitFor<Payload = unknown, Name extends SignalName<Signals> = SignalName<Signals>>(
+    name: Name,
     options: { readonly timeoutMs?: number },
-  ): Promise<Stored<Payload> | undefined>;
+  ): Promise<Stored<PayloadOf<Signals, Name, Payload>> | undefined>;
 
   /**
    * Starts a child run exactly once, and waits for its result without holding a worker slot. A child that is still
    * running when this run ends or is cancelled is cancelled.
    *
-   * @throws StepFailed if the child fails or is cancelled, or its input is rejected.
+   * @throws StepFailed if the child fails or is cancelled, its input is rejected, or its result cannot be stored.
    * @example
    * ```ts
    * const labels = await Promise.all(parcels.map((parcel) => run.call(`ship-${parcel.id}`, ship, parcel)));
@@ -168,8 +190,8 @@ export interface DurableContext {
   uuid(): string;
 
   /**
-   * Guards a change to the function, so that unfinished runs survive the deploy. Returns false in a run that had
-   * already passed this place with the old code, and true otherwise. A run always gets the same answer for a name.
+   * Guards a change to the function, so that unfinished runs survive the deploy. Returns false in a run that may
+   * have passed this place with the old code, and true otherwise. A run always gets the same answer for a name.
    * A run that gets true pauses on a worker with the old code. To remove the patch, use `deprecatePatch`.
    *
    * @example
@@ -196,7 +218,7 @@ export interface DurableContext {
    * signals are kept. Running steps and children are cancelled, and earlier steps can no longer be compensated. The
    * promise never settles.
    *
-   * @throws TypeError if `input` cannot be stored.
+   * @throws TypeError if `input` cannot be stored, or is too large.
    * @example
    * ```ts
    * if (run.shouldContinueAsNew) return run.continueAsNew({ cursor });
@@ -206,4 +228,7 @@ export interface DurableContext {
 }
 
 /** A function whose progress survives crashes and deploys. See `DurableContext` for the rules that it must follow. */
-export type DurableFunction<Input, Result> = (input: Input, run: DurableContext) => Result | Promise<Result>;
+export type DurableFunction<Input, Result, Signals = AnySignals> = (
+  input: Input,
+  run: DurableContext<Signals>,
+) => Result | Promise<Result>;

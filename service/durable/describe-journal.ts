@@ -1,5 +1,5 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import type { Ended, JournalRecord, Retrying, Started, StepKind } from './records.js';
+import type { Ended, JournalRecord, Retrying, Started, StepKind } from '../journal/records.js';
 
 /** One step, wait, child or compensation of a durable run. */
 export type StepSummary = {
@@ -32,6 +32,9 @@ export function describeJournal(records: Iterable<JournalRecord>): StepSummary[]
       for (const [key, { untilMs: _untilMs, ...step }] of steps) {
         if (step.endedMs === undefined) steps.set(key, { ...step, state: 'ABANDONED' });
       }
+    } else if (record.type === 'earlier' && record.outcome !== undefined) {
+      const summary = summaryAfter(record.outcome, undefined);
+      steps.set(`${record.kind} ${record.id}`, { ...summary, ...(record.child && { childRunId: record.child.runId }) });
     } else if ('step' in record) {
       const key = `${record.kind} ${record.step}`;
       steps.set(key, summaryAfter(record, steps.get(key)));

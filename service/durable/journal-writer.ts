@@ -1,7 +1,7 @@
 import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { Append, Attachment, PreparedChild } from './port.js';
-import type { JournalRecord } from './records.js';
+import type { JournalRecord } from '../journal/records.js';
 
 /** The change that is made in the same transaction as a record. */
 export type Change =
@@ -53,6 +53,8 @@ export class JournalWriter {
     this.attachment.port.append(append).then(() => {
       this.#isAppending = false;
       this.#durable = this.#durable.concat(append.records);
+      for (const record of append.records)
+        if ('error' in record && 'startedMs' in record) this.attachment.port.stepFailed?.(record);
       this.appended();
     }, this.failed);
   }

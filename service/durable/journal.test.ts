@@ -118,17 +118,17 @@ test('a journal that grows too long advises continueAsNew, then fails and is com
 });
 
 test('a draining worker finishes the running step, and leaves the next one to another worker', async () => {
-  let isDraining = false;
+  const closing = new AbortController();
   const journal = new TestJournal();
   const body = async (run: DurableContext) => [
-    await run.step('a', () => (isDraining = true)),
+    await run.step('a', () => (closing.abort(), true)),
     await run.step('b', () => 2),
   ];
-  expect(await journal.execute(body, { isDraining: () => isDraining })).toMatchObject({
+  expect(await journal.execute(body, { closing: closing.signal })).toMatchObject({
     type: 'suspended',
     untilMs: 1_000,
   });
-  expect(journal.records).toHaveLength(1);
+  expect(describeJournal(journal.records)).toMatchObject([{ name: 'a', state: 'SUCCEEDED' }]);
   expect(await journal.execute(body)).toEqual({ type: 'returned', value: [true, 2] });
 });
 

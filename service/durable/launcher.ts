@@ -1,28 +1,38 @@
 import { createHash } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
 import { untilRetryMs } from '../../scheduler/durable/index.js';
+import { whyNotKept } from '../../scheduler/model/index.js';
 import type { JournalWriter } from './journal-writer.js';
 import type { Operation, Request, Work } from './operation.js';
 import type { Attachment } from './port.js';
 import { recordError } from './recorded-values.js';
-import { labelOf, type Ended, type Started } from './records.js';
+import { labelOf, type Ended, type Started } from '../journal/records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
 import type { ReadyWait } from './waits.js';
 
 /** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
 export const SHORT_BACKOFF_MS = 1_000;
 
+const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it started, because timeoutMs was 0 or less' };
+
 /** Starts operations, and turns their progress into records. */
 export class Launcher {
   /** Once this is set, failed steps are not retried, and children are not created. */
   isStopping = false;
-  readonly #attempts = new Set<StepAttempt>();
+  readonly #attempts = new Map<StepAttempt, Operation>();
+  /** The running steps whose start has been recorded because the worker is closing. */
+  readonly recordedRunning = new Set<Operation>();
+  /** The steps whose retry must wait until the scheduler has started the run again. */
+  readonly gated = new Set<Operation>();
   #preparing = 0;
+  /** Children are created in the order of their calls, however long their schemas take. */
+  #lastChild: Promise<void> | undefined;
 
   constructor(
     private readonly attachment: Attachment,
     private readonly writer: JournalWriter,
     private readonly changed: () => void,
+    private readonly keyPrefix: string,
   ) {}
 
   get isIdle(): boolean {
@@ -32,7 +42,7 @@ export class Launcher {
   launch(operation: Operation): void {
     const { request } = operation;
     if (request.kind === 'sleep') this.recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
-    else if (request.kind === 'call') void this.#createChild(operation, request);
+    else if (request.kind === 'call') this.#lastChild = this.#createChild(operation, request, this.#lastChild);
     else if (request.kind !== 'signal') this.#attempt(operation, request);
     else if (request.timeoutMs === undefined) this.recordStart(operation);
     else this.recordStart(operation, { untilMs: this.#nowMs() + request.timeoutMs });
@@ -40,6 +50,15 @@ export class Launcher {
 
   recordStart({ step, kind }: Operation, fields: Partial<Started> = {}): void {
     this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), ...fields });
+  }
+
+  /** The next worker may have other code, and must not run these steps under other names. */
+  recordRunning(): void {
+    for (const operation of this.#attempts.values()) {
+      if (operation.kind !== 'step' || this.recordedRunning.has(operation)) continue;
+      this.recordedRunning.add(operation);
+      this.recordStart(operation);
+    }
   }
 
   /** Records the outcome of a sleep, a `waitFor` or a child. */
@@ -52,6 +71,9 @@ export class Launcher {
       const error = { name: 'TaskFailed', message: body.error, value };
       const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
       outcome = { error, ...(isInDoubt && { mayHaveHappened: true }) };
+    } else if (body.kind === 'child-ended' && whyNotKept(body.value) !== undefined) {
+      const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;
+      outcome = { error: { ...recordError(text), name: 'TypeError' }, mayHaveHappened: true };
     }
     this.writer.add(this.#ended(operation, outcome), { consume: message.id });
   }
@@ -64,11 +86,11 @@ export class Launcher {
   }
 
   abortAll(message: string): void {
-    for (const attempt of this.#attempts) attempt.abort(message);
+    for (const attempt of this.#attempts.keys()) attempt.abort(message);
   }
 
   abandonAll(message: string): void {
-    for (const attempt of this.#attempts) attempt.abandon(message);
+    for (const attempt of this.#attempts.keys()) attempt.abandon(message);
     this.#attempts.clear();
   }
 
@@ -81,11 +103,17 @@ export class Launcher {
     return { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
   }
 
-  async #createChild(operation: Operation, { target, input, options }: Request & { kind: 'call' }): Promise<void> {
-    const { step, kind } = operation;
+  async #createChild(
+    operation: Operation,
+    { target, input, options }: Request & { kind: 'call' },
+    previous: Promise<void> | undefined,
+  ): Promise<void> {
+    const { step, kind, earlier } = operation;
     this.#preparing++;
     try {
-      const child = await this.attachment.port.prepareChild({ step, target, input, options });
+      const child = await this.attachment.port
+        .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf })
+        .finally(() => previous);
       const { runId, taskId } = child;
       if (!this.isStopping)
         this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), runId, taskId }, { child });
@@ -99,17 +127,22 @@ export class Launcher {
   #attempt(operation: Operation, { call, policy }: Work): void {
     const { port, options } = this.attachment;
     const startedMs = this.#nowMs();
-    const idempotencyKey = `${port.idempotencyKey}+${encodeURIComponent(operation.step)}${operation.kind === 'undo' ? '+undo' : ''}`;
-    const context = { idempotencyKey, fencingToken: port.fencingToken, log: port.log, attempt: operation.attempts + 1 };
-    const attempt = new StepAttempt(labelOf(operation), port.runId, options.abortGraceMs, (end) => {
+    if (policy.timeoutMs === 0) return this.writer.add(this.#ended(operation, { error: NO_TIME_LEFT }));
+    const { step, kind, earlier, attempts } = operation;
+    // A service would ignore the old key of a step that was compensated, and the effect would stay undone.
+    const round = earlier?.undone === undefined ? '' : `+${earlier.undone + 1}`;
+    const idempotencyKey = `${this.keyPrefix}+${encodeURIComponent(step)}${round}${kind === 'undo' ? '+undo' : ''}`;
+    const { fencingToken, log, progress } = port;
+    const context = { idempotencyKey, fencingToken, log, progress, attempt: attempts + 1 };
+    const attempt = new StepAttempt(labelOf(operation), port, options.abortGraceMs, (end) => {
       this.#attempts.delete(attempt);
       this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);
       this.changed();
     });
-    this.#attempts.add(attempt);
+    this.#attempts.set(attempt, operation);
     const { aroundStep } = options;
     const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
-    attempt.start(watched, context, policy.timeoutMs);
+    operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));
   }
 
   #attemptEnded(
@@ -120,6 +153,14 @@ export class Launcher {
     key: string,
   ): void {
     const attempts = operation.attempts + 1;
+    const { countAttempt } = this.attachment.port;
+    if (countAttempt !== undefined && !this.isStopping) {
+      if ('result' in end) countAttempt('succeeded');
+      else if (untilRetryMs({ ...retry, maxAttempts: Infinity }, 1, end.advice, jitterOf(key)) !== undefined) {
+        countAttempt('failed');
+        this.gated.add(operation);
+      }
+    }
     if ('result' in end) return this.writer.add(this.#ended(operation, { startedMs, attempts, ...end.result }));
     const failure = { ...end.failure, ...(operation.mayHaveHappened && { mayHaveHappened: true as const }) };
     const ended = this.#ended(operation, { startedMs, attempts, ...failure });

@@ -1,17 +1,19 @@
+import { AsyncResource } from 'node:async_hooks';
 import type { AttemptPolicy } from './arguments.js';
-import type { StepContext } from './context.js';
+import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
 import { restoreError, restoreValue } from './recorded-values.js';
-import type { Ended, Retrying, Started, StepKind } from './records.js';
+import type { Earlier, Ended, Retrying, Started, StepKind } from '../journal/records.js';
+import { StepFailed } from './step-failed.js';
 
 /** The code of a step or a compensation. */
 export interface Work {
-  readonly call: (context: StepContext) => unknown;
+  readonly call: (context: RunningStepContext) => unknown;
   readonly policy: AttemptPolicy;
 }
 
 export interface Undo {
-  readonly call: (result: unknown, context: StepContext) => unknown;
+  readonly call: (result: unknown, context: RunningStepContext) => unknown;
   readonly policy: AttemptPolicy;
 }
 
@@ -20,7 +22,7 @@ export type Request = { readonly undo?: Undo | undefined } & (
   | ({ readonly kind: 'step' | 'undo' } & Work)
   | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
   | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
-  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step'>)
+  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf'>)
 );
 
 /** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
@@ -29,6 +31,11 @@ export class Operation {
   readonly promise: Promise<unknown>;
   started: Started | undefined;
   ended: Ended | undefined;
+  /** The position of its outcome among all outcomes, from 1. It is 0 until that is known. */
+  turn = 0;
+  earlier: Earlier | undefined;
+  /** The error that the function was given. */
+  error: StepFailed | undefined;
   /** The number of failed attempts. */
   attempts = 0;
   /** Whether an attempt may have had its effect although it did not succeed. */
@@ -43,6 +50,8 @@ export class Operation {
   constructor(
     readonly step: string,
     readonly request: Request,
+    /** The async context in which the function made the call. Its step and its compensation run in that context. */
+    readonly scope = new AsyncResource('orrery'),
   ) {
     this.kind = request.kind;
     this.promise = new Promise((resolve, reject) => {
@@ -72,6 +81,7 @@ export class Operation {
     if (ended.error === undefined) return this.#resolve(restoreValue(ended));
     // The function may await this promise later, or never. An unhandled rejection would end the process.
     this.promise.catch(() => undefined);
-    this.#reject(restoreError(ended.error, this.step));
+    this.error = restoreError(ended.error, this.step);
+    this.#reject(this.error);
   }
 }

@@ -1,7 +1,7 @@
 import { AttemptLogger } from '../executors/run-logger.js';
 import type { DurableContext } from './context.js';
 import type { Append, DurablePort, Outcome } from './port.js';
-import type { JournalRecord } from './records.js';
+import type { JournalRecord } from '../journal/records.js';
 import { runDurable } from './run-durable.js';
 
 /** A journal that several executions can use. Only the latest execution may append. */
@@ -30,6 +30,7 @@ export class TestJournal {
       },
       prepareChild: ({ step, target, input }) =>
         Promise.resolve({ runId: step, taskId: target.name, length: String(input).length }),
+      progress: () => undefined,
       warn: () => undefined,
       ...changes,
     };

@@ -2,7 +2,7 @@ import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { StoredValue } from '../../scheduler/model/index.js';
 import type { RunLogger } from '../executors/run-logger.js';
 import type { AttemptOptions, CallOptions, DurableContext } from './context.js';
-import type { JournalRecord } from './records.js';
+import type { Ended, JournalRecord, Retrying } from '../journal/records.js';
 
 /** The arguments of `run.call`. */
 export interface ChildRequest {
@@ -10,7 +10,9 @@ export interface ChildRequest {
   readonly step: string;
   readonly target: { readonly name: string };
   readonly input: unknown;
-  readonly options: Pick<CallOptions, 'priority'>;
+  readonly options: Pick<CallOptions, 'priority' | 'fairnessKey' | 'orderKey'>;
+  /** See `Earlier.child`. */
+  readonly retryOf?: string | undefined;
 }
 
 /** A child run that an append can create. The port adds the fields that it needs for that. */
@@ -32,13 +34,20 @@ export interface Append<Child extends PreparedChild = PreparedChild> {
 }
 
 /** Everything that one execution of a durable function needs from the scheduler. */
-export interface DurablePort<Child extends PreparedChild = PreparedChild> {
+export interface DurablePort<Child extends PreparedChild = PreparedChild> extends Pick<
+  DurableContext,
+  'dueAt' | 'shard'
+> {
   readonly runId: string;
   /** The prefix of the steps' idempotency keys. It must change when the run continues as new. */
   readonly idempotencyKey: string;
   readonly fencingToken: number;
   /** False only if no earlier execution of this journal can have started a step. */
   readonly isResumed: boolean;
+  /** Whether the function's first turn may take the new branch of a patch. Default: unless `isResumed`. */
+  readonly isNew?: boolean;
+  /** Whether a step's result may exceed `LIMITS.shortValueLength`. */
+  readonly storesLongResults?: boolean;
   readonly records: readonly JournalRecord[];
   /** Aborted when the worker loses the run. A cancellation is a message instead. */
   readonly signal: AbortSignal;
@@ -53,8 +62,18 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> {
   prepareChild(request: ChildRequest): Promise<Child>;
   /** Logs a mistake in the function that does not stop the run. */
   warn(reason: string): void;
-  /** While this is true, no step starts, and the run is suspended as soon as its running steps have ended. */
-  isDraining?(): boolean;
+  progress(this: void, value: unknown): void;
+  /** Throws TypeError unless the run can continue as new with this input. */
+  requireInput?(input: StoredValue): void;
+  /** Called when the record of a failed attempt of a step or compensation is durable. */
+  stepFailed?(record: Retrying | Ended): void;
+  /**
+   * Set if a circuit breaker or a retry budget must allow each retry. The run is then suspended during every backoff,
+   * and this is called after each attempt that says something about the health of a service.
+   */
+  readonly countAttempt?: ((outcome: 'succeeded' | 'failed') => void) | undefined;
+  /** Once this is aborted, no step starts, and the run is suspended as soon as its running steps have ended. */
+  readonly closing?: AbortSignal | undefined;
 }
 
 export type Randomness = Pick<DurableContext, 'random' | 'uuid'>;
@@ -63,10 +82,10 @@ export interface ExecutionOptions {
   /** How long to wait for an aborted step to return. */
   readonly abortGraceMs: number;
   readonly stepDefaults?: AttemptOptions;
-  /** Waits in memory instead of suspending. The test tools use it to run a function without any replay. */
-  readonly neverSuspends?: boolean;
   /** Replaces the source of `run.random` and `run.uuid`. */
-  readonly randomness?: Randomness;
+  readonly randomness?: Randomness | undefined;
+  /** Called when `run.patched` returns false. */
+  readonly tookOldBranch?: (() => void) | undefined;
   /** Wraps each attempt of a step or compensation. The test tools use it to watch the user's code. */
   readonly aroundStep?: ((attempt: () => unknown) => unknown) | undefined;
 }
@@ -101,6 +120,8 @@ export type Outcome =
       readonly untilMs: number | undefined;
       readonly reason: string;
       readonly seen: number;
+      /** The run may have to stop its children or compensate, so it must not wait behind other runs. */
+      readonly isUrgent: boolean;
       readonly resumption?: Resumption;
     }
   /** This code cannot continue the journal. `reason` names the step. */

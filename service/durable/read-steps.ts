@@ -2,7 +2,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import type { JournalCursor } from '../../scheduler/durable/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { describeJournal, type StepSummary } from './describe-journal.js';
-import type { JournalRecord } from './records.js';
+import type { JournalRecord } from '../journal/records.js';
 
 type Read = Extract<SchedulerRequest, { readonly type: 'read-journal' | 'read-inbox' }>;
 

@@ -1,7 +1,7 @@
 import { formatFailure } from '../executors/executor.js';
 import { thrownDetail, thrownText } from '../process/user-code.js';
 import type { Operation } from './operation.js';
-import { labelOf } from './records.js';
+import { labelOf } from '../journal/records.js';
 import type { FunctionEnd } from './replayed-function.js';
 import { StepFailed } from './step-failed.js';
 
@@ -48,6 +48,10 @@ export function lateCallReason(operation: Operation): string {
 
 export function notAwaitedReason(operation: Operation): string {
   return `the function returned before ${labelOf(operation)} could start, so it will not run; await it`;
+}
+
+export function neverAwaitedReason(error: unknown): string {
+  return `the function returned without awaiting a promise that was rejected with "${thrownText(error)}"; await it, or catch its error`;
 }
 
 export function stuckReason(waitedMs: number): string {

@@ -2,24 +2,24 @@ import { jsonLength, LIMITS } from '../../scheduler/model/index.js';
 import { isError, thrownText } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
 import { encodeValue, UnstorableValue } from '../values/encode.js';
-import type { RecordedError, RecordedValue } from './records.js';
+import type { RecordedError, RecordedValue } from '../journal/records.js';
 import { StepFailed } from './step-failed.js';
 
 /** Lengths in characters of JSON. */
-const RESULT_LENGTH = 65_536;
 const MESSAGE_LENGTH = 2_000;
 const STACK_LENGTH = 2_000;
 const ERROR_FIELDS_LENGTH = 4_000;
 const ERROR_FIELD_DEPTH = 4;
 
 /** Encodes a step's result. Throws `UnstorableValue`. */
-export function recordValue(given: unknown): RecordedValue {
+export function recordValue(given: unknown, mayBeLong: boolean): RecordedValue {
   if (given === undefined) return {};
-  const stored = encodeValue(given, 'result', LIMITS.storedDepth);
+  const stored = encodeValue(given, 'result', LIMITS.storedDepth, { trimsInstances: true });
+  if (mayBeLong) return stored;
   const length = jsonLength(stored.value) + (stored.types === undefined ? 0 : jsonLength(stored.types));
-  if (length <= RESULT_LENGTH) return stored;
+  if (length <= LIMITS.shortValueLength) return stored;
   throw new UnstorableValue(
-    `the result has ${length} characters of JSON, and at most ${RESULT_LENGTH} can be stored; store large data elsewhere and return a reference to it`,
+    `the result has ${length} characters of JSON, and at most ${LIMITS.shortValueLength} can be stored below cluster version 13; store large data elsewhere and return a reference to it`,
   );
 }
 

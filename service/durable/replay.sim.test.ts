@@ -4,18 +4,20 @@ import { sized } from '../../checks/vitest/long-run.fixture.js';
 import type { CrashPoint, DefineDurable } from '../../testing/durable/options.js';
 import { delay, fail } from '../../testing/durable/trial.fixture.js';
 import { runTrial, type Trial } from '../../testing/durable/trial.js';
-import type { DurableContext, StepContext } from './context.js';
+import { defineTask } from '../tasks/index.js';
+import type { CallOptions, DurableContext, StepContext } from './context.js';
 import { restoreValue } from './recorded-values.js';
-import { stepIdOf } from './records.js';
+import { stepIdOf } from '../journal/records.js';
 import type { StepFailed } from './step-failed.js';
 
 type Program =
   | { type: 'step'; name: string; ms: number; failures: number; hasUndo: boolean }
   | { type: 'sleep' | 'waitFor'; name: string; ms: number }
   | { type: 'throw' | 'random' }
+  | { type: 'patch'; name: string; parts: Program[] }
   | { type: 'microtasks' | 'loop'; count: number; body: Program }
-  | { type: 'call'; name: string; body: Program }
-  | { type: 'sequence' | 'all' | 'race' | 'allSettled' | 'try' | 'if'; parts: Program[] };
+  | { type: 'call'; name: string; body: Program; options: CallOptions }
+  | { type: 'sequence' | 'all' | 'race' | 'allSettled' | 'try' | 'if' | 'late'; parts: Program[] };
 
 // Few names and durations, so that counts are shared between chains and many events fall on the same instant.
 const name = fc.constantFrom('a', 'b');
@@ -39,15 +41,20 @@ const leaves = [
 function programs(depth: number): fc.Arbitrary<unknown> {
   if (depth === 0) return fc.oneof(...leaves);
   const body = programs(depth - 1);
+  const options = fc.constantFrom({}, { priority: 9 }, { fairnessKey: 'a' }, { orderKey: `depth-${depth}` });
   const parts = fc.array(body, { minLength: 2, maxLength: 3 });
   return fc.oneof(
     { weight: 1, arbitrary: programs(0) },
-    { weight: 6, arbitrary: fc.record({ type: typed('sequence', 'all', 'race', 'allSettled', 'try', 'if'), parts }) },
+    {
+      weight: 6,
+      arbitrary: fc.record({ type: typed('sequence', 'all', 'race', 'allSettled', 'try', 'if', 'late'), parts }),
+    },
     {
       weight: 2,
       arbitrary: fc.record({ type: typed('microtasks', 'loop'), count: fc.integer({ min: 1, max: 3 }), body }),
     },
-    { weight: 1, arbitrary: fc.record({ type: typed('call'), name, body }) },
+    { weight: 1, arbitrary: fc.record({ type: typed('call'), name, body, options }) },
+    { weight: 1, arbitrary: fc.record({ type: typed('patch'), name, parts }) },
   );
 }
 
@@ -57,8 +64,11 @@ class Execution {
   readonly outcomes: [string, unknown][] = [];
   /** Every call and every finished part of the program, with the number of outcomes before it. */
   readonly trace: [number, string][] = [];
+  /** The result of each patch, with the number of outcomes before it. */
+  readonly patches: [number, boolean][] = [];
   readonly startMs: number;
-  hasRunStep = false;
+  /** The number of outcomes that had been delivered when the latest step started. */
+  outcomesAtStep = -1;
   readonly #counts = new Map<string, number>();
 
   constructor(
@@ -85,7 +95,16 @@ class Execution {
       case 'waitFor':
         return this.#watch(program.name, () => run.waitFor(program.name, { timeoutMs: program.ms }));
       case 'call':
-        return this.#watch(program.name, () => run.call(program.name, { name: 'main' }, program.body));
+        return this.#watch(program.name, () =>
+          run.call(program.name, defineTask('main'), program.body, program.options),
+        );
+      case 'patch':
+        this.patches.push([this.outcomes.length, run.patched(program.name)]);
+        return this.evaluate(program.parts[Number(run.patched(program.name))]!);
+      case 'late': {
+        const first = this.evaluate(program.parts[0]!);
+        return [await this.evaluate(program.parts[1]!), await first];
+      }
       case 'throw':
         return fail('thrown');
       case 'random':
@@ -116,14 +135,19 @@ class Execution {
 
   #step({ name, ms, failures, hasUndo }: Program & { type: 'step' }, id: string): Promise<unknown> {
     const { run, world } = this;
-    const work = async ({ attempt, signal }: StepContext) => {
-      this.hasRunStep = true;
+    const work = async ({ attempt, signal, idempotencyKey }: StepContext) => {
+      this.outcomesAtStep = this.outcomes.length;
+      world.used(`${run.id} ${id}`, idempotencyKey);
       const result = world.called(`${run.id} step ${id}`);
       if (ms > 0) await delay(ms, signal);
+      if (failures === 2 && world.isRepaired(`${run.id} step ${id}`)) return result;
       // Each call has its own result, so a step that ran again would show in the trace.
       return attempt <= failures ? fail(`error ${result}`) : result;
     };
-    const undo = () => world.called(`${run.id} undo ${id}`);
+    const undo = (_result: unknown, { idempotencyKey }: StepContext) => {
+      world.used(`${run.id} ${id}`, idempotencyKey);
+      return world.called(`${run.id} undo ${id}`);
+    };
     return run.step(name, work, { retry: { maxAttempts: 2, initialMs: ms || 1 }, ...(hasUndo && { undo }) });
   }
 
@@ -145,6 +169,8 @@ class World {
   readonly executions = new Map<string, Execution[]>();
   /** The calls of each step and compensation. */
   readonly calls = new Map<string, number[]>();
+  /** The idempotency keys of each step and its compensation, without repeats in a row. */
+  readonly keys = new Map<string, string[]>();
   #count = 0;
 
   readonly define: DefineDurable<Program, unknown> = (scheduler) =>
@@ -153,6 +179,16 @@ class World {
       this.executions.set(run.id, [...(this.executions.get(run.id) ?? []), execution]);
       return execution.evaluate(program);
     });
+
+  used(step: string, key: string): void {
+    const keys = this.keys.get(step) ?? [];
+    if (keys.at(-1) !== key) this.keys.set(step, [...keys, key]);
+  }
+
+  /** A step that fails in both of its attempts succeeds when a retry of the run calls it. */
+  isRepaired(key: string): boolean {
+    return this.calls.get(key)!.length > 2;
+  }
 
   called(key: string): number {
     this.calls.set(key, [...(this.calls.get(key) ?? []), ++this.#count]);
@@ -168,10 +204,16 @@ function expectAgreement(world: World, trial: Trial): void {
     );
     const last = executions.reduce((best, one) => (one.outcomes.length >= best.outcomes.length ? one : best));
     const journal = ended.map((record) => [record.step, record.error?.message ?? restoreValue(record)]);
-    for (const { outcomes, trace, startMs, hasRunStep } of executions) {
+    for (const { outcomes, trace, startMs, outcomesAtStep, patches } of executions) {
       if (startMs !== last.startMs) {
         // A crash can lose a value before it is written, but then nothing may have depended on it.
-        expect([outcomes, hasRunStep]).toEqual([[], false]);
+        expect([outcomes, outcomesAtStep]).toEqual([[], -1]);
+        continue;
+      }
+      const [lostAt] = patches.find(([, isPatched], index) => isPatched !== last.patches[index]?.[1]) ?? [];
+      if (lostAt !== undefined) {
+        // The same holds for a patch.
+        expect(outcomesAtStep).toBeLessThan(lostAt);
         continue;
       }
       expect(outcomes).toEqual(journal.slice(0, outcomes.length));
@@ -215,7 +257,8 @@ test('a replay after a crash at any point agrees with the journal', { timeout: 3
         return trial;
       };
       const { writes } = await check([]);
-      for (let write = 1; write <= writes.length; write++) {
+      const stride = sized(Math.ceil(writes.length / 4), 1) || 1;
+      for (let write = 1 + (gap % stride); write <= writes.length; write += stride) {
         await check([`after write ${write}`]);
         // The second crash hits a run that has already been replayed.
         await check([`before write ${write}`, `after write ${write + 1 + gap}`]);
@@ -223,4 +266,48 @@ test('a replay after a crash at any point agrees with the journal', { timeout: 3
     },
   );
   await fc.assert(property, { numRuns: sized(25, 1_000) });
+});
+
+/** Gives each part of a program its own name, because a retry can take another path, where a shared name means another step. */
+function withOwnNames(program: Program): Program {
+  let count = 0;
+  return JSON.parse(JSON.stringify(program), (field, value: unknown) =>
+    field === 'name' ? `n${count++}` : value,
+  ) as Program;
+}
+
+test('retries from a failed step repeat only what has failed or was compensated', { timeout: 3_600_000 }, async () => {
+  const failing: Program = { type: 'step', name: '', ms: 1, failures: 2, hasUndo: false };
+  const property = fc.asyncProperty(programs(3), typed('sequence', 'all'), fc.nat(20), async (body, type, write) => {
+    const world = new World();
+    const input = withOwnNames({ type, parts: [body, failing] } as Program);
+    const trial = await runTrial(world.define, { input }, { retries: 3, crashes: [`before write ${write}`] });
+    expect(trial.problem).toBeUndefined();
+    for (const keys of world.keys.values()) {
+      // A step gets a new key after its compensation, and only then.
+      const own = keys.filter((key) => !key.endsWith('+undo'));
+      expect(new Set(keys).size).toBe(keys.length);
+      for (const key of own.slice(0, -1)) expect(keys[keys.indexOf(key) + 1]).toBe(`${key}+undo`);
+    }
+    const results = new Set(trial.records.flatMap((record) => (record.type === 'ended' ? [record.value] : [])));
+    for (const [key, calls] of world.calls) {
+      if (!key.includes(' step ')) continue;
+      const undos = world.calls.get(key.replace(' step ', ' undo ')) ?? [];
+      calls.slice(1).forEach((next, index) => {
+        const call = calls[index]!;
+        if (results.has(call))
+          expect(
+            undos.some((undo) => call < undo && undo < next),
+            key,
+          ).toBe(true);
+      });
+    }
+    // The function never gets the result of a step that has been compensated.
+    for (const [id, value] of trial.outcome.state === 'SUCCEEDED'
+      ? world.executions.get('main=test')!.at(-1)!.outcomes
+      : []) {
+      if (typeof value === 'number') expect(world.calls.get(`main=test undo ${id}`)?.at(-1) ?? -1).toBeLessThan(value);
+    }
+  });
+  await fc.assert(property, { numRuns: sized(30, 2_000) });
 });

@@ -1,9 +1,17 @@
 import { nextTick, queueMicrotask } from '../../runtime/node/real-time.js';
 import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
-import { runUserCode } from '../process/user-code.js';
+import { isError, runUserCode } from '../process/user-code.js';
+import { FunctionOwner } from './function-owner.js';
 import { Operation, type Request } from './operation.js';
-import { stepIdOf, type Ended, type JournalRecord, type Patch } from './records.js';
+import {
+  isFailure,
+  isLongJournal,
+  NEWER_FORMAT,
+  stepIdOf,
+  type JournalRecord,
+  type Patch,
+} from '../journal/records.js';
 import type { ContextHost } from './run-context.js';
 
 export type FunctionEnd =
@@ -22,8 +30,6 @@ interface FunctionListener {
   nowMs(): number;
 }
 
-const LONG_JOURNAL = { records: 10_000, length: 4_000_000 };
-
 /**
  * Runs the user's function in turns. A turn delivers one recorded outcome, and lasts until no promise callback is left.
  * So the function's state depends only on the order of the outcomes, however many async chains it has.
@@ -34,7 +40,14 @@ export class ReplayedFunction implements ContextHost {
   shouldContinueAsNew = false;
   /** The first step or child that the function has requested in its latest turn. */
   latestWork: Operation | undefined;
-  #turns = 0;
+  /** Counts the start of the function too. */
+  #turnNumber = 0;
+  /** Whether no earlier execution can have had the current turn. */
+  #isTurnNew = false;
+  #owner: FunctionOwner | undefined;
+  /** The failures and timeouts that have been delivered. The function has made a call after the first few. */
+  readonly #failures: Operation[] = [];
+  #failuresBeforeCall = 0;
   readonly #valuesInTurn = new Map<string, number>();
   /** The time of the latest outcome. */
   #nowMs: number | undefined;
@@ -81,10 +94,25 @@ export class ReplayedFunction implements ContextHost {
     this.#length += jsonLength(record);
   }
 
-  start(runId: string, call: () => unknown): Promise<void> {
-    // An unhandled rejection is reported at a time that a replay cannot repeat, so it must not affect the run.
-    const owner = { name: `the durable function of run ${runId}`, failed: () => false };
-    return this.#turn(() => {
+  get unhandledErrors(): readonly unknown[] {
+    return [...(this.#owner?.unhandled.values() ?? [])];
+  }
+
+  /**
+   * The turns of the failures that the function has dealt with: it went on to another call, and did not throw them
+   * later. Undefined if nothing has failed.
+   */
+  get handledTurns(): number[] | undefined {
+    if (this.#failures.length === 0) return undefined;
+    const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
+    const passed = this.#failures.slice(0, this.#failuresBeforeCall);
+    return passed.flatMap(({ error, turn }) => (error !== undefined && thrown.has(error) ? [] : turn));
+  }
+
+  start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
+    const owner = (this.#owner = new FunctionOwner(`the durable function of run ${runId}`));
+    this.#isTurnNew = isNew && this.#storedRecords === 0;
+    return this.#turn(1, () => {
       new Promise((resolve) => resolve(runUserCode(owner, call))).then(
         (value) => this.#finish({ type: 'returned', value }),
         (error: unknown) => this.#finish({ type: 'threw', error }),
@@ -92,10 +120,15 @@ export class ReplayedFunction implements ContextHost {
     });
   }
 
-  deliver(operation: Operation, ended: Ended): Promise<void> {
+  deliver(operation: Operation): Promise<void> {
+    const { earlier, turn } = operation;
+    const ended = operation.ended!;
+    const isRepeated = earlier?.turn !== undefined;
     this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
-    this.shouldContinueAsNew = this.#records >= LONG_JOURNAL.records || this.#length >= LONG_JOURNAL.length;
-    return this.#turn(() => operation.deliver(ended));
+    this.shouldContinueAsNew = isRepeated ? earlier.isLong === true : isLongJournal(this.#records, this.#length);
+    this.#isTurnNew = !isRepeated && this.#records > this.#storedRecords;
+    if (isFailure(ended)) this.#failures.push(operation);
+    return this.#turn(turn + 1, () => operation.deliver(ended));
   }
 
   request(name: string, request: Request): Promise<unknown> {
@@ -103,6 +136,7 @@ export class ReplayedFunction implements ContextHost {
     this.#nameCounts.set(name, count);
     const operation = new Operation(stepIdOf(name, count), request);
     if (request.kind === 'step' || request.kind === 'call') this.latestWork ??= operation;
+    this.#failuresBeforeCall = this.#failures.length;
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());
     if (this.end === undefined) this.listener.requested(operation, isLate);
@@ -117,7 +151,7 @@ export class ReplayedFunction implements ContextHost {
   recorded<Value extends number | string>(method: string, make: () => Value): Value {
     const count = (this.#valuesInTurn.get(method) ?? 0) + 1;
     this.#valuesInTurn.set(method, count);
-    const key = `${method} ${this.#turns}.${count}`;
+    const key = `${method} ${this.#turnNumber}.${count}`;
     const stored = this.#values.get(key);
     if (stored !== undefined) return stored as Value;
     const value = make();
@@ -129,7 +163,8 @@ export class ReplayedFunction implements ContextHost {
     const known = this.#patches.get(name);
     if (known !== undefined) return known;
     const isStored = this.#storedPatches.has(name);
-    const isPatched = isStored || !this.isReplaying;
+    // Old code that had this turn may have started a step, and left no record of it.
+    const isPatched = isStored || (isDeprecated ? !this.isReplaying : this.#isTurnNew);
     this.#patches.set(name, isPatched);
     if (isPatched && !isStored) this.listener.decided({ type: 'patch', name, ...(isDeprecated && { isDeprecated }) });
     return isPatched;
@@ -137,7 +172,7 @@ export class ReplayedFunction implements ContextHost {
 
   /** Whether the function has passed this patch without a call, so that it may be on the old branch. */
   lacksPatch({ name, isDeprecated }: Patch): boolean {
-    return isDeprecated !== true && !this.#patches.has(name);
+    return isDeprecated !== true && !this.#patches.has(name) && name !== NEWER_FORMAT.name;
   }
 
   continueAsNew(input: StoredValue): void {
@@ -149,8 +184,8 @@ export class ReplayedFunction implements ContextHost {
     this.listener.changed();
   }
 
-  #turn(resume: () => void): Promise<void> {
-    this.#turns++;
+  #turn(number: number, resume: () => void): Promise<void> {
+    this.#turnNumber = number;
     this.latestWork = undefined;
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {
@@ -168,4 +203,15 @@ export class ReplayedFunction implements ContextHost {
     // A tick that is queued by a microtask runs after all other microtasks.
     queueMicrotask(() => nextTick(endTurn));
   }
+}
+
+/** The error, its causes, and the errors of an AggregateError, at any depth. It calls no getter. */
+function withCauses(error: unknown): ReadonlySet<unknown> {
+  const found = new Set([error]);
+  for (const one of found) {
+    if (!isError(one)) continue;
+    const inner = ['cause', 'errors'].flatMap((name): unknown => Object.getOwnPropertyDescriptor(one, name)?.value);
+    for (const cause of inner) found.add(cause);
+  }
+  return found;
 }

@@ -1,4 +1,4 @@
-import { LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
+import { ABSENT_INPUT, LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
 import type { RunLogger } from '../executors/run-logger.js';
 import { ownerOfRunningCode } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
@@ -32,13 +32,18 @@ export interface ContextHost {
 
 const ATTEMPT_OPTIONS = ['retry', 'timeoutMs'];
 const STEP_OPTIONS = [...ATTEMPT_OPTIONS, 'undo', 'undoOptions'];
-const CALL_OPTIONS = ['priority', 'undo', 'undoOptions'];
+const CALL_OPTIONS = ['priority', 'fairnessKey', 'orderKey', 'undo', 'undoOptions'];
 
 /** The globals are read at each call, because a simulated process replaces them. */
 const REAL_RANDOMNESS: Randomness = { random: () => Math.random(), uuid: () => crypto.randomUUID() };
 
 /** Builds the `run` argument. Its methods do not use `this`, so the function can destructure it. */
-export function runContextOf(attachment: Attachment, host: ContextHost, defaults: AttemptPolicy): DurableContext {
+export function runContextOf(
+  id: string,
+  attachment: Attachment,
+  host: ContextHost,
+  defaults: AttemptPolicy,
+): DurableContext {
   const request = (name: string, what: Request): Promise<never> => host.request(name, what) as Promise<never>;
   const randomness = (): Randomness => attachment.options.randomness ?? REAL_RANDOMNESS;
   const logAt =
@@ -47,7 +52,9 @@ export function runContextOf(attachment: Attachment, host: ContextHost, defaults
       if (!host.isReplaying) attachment.port.log[level](...values);
     };
   return {
-    id: attachment.port.runId,
+    id,
+    dueAt: attachment.port.dueAt,
+    shard: attachment.port.shard,
     log: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
     step: (name, work, options) => request(name, stepRequest(placeOf('step', name), work, options, defaults)),
     sleep: (name, duration) => request(name, sleepRequest(placeOf('sleep', name), duration)),
@@ -62,14 +69,21 @@ export function runContextOf(attachment: Attachment, host: ContextHost, defaults
     now: () => (requireOutsideStep('now'), new Date(host.nowMs())),
     random: () => (requireOutsideStep('random'), host.recorded('random', randomness().random)),
     uuid: () => (requireOutsideStep('uuid'), host.recorded('uuid', randomness().uuid)),
-    patched: (name) => (placeOf('patched', name), host.patched(name, false)),
+    patched(name) {
+      placeOf('patched', name);
+      const isPatched = host.patched(name, false);
+      if (!isPatched) attachment.options.tookOldBranch?.();
+      return isPatched;
+    },
     deprecatePatch: (name) => (placeOf('deprecatePatch', name), void host.patched(name, true)),
     get shouldContinueAsNew() {
       return host.shouldContinueAsNew;
     },
     continueAsNew(input) {
       requireOutsideStep('continueAsNew');
-      host.continueAsNew(encodeValue(input, 'input', LIMITS.inputDepth));
+      const stored = input === undefined ? ABSENT_INPUT : encodeValue(input, 'input', LIMITS.inputDepth);
+      attachment.port.requireInput?.(stored);
+      host.continueAsNew(stored);
       return new Promise(() => undefined);
     },
   };
@@ -99,8 +113,14 @@ function stepRequest(
   requireFunction(place, 'the second argument', call);
   if (options === undefined) return { kind: 'step', call, policy: defaults };
   requireOptions(place, options, STEP_OPTIONS);
-  const policy = policyOver(place, defaults, options);
-  return { kind: 'step', call, policy, undo: undoOf(place, options, policy) };
+  const isOverdue = typeof options.timeoutMs === 'number' && options.timeoutMs <= 0;
+  const policy = policyOver(place, defaults, isOverdue ? { ...options, timeoutMs: defaults.timeoutMs } : options);
+  return {
+    kind: 'step',
+    call,
+    policy: isOverdue ? { ...policy, timeoutMs: 0 } : policy,
+    undo: undoOf(place, options, policy),
+  };
 }
 
 function undoOf(place: string, options: UndoOptions<never>, inherited: AttemptPolicy): Undo | undefined {
@@ -135,9 +155,9 @@ function callRequest(
     );
   }
   requireOptions(place, options, CALL_OPTIONS);
-  const { priority } = options;
+  const { undo: _undo, undoOptions: _undoOptions, ...ofChild } = options;
   const undo = undoOf(place, options, defaults);
-  return { kind: 'call', target, input: copyOf(input), options: priority === undefined ? {} : { priority }, undo };
+  return { kind: 'call', target, input: copyOf(input), options: ofChild, undo };
 }
 
 /** The child is created after the function's turn, and the function may have changed the object by then. */

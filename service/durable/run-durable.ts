@@ -1,8 +1,10 @@
-import { clearTimeout, nextTurn, setTimeout } from '../../runtime/node/real-time.js';
+import { nextTurn } from '../../runtime/node/real-time.js';
 import { LIMITS } from '../../scheduler/model/index.js';
 import { DEFAULT_POLICY, policyOver } from './arguments.js';
+import { Changes } from './changes.js';
 import { Compensations } from './compensations.js';
 import type { DurableContext, DurableFunction } from './context.js';
+import { Deliveries } from './deliveries.js';
 import { JournalWriter } from './journal-writer.js';
 import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
 import type { Operation } from './operation.js';
@@ -13,12 +15,13 @@ import {
   limitReason,
   mismatchReason,
   missingPatchReason,
+  neverAwaitedReason,
   notAwaitedReason,
   stuckReason,
   waitReason,
 } from './reasons.js';
-import { labelOf } from './records.js';
-import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from './records.js';
+import { labelOf } from '../journal/records.js';
+import type { Ended, JournalRecord, Patch, Retrying, Started, Stopped } from '../journal/records.js';
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { Waits, type ReadyWait } from './waits.js';
@@ -52,6 +55,8 @@ class Execution {
   readonly #function: ReplayedFunction;
   readonly #writer: JournalWriter;
   readonly #launcher: Launcher;
+  readonly #deliveries: Deliveries;
+  readonly #changes = new Changes();
   readonly #waits = new Waits();
   readonly #compensations = new Compensations();
   /** The operations that have no recorded outcome, by step id. */
@@ -67,21 +72,23 @@ class Execution {
   #stopped: Stopped | undefined;
   #isWoundDown = false;
   #outcome: Outcome | undefined;
-  #hasChanged = false;
-  #wake: (() => void) | undefined;
   /** A call that the function made while it was suspended. */
   #lateCall: Operation | undefined;
 
   constructor(private readonly attachment: Attachment) {
-    this.#writer = new JournalWriter(attachment, this.#changed, (error) => this.#end({ type: 'interrupted', error }));
-    this.#launcher = new Launcher(attachment, this.#writer, this.#changed);
+    this.#deliveries = new Deliveries(attachment.port.records);
+    const keyPrefix = this.#deliveries.retried?.scope ?? attachment.port.idempotencyKey;
+    this.#writer = new JournalWriter(attachment, this.#changes.notify, (error) =>
+      this.#end({ type: 'interrupted', error }),
+    );
+    this.#launcher = new Launcher(attachment, this.#writer, this.#changes.notify, keyPrefix);
     this.#function = new ReplayedFunction({
       requested: (operation, isLate) => this.#requested(operation, isLate),
       decided: (record) => {
         this.#decisions.add(record);
         this.#writer.add(record);
       },
-      changed: this.#changed,
+      changed: this.#changes.notify,
       nowMs: () => Math.floor(this.#port.nowMs()),
     });
   }
@@ -89,8 +96,13 @@ class Execution {
   async start(durable: (run: DurableContext) => unknown): Promise<Outcome> {
     const { port, options } = this.attachment;
     const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, options.stepDefaults ?? {});
-    const context = runContextOf(this.attachment, this.#function, defaults);
-    return this.#run(() => this.#function.start(port.runId, () => durable(context)));
+    const context = runContextOf(
+      this.#deliveries.retried?.runId ?? port.runId,
+      this.attachment,
+      this.#function,
+      defaults,
+    );
+    return this.#run(() => this.#function.start(port.runId, port.isNew ?? !port.isResumed, () => durable(context)));
   }
 
   get #port(): DurablePort {
@@ -101,6 +113,7 @@ class Execution {
     Object.assign(this.attachment, { port, options });
     this.#outcome = undefined;
     this.#waits.clearInbox();
+    this.#launcher.gated.clear();
     return this.#run(() => this.#lateCall && this.#pause(lateCallReason(this.#lateCall)));
   }
 
@@ -109,42 +122,32 @@ class Execution {
     const interrupt = (): void => this.#end({ type: 'interrupted', error: port.signal.reason });
     if (port.signal.aborted) return { type: 'interrupted', error: port.signal.reason };
     port.signal.addEventListener('abort', interrupt);
+    port.closing?.addEventListener('abort', this.#changes.notify);
     port.subscribe((message) => {
       this.#waits.receive(message);
-      this.#changed();
+      this.#changes.notify();
     });
     this.#function.preview(port.records);
     await begin();
+    await this.#deliver();
     await this.#applyAll(port.records);
     // An earlier execution may have started these steps before it lost its worker.
     for (const operation of port.isResumed ? this.#runnable : []) operation.mayHaveHappened = operation.kind === 'step';
     for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
     while (this.#outcome === undefined) {
-      this.#hasChanged = false;
+      this.#changes.reset();
       const records = this.#writer.takeDurable();
       if (records.length > 0) await this.#applyAll(records);
       if (!this.#isOver()) await this.#advance();
     }
     port.signal.removeEventListener('abort', interrupt);
+    port.closing?.removeEventListener('abort', this.#changes.notify);
+    if (this.#outcome.type === 'returned' && this.#function.unhandledErrors.length > 0) {
+      // Node reports a late handler after the turn that has attached it.
+      await nextTurn();
+      for (const error of this.#function.unhandledErrors.slice(0, 1)) port.warn(neverAwaitedReason(error));
+    }
     return this.#outcome;
-  }
-
-  readonly #changed = (): void => {
-    this.#hasChanged = true;
-    this.#wake?.();
-  };
-
-  /** Resolves with true when something has changed, or with false after `timeoutMs`. */
-  #nextChange(timeoutMs: number | undefined): Promise<boolean> {
-    if (this.#hasChanged) return Promise.resolve(true);
-    return new Promise((resolve) => {
-      const timer = timeoutMs === undefined ? undefined : setTimeout(() => resolve(false), timeoutMs);
-      this.#wake = () => {
-        if (timer !== undefined) clearTimeout(timer);
-        this.#wake = undefined;
-        resolve(true);
-      };
-    });
   }
 
   #isOver(): boolean {
@@ -154,7 +157,7 @@ class Execution {
   #end(outcome: Outcome): void {
     this.#outcome ??= outcome;
     this.#launcher.abandonAll(outcome.type === 'interrupted' ? 'the worker has lost the run' : 'the run has stopped');
-    this.#changed();
+    this.#changes.notify();
   }
 
   #pause(reason: string): void {
@@ -166,7 +169,9 @@ class Execution {
     if (this.#outcome?.type === 'suspended') return this.#port.warn(lateCallReason((this.#lateCall = operation)));
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
-    this.#add(operation);
+    this.#deliveries.requested(operation);
+    if (operation.ended === undefined) this.#add(operation);
+    else this.#compensations.stepEnded(operation, operation.ended);
   }
 
   #add(operation: Operation): Operation {
@@ -175,15 +180,32 @@ class Execution {
     return operation;
   }
 
+  #isResumable(): boolean {
+    return !this.#isOver() && this.#function.end === undefined && this.#stopped === undefined;
+  }
+
   /** Whether the function awaits something that the engine knows nothing about. */
   #isElsewhere(): boolean {
-    const isOver = this.#isOver() || this.#function.end !== undefined || this.#stopped !== undefined;
-    return !isOver && (this.#open.size === 0 || this.#function.isInTurn);
+    return this.#isResumable() && (this.#open.size === 0 || this.#function.isInTurn);
+  }
+
+  /** Gives the function each outcome whose turn has come. */
+  async #deliver(): Promise<void> {
+    for (let count = 1; this.#isResumable() && !this.#function.isInTurn; count++) {
+      const { missing, awaited } = this.#deliveries;
+      const others = missing && new Set([...awaited, ...this.#open.values()]);
+      if (missing && others!.size > 0) return this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), others);
+      const operation = this.#deliveries.take();
+      if (operation === undefined) return;
+      await this.#function.deliver(operation);
+      if (count % RECORDS_PER_TURN === 0) await nextTurn();
+    }
   }
 
   async #awaitElsewhere(): Promise<void> {
-    this.#hasChanged = false;
-    if (!(await this.#nextChange(FOREIGN_WAIT_MS))) this.#pause(stuckReason(FOREIGN_WAIT_MS));
+    this.#changes.reset();
+    if (!(await this.#changes.next(FOREIGN_WAIT_MS))) this.#pause(stuckReason(FOREIGN_WAIT_MS));
+    await this.#deliver();
   }
 
   async #applyAll(records: readonly JournalRecord[]): Promise<void> {
@@ -226,12 +248,13 @@ class Execution {
     return compensation && this.#add(compensation);
   }
 
-  #mismatch(recorded: string): void {
+  #mismatch(recorded: string, awaited: Iterable<Operation> = this.#open.values()): void {
     const end = this.#stopped === undefined ? this.#function.end : undefined;
-    this.#pause(mismatchReason(recorded, this.#open.values(), end));
+    this.#pause(mismatchReason(recorded, awaited, end));
   }
 
   #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
+    if (record.type === 'started' && this.#launcher.recordedRunning.has(operation)) return undefined;
     this.#runnable.delete(operation);
     this.#waits.remove(operation);
     operation.apply(record);
@@ -241,8 +264,8 @@ class Execution {
       this.#open.delete(operation.step);
       this.#ending.delete(operation);
       this.#compensations.stepEnded(operation, record);
-      const isResumable = this.#stopped === undefined && this.#function.end === undefined;
-      if (isResumable) return this.#function.deliver(operation, record);
+      this.#deliveries.ended(operation);
+      return this.#deliver();
     }
     return undefined;
   }
@@ -260,7 +283,10 @@ class Execution {
   /** Does everything that is possible now, and then ends the execution or waits for a change. */
   async #advance(): Promise<void> {
     if (this.#function.isInTurn) return this.#awaitElsewhere();
+    if (this.#deliveries.retried !== undefined) await this.#deliver();
+    if (this.#isOver()) return;
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
+    if (this.#port.closing?.aborted === true) this.#launcher.recordRunning();
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
     if (!this.#launcher.isStopping || this.#isWoundDown) {
       this.#endReadyWaits();
@@ -270,7 +296,7 @@ class Execution {
     const dueMs = this.#waits.nextDueMs;
     const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.#port.nowMs());
     if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
-      await this.#nextChange(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
+      await this.#changes.next(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
     } else if (this.#runnable.size > 0) this.#suspend(this.#port.nowMs(), 'waiting for another worker');
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
     else if (this.#isElsewhere()) await this.#awaitElsewhere();
@@ -284,7 +310,8 @@ class Execution {
       if (cancelReason !== undefined) this.#stop('cancelled', cancelReason);
       else if (exceededLimit !== undefined) this.#stop('failed', limitReason(exceededLimit));
     } else if (end.type === 'threw') {
-      if (this.#open.size > 0 || !this.#compensations.isEmpty) this.#stop('failed', failureReason(end.error));
+      if (this.#open.size > 0 || !this.#compensations.isEmpty || this.#function.handledTurns !== undefined)
+        this.#stop('failed', failureReason(end.error));
     } else if (this.#open.size > 0) {
       if (latestWork !== undefined && this.#runnable.has(latestWork)) this.#port.warn(notAwaitedReason(latestWork));
       this.#stop('finished', '');
@@ -293,13 +320,15 @@ class Execution {
 
   #stop(cause: Stopped['cause'], reason: string): void {
     this.#launcher.isStopping = true;
-    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason });
+    const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
+    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, handled });
   }
 
   /** Cancels the children, and gives up the waits and the steps that are not running. */
   #windDown({ cause }: Stopped): void {
     this.#isWoundDown = true;
-    for (const operation of [...this.#runnable, ...this.#waits.operations]) {
+    // The oldest children are running. Cancelling them first would free their slots for the others.
+    for (const operation of [...this.#runnable, ...[...this.#waits.operations].reverse()]) {
       const { kind, step, started, request, attempts } = operation;
       if (kind === 'undo') continue;
       if (started?.taskId !== undefined && !this.#cancelled.has(step))
@@ -317,19 +346,22 @@ class Execution {
     const nowMs = this.#port.nowMs();
     // An earlier outcome may end the function or move it on, and a signal that it has not taken must stay buffered.
     const next = (): ReadyWait | undefined => this.#waits.takeReady(nowMs, this.#ending.size === 0);
+    const gated: Operation[] = [];
     for (let ready = next(); ready !== undefined; ready = next()) {
       const { operation } = ready;
       if (!operation.runsCode) {
         this.#ending.add(operation);
         this.#launcher.endWait(ready);
-      } else if (operation.request.undo === undefined || operation.mayHaveHappened) this.#runnable.add(operation);
+      } else if (this.#launcher.gated.has(operation) && this.#launcher.isIdle) gated.push(operation);
+      else if (operation.request.undo === undefined || operation.mayHaveHappened) this.#runnable.add(operation);
       // Without this record, a crash during the retry would look like a crash during the backoff.
       else this.#launcher.recordStart(operation);
     }
+    for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
   }
 
   #launchRunnable(): void {
-    const holdsSteps = this.#decisions.size > 0 || this.#port.isDraining?.() === true;
+    const holdsSteps = this.#decisions.size > 0 || this.#port.closing?.aborted === true;
     for (const operation of this.#runnable) {
       if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
       this.#runnable.delete(operation);
@@ -338,9 +370,9 @@ class Execution {
   }
 
   #waitsInMemory(): boolean {
-    if (this.attachment.options.neverSuspends === true) return this.#waits.size > 0;
+    if (this.#launcher.gated.size > 0) return false;
     const limitMs = this.#port.nowMs() + SHORT_BACKOFF_MS;
-    if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.#port.isDraining?.() === true) return false;
+    if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.#port.closing?.aborted === true) return false;
     return [...this.#waits.operations].some(({ retryAtMs = Infinity }) => retryAtMs <= limitMs);
   }
 
@@ -353,6 +385,7 @@ class Execution {
       untilMs,
       reason,
       seen: this.#waits.seen,
+      isUrgent: this.#isWoundDown || this.#waits.racesChildren,
       ...(!this.#isWoundDown && { resumption }),
     });
   }

@@ -4,9 +4,10 @@ import { withSignal } from '../executors/function/lazy-signal.js';
 import { resultOfSnooze } from '../executors/function/snooze.js';
 import { adviceOfError } from '../executors/retry-advice.js';
 import { runUserCode, thrownText, type CodeOwner } from '../process/user-code.js';
-import type { StepContext } from './context.js';
+import type { RunningStepContext } from './context.js';
+import type { DurablePort } from './port.js';
 import { recordError, recordValue } from './recorded-values.js';
-import type { Failure, RecordedError, RecordedValue } from './records.js';
+import type { Failure, RecordedError, RecordedValue } from '../journal/records.js';
 
 export type AttemptEnd =
   | { readonly result: RecordedValue }
@@ -33,13 +34,13 @@ export class StepAttempt implements CodeOwner {
   constructor(
     /** Such as `step "charge"`. */
     readonly label: string,
-    private readonly runId: string,
+    private readonly port: Pick<DurablePort, 'runId' | 'storesLongResults'>,
     private readonly graceMs: number,
     private readonly done: (end: AttemptEnd) => void,
   ) {}
 
   get name(): string {
-    return `${this.label} of run ${this.runId}`;
+    return `${this.label} of run ${this.port.runId}`;
   }
 
   get signal(): AbortSignal {
@@ -48,7 +49,11 @@ export class StepAttempt implements CodeOwner {
     return this.#controller.signal;
   }
 
-  start(call: (context: StepContext) => unknown, context: Omit<StepContext, 'signal'>, timeoutMs: number): void {
+  start(
+    call: (context: RunningStepContext) => unknown,
+    context: Omit<RunningStepContext, 'signal'>,
+    timeoutMs: number,
+  ): void {
     const timeOut = (): void => this.#abort({ name: 'TimeoutError', message: `timed out after ${timeoutMs} ms` });
     this.#timer = setTimeout(timeOut, timeoutMs);
     new Promise((resolve) => resolve(runUserCode(this, () => call(withSignal(context, this))))).then(
@@ -94,7 +99,7 @@ export class StepAttempt implements CodeOwner {
     // A result that comes after a cancellation is kept, because the compensation needs it.
     if (this.#abortReason?.name === 'TimeoutError') return this.#threw(undefined);
     try {
-      this.#end({ result: recordValue(value) });
+      this.#end({ result: recordValue(value, this.port.storesLongResults === true) });
     } catch (error) {
       // The step has done its work, so it must not run again.
       const failure = { error: { name: 'TypeError', message: thrownText(error) }, mayHaveHappened: true } as const;

@@ -6,11 +6,16 @@ const RECORDS_MIN = 64;
 const EXECUTIONS_MAX = 100;
 const KEEP_MS = 30_000;
 
+export interface Resumptions {
+  keep(scope: string, resumption: Resumption): void;
+  take(scope: string): Resumption | undefined;
+}
+
 /**
  * Keeps the suspended executions of long runs for a short time. Without it, a loop of waits or children would replay
  * its whole journal in every iteration.
  */
-export class SuspendedExecutions {
+export class SuspendedExecutions implements Resumptions {
   /** By the scope of the journal, oldest first. */
   readonly #kept = new Map<string, { readonly resumption: Resumption; readonly timer: NodeJS.Timeout }>();
 

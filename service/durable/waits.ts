@@ -37,6 +37,11 @@ export class Waits {
     return this.#timerIds.size;
   }
 
+  /** Whether a child could still be open when another wait ends. */
+  get racesChildren(): boolean {
+    return this.#byChildRunId.size > 0 && this.size > 1;
+  }
+
   get nextDueMs(): number | undefined {
     return nextDue(this.#due);
   }

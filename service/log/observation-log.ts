@@ -8,6 +8,7 @@ const REMEDIES = Object.freeze({
   'handler-missing': 'runs wait until a process registers this function; check its spelling, or cancel the runs',
   'worker-unreachable':
     'this worker reaches the store but does not respond to this node; check the connection between the two',
+  'signals-unread': 'the run ended before it waited for these signals; send them to another run if they still matter',
   'schedule-not-understood': 'use the same Node version as the other members; until then, they plan this schedule',
 });
 
@@ -24,6 +25,12 @@ export function logObservation(log: Log, record: ObservedRecord): void {
       return log('warn', event.type, { worker: event.worker, remedy: REMEDIES[event.type] });
     case 'schedule-not-understood':
       return log('warn', event.type, { task: event.taskId, reason: event.reason, remedy: REMEDIES[event.type] });
+    case 'signals-unread':
+      return log('warn', event.type, {
+        execution: event.executionId,
+        signals: event.names.join(', '),
+        remedy: REMEDIES[event.type],
+      });
     case 'breaker-opened':
     case 'breaker-closed':
       return log(event.type === 'breaker-opened' ? 'warn' : 'info', event.type, { limit: event.limitKey });

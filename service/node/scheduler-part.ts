@@ -8,7 +8,7 @@ import type { NodePart } from '../lifecycle/node-part.js';
 import { exportTraces } from '../tracing/exporting.js';
 import { loadExternalExecutors, routerOf } from '../executors/configured-executors.js';
 import type { WorkRouter } from '../executors/work-router.js';
-import { loadFunctions, type TaskFunction } from '../executors/function/function-executor.js';
+import { loadFunctions, pausingDurableRuns, type TaskFunction } from '../executors/function/function-executor.js';
 import { logObservation } from '../log/observation-log.js';
 import { warnOfIgnoredHttpSettings } from '../executors/http/http-settings.js';
 import { FailureLog } from '../log/failure-log.js';
@@ -94,8 +94,11 @@ async function withConfiguredFunctions(
   given: ReadonlyMap<string, TaskFunction>,
   { functions: module, threads }: NodeConfig['executors'],
 ): Promise<ThreadFunctions> {
-  const unthreaded = module === undefined ? given : new Map([...(await loadFunctions(module)), ...given]);
-  return withThreadFunctions(unthreaded, threads);
+  if (module === undefined) return withThreadFunctions(given, threads);
+  const loaded = [...(await loadFunctions(module))].map(
+    ([name, work]) => [name, pausingDurableRuns(name, work)] as const,
+  );
+  return withThreadFunctions(new Map([...loaded, ...given]), threads);
 }
 
 /** Warns if commands would run in the data directory. It is not an error, because 0.1.0 configurations rely on it. */

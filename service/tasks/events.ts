@@ -24,6 +24,10 @@ export interface AttemptEvent extends AttemptEnd {
   readonly result?: unknown;
   /** In `retrying` and `failed` events: the handler's error, or an error for another cause, such as a timeout. */
   readonly error?: Error;
+  /** In a `stepFailed` event: the step's id. For a compensation, `+undo` follows it. */
+  readonly step?: string;
+  /** In a `stepFailed` event: when the step is retried. Undefined after its last attempt. */
+  readonly retryAt?: Date;
 }
 
 // All events share one type. Otherwise TypeScript could not infer the argument of a listener for several events.
@@ -34,6 +38,8 @@ export interface SchedulerEvents {
   retrying: [event: AttemptEvent];
   /** An attempt did not succeed, and the run will not be retried. */
   failed: [event: AttemptEvent];
+  /** An attempt of a step of a durable function did not succeed. `attempt` counts the attempts of that step. */
+  stepFailed: [event: AttemptEvent];
 }
 
 export type AttemptDetails = Omit<AttemptEvent, keyof AttemptEnd>;
@@ -86,7 +92,7 @@ export class AttemptEvents {
     const known = this.#take(end);
     this.#awaited.get(end.runId)?.resolve();
     if (this.emitter.listenerCount(event) === 0) return;
-    const emit = (details: AttemptDetails): void => this.#emit(event, { ...end, ...details });
+    const emit = (details: AttemptDetails): void => this.emit(event, { ...end, ...details });
     if (known !== undefined && this.#queue === undefined) return emit(known);
     const details = known ?? read();
     const queue: Promise<void> = Promise.all([details, this.#queue]).then(([found]) => {
@@ -131,7 +137,7 @@ export class AttemptEvents {
   }
 
   /** A listener's error becomes an uncaught exception, as with any emitter, but must not interrupt the node. */
-  #emit(event: keyof SchedulerEvents, data: AttemptEvent): void {
+  emit(event: keyof SchedulerEvents, data: AttemptEvent): void {
     inCleanContext(() => {
       try {
         this.emitter.emit(event, data);

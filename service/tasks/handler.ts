@@ -1,9 +1,12 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import type { Shard } from '../../scheduler/model/index.js';
+import { customOptionsOf, type Shard } from '../../scheduler/model/index.js';
+import { WORK } from '../executors/function/context-keys.js';
 import type { FunctionContext, TaskFunction } from '../executors/function/function-executor.js';
 import { withSignal } from '../executors/function/lazy-signal.js';
 import type { ProgressContext } from '../executors/progress.js';
 import type { RunLogger } from '../executors/run-logger.js';
+import type { LogFields } from '../log/log.js';
+import { definitionOf, type TaskOptions } from './task-options.js';
 
 /** What a handler knows about its attempt. `Checkpoint` is the type of the values that the handler passes to `progress`. */
 export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpoint> {
@@ -77,4 +80,50 @@ export function taskContextOf(context: FunctionContext): HandlerContext {
     shard: context.shard,
   };
   return withSignal(fields, context);
+}
+
+/** These apply only to a submission with a key. */
+const OF_KEYS = ['dedupeForMs', 'dedupeWhileOpen'];
+
+/**
+ * A run has the options that its producer gave it. This wraps a handler, so that it warns once about each option that
+ * was registered with the handler, but that a run lacks.
+ */
+export function checkingOptions(
+  name: string,
+  options: TaskOptions,
+  work: TaskFunction,
+  warn: (fields: LogFields) => void,
+): TaskFunction {
+  let unreported = declaredNames(name, options);
+  if (unreported.length === 0) return work;
+  return (input, context) => {
+    const { details, stepsBefore } = context[WORK] ?? {};
+    // Some options of a sharded task belong to the whole run, and not to its shards.
+    const given = stepsBefore === undefined ? details?.options : undefined;
+    const isLacking = (option: string): boolean =>
+      given?.includes(option) === false && (!OF_KEYS.includes(option) || given.includes('key'));
+    if (unreported.some(isLacking)) {
+      warn({
+        task: name,
+        execution: context.executionId,
+        options: unreported.filter(isLacking).join(', '),
+        reason: 'the handler was registered with these options, but the run was submitted without them',
+        remedy: 'share the options between producer and worker with defineTask()',
+      });
+      unreported = unreported.filter((option) => !isLacking(option));
+    }
+    return work(input, context);
+  };
+}
+
+function declaredNames(name: string, options: TaskOptions): string[] {
+  try {
+    return customOptionsOf(definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any')).filter(
+      (one) => one !== 'key',
+    );
+  } catch {
+    // `submit` reports an invalid option.
+    return [];
+  }
 }

@@ -29,6 +29,7 @@ export type {
   DurableContext,
   DurableFunction,
   DurableStepOptions,
+  RunningStepContext,
   StepContext,
   UndoOptions,
 } from '../durable/context.js';

@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { LIMITS, type StoredValue } from '../../scheduler/model/index.js';
+import { ABSENT_INPUT, LIMITS, storedValue, type StoredValue, type WorkInput } from '../../scheduler/model/index.js';
+import { WORK } from '../executors/function/context-keys.js';
 import type { TaskFunction } from '../executors/function/function-executor.js';
 import { decodeValue } from '../values/decode.js';
 import { encodeValue, pathOf, UnstorableValue } from '../values/encode.js';
@@ -42,8 +43,8 @@ export async function validInput(
   input: unknown,
   isOpaque = false,
 ): Promise<StoredValue> {
-  const stored = storedInput(input, 'input', isOpaque);
-  const issues = schema && (await parse(schema, decodeValue(stored.value, stored.types))).issues;
+  const stored = schema !== undefined && input === undefined ? ABSENT_INPUT : storedInput(input, 'input', isOpaque);
+  const issues = schema && (await parseInput(schema, decodeValue(stored.value, stored.types), stored.types)).issues;
   if (issues !== undefined) throw new TaskRejected(`${name}: ${describe(issues)}`, { cause: issues });
   return stored;
 }
@@ -52,18 +53,33 @@ export async function validInput(
 export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
   if (schema === undefined) return work;
   return async (input, context) => {
-    const parsed = await parse(schema, input);
-    if (parsed.issues !== undefined) throw new PermanentFailure(describe(parsed.issues), { cause: parsed.issues });
+    const parsed = await parseInput(schema, input, inputOfWork(context[WORK]).types);
+    if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
     return work(parsed.value as never, context);
   };
 }
 
-/** An undefined input is stored as null, so if the schema rejects null, try undefined too. */
-async function parse(schema: StandardSchemaV1, input: unknown): Promise<StandardSchemaV1.Result<unknown>> {
-  const parsed = await schema['~standard'].validate(input);
+export function inputOfWork(work: WorkInput | undefined): StoredValue {
+  return work?.executor.kind === 'function'
+    ? storedValue(work.executor.input, work.executor.inputTypes)
+    : { value: null };
+}
+
+export function invalidInput(issues: readonly StandardSchemaV1.Issue[]): PermanentFailure {
+  return new PermanentFailure(describe(issues), { cause: issues });
+}
+
+/** Null and undefined are both stored as null. If the schema rejects the one that `types` names, this tries the other. */
+export async function parseInput(
+  schema: StandardSchemaV1,
+  input: unknown,
+  types: StoredValue['types'],
+): Promise<StandardSchemaV1.Result<unknown>> {
+  const isAbsent = input === null && types === ABSENT_INPUT.types;
+  const parsed = await schema['~standard'].validate(isAbsent ? undefined : input);
   if (parsed.issues === undefined || input !== null) return parsed;
-  const absent = await schema['~standard'].validate(undefined);
-  return absent.issues === undefined ? absent : parsed;
+  const other = await schema['~standard'].validate(isAbsent ? null : undefined);
+  return other.issues === undefined ? other : parsed;
 }
 
 function describe(issues: readonly StandardSchemaV1.Issue[]): string {

@@ -60,10 +60,20 @@ export async function submitTask(
 }
 
 /** Retries a finished run. Resolves with the id of the new run. */
-export async function retryRun(client: () => SubmittingClient, executionId: string, input: unknown): Promise<string> {
+export async function retryRun(
+  client: () => SubmittingClient,
+  executionId: string,
+  { input, fromFailedStep = false }: { readonly input?: unknown; readonly fromFailedStep?: boolean },
+): Promise<string> {
   const stored = input === undefined ? undefined : storedInput(input);
   const changes = stored && { input: stored.value, ...(stored.types !== undefined && { inputTypes: stored.types }) };
-  const request = { type: 'retry-run', submissionId: client().nextSubmissionId(), executionId, ...changes } as const;
+  const request = {
+    type: 'retry-run',
+    submissionId: client().nextSubmissionId(),
+    executionId,
+    ...changes,
+    ...(fromFailedStep && { fromFailedStep }),
+  } as const;
   return (await sendSubmission(client, executionId, request)).executionId;
 }
 

@@ -1,6 +1,7 @@
 import type { Execution, ExecutionState } from '../../scheduler/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { fannedStepOf, reasonOf, stepExecutionId } from '../../scheduler/model/index.js';
+import type { AnySignals, PayloadOf, SignalArguments, SignalName } from '../durable/signal-types.js';
 import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
 import { sendSignal, type SignalOptions } from './durable/signals.js';
@@ -22,7 +23,7 @@ export interface RunProgress<Value = Plain> {
 export type RunState = ExecutionState;
 
 /** A handle to one run of a task or workflow. The run may have been submitted by any process in the cluster. */
-export interface Run<Result> {
+export interface Run<Result, Signals = AnySignals> {
   /** The run id. Pass it to `Scheduler.run` to get the run back, in any process of the cluster. */
   readonly id: string;
   /**
@@ -70,17 +71,23 @@ export interface Run<Result> {
   /**
    * Sends a signal to a durable run. The signal is buffered until the function calls `waitFor` with this name. Resolves
    * once the signal is stored.
-   * @param payload Up to 65,536 characters of JSON. See `Stored`.
+   * @param payload As large as an input. See `Stored`.
    * @throws TaskRejected if the run has ended or does not exist, or has 1,000 buffered signals.
    * @throws SchedulerUnavailable if the scheduler is not running or does not respond.
    */
-  signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void>;
+  signal<Name extends SignalName<Signals>>(
+    name: Name,
+    ...rest: SignalArguments<PayloadOf<Signals, Name>, SignalOptions>
+  ): Promise<void>;
   /**
    * Repeats a finished run as a new run with a new idempotency key. Pass `input` to replace the input. A workflow
    * continues from the step that failed. If a compensation has failed, the new run only resumes the compensation.
    * Rejects with `TaskRejected` if the run is unfinished or no longer stored.
+   *
+   * With `fromFailedStep`, a durable run that has failed keeps its recorded results and idempotency keys, and gets the
+   * signals for the old run. Steps that were compensated run again. Repeating this call returns the same new run.
    */
-  retry(changes?: { readonly input?: unknown }): Promise<Run<Result>>;
+  retry(changes?: { readonly input?: unknown; readonly fromFailedStep?: boolean }): Promise<Run<Result, Signals>>;
 }
 
 /** Creates `Run` handles. */
@@ -96,8 +103,9 @@ export class Runs {
     throw new TypeError(`run: ${String(id)} is not a run id; pass the id of a Run, as a string`);
   }
 
-  of<Result>(id: string, isDuplicate = false): Run<Result> {
+  of<Result>(id: string, isDuplicate = false): Run<Result> & { toJSON(): object } {
     return {
+      toJSON: withoutMethods,
       id,
       isDuplicate,
       result: () => this.#result(id) as Promise<Result>,
@@ -111,8 +119,8 @@ export class Runs {
       },
       signal: (...signal) => sendSignal(this.client, id, signal),
       retry: async (changes = {}) => {
-        requireKnown(changes, { input: true });
-        return this.of(await retryRun(this.client, id, changes.input));
+        requireKnown(changes, { input: true, fromFailedStep: true });
+        return this.of(await retryRun(this.client, id, changes));
       },
     };
   }
@@ -143,6 +151,11 @@ export class Runs {
     const response = unwrapReply(await this.client().ask({ type: 'show', executionId }));
     return response.type === 'shown' ? response.execution : null;
   }
+}
+
+/** Lets a step or a handler return a run. */
+function withoutMethods(this: object): object {
+  return Object.fromEntries(Object.entries(this).filter(([, field]) => typeof field !== 'function'));
 }
 
 function executionIdOf(runId: string, step: string | undefined): string {

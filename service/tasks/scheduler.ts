@@ -1,8 +1,10 @@
-import { EventEmitter } from 'node:events';
+import { EventEmitter, setMaxListeners } from 'node:events';
 import { FIELDS, namespaceOf, quotaType, type Quota } from '../../scheduler/model/index.js';
+import type { AnySignals } from '../durable/signal-types.js';
+import { CLOSING } from '../executors/function/context-keys.js';
 import { inCleanContext, inCleanContextOn } from '../process/async-context.js';
-import { lineLog, type Log } from '../log/log.js';
-import type { TaskFunction } from '../executors/function/function-executor.js';
+import { lineLog, type Log, type LogFields } from '../log/log.js';
+import { pausingDurableRuns, type TaskFunction } from '../executors/function/function-executor.js';
 import { withoutUndefined } from '../client/without-undefined.js';
 import type { Backend } from './backend/backend.js';
 import { backendOf, type BackendFactory } from './backend/choose-backend.js';
@@ -10,9 +12,9 @@ import { CLOSED } from './connection.js';
 import type { DurableFunction } from '../durable/context.js';
 import { durableFunctionOf, type DurableOptions } from './durable/register.js';
 import { sendRequest, pagesOf } from './requests.js';
-import { AttemptEvents, type SchedulerEvents } from './events.js';
+import { AttemptEvents, type AttemptEvent, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
-import { requireHandler, taskFunctionOf, type LoggingHandler } from './handler.js';
+import { checkingOptions, requireHandler, taskFunctionOf, type LoggingHandler } from './handler.js';
 import { nodeClock } from './backend/node-clock.js';
 import { listRuns, type ListedRun, type RunFilter } from './listed-runs.js';
 import { Runs, type Run } from './runs.js';
@@ -71,9 +73,12 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #submitter: Submitter;
   /** The tasks for which `#warnOfSplitLimit` has already logged a warning. */
   readonly #splitLimits = new Set<string>();
+  readonly #closeStarted = new AbortController();
   readonly #relays: OutboxRelay[] = [];
   readonly #settings: SchedulerSettings;
   #backend: Backend | undefined;
+  /** Set before the backend, which can start attempts while it is starting. */
+  #log: Log | undefined;
   #starting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   #isClosed = false;
@@ -81,6 +86,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   constructor(settings: SchedulerSettings) {
     super();
     requireSettings(settings);
+    setMaxListeners(0, this.#closeStarted.signal);
     this.#settings = withoutUndefined(settings);
     this.#factory = backendOf(settings);
     const { time } = this.#factory;
@@ -95,6 +101,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       client,
       runs: this.#runs,
       clock: nodeClock(time),
+      ...(time !== undefined && { realClock: nodeClock() }),
       inspect: (name, options) => this.#warnOfSplitLimit(name, options),
     };
   }
@@ -141,21 +148,21 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   ): Task<unknown, unknown> {
     const { name, options, schema } = readTask(task, given);
     requireHandler(name, handler);
-    this.#register(name, parsingInput(schema, taskFunctionOf(handler)));
-    return new Task(name, options, this.#submitter, schema);
+    this.#register(name, pausingDurableRuns(name, parsingInput(schema, taskFunctionOf(handler))), options);
+    return new Task(name, options, this.#submitter, schema, undefined, 'handler');
   }
 
   /** Registers the durable function of a task from `defineTask`, which provides the name, the types and the options. */
-  durable<Input, Result, Parsed>(
-    spec: TaskSpec<Input, Result, Parsed>,
-    durable: DurableFunction<NoInfer<Parsed>, NoInfer<Result>>,
-  ): Task<Input, Stored<Result>>;
+  durable<Input, Result, Parsed, Signals = AnySignals>(
+    spec: TaskSpec<Input, Result, Parsed, Signals>,
+    durable: DurableFunction<NoInfer<Parsed>, NoInfer<Result>, NoInfer<Signals>>,
+  ): Task<Input, Stored<Result>, Signals>;
   /** Registers a durable function whose input is validated by `schema`. */
-  durable<Schema extends StandardSchemaV1, Result>(
+  durable<Schema extends StandardSchemaV1, Result, Signals = AnySignals>(
     name: string,
-    durable: DurableFunction<StandardSchemaV1.InferOutput<Schema>, Result>,
+    durable: DurableFunction<StandardSchemaV1.InferOutput<Schema>, Result, Signals>,
     options: DurableOptions & SchemaOption<Schema>,
-  ): Task<StandardSchemaV1.InferInput<Schema>, Stored<Awaited<Result>>>;
+  ): Task<StandardSchemaV1.InferInput<Schema>, Stored<Awaited<Result>>, Signals>;
   /**
    * Registers a function whose progress survives crashes and deploys, and returns its task. See {@link DurableContext}.
    * It needs cluster version 12, and a coordinator other than gossip. Throws like `handle`.
@@ -167,11 +174,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    * });
    * ```
    */
-  durable<Input, Result>(
+  durable<Input, Result, Signals = AnySignals>(
     name: string,
-    durable: DurableFunction<Input, Result> & SurvivesStorage<Input>,
+    durable: DurableFunction<Input, Result, Signals> & SurvivesStorage<Input>,
     options?: DurableOptions,
-  ): Task<Input, Stored<Awaited<Result>>>;
+  ): Task<Input, Stored<Awaited<Result>>, Signals>;
   durable(
     task: string | AnySpec,
     durable: DurableFunction<never, unknown>,
@@ -179,13 +186,18 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   ): Task<unknown, unknown> {
     const { name, options, schema } = readTask(task, given);
     requireHandler(name, durable);
-    const isClosing = (): boolean => this.#closing !== undefined;
-    this.#register(name, durableFunctionOf(options, this.#submitter, { durable, schema, isClosing }));
-    return new Task(name, options, this.#submitter, schema, undefined, true);
+    const stepFailed = (event: Omit<AttemptEvent, 'task'>): void =>
+      this.#events.emit('stepFailed', { task: name, ...event });
+    // The function applies these two to its steps itself.
+    const { retry: _retry, timeoutMs: _timeoutMs, ...ofRun } = options;
+    this.#register(name, durableFunctionOf(options, this.#submitter, { durable, schema, stepFailed }), ofRun);
+    return new Task(name, options, this.#submitter, schema, undefined, 'durable');
   }
 
   /** Returns a task from `defineTask` whose handler is in another process, for submitting only. */
-  task<Input, Result>(spec: TaskSpec<Input, Result, unknown>): Task<Input, Stored<Result>>;
+  task<Input, Result, Signals = AnySignals>(
+    spec: TaskSpec<Input, Result, unknown, Signals>,
+  ): Task<Input, Stored<Result>, Signals>;
   /** Returns a task whose handler is in another process, for submitting only. `schema` validates its input. */
   task<Schema extends StandardSchemaV1, Result = unknown>(
     name: string,
@@ -276,7 +288,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   /**
    * Returns a handle to the run with this id, which any process may have submitted. Does not check that the run exists.
    */
-  run<Result>(id: string): Run<Stored<Result>> {
+  run<Result, Signals = AnySignals>(id: string): Run<Stored<Result>, Signals> {
     return this.#runs.byId(id);
   }
 
@@ -323,9 +335,14 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     return inCleanContextOn(this.#factory.time, code);
   }
 
-  #register(name: string, work: TaskFunction): void {
+  #register(name: string, work: TaskFunction, declared: TaskOptions = {}): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" already has a handler; choose another name`);
-    this.#functions.set(name, this.#events.watching(name, work));
+    const warn = (fields: LogFields): void => this.#log?.('warn', 'options-ignored', fields);
+    const watched = this.#events.watching(name, checkingOptions(name, declared, work, warn));
+    this.#functions.set(name, (input, context) => {
+      context[CLOSING] = this.#closeStarted.signal;
+      return watched(input, context);
+    });
     this.#onNode(() => this.#backend?.functionsAdded());
   }
 
@@ -335,9 +352,9 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       settings,
       functions: this.#functions,
       events: this.#events,
-      logAs(node) {
+      logAs: (node) => {
         const write = settings.log ?? warningsOf(lineLog(node));
-        return (...line) => inCleanContext(() => write(...line));
+        return (this.#log = (...line) => inCleanContext(() => write(...line)));
       },
       halted: () => void this.close({ graceMs: 0 }),
     });
@@ -346,6 +363,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   }
 
   async #close(graceMs: number): Promise<void> {
+    this.#closeStarted.abort();
     // A relay can stop at any point, so a database that hangs need not delay the shutdown.
     for (const relay of this.#relays) void relay.close();
     await this.#starting?.catch(() => undefined);

@@ -11,6 +11,8 @@ export interface Submitter {
   readonly client: () => Connection;
   readonly runs: Runs;
   readonly clock: Clock;
+  /** Set if `clock` is virtual. */
+  readonly realClock?: Clock;
   /** Logs a warning about options that are valid, but probably not what the application means. */
   inspect(name: string, options: TaskOptions): void;
 }

@@ -199,7 +199,7 @@ const SUBMIT_OPTIONS = {
   namespace: true,
   transaction: true,
 } satisfies Record<keyof SubmitOptions, true>;
-const TASK_OPTIONS = {
+export const TASK_OPTIONS = {
   retry: true,
   ...FIELDS.work,
   ...FIELDS.task,

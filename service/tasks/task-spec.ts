@@ -1,4 +1,5 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
+import type { AnySignals } from '../durable/signal-types.js';
 import { splitSchema, type SchemaOption } from './input.js';
 import { checkedOptions, type TaskOptions } from './task-options.js';
 
@@ -6,13 +7,20 @@ import { checkedOptions, type TaskOptions } from './task-options.js';
  * A task's name, types and options, without its handler. Created by `defineTask`. `Parsed` is the input as the handler
  * receives it.
  */
-export interface TaskSpec<Input, Result, Parsed = Input> {
+export interface TaskSpec<Input, Result, Parsed = Input, Signals = AnySignals> {
   readonly name: string;
   readonly options: TaskOptions & Partial<SchemaOption<StandardSchemaV1>>;
   /** Carries the types. It is never set. */
-  readonly types?: { readonly input: Input; readonly parsed: Parsed; readonly result: Result };
+  readonly types?: {
+    readonly input: Input;
+    readonly parsed: Parsed;
+    readonly result: Result;
+    readonly signals?: Signals;
+  };
   /** Sets the type of the result, for a task whose input type comes from a schema. */
-  returns<NewResult>(): TaskSpec<Input, NewResult, Parsed>;
+  returns<NewResult>(): TaskSpec<Input, NewResult, Parsed, Signals>;
+  /** Sets the names and payload types of a durable function's signals, as in `signals<{ review: boolean }>()`. */
+  signals<NewSignals>(): TaskSpec<Input, Result, Parsed, NewSignals>;
 }
 
 /**
@@ -40,7 +48,7 @@ export function defineTask<Input = unknown, Result = unknown>(
 ): TaskSpec<Input, Result>;
 export function defineTask(name: string, options: TaskOptions = {}): AnySpec {
   readTask(name, options);
-  const spec: AnySpec = Object.freeze({ name, options, returns: () => spec as never });
+  const spec: AnySpec = Object.freeze({ name, options, returns: () => spec as never, signals: () => spec });
   return spec;
 }
 

@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import {
+  ABSENT_INPUT,
   dedupedExecutionId,
   fannedOut,
   inNamespace,
@@ -9,6 +10,7 @@ import {
   type StoredValue,
 } from '../../scheduler/model/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
+import type { AnySignals, NamedSignal, PayloadOf, SignalArguments, SignalName } from '../durable/signal-types.js';
 import { sendSignal, signalOf, type InitialSignal, type SignalOptions } from './durable/signals.js';
 import { TaskRejected } from './errors.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './workflows/fan-out.js';
@@ -33,7 +35,7 @@ import { storedInput, validInput } from './input.js';
 import { submitInTransaction } from './transactions.js';
 
 /** A named kind of work that can be submitted and scheduled. Created by `Scheduler.handle`, `durable` or `task`. */
-export class Task<Input, Result> extends Submittable {
+export class Task<Input, Result, Signals = AnySignals> extends Submittable {
   /** @internal */
   constructor(
     name: string,
@@ -41,7 +43,8 @@ export class Task<Input, Result> extends Submittable {
     submitter: Submitter,
     schema?: StandardSchemaV1,
     private readonly fanOut?: FanOut,
-    private readonly isDurable = false,
+    /** What the task was registered as. Without it, the handler may have a schema that this object does not know. */
+    private readonly kind?: 'handler' | 'durable',
   ) {
     super(name, submitter, schema);
   }
@@ -63,7 +66,7 @@ export class Task<Input, Result> extends Submittable {
   }
 
   #withKind(task: TaskDefinition): TaskDefinition {
-    if (this.fanOut === undefined) return this.isDurable ? { ...task, durable: true } : task;
+    if (this.fanOut === undefined) return this.kind === 'durable' ? { ...task, durable: true } : task;
     // For a sharded or broadcast task, `heartbeatMs` applies to each child run. The parent sends no heartbeats.
     const { heartbeatMs: _heartbeatMs, ...whole } = task;
     return { ...whole, ...fannedOut(task, this.fanOut) };
@@ -79,7 +82,7 @@ export class Task<Input, Result> extends Submittable {
       return this.#withKind(routedAs(task, options));
     };
     return this.schema === undefined
-      ? define(storedInput(input, 'input', isOpaque))
+      ? define(input === undefined && this.kind === undefined ? ABSENT_INPUT : storedInput(input, 'input', isOpaque))
       : validInput(this.name, this.schema, input, isOpaque).then(define);
   }
 
@@ -93,7 +96,7 @@ export class Task<Input, Result> extends Submittable {
    * const run = await mail.submit('ada@example.org', { delayMs: 60_000, key: 'welcome-ada' });
    * ```
    */
-  async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result>> {
+  async submit(input: Input, options: SubmitOptions = {}): Promise<Run<Result, Signals>> {
     const { transaction } = options;
     const isOpaque = (transaction ?? this.fanOut) === undefined && this.submitter.client().takesOpaqueInputs === true;
     const defined = this.#define(input, options, isOpaque);
@@ -104,17 +107,17 @@ export class Task<Input, Result> extends Submittable {
 
   /**
    * Submits a durable run and sends it a signal, atomically. If a run with the same `key` exists, that run gets the
-   * signal. Rejects like `submit` and `Run.signal`.
+   * signal. With `dedupeWhileOpen`, a new run gets it if that run ends without reading it. Rejects like `submit` and `Run.signal`.
    * @example
    * ```ts
    * await cart.submitWithSignal(null, { name: 'add', payload: item }, { key: customerId });
    * ```
    */
-  async submitWithSignal(
+  async submitWithSignal<Name extends SignalName<Signals>>(
     input: Input,
-    signal: InitialSignal,
+    signal: InitialSignal & NamedSignal<Name, PayloadOf<Signals, Name>>,
     options: Omit<SubmitOptions, 'transaction'> = {},
-  ): Promise<Run<Result>> {
+  ): Promise<Run<Result, Signals>> {
     const { client, runs } = this.submitter;
     const stored = signalOf(client(), signal);
     const task = await this.#define(input, options);
@@ -131,11 +134,13 @@ export class Task<Input, Result> extends Submittable {
    * await order.signal(orderId, 'review', { approved: true });
    * ```
    */
-  async signal(
+  async signal<Name extends SignalName<Signals>>(
     runKey: string,
-    name: string,
-    payload?: unknown,
-    options: SignalOptions & Pick<SubmitOptions, 'namespace'> = {},
+    name: Name,
+    ...[payload, options = {}]: SignalArguments<
+      PayloadOf<Signals, Name>,
+      SignalOptions & Pick<SubmitOptions, 'namespace'>
+    >
   ): Promise<void> {
     requireKnown(options, { key: true, namespace: true });
     const { namespace = '', ...own } = options;
@@ -153,7 +158,10 @@ export class Task<Input, Result> extends Submittable {
    * Submits one run per input, and resolves with the runs in order. If it rejects, some may have been submitted. With an
    * order key or a debounce period, the inputs are submitted one at a time, which keeps their order even in a failover.
    */
-  async submitMany(inputs: Iterable<Input>, options: Omit<SubmitOptions, 'key'> = {}): Promise<readonly Run<Result>[]> {
+  async submitMany(
+    inputs: Iterable<Input>,
+    options: Omit<SubmitOptions, 'key'> = {},
+  ): Promise<readonly Run<Result, Signals>[]> {
     if ((options as SubmitOptions).key !== undefined)
       throw new TaskRejected(
         'key: would deduplicate all inputs into one run; call submit() with a separate key for each',

@@ -69,8 +69,23 @@ function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
   return { id, runId: executionIdOf(task, id), task };
 }
 
+/** The application's database runs in real time. So on a virtual clock, a pause also ends when the real time has passed. */
+function databaseClockOf({ clock, realClock }: Submitter): Clock {
+  if (realClock === undefined) return clock;
+  return {
+    ...clock,
+    after(delayMs, callback) {
+      const timers = [clock, realClock].map((one) => one.after(delayMs, () => (cancel(), callback())));
+      const cancel = (): void => timers.forEach((cancelTimer) => cancelTimer());
+      return cancel;
+    },
+  };
+}
+
 /** A handle whose `result`, `cancel` and `signal` wait until the cluster knows the run. */
-function relayedRun<Result>({ client, runs, clock }: Submitter, id: string): Run<Result> {
+function relayedRun<Result>(submitter: Submitter, id: string): Run<Result> {
+  const { client, runs } = submitter;
+  const clock = databaseClockOf(submitter);
   const run = runs.of<Result>(id);
   const arrival = (): Promise<void> => awaitArrival(id, clock, async () => (await run.state()) !== undefined);
   return {
@@ -98,7 +113,7 @@ async function awaitArrival(id: string, clock: Clock, isKnown: () => Promise<boo
 
 /** See `Scheduler.relay`. */
 export function startRelay(
-  { client, clock }: Submitter,
+  submitter: Submitter,
   database: DatabaseClient,
   options: RelayOptions,
   defaultLog: Log,
@@ -110,5 +125,10 @@ export function startRelay(
   const { pollMs = 1_000, log = defaultLog } = options;
   if (!Number.isInteger(pollMs) || pollMs < 10 || pollMs > 60_000)
     throw new TaskRejected(`pollMs: expected a whole number from 10 to 60,000, got ${pollMs}`);
-  return new OutboxRelay(database, driver, { ask: async (request) => client().ask(request), clock, pollMs, log });
+  return new OutboxRelay(database, driver, {
+    ask: async (request) => submitter.client().ask(request),
+    clock: databaseClockOf(submitter),
+    pollMs,
+    log,
+  });
 }

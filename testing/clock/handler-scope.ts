@@ -32,14 +32,15 @@ const scopes = new Map<VirtualTime | undefined, HandlerScope>();
 let restores: readonly Restore[] = [];
 
 const currentScope = (): HandlerScope | undefined => scopes.get(virtualTime());
-const currentClock = (): VirtualClock | undefined => currentScope()?.clock;
-const globals = new RedirectedGlobals(currentClock);
+const globals = new RedirectedGlobals(currentScope);
 
 /**
  * While a scope is open, the handlers and listeners of its scheduler use the virtual clock, and their real I/O is
  * noticed. Code in any other async context is not affected.
  */
 export class HandlerScope {
+  /** How far the time that the running code reads is ahead of the clock. */
+  skewMs = (): number => 0;
   readonly #timeouts = new Set<Timeout>();
   #immediates = { atMs: 0, count: 0 };
 
@@ -47,6 +48,14 @@ export class HandlerScope {
     readonly clock: VirtualClock,
     readonly handlers: RunningHandlers,
   ) {}
+
+  wallMs(): number {
+    return this.clock.wallMs() + this.skewMs();
+  }
+
+  monotonicMs(): number {
+    return this.clock.monotonicMs() + this.skewMs();
+  }
 
   open(): void {
     if (scopes.size === 0) restores = instrument();
@@ -128,7 +137,7 @@ function instrument(): readonly Restore[] {
     () => globals.restore(),
     wrapMethod(Socket.prototype, 'write', noteIo),
     wrapMethod(Worker.prototype, 'postMessage', noteIo),
-    wrapMethod(performance, 'now', (now) => () => currentClock()?.monotonicMs() ?? now.call(performance)),
+    wrapMethod(performance, 'now', (now) => () => currentScope()?.monotonicMs() ?? now.call(performance)),
   ];
 }
 

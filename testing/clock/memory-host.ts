@@ -1,7 +1,9 @@
 import { EventEmitter } from 'node:events';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { virtualTime } from '../../runtime/node/real-time.js';
+import { useJournalPreparer } from '../../service/client/archived-requests.js';
 import { SchedulerClient } from '../../service/client/scheduler-client.js';
+import { prepareJournal } from '../../service/client/step-retry.js';
 import type { DiskImage, SimulatedDisk } from '../../sim/disk/index.js';
 import type { NodeConfig } from '../../service/config/config.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
@@ -36,6 +38,9 @@ const RESULT_MAX_STEPS = 20_000;
 /** The test may time out before `RESULT_MAX_STEPS`, so a warning explains the wait after this many steps. */
 const RESULT_WARNING_STEPS = 1_000;
 
+/** A new node elects itself and upgrades its store within this time. */
+const FIRST_START_MS = 1_000;
+
 /** Runs a scheduler's node in memory, on a virtual clock. */
 export class MemoryHost implements SchedulerHost {
   readonly time: VirtualClock;
@@ -69,9 +74,30 @@ export class MemoryHost implements SchedulerHost {
     return { image: this.#disk.snapshotBytes(), generation: this.#generation + 1 };
   }
 
+  /** Moves the clock until `promise` has settled. */
+  async drive<Result>(promise: Promise<Result>): Promise<Result> {
+    await this.driver.advanceUntil(promise, Infinity);
+    return promise;
+  }
+
+  /** Starts a scheduler. An empty node has nothing to run, so it starts ahead of time and is ready exactly now. */
+  async start(start: () => Promise<void>): Promise<void> {
+    const { time, driver, scope } = this;
+    scope.open();
+    if (this.#generation > 0) return this.drive(start());
+    const nowMs = time.wallMs();
+    time.setWallMs(nowMs - FIRST_START_MS);
+    try {
+      await this.drive(start());
+    } finally {
+      await driver.advance(Math.max(0, nowMs - time.wallMs()));
+    }
+  }
+
   async startNode(config: NodeConfig, options: ConfiguredNodeOptions): Promise<ConfiguredNode> {
     this.#log = options.log;
     useEngine(executeDurable);
+    useJournalPreparer(prepareJournal);
     const functions = new Map<string, TaskFunction>();
     const track = (): void => {
       for (const [name, work] of options.functions ?? [])

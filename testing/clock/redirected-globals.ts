@@ -4,6 +4,7 @@ import { REAL_TIMERS, realDate, type VirtualTime } from '../../runtime/node/real
 /** Reverts a change to a global object. */
 export type Restore = () => void;
 
+type FindClock = () => Pick<VirtualTime, 'wallMs'> | undefined;
 type Method = (this: never, ...args: never[]) => unknown;
 
 /** What a redirected global is for code without a virtual clock, and its descriptor before it was redirected. */
@@ -20,7 +21,7 @@ export class RedirectedGlobals {
   readonly #replacements: Readonly<Record<string, unknown>>;
   readonly #hiddenByGetter = new WeakMap<object, Hidden>();
 
-  constructor(private readonly findClock: () => VirtualTime | undefined) {
+  constructor(private readonly findClock: FindClock) {
     this.#replacements = { ...REAL_TIMERS, performance, Date: virtualDate(realDate(), findClock) };
   }
 
@@ -79,7 +80,7 @@ function restoreProperty(owner: object, name: string, before: PropertyDescriptor
 }
 
 /** The result creates ordinary dates, so `instanceof Date` holds on both sides. */
-function virtualDate(real: DateConstructor, findClock: () => VirtualTime | undefined): DateConstructor {
+function virtualDate(real: DateConstructor, findClock: FindClock): DateConstructor {
   const now = (): number => findClock()?.wallMs() ?? real.now();
   return new Proxy(real, {
     apply: () => new real(now()).toString(),

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { queueMicrotask, nextTick } from '../../runtime/node/real-time.js';
-import { DURABLE, type TaskFunction } from '../../service/executors/function/function-executor.js';
+import { DURABLE } from '../../service/executors/function/context-keys.js';
+import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import { ownerOfRunningCode, type CodeOwner } from '../../service/process/user-code.js';
 
 /** How long the virtual clock stands still for one handler, in real milliseconds. */

@@ -3,9 +3,6 @@ import { Scheduler } from '../../service/tasks/scheduler.js';
 import { MemoryHost, type StoredData } from './memory-host.js';
 import { durationMsOf, LATEST_MS, splitSettings, timeMsOf, type TestSchedulerSettings } from './settings.js';
 
-/** A new node elects itself and upgrades its store within this time. */
-const FIRST_START_MS = 1_000;
-
 /** The data for the scheduler that is constructed with these settings. */
 const reopened = new WeakMap<TestSchedulerSettings, StoredData>();
 
@@ -32,7 +29,6 @@ const reopened = new WeakMap<TestSchedulerSettings, StoredData>();
 export class TestScheduler extends Scheduler {
   readonly #host: MemoryHost;
   readonly #settings: TestSchedulerSettings;
-  readonly #isNew: boolean;
   #starting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   #isClosed = false;
@@ -45,7 +41,6 @@ export class TestScheduler extends Scheduler {
     super(withHost(scheduler, host));
     this.#host = host;
     this.#settings = settings;
-    this.#isNew = !reopened.has(settings);
   }
 
   /** The current virtual time. */
@@ -87,16 +82,18 @@ export class TestScheduler extends Scheduler {
   /** Starts the scheduler. The first start takes no virtual time. A start after `reopen` takes a fraction of a second. */
   override start(): Promise<void> {
     if (this.#closing !== undefined) return super.start();
-    return (this.#starting ??= this.#start().catch((error: unknown) => {
-      this.#starting = undefined;
-      this.#host.scope.close();
-      throw error;
-    }));
+    return (this.#starting ??= this.#host
+      .start(() => super.start())
+      .catch((error: unknown) => {
+        this.#starting = undefined;
+        this.#host.scope.close();
+        throw error;
+      }));
   }
 
   /** Like `Scheduler.close`. The grace period passes in virtual time. Timers that handlers have left never fire. */
   override close(options?: { readonly graceMs?: number }): Promise<void> {
-    return (this.#closing ??= this.#drive(super.close(options)).finally(() => {
+    return (this.#closing ??= this.#host.drive(super.close(options)).finally(() => {
       this.#isClosed = true;
       this.#host.scope.close();
     }));
@@ -113,25 +110,6 @@ export class TestScheduler extends Scheduler {
     const settings = { ...this.#settings, ...changes, now: this.now };
     reopened.set(settings, this.#host.data);
     return new TestScheduler(settings);
-  }
-
-  async #start(): Promise<void> {
-    const { time, driver, scope } = this.#host;
-    scope.open();
-    if (!this.#isNew) return this.#drive(super.start());
-    // An empty node has nothing to run. It starts ahead of time, so that the test starts at exactly `now`.
-    const nowMs = time.wallMs();
-    time.setWallMs(nowMs - FIRST_START_MS);
-    try {
-      await this.#drive(super.start());
-    } finally {
-      await driver.advance(Math.max(0, nowMs - time.wallMs()));
-    }
-  }
-
-  async #drive(promise: Promise<void>): Promise<void> {
-    await this.#host.driver.advanceUntil(promise, Infinity);
-    return promise;
   }
 
   async #explainWait(runId: string, sinceMs: number): Promise<string> {

@@ -1,7 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { crashPointsOf } from './crash-points.js';
 import { requireTest, type CrashPoint, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
-import { countsOf, DurableTestFailed, problemsOf, problemsOfTrial, requirePassing, shown, times } from './report.js';
+import {
+  countsOf,
+  DurableTestFailed,
+  problemsOf,
+  problemsOfTrial,
+  requirePassing,
+  requireSteps,
+  shown,
+  times,
+} from './report.js';
 import type { TrialFailure } from './report.js';
 import { runTrial, type Trial } from './trial.js';
 
@@ -17,6 +26,8 @@ export interface CrashTest<Input, Result> extends DurableTest<Input, Result> {
    */
   readonly compare?: (outcome: TrialOutcome<NoInfer<Result>>, undisturbed: TrialOutcome<NoInfer<Result>>) => unknown;
 }
+
+const WITHOUT_REPLAY = { resumingWorkers: 1 };
 
 /** What `checkCrashes` or `checkDeploy` has tried. */
 export interface CrashReport<Result> {
@@ -42,10 +53,12 @@ export interface CrashReport<Result> {
 export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>): Promise<CrashReport<Result>> {
   requireTest('checkCrashes', test, ['define'], ['point', 'compare']);
   const { define, compare } = test;
-  const first = await runTrial(define, test, { neverSuspends: true });
+  const first = await runTrial(define, test, WITHOUT_REPLAY);
   await requirePassing('checkCrashes', 'Without a crash or a replay:', first, test);
   const undisturbed = first.outcome;
   const problemsIn = async (trial: Trial<Result>): Promise<string[]> => {
+    // After a crash just before a patch is recorded, the run takes the old branch, which has another outcome.
+    if (trial.problem === undefined && trial.tookOldBranch) return compare ? [] : repeats(trial.outcome, undisturbed);
     const own = await problemsOfTrial(trial, test);
     if (trial.problem !== undefined) return own;
     const { outcome } = trial;
@@ -58,17 +71,23 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
     if (failure.problems.length > 0) throw new DurableTestFailed(`checkCrashes: ${summary}`, [failure]);
   };
   await requireSame(
-    await runTrial(define, test, { neverSuspends: true }),
+    await runTrial(define, test, WITHOUT_REPLAY),
     'two undisturbed runs differ. Use run.random() and run.uuid(), and create the fakes inside define, or pass compare.',
     'The second undisturbed run:',
   );
+  requireSteps('checkCrashes', first, test);
   const replayed = await runTrial(define, test);
   await requireSame(replayed, 'a replay changes the outcome.', 'Without a crash, but with a replay after each wait:');
   const points = crashPointsOf('checkCrashes', replayed, test.point);
   const failures: TrialFailure[] = [];
   for (const [point, place] of points) {
-    const trial = await runTrial(define, test, { crashes: [point] });
-    const problems = await problemsIn(trial);
+    let trial = await runTrial(define, test, { crashes: [point] });
+    let problems = await problemsIn(trial);
+    if (problems.length === 0 && trial.readsTime && compare === undefined) {
+      // A step may return the time, so only a repeated effect is a mistake here.
+      trial = await runTrial(define, test, { crashes: [point], skewsSteps: true });
+      problems = repeats(trial.outcome, undisturbed).map((problem) => `${problem} Its key depends on the time.`);
+    }
     if (problems.length > 0)
       failures.push({ repeat: { point }, title: `Crash ${place}:`, problems, outcome: trial.outcome });
   }
@@ -76,16 +95,25 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
   throw new DurableTestFailed(`checkCrashes: ${failures.length} of ${points.size} crash points failed.`, failures);
 }
 
-function differences(outcome: TrialOutcome, undisturbed: TrialOutcome): string[] {
-  const found: string[] = [];
+function effectProblems(
+  outcome: TrialOutcome,
+  undisturbed: TrialOutcome,
+  isWrong: (count: number, expected: number) => boolean,
+): string[] {
   const [counts, expected] = [countsOf(outcome.effects), countsOf(undisturbed.effects)];
-  for (const effect of new Set([...expected.keys(), ...counts.keys()])) {
+  return [...new Set([...expected.keys(), ...counts.keys()])].flatMap((effect) => {
     const [count = 0, expectedCount = 0] = [counts.get(effect), expected.get(effect)];
-    if (count !== expectedCount)
-      found.push(
-        `The effect ${shown(effect)} happened ${times(count)}, but ${times(expectedCount)} in the undisturbed run.`,
-      );
-  }
+    if (!isWrong(count, expectedCount)) return [];
+    return `The effect ${shown(effect)} happened ${times(count)}, but ${times(expectedCount)} in the undisturbed run.`;
+  });
+}
+
+function repeats(outcome: TrialOutcome, undisturbed: TrialOutcome): string[] {
+  return effectProblems(outcome, undisturbed, (count, expected) => expected > 0 && count > expected);
+}
+
+function differences(outcome: TrialOutcome, undisturbed: TrialOutcome): string[] {
+  const found = effectProblems(outcome, undisturbed, (count, expected) => count !== expected);
   if (outcome.state !== undisturbed.state) found.push(`The undisturbed run is ${undisturbed.state}.`);
   else if (!isDeepStrictEqual(outcome.result, undisturbed.result))
     found.push(`The undisturbed run has the result ${shown(undisturbed.result)}.`);

@@ -1,7 +1,17 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { CrashReport } from './check-crashes.js';
 import { crashPointsOf } from './crash-points.js';
 import { requireTest, type CrashPoint, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
-import { countsOf, DurableTestFailed, problemsOfTrial, requirePassing, shown, times } from './report.js';
+import {
+  countsOf,
+  DurableTestFailed,
+  problemsOf,
+  problemsOfTrial,
+  requirePassing,
+  requireSteps,
+  shown,
+  times,
+} from './report.js';
 import type { TrialFailure } from './report.js';
 import { runTrial } from './trial.js';
 
@@ -13,13 +23,23 @@ export interface DeployTest<Input, Result> extends DurableTest<Input, Result> {
   readonly to: DefineDurable<Input, Result>;
   /** Deploys only at this point. A failure's report names its point. */
   readonly point?: CrashPoint;
+  /**
+   * Replaces the comparison with the outcomes of the two versions alone, for a deploy after which a mixed outcome is
+   * correct. The trial fails if it throws or returns false.
+   */
+  readonly compare?: (
+    outcome: TrialOutcome<NoInfer<Result>>,
+    from: TrialOutcome,
+    to: TrialOutcome<NoInfer<Result>>,
+  ) => unknown;
 }
 
 /**
  * Checks that unfinished runs survive a deploy. It stops the old code before and after each journal write, and continues
  * the run with the new code. It runs in memory, on a virtual clock.
  *
- * @throws DurableTestFailed with each point at which the run would pause, fail, never end or repeat an effect.
+ * @throws DurableTestFailed with each point at which the run would pause or never end, or have a state, a result or an
+ * effect that only the deploy causes.
  * @throws TypeError if an option is invalid.
  * @example
  * ```ts
@@ -31,20 +51,23 @@ export interface DeployTest<Input, Result> extends DurableTest<Input, Result> {
  * ```
  */
 export async function checkDeploy<Input, Result>(test: DeployTest<Input, Result>): Promise<CrashReport<Result>> {
-  requireTest('checkDeploy', test, ['from', 'to'], ['point']);
-  const { to } = test;
+  requireTest('checkDeploy', test, ['from', 'to'], ['point', 'compare']);
+  const { to, compare } = test;
   const from = test.from as typeof to;
   const [old, current] = [await runTrial(from, test), await runTrial(to, test)];
   await requirePassing('checkDeploy', 'The old code alone:', old, {});
   await requirePassing('checkDeploy', 'The new code alone:', current, test);
+  requireSteps('checkDeploy', old, test);
   const points = crashPointsOf('checkDeploy', old, test.point);
   const failures: TrialFailure[] = [];
   for (const [point, place] of points) {
     const trial = await runTrial(from, test, { crashes: [point], next: to });
     const { outcome } = trial;
     const problems = await problemsOfTrial(trial, test);
-    // What a crash does to the old code by itself is not caused by the deploy.
-    if (trial.problem === undefined && surprises(outcome, [old.outcome, current.outcome]).length > 0) {
+    if (trial.problem === undefined && compare !== undefined) {
+      problems.push(...(await problemsOf('compare', () => compare(outcome, old.outcome, current.outcome))));
+    } else if (trial.problem === undefined && surprises(outcome, [old.outcome, current.outcome]).length > 0) {
+      // What a crash does to the old code by itself is not caused by the deploy.
       const crashed = await runTrial(from, test, { crashes: [point] });
       problems.push(...surprises(outcome, [old.outcome, current.outcome, crashed.outcome]));
     }
@@ -57,11 +80,42 @@ export async function checkDeploy<Input, Result>(test: DeployTest<Input, Result>
 /** Lists what happens with a deploy, but in none of the runs without one. */
 function surprises(outcome: TrialOutcome, others: readonly TrialOutcome[]): string[] {
   const countsOfOthers = others.map(({ effects }) => countsOf(effects));
-  const repeats = [...countsOf(outcome.effects)].flatMap(([effect, count]) => {
-    const allowed = Math.max(1, ...countsOfOthers.map((counts) => counts.get(effect) ?? 0));
+  const own = countsOf(outcome.effects);
+  const onlyThen = 'only if the code changes while it runs';
+  const found = [...own].flatMap(([effect, count]) => {
+    const allowed = Math.max(...countsOfOthers.map((counts) => counts.get(effect) ?? 0));
     if (count <= allowed) return [];
+    if (allowed === 0) return `The run has the effect ${shown(effect)} ${onlyThen}.`;
     return `The effect ${shown(effect)} happened ${times(count)}, but at most ${times(allowed)} without a deploy. Keep the name of its step, because the idempotency key depends on it.`;
   });
-  const isNewState = others.every(({ state }) => state !== outcome.state);
-  return isNewState ? [...repeats, `The run is ${outcome.state} only if the code changes while it runs.`] : repeats;
+  if (others.every(({ state }) => state !== outcome.state))
+    return [...found, `The run is ${outcome.state} ${onlyThen}.`];
+  for (const effect of countsOfOthers[0]!.keys()) {
+    if (countsOfOthers.every((counts) => (counts.get(effect) ?? 0) > (own.get(effect) ?? 0)))
+      found.push(`The run lacks the effect ${shown(effect)} ${onlyThen}.`);
+  }
+  if (
+    !isMixOf(
+      outcome.result,
+      others.map(({ result }) => result),
+    )
+  )
+    found.push(`The run has its result ${onlyThen}.`);
+  return found;
+}
+
+/** Whether each part of `value` comes from one of `sources`. A run that spans a deploy has results from both versions. */
+function isMixOf(value: unknown, sources: readonly unknown[]): boolean {
+  if (sources.some((source) => isDeepStrictEqual(value, source))) return true;
+  const hasParts = (one: unknown): one is Record<string, unknown> =>
+    typeof one === 'object' && one !== null && Object.keys(one).length > 0;
+  const wholes = sources.filter(hasParts);
+  if (!hasParts(value) || wholes.length === 0) return false;
+  // A new step can move the elements of a list, and can have a default in runs that skipped it.
+  const isShared = (name: string): boolean => wholes.every((whole) => name in whole);
+  const partsAt = (name: string): unknown[] =>
+    wholes.flatMap((whole) => (Array.isArray(value) ? Object.values(whole) : [whole[name]]));
+  return Object.keys(wholes[0]!)
+    .filter(isShared)
+    .every((name) => isMixOf(value[name], partsAt(name)));
 }

@@ -94,3 +94,15 @@ export async function requirePassing<Result>(
   const failure = { repeat: {}, title, problems, outcome: trial.outcome };
   throw new DurableTestFailed(`${tool}: the test fails without any fault.`, [failure]);
 }
+
+/** Throws if the run has ended before it did anything that a fault could disturb. A pass would then mean nothing. */
+export function requireSteps(tool: string, { records, outcome }: Trial, { check }: { readonly check?: unknown }): void {
+  const hasStep = records.some((record) => 'step' in record);
+  const hasSuccess = records.some((record) => record.type === 'ended' && record.error === undefined);
+  if (hasStep && (hasSuccess || outcome.state !== 'FAILED' || outcome.effects.length > 0 || check !== undefined))
+    return;
+  const problems = [`The run ${hasStep ? 'fails in' : 'ends before'} its first step. Pass the input that it needs.`];
+  throw new DurableTestFailed(`${tool}: there is nothing to test.`, [
+    { repeat: {}, title: 'Without a fault:', problems, outcome },
+  ]);
+}

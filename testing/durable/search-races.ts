@@ -1,8 +1,9 @@
 import type { Random } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
+import { describeRecord } from './describe-write.js';
 import { requireTest, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
-import { DurableTestFailed, problemsOfTrial, requirePassing, shown } from './report.js';
-import { describeRecord, runTrial, type Trial } from './trial.js';
+import { DurableTestFailed, problemsOfTrial, requirePassing, requireSteps, shown } from './report.js';
+import { runTrial, type Trial } from './trial.js';
 
 /** The options of `searchRaces`. */
 export interface RaceTest<Input, Result> extends DurableTest<Input, Result> {
@@ -53,7 +54,9 @@ export async function searchRaces<Input, Result>(test: RaceTest<Input, Result>):
   requireTest('searchRaces', test, ['define', 'check'], ['seeds', 'seed']);
   const { signals = [], cancelAtMs, seeds = 100 } = test;
   const given: Times = [...signals.map(({ atMs = 0 }) => atMs), ...(cancelAtMs === undefined ? [] : [cancelAtMs])];
-  await requirePassing('searchRaces', 'With the times of the test:', await runTrial(test.define, test), test);
+  const first = await runTrial(test.define, test);
+  await requirePassing('searchRaces', 'With the times of the test:', first, test);
+  if (first.outcome.state !== 'CANCELLED') requireSteps('searchRaces', first, test);
   const outcomes = new Map<string, TrialOutcome<Result>>();
   let trials = 0;
   for (let seed = test.seed ?? 1; seed <= (test.seed ?? seeds); seed++) {

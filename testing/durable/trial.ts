@@ -1,234 +1,299 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
-import { describeJournal } from '../../service/durable/describe-journal.js';
-import type { Append } from '../../service/durable/port.js';
-import { labelOf, type JournalRecord } from '../../service/durable/records.js';
+import { stepRetryId, type InboxMessage } from '../../scheduler/durable/index.js';
+import type { WorkInput } from '../../scheduler/index.js';
+import {
+  LIMITS,
+  reasonOf,
+  waitOf,
+  type AttemptFailure,
+  type Execution,
+  type TaskDefinition,
+} from '../../scheduler/model/index.js';
+import { FunctionOwner } from '../../service/durable/function-owner.js';
+import { readSteps } from '../../service/durable/read-steps.js';
+import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import { Snooze } from '../../service/executors/function/snooze.js';
+import { ownerOfRunningCode } from '../../service/process/user-code.js';
 import { storedInput } from '../../service/tasks/input.js';
-import { decodeValue } from '../../service/values/decode.js';
-import { HandlerScope } from '../clock/handler-scope.js';
-import { RunningHandlers } from '../clock/running-handlers.js';
-import { DEFAULT_WAIT_LIMITS, timeMsOf } from '../clock/settings.js';
-import { TimeDriver } from '../clock/time-driver.js';
-import { VirtualClock } from '../clock/virtual-clock.js';
-import { withDeployment, type Deployment } from './definitions.js';
-import type { MemoryRun } from './memory-run.js';
-import { MemoryWorker, type Definition, type WorkerHooks } from './memory-worker.js';
-import type { CrashPoint, DefineDurable, DurableTest, Effect, TrialOutcome } from './options.js';
+import type { Run } from '../../service/tasks/runs.js';
+import { decodedResult } from '../../service/values/decode.js';
+import { LATEST_MS, timeMsOf } from '../clock/settings.js';
+import {
+  CrashingWorker,
+  isCodeOfCrashedWorker,
+  type WorkerListener,
+  type WorkerPlan,
+  type WrittenRecord,
+} from './crashing-worker.js';
+import type { DefineDurable, DurableTest, Effect, TrialOutcome } from './options.js';
+import { TrialNode, type Deployment } from './trial-node.js';
 
 /** How one trial differs from the others. */
-export interface TrialPlan<Input> extends Partial<
-  Pick<WorkerHooks, 'neverSuspends' | 'seed' | 'delayMs' | 'resumingWorkers'>
-> {
-  readonly crashes?: readonly CrashPoint[];
+export interface TrialPlan<Input> extends WorkerPlan {
   /** The code that runs after the first crash. */
   readonly next?: DefineDurable<Input, unknown>;
+  /** After a crash, steps and handlers also read a later time. */
+  readonly skewsSteps?: boolean;
 }
 
-export interface Trial<Result = unknown> {
+export interface Trial<Result = unknown> extends Pick<CrashingWorker, 'writes' | 'records' | 'tookOldBranch'> {
   readonly outcome: TrialOutcome<Result>;
   /** Why the trial fails, whatever the test's check says. */
   readonly problem: string | undefined;
   /** The first mistake in the function that the engine has reported. */
   readonly warning: string | undefined;
-  /** What each journal write recorded, such as `the result of step "charge"`. */
-  readonly writes: readonly string[];
-  /** Every record that was written, and the run that wrote it. */
-  readonly records: readonly (JournalRecord & { readonly writer: Pick<MemoryRun, 'id' | 'taskId'> })[];
+  /** Whether a step or a handler has read the time. */
+  readonly readsTime: boolean;
   readonly startMs: number;
 }
 
 /** These limits end a trial of a function that never ends. */
 const WORK_MAX = 100_000;
 const TIMERS_MAX = 200_000;
+/** A run that waits for a time wakes up at least once in this period. */
+const PERIOD_MS = LIMITS.delayMs + 1;
+/**
+ * A crash takes no time for the scheduler, so that signals and timeouts keep their order. But code that reads the time
+ * must not get the same value again. Outside steps, every field from the month to the millisecond changes.
+ */
+const SKEW_MS = { function: 32 * 86_400_000 + 3_661_001, step: 1_001 };
 
-/** In a step, the signal that is aborted when the step's worker crashes. */
-const workerOfStep = new AsyncLocalStorage<AbortSignal>();
-
-/** Runs the test once, on a new virtual clock and with new fakes. */
-export function runTrial<Input, Result>(
+/** Runs the test once, on a new node and with new fakes. */
+export async function runTrial<Input, Result>(
   define: DefineDurable<Input, Result>,
   test: DurableTest<Input, Result>,
   plan: TrialPlan<Input> = {},
 ): Promise<Trial<Result>> {
   ignoreFakeTimers();
-  const runner = new TrialRunner(test as DurableTest<unknown, unknown>, plan);
-  const { next } = plan;
-  return withDeployment(define, runner.effect, (first) =>
-    next === undefined
-      ? runner.run(first, first)
-      : withDeployment(next, runner.effect, (then) => runner.run(first, then)),
-  ) as Promise<Trial<Result>>;
+  const runner = new TrialRunner(test as DurableTest<unknown, unknown>, plan as TrialPlan<never>);
+  try {
+    return (await runner.run(define as DefineDurable<never, unknown>)) as Trial<Result>;
+  } finally {
+    await runner.close();
+  }
 }
 
-class TrialRunner {
+class TrialRunner implements WorkerListener {
   readonly #startMs: number;
-  readonly #clock: VirtualClock;
-  readonly #handlers = new RunningHandlers(DEFAULT_WAIT_LIMITS, () => undefined);
+  readonly #node: TrialNode;
+  readonly #worker: CrashingWorker;
   readonly #effects: string[] = [];
   readonly #keys = new Set<string>();
-  readonly #writes: string[] = [];
-  readonly #records: Trial['records'][number][] = [];
-  /** The inbox id of each signal that has been sent, by its index in the test. */
-  readonly #signalIds = new Map<number, string>();
+  /** The ids of the signals that the run has accepted. */
+  readonly #accepted = new Set<string>();
+  #next: Deployment | undefined;
+  /** The run under test, or its latest retry. */
+  #runId = '';
+  /** No attempt starts until the run's id is known, and the messages that are due at once have been sent. */
+  #ready: Promise<unknown> | undefined;
+  #openRuns = 0;
   #workLeft = WORK_MAX;
-  #hasCrashed = false;
+  /** The latest time at which a wait ends or the test sends a message. */
+  #busyUntilMs = 0;
+  #readsTime = false;
   #problem: string | undefined;
   #warning: string | undefined;
   #finish!: () => void;
   #fail!: (error: unknown) => void;
+  readonly #finished = new Promise<void>((resolve, reject) => ([this.#finish, this.#fail] = [resolve, reject]));
 
   constructor(
     private readonly test: DurableTest<unknown, unknown>,
-    private readonly plan: Omit<TrialPlan<never>, 'next'>,
+    private readonly plan: TrialPlan<never>,
   ) {
+    this.#finished.catch(() => undefined);
     this.#startMs = timeMsOf('now', test.now ?? '2026-01-01T00:00Z');
-    this.#clock = new VirtualClock(this.#startMs);
+    this.#worker = new CrashingWorker(plan, this);
+    this.#node = new TrialNode(this.#startMs, (name) => async (input, context) => {
+      await this.#ready;
+      return this.#worker.call(() => this.#functionOf(name), input, context);
+    });
+    this.#node.host.scope.skewMs = () => this.#skewMs();
   }
 
-  readonly effect: Effect = (description, key) => {
-    // The promises of a crashed worker still run in this process, but a real worker could have no further effects.
-    if (workerOfStep.getStore()?.aborted === true || (key !== undefined && this.#keys.has(key))) return false;
+  async run(define: DefineDurable<never, unknown>): Promise<Trial> {
+    const node = this.#node;
+    const first = await node.deploy(define, this.#effect);
+    this.#next = this.plan.next && (await node.deploy(this.plan.next, this.#effect));
+    if (this.#next?.owner.functions.has(first.main.name) === false)
+      throw new TypeError(
+        `the new code has no function "${first.main.name}", so its unfinished runs would wait forever; keep that name registered`,
+      );
+    await node.host.driver.advance(0);
+    await (this.#ready = this.#submit(first));
+    const hasEnded = await this.#advance();
+    const outcome = await this.#readOutcome();
+    if (!hasEnded && this.test.durationMs === undefined)
+      this.#problem ??= `the run does not end: it is ${outcome.reason}; send the signal that it needs, or set durationMs`;
+    const [writes, records] = [[...this.#worker.writes], [...this.#worker.records]];
+    return {
+      outcome,
+      writes,
+      records,
+      tookOldBranch: this.#worker.tookOldBranch,
+      problem: this.#problem,
+      warning: this.#warning,
+      readsTime: this.#readsTime,
+      startMs: this.#startMs,
+    };
+  }
+
+  close(): Promise<void> {
+    this.#stop();
+    return this.#node.close();
+  }
+
+  requireHandler({ executor }: TaskDefinition): void {
+    if (executor.kind === 'function') this.#functionOf(executor.name);
+  }
+
+  childCreated(runId: string): void {
+    this.#waitFor(this.#node.ended(runId));
+  }
+
+  /** A loop can write or continue as new forever without moving the clock. */
+  worked(): void {
+    if (this.#workLeft-- !== 0) return;
+    this.#problem ??= `the run has not ended after ${WORK_MAX} writes and executions; let it sleep, and set a short durationMs`;
+    this.#stop();
+  }
+
+  attemptEnded({ taskId }: WorkInput, { durable, error }: AttemptFailure): void {
+    if (durable?.kind === 'suspended') this.#busyUntilMs = Math.max(this.#busyUntilMs, durable.untilMs ?? 0);
+    if (durable?.kind !== 'paused') return;
+    this.#problem ??= `the run of ${taskId} pauses: ${error}`;
+    this.#finish();
+  }
+
+  crashed(): void {
+    if (this.#next !== undefined) this.#node.current = this.#next.owner;
+  }
+
+  warn(reason: string): void {
+    this.#warning ??= reason;
+  }
+
+  readonly #effect: Effect = (description, key) => {
+    if (isCodeOfCrashedWorker() || (key !== undefined && this.#keys.has(key))) return false;
     if (key !== undefined) this.#keys.add(key);
     this.#effects.push(description);
     return true;
   };
 
-  async run(first: Deployment, then: Deployment): Promise<Trial> {
-    const { main } = first;
-    if (!then.definitions.has(main))
-      throw new TypeError(
-        `the new code has no function "${main}", so its unfinished runs would wait forever; keep that name registered`,
-      );
-    const input = await definitionIn(first, main).store(this.test.input);
-    const finished = new Promise<void>((resolve, reject) => ([this.#finish, this.#fail] = [resolve, reject]));
-    const worker = this.#newWorker(() => (this.#hasCrashed ? then : first));
-    const scope = new HandlerScope(this.#clock, this.#handlers);
-    scope.open();
-    try {
-      const run = worker.submit({ runId: `${main}=test`, taskId: main, input });
-      this.#sendMessages(worker, run);
-      const { durationMs = Infinity } = this.test;
-      if (await new TimeDriver(scope).advanceUntil(finished, durationMs, TIMERS_MAX)) await finished;
-      else if (durationMs === Infinity)
-        this.#problem ??= `the run does not end: it is ${waitOf(run)}; send the signal that it needs, or set durationMs`;
-      const [writes, records, startMs] = [this.#writes, this.#records, this.#startMs];
-      return {
-        outcome: this.#outcomeOf(run),
-        problem: this.#problem,
-        warning: this.#warning,
-        writes,
-        records,
-        startMs,
-      };
-    } finally {
-      worker.close();
-      scope.close();
-    }
-  }
-
-  #newWorker(deployed: () => Deployment): MemoryWorker {
-    const { seed = 0, delayMs = () => 0, neverSuspends = false, resumingWorkers = 0 } = this.plan;
-    const worker: MemoryWorker = new MemoryWorker(this.#clock, {
-      seed,
-      delayMs,
-      neverSuspends,
-      resumingWorkers,
-      definitionOf: (taskId) => (this.#countWork(), definitionIn(deployed(), taskId)),
-      crashesAt: (side, run, append) => this.#crashesAt(side, run, append),
-      aroundStep: (attempt, lost) => workerOfStep.run(lost, () => this.#handlers.track(attempt)),
-      warn: (reason) => (this.#warning ??= reason),
-      settled: ({ wait, taskId }) => {
-        if (wait !== undefined) this.#problem ??= `the run of ${taskId} pauses: ${wait.reason}`;
-        if (wait !== undefined || [...worker.runs.values()].every(({ end }) => end !== undefined)) this.#finish();
-      },
-      failed: (error) => this.#fail(error),
-    });
-    return worker;
-  }
-
-  #sendMessages(worker: MemoryWorker, run: MemoryRun): void {
-    const { signals = [], cancelAtMs } = this.test;
-    signals.forEach(({ name, payload, atMs = 0 }, index) => {
-      const body = { kind: 'signal', name, ...storedInput(payload, `signals[${index}].payload`) } as const;
-      this.#clock.setTimeout(() => {
-        if (run.end !== undefined) return;
-        worker.send(run, body);
-        this.#signalIds.set(index, String(run.lastSequence));
-      }, atMs);
-    });
-    if (cancelAtMs === undefined) return;
-    this.#clock.setTimeout(() => worker.send(run, { kind: 'cancel', reason: 'cancelled by the test' }), cancelAtMs);
-  }
-
-  #crashesAt(side: 'before' | 'after', writer: MemoryRun, { records }: Append): boolean {
-    if (side === 'before') this.#writes.push(describeWrite(records) + (writer.parent ? ` in ${writer.taskId}` : ''));
-    else this.#records.push(...records.map((record) => ({ ...record, writer })));
-    if (side === 'before') this.#countWork();
-    const crashes = this.plan.crashes?.includes(`${side} write ${this.#writes.length}`) === true;
-    this.#hasCrashed ||= crashes;
-    return crashes;
-  }
-
-  /** A loop can write or continue as new forever without moving the clock. */
-  #countWork(): void {
-    if (this.#workLeft-- > 0) return;
-    this.#problem ??= `the run has not ended after ${WORK_MAX} writes and executions; let it sleep, and set a short durationMs`;
+  /** Ends the running attempts, and postpones all further ones. */
+  #stop(): void {
+    this.#ready = Promise.reject(new Snooze({ ms: LIMITS.delayMs }));
+    this.#ready.catch(() => undefined);
+    this.#worker.crash();
     this.#finish();
   }
 
-  #outcomeOf(run: MemoryRun): TrialOutcome {
-    const { end, records, inbox } = run;
-    const failure = end?.type === 'succeeded' ? undefined : end;
+  #skewMs(): number {
+    const { crashCount } = this.#worker;
+    if (ownerOfRunningCode() instanceof FunctionOwner) return crashCount * SKEW_MS.function;
+    if (this.#node.host.handlers.current() === undefined) return 0;
+    this.#readsTime = true;
+    return this.plan.skewsSteps === true ? crashCount * SKEW_MS.step : 0;
+  }
+
+  /** A missing handler is a mistake in the test, so the function must not be able to catch it. */
+  #functionOf(name: string): TaskFunction {
+    const work = this.#node.current!.functions.get(name);
+    if (work !== undefined) return work;
+    this.#fail(
+      new TypeError(`the task "${name}" has no handler in this test; register one with handle() or durable()`),
+    );
+    return () => undefined;
+  }
+
+  #waitFor(ended: Promise<unknown>): void {
+    this.#openRuns++;
+    ended.then(() => void (--this.#openRuns === 0 && this.#finish()), this.#fail);
+  }
+
+  async #submit(first: Deployment): Promise<void> {
+    const { input, signals = [], cancelAtMs } = this.test;
+    const { ask, host } = this.#node;
+    const run = await this.#node.submit(first, input);
+    this.#waitFor(this.#follow(run, this.plan.retries ?? 0));
+    const at = async (atMs: number, send: () => Promise<unknown>): Promise<unknown> => {
+      this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#startMs + atMs);
+      const inMs = this.#startMs + atMs - host.time.wallMs();
+      return inMs <= 0 ? send() : host.time.setTimeout(() => void send().catch(this.#fail), inMs);
+    };
+    for (const [index, { name, payload, atMs = 0 }] of signals.entries()) {
+      const signal = { id: signalIdOf(index), name, ...storedInput(payload, `signals[${index}].payload`) };
+      await at(atMs, async () => {
+        const answer = await ask({ type: 'signal', executionId: run.id, signal });
+        if (answer.type === 'rejected') throw new TypeError(`signals[${index}]: ${answer.reason}`);
+        if (answer.type === 'signalled') this.#accepted.add(signal.id);
+      });
+    }
+    if (cancelAtMs !== undefined) await at(cancelAtMs, () => ask({ type: 'cancel', executionId: this.#runId }));
+  }
+
+  async #follow(run: Run<unknown>, retries: number): Promise<void> {
+    this.#runId = run.id;
+    this.#worker.names.set(run.id, run.id);
+    const ended = await this.#node.ended(run.id);
+    if (retries === 0 || ended.state !== 'FAILED') return;
+    this.#worker.names.set(stepRetryId(ended), stepRetryId(ended));
+    await this.#follow(await run.retry({ fromFailedStep: true }), retries - 1);
+  }
+
+  /** Returns false if a run is still open at the end of the test's duration, or waits for something that never comes. */
+  async #advance(): Promise<boolean> {
+    const { driver, time } = this.#node.host;
+    const endMs = Math.min(this.#startMs + (this.test.durationMs ?? Infinity), LATEST_MS);
+    for (;;) {
+      const fromMs = time.wallMs();
+      if (await driver.advanceUntil(this.#finished, Math.min(endMs - fromMs, PERIOD_MS), TIMERS_MAX)) break;
+      if (time.wallMs() < fromMs + PERIOD_MS || this.#busyUntilMs < fromMs) return false;
+    }
+    await this.#finished;
+    await driver.advance(0);
+    return true;
+  }
+
+  async #readOutcome(): Promise<TrialOutcome> {
+    const { ask } = this.#node;
+    const executionId = this.#runId;
+    const effects = [...this.#effects];
+    const { execution: run } = (await ask({ type: 'show', executionId })) as { readonly execution: Execution };
+    const read = await readSteps(ask, executionId);
+    const unread: InboxMessage[] = [];
+    for (let hasMore = this.#accepted.size > 0; hasMore;) {
+      const page = await ask({ type: 'read-inbox', executionId, after: unread.at(-1)?.sequence ?? 0 });
+      if (page.type === 'inbox') unread.push(...page.messages);
+      hasMore = page.type === 'inbox' && page.hasMore;
+    }
+    const isDelivered = (signalId: string): boolean =>
+      this.#accepted.has(signalId) && !unread.some(({ id }) => id.endsWith(signalId));
     return {
-      state: end === undefined ? 'PENDING' : (end.type.toUpperCase() as TrialOutcome['state']),
-      result: end?.type === 'succeeded' ? decodeValue(end.result.value, end.result.types) : undefined,
-      reason: end === undefined ? waitOf(run) : failure?.reason.split('\n', 1)[0],
-      undo: failure?.undo?.state,
-      effects: [...this.#effects],
-      steps: describeJournal(records),
-      signals: (this.test.signals ?? []).map((signal, index) => {
-        const id = this.#signalIds.get(index);
-        return { ...signal, atMs: signal.atMs ?? 0, isDelivered: id !== undefined && !inbox.has(id) };
-      }),
+      state: run.state === 'RUNNING' ? 'PENDING' : run.state,
+      result: run.state === 'SUCCEEDED' ? decodedResult(run) : undefined,
+      reason: whyUnsuccessful(run, this.#worker.records),
+      undo: run.undo?.state as TrialOutcome['undo'],
+      effects,
+      steps: typeof read === 'string' ? [] : read.steps,
+      signals: (this.test.signals ?? []).map((signal, index) => ({
+        ...signal,
+        atMs: signal.atMs ?? 0,
+        isDelivered: isDelivered(signalIdOf(index)),
+      })),
     };
   }
 }
 
-/** A run that is never suspended has no reason of its own. */
-function waitOf({ wait, records }: MemoryRun): string {
-  const open = describeJournal(records).findLast(({ endedMs }) => endedMs === undefined);
-  return wait?.reason ?? (open === undefined ? 'running' : `at ${labelOf({ kind: open.kind, step: open.name })}`);
+function signalIdOf(index: number): string {
+  return `signal-${index}`;
 }
 
-function definitionIn({ definitions }: Deployment, taskId: string): Definition {
-  const definition = definitions.get(taskId);
-  if (definition !== undefined) return definition;
-  throw new TypeError(`the task "${taskId}" has no handler in this test; register one with handle() or durable()`);
-}
-
-function describeWrite(records: readonly JournalRecord[]): string {
-  const record = records.find((one) => 'step' in one) ?? records[0]!;
-  const more = records.length > 1 ? ` and ${records.length - 1} more` : '';
-  return describeRecord(record) + more;
-}
-
-export function describeRecord(record: JournalRecord): string {
-  switch (record.type) {
-    case 'started':
-      return `the start of ${labelOf(record)}`;
-    case 'retrying':
-      return `failed attempt ${record.attempts} of ${labelOf(record)}`;
-    case 'ended':
-      return `the outcome of ${labelOf(record)}`;
-    case 'stopped':
-      return record.cause === 'cancelled' ? 'the cancellation' : 'the end of the function';
-    case 'child-cancelled':
-      return `the cancellation of child "${record.child}"`;
-    case 'undo-resumed':
-      return 'the retry of the compensation';
-    case 'patch':
-      return `patch "${record.name}"`;
-    default:
-      return `the value of run.${record.key.split(' ', 1)[0]}()`;
-  }
+function whyUnsuccessful(run: Execution, records: readonly WrittenRecord[]): string | undefined {
+  if (run.state === 'SUCCEEDED') return undefined;
+  if (run.state === 'CANCELLED') return 'cancelled by the test';
+  if (run.state !== 'FAILED') return waitOf(run)?.reason ?? 'running';
+  // The reason of the run also has the error of a failed compensation.
+  const stopped = records.findLast(({ type, writer }) => type === 'stopped' && writer.id === run.executionId);
+  return run.undo && stopped?.type === 'stopped' ? stopped.reason.split('\n', 1)[0] : reasonOf(run.history.at(-1)!);
 }

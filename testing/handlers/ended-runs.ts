@@ -17,7 +17,9 @@ export function runEnded(execution: Execution): RunEnded {
     task: task.id,
     state,
     ...(input !== undefined && { input }),
-    ...(state === 'SUCCEEDED' && { result: encodeValue(resultOf(execution), 'result', RESULT_DEPTH_MAX) }),
+    ...(state === 'SUCCEEDED' && {
+      result: encodeValue(resultOf(execution), 'result', RESULT_DEPTH_MAX, { bytesMax: Infinity }),
+    }),
     ...(undo !== undefined && undo.state !== 'UNDOING' && { undo: undo.state }),
     attempts: history,
   };

@@ -125,7 +125,8 @@ function requestOf({ task, input, options, signals = [], cancelAtMs }: Submissio
   const id = index + 1;
   try {
     const call = { input, options: { ...options, key: options?.key ?? `submission-${id}` } };
-    const encoded = (value: unknown, path = '') => encodeValue(value, `submit.${index}${path}`, LIMITS.storedDepth + 1);
+    const encoded = (value: unknown, path = '') =>
+      encodeValue(value, `submit.${index}${path}`, LIMITS.storedDepth + 1, { bytesMax: 2 * LIMITS.valueBytes });
     const followUps = [
       ...signals.map(({ atMs = 0, ...signal }, at) => ({ atMs, call: encoded(signal, `.signals.${at}`) })),
       ...(cancelAtMs === undefined ? [] : [{ atMs: cancelAtMs, call: encoded(null) }]),

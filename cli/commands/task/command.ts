@@ -79,6 +79,7 @@ export function registerTaskCommands(program: Command): void {
     .description('Creates a new run from a finished one, with a new idempotency key, and prints its id.')
     .option('--with <file>', 'use the corrected task definition in this file')
     .option('--input <json>', "a new input for the task's function")
+    .option('--from-failed-step', 'continue a durable run, keeping its recorded results and idempotency keys')
     .action(async (executionId: string | undefined, flags: RetryFlags) => {
       if (executionId === undefined) return changeMatching('retry', flags);
       process.exitCode = await (await import('./retry-execution.js')).retryExecution(executionId, flags);

@@ -10,6 +10,7 @@ export interface RetryFlags extends TaskFlags {
   readonly with?: string;
   /** The new input for the run, as a JSON string. */
   readonly input?: string;
+  readonly fromFailedStep?: boolean;
 }
 
 /** Returns the exit code. */
@@ -24,12 +25,17 @@ export async function retryExecution(runId: string, { with: file, input, ...flag
       submissionId: `retry-${randomUUID()}`,
       ...corrected,
       ...changed,
+      ...(flags.fromFailedStep === true && { fromFailedStep: true }),
     });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
     else if (result.type === 'accepted') output.print(result.executionId);
     else if ('reason' in result) output.note(`${runId} was not retried: ${result.reason}`);
     else output.note(`${runId} was not retried: ${result.type}`);
     if (result.type !== 'accepted') return REFUSED;
+    if (flags.fromFailedStep === true && result.isDuplicate)
+      output.note(
+        `${runId} was already retried as ${result.executionId}. If that run has failed too, retry it instead.`,
+      );
     if (corrected.task === undefined) return EXIT.fine;
     if (result.isDuplicate) {
       output.note(

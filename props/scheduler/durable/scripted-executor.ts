@@ -10,7 +10,12 @@ import {
   type JournalReply,
 } from '../../../scheduler/durable/index.js';
 import type { WorkInput } from '../../../scheduler/index.js';
-import { PERMANENT_FAILURE, workInputType, type AttemptResult } from '../../../scheduler/model/index.js';
+import {
+  PERMANENT_FAILURE,
+  withExpandedInput,
+  workInputType,
+  type AttemptResult,
+} from '../../../scheduler/model/index.js';
 import { withContext } from '../workloads/instrumented.js';
 import { nextAction, SCRIPTED_FUNCTION, signalIn, type Action, type Instruction, type ScriptRecord } from './script.js';
 
@@ -64,7 +69,7 @@ const executor = actor(understood, {
   init: (worker: string): State => ({ worker, attempts: new Map() }),
   on: {
     start(context, state, { work, tag }) {
-      const { durable, executor: call, fencingToken } = work;
+      const { durable, executor: call, fencingToken } = withExpandedInput(work);
       const attempt: Attempt = {
         worker: state.worker,
         work,
@@ -160,7 +165,12 @@ function proceed(context: ScriptContext, state: State, attempt: Attempt, hasLing
     if (!hasLingered) return context.setTimer(`next/${token}`, LINGER_MS, { type: 'lingered', token });
     emit(context, attempt, { type: 'script-suspended', ...wait });
     const until = wait.untilMs !== undefined && { untilMs: wait.untilMs };
-    stop(context, state, attempt, { kind: 'suspended', seen: attempt.seen, ...until });
+    stop(context, state, attempt, {
+      kind: 'suspended',
+      seen: attempt.seen,
+      isUrgent: wait.childId !== undefined,
+      ...until,
+    });
   } else if (action.kind === 'succeeded') finish(context, state, attempt, { ok: true, value: null });
   else if (action.kind === 'continued') stop(context, state, attempt, { kind: 'continued', input: attempt.script });
   else stop(context, state, attempt, { kind: action.kind, undo: 'UNDONE' });

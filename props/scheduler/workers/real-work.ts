@@ -4,6 +4,7 @@ import {
   OVERDUE_GRACE_MS,
   PERMANENT_FAILURE,
   runIdOf,
+  withExpandedInput,
   type AttemptResult,
 } from '../../../scheduler/model/index.js';
 import { DEFAULT_LEASE_MS, isTerminal, type Retry, type TaskDefinition } from '../../../scheduler/index.js';
@@ -166,7 +167,7 @@ const workGetsItsDefinition = ofEachWork(({ input }, { executionId }, { tasks, d
   const debounced =
     task?.debounceMs === undefined ? [] : submissionsOf(end.setup).filter((one) => one.task.id === task.id);
   const executors = [definition.executor, ...versionsFor(task), ...debounced.map((one) => one.task.executor)];
-  if (!executors.some((one) => plainEqual(input.executor, one)))
+  if (!executors.some((one) => plainEqual(withExpandedInput(input).executor, one)))
     return 'got a different executor or input than was submitted';
   if (input.heartbeatMs !== definition.heartbeatMs) return `got the heartbeat interval ${input.heartbeatMs}`;
   const isCapped = isStep(executionId) && input.timeoutMs < definition.timeoutMs;

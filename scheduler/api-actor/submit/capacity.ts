@@ -9,7 +9,7 @@ import { askToRetry, rejectSubmission, type Submitter } from '../../requests/res
 import { KEYS } from '../../store/keys.js';
 import { foundIn, put, readExecution } from '../../store/operations.js';
 import { hasReached, withStorableInput } from '../../upgrade/cluster-version.js';
-import type { CreateContinuation, RefusalContinuation, SpaceContinuation } from '../continuations.js';
+import type { CreateContinuation, FurtherWrites, RefusalContinuation, SpaceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { accept, createQueued, createWithSlotIfFree } from './create.js';
 import { debounce } from './debounce.js';
@@ -47,7 +47,13 @@ export function createIfRoom(context: ApiContext, state: ApiState, submission: C
 }
 
 /** Creates the run for a `retry-run` or `run-schedule` request, without checking or changing the task's schedule. */
-export function createManualRun(context: ApiContext, state: ApiState, caller: Submitter, run: Execution): void {
+export function createManualRun(
+  context: ApiContext,
+  state: ApiState,
+  caller: Submitter,
+  run: Execution,
+  further: FurtherWrites = { compare: [], then: [] },
+): void {
   const execution = state.options.assigns ? { ...run, task: withStorableInput(state.store, run.task) } : run;
   const { submissionId, replyTo } = caller;
   createIfRoom(context, state, {
@@ -57,7 +63,7 @@ export function createManualRun(context: ApiContext, state: ApiState, caller: Su
     triesLeft: 0,
     slotFrom: null,
     replyTo,
-    isManual: true,
+    manual: further,
   });
 }
 
@@ -88,7 +94,7 @@ function create(context: ApiContext, state: ApiState, admitted: CreateContinuati
   const bytes = RECORD_BYTES + estimatedBytes(task.executor) + estimatedBytes(admitted.signal ?? null);
   inFlight.bytes += bytes;
   const submission = Object.assign(admitted, { load: { bytes, inFlight } });
-  if (submission.isManual) createQueued(context, state, submission, { compare: [], then: [] });
+  if (submission.manual) createQueued(context, state, submission, submission.manual);
   else if (submission.row) createFromRow(context, state, submission, submission.row);
   else if (task.debounceMs !== undefined) debounce(context, state, submission);
   else if (hasReusableKey(task)) createUnlessKeyIsHeld(context, state, submission);

@@ -9,6 +9,7 @@ import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type Execution } from '../../model/execution/records.js';
 import { endedSchedule, isEnded, stoppedGenerations } from '../../store/schedule.js';
 import { isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
+import { signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { goFirst, joinLine } from './order-lines.js';
@@ -18,7 +19,7 @@ import { isSubmissionKey, KEY_FORM } from '../../model/limits.js';
 import { releaseLoad, respond } from '../../requests/responses.js';
 import { awaitSlot, claimSlot, type Create, type Slot } from '../../dispatcher/reservation/api-side.js';
 import { knownPausesOf } from '../../store/paused-tasks.js';
-import { signalExisting, signalWrites } from '../durable/signals.js';
+import { signalExisting } from '../durable/signals.js';
 
 export function validateSubmissionId(submissionId: string): string | undefined {
   return isSubmissionKey(submissionId) ? undefined : `submissionId: use ${KEY_FORM}`;

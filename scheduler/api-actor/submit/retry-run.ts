@@ -9,15 +9,17 @@ import { runIdOf, submittedExecutionId } from '../../model/execution/ids.js';
 import { foundIn, readExecution } from '../../store/operations.js';
 import type { Execution } from '../../model/execution/records.js';
 import { executionIn } from '../../store/stored-execution.js';
+import { hasReached } from '../../upgrade/cluster-version.js';
 import { stepsToRetry } from '../../workflows/retry.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
+import { retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { functionCall } from '../../model/values/input-types.js';
 import { namesOnlyBuffers, storedValue } from '../../model/values/value-types.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, respond } from '../../requests/responses.js';
 import { isBlockedByVersion, isTaskBlocked, keepsBuffers, TYPED_INPUT } from '../version-gate.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
+import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { validateSubmissionId } from './create.js';
 import type { RetryContinuation } from '../continuations.js';
 import { resumedCompensationId, resumesCompensation } from '../../workflows/resumed-compensation.js';
@@ -55,8 +57,9 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const stored = record && attachInput(record, inputAmong(settled.results));
   const run = stored === undefined || isRememberedKey(stored) ? query.archived : stored;
   if (run === undefined) return refuse(NO_FINISHED_RUN);
+  if (query.fromFailedStep === true && run.task.executor.kind !== 'workflow')
+    return retryFromFailedStep(context, state, request, run);
   const resumesJournal = run.task.durable === true && resumesCompensation(run);
-  if (resumesJournal && run !== stored) return refuse(JOURNAL_DELETED);
   const task = correctedTask(run, query);
   const reason =
     validateRequest(run, task, query) ?? findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
@@ -65,6 +68,12 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const createdMs = clusterMs(context, state);
   const times = { nominalMs, createdMs, notBeforeMs: createdMs };
   const nextId = resumedCompensationId(run) ?? submittedExecutionId(task.id, submissionId);
+  // In an older cluster, the worker copies the journal from the store.
+  if (resumesJournal && query.hasJournal !== true) {
+    if (hasReached(state.store, VERSION_13))
+      return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
+    if (run !== stored) return refuse(JOURNAL_DELETED);
+  }
   const next = newExecution({ executionId: nextId, task, generation, ...times });
   let execution = resumesJournal ? resumedJournal(next, run) : next;
   if (task.executor.kind === 'workflow') execution = resumedWorkflow(next, run);
@@ -95,6 +104,7 @@ function resumedJournal(next: Execution, run: Execution): Execution {
   return {
     ...next,
     task: { ...next.task, executor: task.executor, durable: true },
+    ...(run.retryOf !== undefined && { retryOf: run.retryOf }),
     resumes: (undo === undefined && resumes) || { executionId, createdMs, scope: scopeOf(run) },
   };
 }

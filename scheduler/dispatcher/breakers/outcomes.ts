@@ -92,13 +92,18 @@ export function countOutcome(
   { attempt, snoozes = 0, limitKey }: Pick<OutcomeContinuation, 'attempt' | 'snoozes' | 'limitKey'>,
   nowMs: number,
 ): readonly BreakerChanged[] {
-  const { task, history, state, snooze, deadlineMs = Infinity } = execution;
-  // This attempt snoozed, so it has no outcome. It will restart with the same attempt number, and that outcome is
-  // counted later.
-  if (snooze?.attempt === attempt && snooze.count > snoozes) return [];
+  const { task, history, state, snooze, lastStep, deadlineMs = Infinity } = execution;
+  const hasSnoozed = snooze?.attempt === attempt && snooze.count > snoozes;
   const { outcome, startedMs = 0, endedMs = 0 } = history[attempt - 1] ?? {};
-  if (outcome === 'succeeded') return countSuccess(circuits, limitKey);
   const rule = task.limit?.breaker;
+  // A durable function calls its services in steps, and waits or fails after them.
+  if (lastStep !== undefined && (hasSnoozed ? snooze.count === snoozes + 1 : outcome === 'failed')) {
+    if (lastStep === 'succeeded') return countSuccess(circuits, limitKey);
+    return rule === undefined ? [] : countFailure(circuits, limitKey, rule, nowMs);
+  }
+  // The attempt will restart with the same number, and that outcome is counted later.
+  if (hasSnoozed) return [];
+  if (outcome === 'succeeded') return countSuccess(circuits, limitKey);
   const couldRetry =
     attemptsSpent(execution) < task.retry.maxAttempts && endedMs + backoffMs(task.retry, attempt) < deadlineMs;
   const isPermanent = state === 'FAILED' && attempt === history.length && couldRetry;

@@ -19,7 +19,7 @@ export interface Wait {
 }
 
 export const JOURNAL_DELETED =
-  'the compensation cannot be resumed, because the store has deleted the journal of the failed run; compensate the remaining steps by hand';
+  'the store has deleted the journal of the failed run; retry this run at cluster version 13, which reads it from the archive';
 
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 300_000;
@@ -53,21 +53,63 @@ export function woken(execution: Execution, atMs: number): Execution {
   return { ...execution, notBeforeMs: atMs, snooze };
 }
 
+/** Puts a waiting run ahead of other due runs, such as its own children. Since cluster version 13. */
+export function urgent(execution: Execution): Execution {
+  return { ...execution, snooze: { ...execution.snooze!, isUrgent: true } };
+}
+
+/** Notes on a waiting run that no attempt has executed its current journal. Since cluster version 13. */
+export function unstarted(execution: Execution): Execution {
+  return { ...execution, snooze: { ...execution.snooze!, isUnstarted: true } };
+}
+
+/** Whether the running attempt is certainly the first to execute the run's current journal. */
+export function isUnstarted({ attempt, snooze }: Execution): boolean {
+  return snooze === undefined ? attempt === 1 : snooze.isUnstarted === true && snooze.attempt === attempt;
+}
+
+/** Each attempt reports its own last step, so that a circuit breaker counts no step twice. */
+export function withoutLastStep(execution: Execution): Execution {
+  if (execution.lastStep === undefined) return execution;
+  const { lastStep: _counted, ...rest } = execution;
+  return rest;
+}
+
+/** Requeues a prefetched attempt. A durable run starts any number of times, so this must not add to its history. */
+export function requeued(execution: Execution, atMs: number, isVersion13: boolean): Execution {
+  const after = snoozed(withoutLastStep(execution), atMs, 0);
+  if (execution.snooze?.isUrgent === true) return urgent(after);
+  return isVersion13 && isUnstarted(execution) ? unstarted(after) : after;
+}
+
 /** Includes the creation time, because a run with a dedupe key can reuse the id of a deleted run. */
-export function scopeOf({ executionId, createdMs, continued = 0, resumes }: Execution): string {
-  return resumes?.scope ?? `${executionId}.${createdMs.toString(36)}.${continued}`;
+export function scopeOf({ executionId, createdMs, continued = 0, resumes, retryOf }: Execution): string {
+  if (resumes !== undefined) return resumes.scope;
+  return retryOf === undefined
+    ? `${executionId}.${createdMs.toString(36)}.${continued}`
+    : scopeOfRetry(executionId, continued);
+}
+
+/** The scope of a run with `retryOf` is known in advance, so that the journals of its children can be prepared. */
+export function scopeOfRetry(executionId: string, continued = 0): string {
+  return `${executionId}.0.${continued}`;
+}
+
+/** The id of the run that a scope belongs to. */
+export function runIdOfScope(scope: string): string {
+  return scope.split('.').slice(0, -2).join('.');
 }
 
 export function durableWorkOf(execution: Execution, startedMs: number): DurableWork {
-  const { attempt, snooze, resumes, task } = execution;
-  const isFirstStart = attempt === 1 && snooze === undefined;
+  const { attempt, snooze, resumes, retryOf, task } = execution;
+  const isFirstStart = attempt === 1 && snooze === undefined && (resumes ?? retryOf) === undefined;
   const { orderKey } = task;
   return {
     scope: scopeOf(execution),
     isFirstStart,
     startedMs,
     ...(orderKey !== undefined && { orderKey }),
-    ...(resumes !== undefined && { compensates: resumes.scope.split('.').slice(0, -2).join('.') }),
+    ...(resumes !== undefined && { compensates: runIdOfScope(resumes.scope) }),
   };
 }
 

@@ -5,7 +5,7 @@ export const DURABLE_LIMITS = Object.freeze({
   journalLength: 16_000_000,
   /** The worker refuses appends beyond this many records. Each step can add a compensation and its retries. */
   recordsWithCompensations: 500_000,
-  /** The records of one append. */
+  /** The records of one append. From cluster version 13, a single record can be as large as any value. */
   appendLength: 300_000,
   /** The definitions of one append's children, with their inputs. */
   childrenLength: 500_000,
@@ -13,7 +13,8 @@ export const DURABLE_LIMITS = Object.freeze({
   appendChanges: 25,
   /** A signal is refused while the inbox has this many messages. */
   bufferedMessages: 1_000,
-  signalLength: 65_536,
+  /** At most this many of them may be signals above `LIMITS.shortValueLength`, which bounds an inbox in bytes. */
+  bufferedLongSignals: 32,
   signalNameLength: 128,
   /** How long a signal's dedupe key is remembered. */
   signalKeyMs: 86_400_000,

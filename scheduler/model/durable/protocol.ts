@@ -62,8 +62,10 @@ export const journalCallType = t.variants({
     records: t.array(t.plain),
     /** The ids of the messages to remove from the inbox. */
     consume: t.optional(t.array(t.string)),
-    /** The runs to create. `step` must be unique within the journal. See `childRunId`. */
-    children: t.optional(t.array(t.object({ step: t.string, task: taskDefinitionType }))),
+    /** The runs to create. `step` must be unique within the journal. See `childRunId` and `Execution.retryOf`. */
+    children: t.optional(
+      t.array(t.object({ step: t.string, task: taskDefinitionType, retryOf: t.optional(t.string) })),
+    ),
     /** The children to cancel. Each still sends its `child-ended` message. */
     cancel: t.optional(t.array(t.object({ step: t.string, taskId: t.string }))),
   },
@@ -96,20 +98,23 @@ export const durableWorkType = t.object({
 });
 export type DurableWork = Infer<typeof durableWorkType>;
 
+/** For a circuit breaker and a retry budget: how the attempt's last step ended. Since cluster version 13. */
+const lastStep = t.optional(t.oneOf('succeeded', 'failed'));
+
 /**
  * How an attempt of a durable function ended, if the function did not return. It goes with a result that is not `ok`.
  * The result's `error` is the reason for the wait or the failure. `seen` is the highest sequence of the messages that
  * the function has been given, or 0. A message with a higher sequence ends the wait.
  */
 export const durableEndType = t.variants({
-  /** Waits until `untilMs` in cluster time. Without it, waits only for a message. */
-  suspended: { seen: t.int, untilMs: t.optional(t.number) },
+  /** Waits until `untilMs` in cluster time. Without it, waits only for a message. An urgent run resumes first. */
+  suspended: { seen: t.int, untilMs: t.optional(t.number), isUrgent: t.optional(t.bool), lastStep },
   /** The code does not match the journal. */
   paused: { seen: t.int },
   /** Restarts the run with an empty journal. The run keeps its id and its inbox. */
-  continued: { input: t.plain, inputTypes: t.optional(t.plain) },
+  continued: { input: t.plain, inputTypes: t.optional(t.plain), lastStep },
   /** Ends the run without a retry. `undo` is set if compensations have run. */
-  failed: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')) },
+  failed: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')), lastStep },
   cancelled: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')) },
 });
 export type DurableEnd = Infer<typeof durableEndType>;

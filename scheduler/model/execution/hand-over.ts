@@ -34,10 +34,11 @@ export function isHandOverFree(execution: Execution): boolean {
   return maxAttempts > 1 && hasHandOversLeft(execution) && never?.includes('handed-over') !== true;
 }
 
-/** Whether a waiting run's next attempt is a retry. A restart after a worker shutdown or a snooze is not a retry. */
+/** Whether a waiting run's next attempt is a retry. A restart after a shutdown or a handler's snooze is not. */
 export function awaitsRetry(execution: Execution): boolean {
   const { attempt, history } = execution;
-  return attempt > 0 && !isSnoozing(execution) && history.at(-1)?.outcome !== 'handed-over';
+  if (isSnoozing(execution)) return execution.lastStep === 'failed';
+  return attempt > 0 && history.at(-1)?.outcome !== 'handed-over';
 }
 
 /** Adds `handOvers` to an event: the number of attempts that were requeued without counting against `maxAttempts`. */

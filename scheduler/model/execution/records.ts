@@ -130,6 +130,10 @@ export const executionType = t.object({
       reason: t.optional(t.string),
       /** For a durable run: how many times in a row it has paused. */
       pauses: t.optional(t.int),
+      /** For a durable run: no attempt has executed its current journal. Since cluster version 13. */
+      isUnstarted: t.optional(t.bool),
+      /** For a durable run: it resumes at the highest priority. Since cluster version 13. */
+      isUrgent: t.optional(t.bool),
     }),
   ),
   /** Set if the run was moved to a per-task queue because its task was paused. Since cluster version 12. */
@@ -158,6 +162,10 @@ export const executionType = t.object({
   resumes: t.optional(t.object({ executionId: t.string, createdMs: t.int, scope: t.string })),
   /** For a durable run: the approximate size of its journal when it last stopped. Since cluster version 12. */
   journalBytes: t.optional(t.int),
+  /** For a durable run: how the last step of its latest attempt ended. Since cluster version 13. */
+  lastStep: t.optional(t.oneOf('succeeded', 'failed')),
+  /** For a retry from a failed step, or its child: the run whose idempotency keys it uses. Since cluster version 13. */
+  retryOf: t.optional(t.string),
 });
 export type Execution = Infer<typeof executionType>;
 

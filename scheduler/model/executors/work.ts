@@ -1,13 +1,16 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { WorkResult } from '../../../runtime/ports.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
-import { executorType, simulateType, type Executor } from '../task.js';
+import { fieldValues } from '../field-spec.js';
+import { FIELDS } from '../fields.js';
+import { DEFAULT_RETRY, executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
 import { contextFields, type Execution } from '../execution/records.js';
 import type { HttpRequest } from './executor-fields.js';
 import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
 import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
-import { attemptTimeoutMs, durableWorkOf } from '../durable/durable-run.js';
+import { attemptTimeoutMs, durableWorkOf, isUnstarted } from '../durable/durable-run.js';
 
 /**
  * The executor normally ends a timed-out attempt and reports its output. The worker actor waits this much longer for
@@ -56,6 +59,50 @@ export function stillRunning<Failure extends { readonly error: string }>(
   return { ...failure, error: failure.error.replace(/$/m, note), isStillRunning: true };
 }
 
+/** What a function's worker learns about a run from cluster version 13. It also shows that the cluster is that new. */
+export const runDetailsType = t.object({
+  /** The result of `customOptionsOf`. */
+  options: t.array(t.string),
+  /** For a durable run: no earlier attempt has executed its current journal. */
+  isUnstarted: t.optional(t.bool),
+});
+export type RunDetails = Infer<typeof runDetailsType>;
+
+export function runDetailsOf(execution: Execution): RunDetails {
+  const options = customOptionsOf(execution.task);
+  return execution.task.durable === true ? { options, isUnstarted: isUnstarted(execution) } : { options };
+}
+
+const OPTIONAL = Object.freeze([
+  'heartbeatMs',
+  'priority',
+  'limit',
+  'fairnessKey',
+  'fairnessWeight',
+  'orderKey',
+  'debounceMs',
+  'debounceMaxWaitMs',
+  'dedupeForMs',
+  'dedupeWhileOpen',
+  'rollout',
+  'attributes',
+  'onFailure',
+] as const);
+const DEFAULTS = Object.freeze(fieldValues(FIELDS.work));
+
+/** The names of the options that do not have their default values, as the library spells them. */
+export function customOptionsOf(task: TaskDefinition): string[] {
+  const names: string[] = OPTIONAL.filter((name) => task[name] !== undefined);
+  if (!plainEqual(task.retry, DEFAULT_RETRY)) names.push('retry');
+  if (task.timeoutMs !== DEFAULTS.timeoutMs) names.push('timeoutMs');
+  if (task.leaseMs !== DEFAULTS.leaseMs) names.push('leaseMs');
+  if (task.dedupeKey !== '') names.push('key');
+  if (task.route !== undefined && Object.keys(task.route).length > 0) names.push('route');
+  if (task.limit?.breaker !== undefined) names.push('limit.breaker');
+  if (task.limit?.retryBudget !== undefined) names.push('limit.retryBudget');
+  return names;
+}
+
 /** The input of an executor. The task should send the fencing token with each of its side effects. */
 export const workInputType = t.object({
   executionId: t.string,
@@ -70,6 +117,7 @@ export const workInputType = t.object({
   checkpointTypes: t.optional(t.plain),
   /** Set if the run is durable. */
   durable: t.optional(durableWorkType),
+  details: t.optional(runDetailsType),
   executor: executorType,
   simulate: simulateType,
   ...contextFields,
@@ -77,11 +125,16 @@ export const workInputType = t.object({
 export type WorkInput = Infer<typeof workInputType>;
 
 /** `startedMs` is in cluster time. Only a durable run needs it. */
-export function workInput(execution: Execution, fencingToken: number, startedMs = 0): WorkInput {
+export function workInput(execution: Execution, fencingToken: number, startedMs = 0, details?: RunDetails): WorkInput {
   const { executionId, attempt, nominalMs, task } = execution;
   const { id: taskId, executor, simulate } = task;
   const timeoutMs = attemptTimeoutMs(execution);
-  let input: WorkInput = { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate };
+  // Lists the fields twice, because V8 is much slower at spreading an object and then adding a field.
+  let input: WorkInput =
+    details === undefined
+      ? { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate }
+      : { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate, details };
+  if (execution.retryOf !== undefined) input = { ...input, idempotencyKey: execution.retryOf };
   if (task.durable === true) input = { ...input, durable: durableWorkOf(execution, startedMs) };
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (execution.progress !== undefined) input = { ...input, checkpoint: execution.progress.value };

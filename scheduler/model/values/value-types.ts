@@ -20,6 +20,9 @@ export type StoredValue = { readonly value: Plain; readonly types?: ValueTypes }
 /** The result of a run or a step. */
 export type TypedResult = { readonly result: Plain; readonly resultTypes?: ValueTypes };
 
+/** An input that was left out. It decodes as null, and only a schema tells the two apart. */
+export const ABSENT_INPUT = Object.freeze({ value: null, types: 'Absent' });
+
 export function storedValue(value: Plain, types: ValueTypes | undefined): StoredValue {
   return types === undefined ? { value } : { value, types };
 }
@@ -56,12 +59,12 @@ function typesOfParts(parts: readonly (readonly [string | number, TypedResult])[
 
 /**
  * Whether `Buffer` is the only special type in a value. Below cluster version 12 such a value is still accepted, and
- * its Buffers are stored as plain bytes.
+ * its Buffers are stored as plain bytes. So is an absent input, which is stored as null.
  */
 export function namesOnlyBuffers(types: ValueTypes): boolean {
   return typeof types === 'object' && types !== null
     ? Object.values(types).every(namesOnlyBuffers)
-    : types === 'Buffer';
+    : types === 'Buffer' || types === ABSENT_INPUT.types;
 }
 
 /** The length of a value as JSON, with bytes in base64. */

@@ -1,6 +1,13 @@
+import { transact } from '../../../protocols/recipes/client/client.js';
 import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/client/mirror.js';
-import { openKey } from '../../store/keys.js';
-import type { PlannerContext, PlannerState } from './state.js';
+import { clusterMs } from '../../clock/cluster-time-user.js';
+import { cancelsItself } from '../../model/durable/durable-run.js';
+import type { Cursor, Stored } from '../../model/execution/records.js';
+import { requestCancellation } from '../../store/inbox.js';
+import { openKey, scheduleKey } from '../../store/keys.js';
+import { isUnchanged } from '../../store/operations.js';
+import { cronOf } from '../../store/schedule.js';
+import type { LeaderState, PlannerContext, PlannerState, Planning } from './state.js';
 
 /*
  * A tick may have to wait for its schedule's latest run to end. The planner normally retries the tick periodically. A
@@ -36,4 +43,23 @@ export function endedRunOf(
 export function unwatchRuns(context: PlannerContext, { store, awaited }: PlannerState): void {
   for (const executionId of awaited.keys()) closeMirror(context, store, openKey(executionId));
   awaited.clear();
+}
+
+/**
+ * A cancelled durable run compensates its steps, which can take any time. So with `cancel-running`, the tick first
+ * cancels such a run, and then waits like a queued tick. Returns true if it has sent that cancellation.
+ */
+export function stopsFirst(
+  context: PlannerContext,
+  state: LeaderState,
+  { toReplace }: Planning,
+  cursor: Stored<Cursor>,
+): boolean {
+  const last = toReplace?.value.execution;
+  if (last === undefined || !cancelsItself(last) || cronOf(cursor.value).overlap !== 'cancel-running') return false;
+  const { task, lastExecutionId: stoppingId } = cursor.value;
+  const request = requestCancellation(stoppingId, clusterMs(context, state), 'cancelled by its schedule');
+  const compare = [...request.compare, state.leadership.guard, isUnchanged(scheduleKey(task.id), cursor.revision)];
+  transact(context, state.store, { ...request, compare }, { kind: 'last-waits', taskId: task.id, stoppingId });
+  return true;
 }

@@ -26,6 +26,8 @@ export interface PlanInput {
   readonly isLastOpen: boolean;
   /** The latest run, if a tick may replace it. */
   readonly toReplace?: Execution | undefined;
+  /** The latest run has been asked to cancel itself, and the due tick waits or has waited for that. */
+  readonly isLastStopping?: boolean;
   /**
    * Some due ticks may already have a run, and do not get a second one. Maps each such run's id to true if it is
    * unfinished.
@@ -159,16 +161,19 @@ function withoutForgotten({ cursor, nowMs, calendar, retentionMs }: PlanInput): 
 function mustWait(input: PlanInput, dueMs: number, isNextDue: boolean): boolean {
   const { misfire, overlap } = cronOf(input.cursor);
   if (isDropped(input, dueMs)) return false;
-  if (!isNextDue && policiesOf(input.cursor).overlap === 'queue-one') return true;
+  if (!isNextDue && isQueued(input)) return true;
   const isMissed = dueMs <= input.missedMs && isLate(input, dueMs);
   const isToRun = misfire === 'run-all' || (misfire === 'run-once' && !isNextDue);
   return overlap === 'skip' && isMissed && isToRun;
 }
 
 /** Whether the planner noticed a tick too late. A tick is not late just because it waited for the previous run. */
-function isLate({ cursor, nowMs, missedMs }: PlanInput, dueMs: number): boolean {
-  const { misfireGraceMs, overlap } = policiesOf(cursor);
-  return nowMs - dueMs > misfireGraceMs && (overlap !== 'queue-one' || dueMs <= missedMs);
+function isLate(input: PlanInput, dueMs: number): boolean {
+  return input.nowMs - dueMs > cronOf(input.cursor).misfireGraceMs && (!isQueued(input) || dueMs <= input.missedMs);
+}
+
+function isQueued({ cursor, isLastStopping }: PlanInput): boolean {
+  return isLastStopping === true || policiesOf(cursor).overlap === 'queue-one';
 }
 
 function isDropped(input: PlanInput, dueMs: number): boolean {

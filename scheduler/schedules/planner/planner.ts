@@ -31,15 +31,16 @@ import {
   type PlannerState,
 } from './state.js';
 import {
+  checkAll,
   executionGone,
   lastWaits,
-  checkAll,
   planAll,
   planDone,
   planInvalid,
   planLost,
   planUnknown,
   schedulesChanged,
+  stopRequested,
 } from './ticks.js';
 import { noteYield, shouldYield } from './yield.js';
 import { addressOf } from '../../../runtime/actor/address.js';
@@ -166,6 +167,8 @@ function onSettled(context: PlannerContext, state: LeaderState, settled: Settled
       return election.rejoin(context, state);
     }
     case 'last-waits':
+      if (continuation.stoppingId !== undefined)
+        return stopRequested(context, state, continuation, settled.kind === 'done');
       return lastWaits(context, state, continuation, settled.kind === 'done' ? settled.results : []);
     case 'reap': {
       const doneRevision = settled.kind === 'done' ? settled.revision : undefined;

@@ -67,6 +67,8 @@ export interface Planning {
   early: StoredPlaced | undefined;
   /** The record of the run `openExecutionId`, if the overlap policy requires the next tick to cancel that run. */
   toReplace: StoredPlaced | undefined;
+  /** The id of the durable run that a tick has asked to cancel itself. */
+  stoppingId?: string;
 }
 
 export interface Yield {
@@ -101,6 +103,8 @@ export type WaitingContinuation = {
   readonly taskId: string;
   /** Set if the next tick replaces the run, regardless of why it waits. */
   readonly replaces?: true;
+  /** Set if the request does not read the run, but asks the durable run with this id to cancel itself. */
+  readonly stoppingId?: string;
 };
 
 export interface ReapContinuation {

@@ -19,7 +19,7 @@ import {
   type Planning,
   type WaitingContinuation,
 } from './state.js';
-import { watchRun } from './awaited-runs.js';
+import { stopsFirst, watchRun } from './awaited-runs.js';
 import { isReplacing, nextChangeMs, nextDueMs, planTicks, type Plan } from './plan-ticks.js';
 import { cronOf, validateTimetables, isAheadOfClock } from '../../store/schedule.js';
 import {
@@ -185,6 +185,7 @@ function planOne(
     plannerToken: state.leadership.token,
     isLastOpen: isLastOpen && early === undefined,
     toReplace: openExecution(last, planning),
+    isLastStopping: planning.stoppingId === lastExecutionId && cronOf(cursor.value).overlap === 'cancel-running',
     existing: planning.existing,
     maxTicks,
     maxExecutions: mostExecutions(task),
@@ -197,6 +198,7 @@ function planOne(
     return isPlaced && watchRun(context, state, task.id, lastExecutionId) ? 'watches-last' : undefined;
   }
   planning.inFlight = true;
+  if (plan.replacesLast === true && stopsFirst(context, state, planning, cursor)) return;
   const { guard, sinceMs } = state.leadership;
   const guards = state.options.assigns ? [guard, isVersionUnchanged(state.store)] : [guard];
   const continuation: PlanContinuation = {
@@ -347,6 +349,19 @@ export function lastWaits(
   checkSoon(context, state, taskId);
 }
 
+/** Handles the result of `stopsFirst`. The next transaction finds out whether the run is still open. */
+export function stopRequested(
+  context: PlannerContext,
+  state: PlannerState,
+  stop: WaitingContinuation,
+  isStored: boolean,
+): void {
+  const planning = planningOf(state, stop.taskId);
+  if (isStored) planning.stoppingId = stop.stoppingId!;
+  assumeEnded(planning);
+  planUnknown(context, state, stop);
+}
+
 /** Handles a batch of ticks that the store rejected as too large. The next batch will be as small as possible. */
 export function planInvalid(context: PlannerContext, state: PlannerState, plan: PlanContinuation): void {
   const planning = planningOf(state, plan.taskId);
@@ -358,7 +373,7 @@ export function planInvalid(context: PlannerContext, state: PlannerState, plan: 
 }
 
 /** Handles a transaction whose outcome is unknown. The watch on the schedule will show whether it committed. */
-export function planUnknown(context: PlannerContext, state: PlannerState, plan: PlanContinuation): void {
+export function planUnknown(context: PlannerContext, state: PlannerState, plan: { readonly taskId: string }): void {
   const planning = planningOf(state, plan.taskId);
   planning.inFlight = false;
   planning.pausedUntilMs = context.nowMs() + REPLAN_MS;

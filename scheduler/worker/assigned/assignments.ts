@@ -3,11 +3,12 @@ import { readStore, type Outcome } from '../../../protocols/recipes/client/clien
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { renewed } from '../../../runtime/collections/short-lived-map.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
+import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
+import { requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
 import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/execution/execution.js';
 import type { Execution } from '../../model/execution/records.js';
-import { snoozed, withSnoozes } from '../../model/execution/snooze.js';
+import { withSnoozes } from '../../model/execution/snooze.js';
 import { observed, type SchedulerObservation } from '../../observations.js';
 import { startVersion } from '../../rollouts/choice.js';
 import { holdIn, type StoredHold } from '../../store/cancellation-hold.js';
@@ -211,8 +212,8 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
 export function giveBack(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { execution } = attempt;
   const atMs = attemptTimeMs(context, state, attempt);
-  // A durable run starts any number of times, so this must not add to its history.
-  if (execution.task.durable === true) return machine.finish(context, state, attempt, snoozed(execution, atMs, 0));
+  if (execution.task.durable === true)
+    return machine.finish(context, state, attempt, requeued(execution, atMs, hasReached(state.store, VERSION_13)));
   const after = givenBack(execution, atMs, context.random('retry-jitter'));
   machine.finish(context, state, attempt, withEffect(after, false, hasReached(state.store, VERSION_12)));
 }

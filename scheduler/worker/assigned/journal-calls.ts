@@ -3,6 +3,7 @@ import { MERGE, readStore, type Outcome, type Settled } from '../../../protocols
 import { flushLane, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { appendTransaction, whyNotAppended } from '../../durable/append.js';
+import { VERSION_13 } from '../../model/cluster-versions.js';
 import { JOURNAL_DELETED } from '../../model/durable/durable-run.js';
 import type { JournalCall, JournalCallOf } from '../../model/durable/protocol.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -10,6 +11,7 @@ import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js
 import { doneKey, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { executionIn } from '../../store/stored-execution.js';
+import { hasReached } from '../../upgrade/cluster-version.js';
 import { attemptTimeMs } from '../attempt/machine.js';
 import { holdInboxCalls, inboxProbed, inboxRead } from './inbox-calls.js';
 import { attemptOfCall, idOf, refuse, refuseAsLost, sendReplies } from './journal-replies.js';
@@ -66,8 +68,11 @@ function append(
   state: RunnerState,
   attempt: AssignedAttempt,
   call: JournalCallOf<'append'>,
+  positionMs?: number,
 ): void {
-  const transaction = appendTransaction(attempt.assignment, call, attemptTimeMs(context, state, attempt));
+  const nowMs = attemptTimeMs(context, state, attempt);
+  const circumstances = { nowMs, positionMs: positionMs ?? nowMs, isVersion13: hasReached(state.store, VERSION_13) };
+  const transaction = appendTransaction(attempt.assignment, call, circumstances);
   if (typeof transaction === 'string') return refuse(state, call, transaction);
   const continuation = { kind: 'journal', step: 'journal', call } as const;
   transactTogether(context, state.store, LANE, fenced(state, transaction), continuation, MERGE);
@@ -85,6 +90,7 @@ function appendSettled(
     return refuse(state, call, `the cluster's store refused the append: ${outcome.detail ?? outcome.error}`);
   }
   const result = outcome.kind === 'done' ? 'stored' : whyNotAppended(attempt.assignment, outcome.results);
+  if (typeof result === 'number') return append(context, state, attempt, call, result);
   if (result === 'lost') return refuseAsLost(state, call);
   if (result === 'conflict')
     return refuse(state, call, `the journal already has a record ${call.at}, or a child for one of these steps`);

@@ -4,7 +4,8 @@ import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { VERSION_12 } from '../../model/cluster-versions.js';
+import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
+import { withoutLastStep } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
 import { attemptFailed, isSameEnd, lastOutcome, succeeded, withoutDetails } from '../../model/execution/execution.js';
 import { withLastAttempt, type Execution, type Stored } from '../../model/execution/records.js';
@@ -12,6 +13,7 @@ import { isSnoozing, snoozed } from '../../model/execution/snooze.js';
 import {
   afterGrace,
   OVERDUE_GRACE_MS,
+  runDetailsOf,
   stillRunning,
   workInput,
   type AttemptFailure,
@@ -31,7 +33,7 @@ import {
   type BaseWorkerState,
   type MachineContext,
 } from './state.js';
-import { afterDurableEnd, NEEDS_DISPATCHER, NEEDS_VERSION_12 } from '../../durable/attempt-end.js';
+import { afterDurableEnd, NEEDS_DISPATCHER, NEEDS_VERSION_12, withHints } from '../../durable/attempt-end.js';
 import type { DurableEnd } from '../../model/durable/protocol.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
 
@@ -74,7 +76,9 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     }
     const tag = workTag.make({ executionId, token });
     attempt.startedMs = context.nowMs();
-    const input = workInput(execution, token, task.durable === true ? attemptTimeMs(context, state, attempt) : 0);
+    const startedMs = task.durable === true ? attemptTimeMs(context, state, attempt) : 0;
+    const hasDetails = task.executor.kind === 'function' && hasReached(state.store, VERSION_13);
+    const input = workInput(execution, token, startedMs, hasDetails ? runDetailsOf(execution) : undefined);
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
     context.observe(observed.attemptStarted(executionId, number, token));
@@ -129,7 +133,13 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
       return this.fail(context, state, attempt, { ...refusal, error: NEEDS_VERSION_12 });
     if ('seen' in end) attempt.seenSequence = end.seen;
     const atMs = attemptTimeMs(context, state, attempt);
-    this.finish(context, state, attempt, afterDurableEnd(execution, end, reason, atMs, context.random('retry-jitter')));
+    const after = afterDurableEnd(execution, end, reason, atMs, context.random('retry-jitter'));
+    this.finish(
+      context,
+      state,
+      attempt,
+      hasReached(state.store, VERSION_13) ? withHints(execution, after, end) : after,
+    );
   }
 
   /** Reports a failed attempt. The retry policy decides whether the run is retried. */
@@ -138,7 +148,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const atMs = attemptTimeMs(context, state, attempt);
     // An endless run outlives any number of shutdowns, so they must not add to its history.
     if (outcome === 'handed-over' && attempt.execution.task.durable === true)
-      return this.finish(context, state, attempt, snoozed(attempt.execution, atMs, 0));
+      return this.finish(context, state, attempt, snoozed(withoutLastStep(attempt.execution), atMs, 0));
     const after = attemptFailed(attempt.execution, outcome, atMs, error, context.random('retry-jitter'), failure);
     const isVersion12 = hasReached(state.store, VERSION_12);
     const marked = isVersion12 && isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;

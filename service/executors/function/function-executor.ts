@@ -13,7 +13,15 @@ import {
 } from '../../../scheduler/model/index.js';
 import type { DurableWork } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
-import { failure, resultOfError, resultOfReturnValue, withinShortLimit, withoutTypes } from './function-result.js';
+import { CLOSING, DURABLE, WORK } from './context-keys.js';
+import {
+  ClassifiedFailure,
+  failure,
+  resultOfError,
+  resultOfReturnValue,
+  withinShortLimit,
+  withoutTypes,
+} from './function-result.js';
 import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
@@ -22,9 +30,6 @@ import { AttemptLogger, type AttemptOutput, type RunLogger } from '../run-logger
 import { withoutSnooze } from './snooze.js';
 import { decodeValue } from '../../values/decode.js';
 import { NEEDS_VERSION_12 } from '../../values/encode.js';
-
-/** The key of a durable run's `DurableAttempt` in its context. A symbol is not copied to worker threads. */
-export const DURABLE = Symbol('durable attempt');
 
 export interface DurableAttempt {
   readonly work: WorkInput & { readonly durable: DurableWork };
@@ -65,6 +70,10 @@ export interface FunctionContext extends ProgressContext {
   readonly log: RunLogger;
   /** @internal */
   readonly [DURABLE]?: DurableAttempt;
+  /** @internal */
+  readonly [WORK]?: WorkInput;
+  /** @internal */
+  [CLOSING]?: AbortSignal;
 }
 
 /**
@@ -73,6 +82,19 @@ export interface FunctionContext extends ProgressContext {
  * reason }`.
  */
 export type TaskFunction = (input: Plain, context: FunctionContext) => unknown;
+
+/** Wraps a plain handler, which would start a durable run from the top with other idempotency keys. The run pauses. */
+export function pausingDurableRuns(name: string, work: TaskFunction): TaskFunction {
+  return (input, context) => {
+    const attempt = context[DURABLE];
+    if (attempt === undefined) return work(input, context);
+    const error = `the run is durable, but "${name}" is a plain handler in this worker; deploy the durable function, or cancel the run with force`;
+    attempt.host.warn('run-paused', attempt.work, error);
+    // No message can help, so none that has arrived wakes the run.
+    const durable = { kind: 'paused', seen: Number.MAX_SAFE_INTEGER - 1 } as const;
+    throw new ClassifiedFailure({ ok: false, error, mayHaveHappened: false, durable });
+  };
+}
 
 /** An aborted function gets this long to return. Then its thread is terminated, or the node's shutdown continues. */
 export const FUNCTION_GRACE_MS = 1_000;
@@ -155,6 +177,7 @@ export class FunctionExecutor implements Executor {
       log: new AttemptLogger(output),
       checkpoint:
         input.checkpoint === undefined ? undefined : (decodeValue(input.checkpoint, input.checkpointTypes) as Plain),
+      [WORK]: input,
       ...(input.element !== undefined && { element: decodeValue(input.element, input.elementTypes) as Plain }),
       ...(input.shard !== undefined && { shard: { ...input.shard } }),
       ...(input.durable !== undefined && { [DURABLE]: { work: input, host: this.host.durable } as DurableAttempt }),

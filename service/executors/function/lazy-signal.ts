@@ -21,3 +21,8 @@ export function withSignal<Context extends object>(context: Context, source: Has
   Object.defineProperty(context, SOURCE, { value: source });
   return Object.defineProperty(context, 'signal', SIGNAL) as Context & HasSignal;
 }
+
+/** The `source` that was passed to `withSignal`, if `context` came from there. */
+export function sourceOf(context: object): unknown {
+  return Reflect.get(context, SOURCE);
+}

@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import { thrownText } from '../../process/user-code.js';
 import type { ThreadsConfig } from '../../config/executors-config.js';
-import type { TaskFunction } from '../function/function-executor.js';
+import { pausingDurableRuns, type TaskFunction } from '../function/function-executor.js';
 import { ThreadPool } from './thread-pool.js';
 
 export interface ThreadFunctions {
@@ -30,7 +30,10 @@ export async function withThreadFunctions(
   for (const name of names) {
     if (others.has(name))
       refuse(`exports "${name}", but this node already has a function with that name; rename one of them`);
-    functions.set(name, (input, context) => pool.call(name, [input], context));
+    functions.set(
+      name,
+      pausingDurableRuns(name, (input, context) => pool.call(name, [input], context)),
+    );
   }
   return { functions, close: () => pool.close() };
 }

@@ -39,6 +39,12 @@ export const onceQuery = z.strictObject({
     .optional()
     .describe('An idempotency key. Requests with the same key take effect once.'),
 });
+const retryQuery = onceQuery.extend({
+  fromFailedStep: z
+    .stringbool()
+    .default(false)
+    .describe('Continues a durable run from its failed step, with its recorded results and idempotency keys.'),
+});
 const submitQuery = onceQuery.extend({
   namespace: namespaceName.optional().describe('The namespace for all the submitted tasks.'),
 });
@@ -86,10 +92,11 @@ export function writeRoutes(client: () => SchedulerClient, definitions: Definiti
       name: 'retryTask',
       summary: 'Retry a finished run as a new run, optionally with a corrected definition in the body',
       role: SUBMITS_RUNS,
-      query: onceQuery,
+      query: retryQuery,
       definitions: 'optional',
       response: acceptedResponse,
-      handle: (asked, { submission }) => retry(client(), definitions, asked, submission),
+      handle: (asked, { submission, fromFailedStep }) =>
+        retry(client(), definitions, asked, submission, fromFailedStep),
     }),
     ...scheduleRoutes(client),
   ];
@@ -146,6 +153,7 @@ async function retry(
   definitions: DefinitionsReader,
   { named: { id = '' }, body, type }: RouteRequest,
   submissionId = `retry-${randomUUID()}`,
+  fromFailedStep = false,
 ): Promise<Reply> {
   const tasks = body.trim() === '' ? [] : await definitions.read({ body, type });
   if ('status' in tasks) return tasks;
@@ -154,7 +162,12 @@ async function retry(
   if (tasks.length > 0 && corrected === undefined) {
     return plainText(400, `the definitions do not include ${taskId}, the task of the run ${id}`);
   }
-  const request = { type: 'retry-run', executionId: id, submissionId } as const;
+  const request = {
+    type: 'retry-run',
+    executionId: id,
+    submissionId,
+    ...(fromFailedStep && { fromFailedStep }),
+  } as const;
   return schedulerReply(client, corrected === undefined ? request : { ...request, task: corrected }, (response) =>
     'reason' in response ? refusalReply(client, id, `${id} was not retried: ${response.reason}`) : jsonReply(response),
   );

@@ -17,6 +17,7 @@ import { RECHECK_MS } from '../access/revocations.js';
 import type { Tokens } from '../access/tokens.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
 import { plainText, type Reply, type RouteRequest } from '../route.js';
+import { withAllowedNotifications } from './child-notifications.js';
 
 const STOPPING = 'this node is stopping; use another member';
 const QUOTED_LENGTH = 500;
@@ -75,6 +76,8 @@ export class WorkerPart implements NodePart {
     if (outage !== undefined) return unavailable(outage);
     this.#timer ??= setInterval(() => this.#check(), RECHECK_MS).unref();
     const { name: owner, namespace } = caller;
+    if (request.type === 'call')
+      request = { ...request, calls: request.calls.map((call) => withAllowedNotifications(call, caller, this.log)) };
     const questionId = this.#send({ type: 'worker-request', owner, ...(namespace && { namespace }), request });
     return new Promise((resolve) => {
       const timeoutMs = responseTimeoutMs(request);

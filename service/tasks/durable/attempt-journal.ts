@@ -1,19 +1,16 @@
 import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import {
-  DURABLE_LIMITS,
-  type InboxMessage,
-  type JournalCursor,
-  type JournalReply,
-} from '../../../scheduler/durable/index.js';
-import { jsonLength, type TaskDefinition, type WorkInput } from '../../../scheduler/model/index.js';
+import type { InboxMessage, JournalCursor, JournalReply } from '../../../scheduler/durable/index.js';
+import type { TaskDefinition, WorkInput } from '../../../scheduler/model/index.js';
 import type { Append, PreparedChild } from '../../durable/port.js';
-import type { JournalRecord } from '../../durable/records.js';
+import { inAppends } from '../../journal/appends.js';
+import type { JournalRecord } from '../../journal/records.js';
 import type { JournalLink, JournalRequest } from '../../executors/function/journal-link.js';
 
 export interface Child extends PreparedChild {
   readonly step: string;
   readonly task: TaskDefinition;
+  readonly retryOf?: string;
 }
 
 /** The worker has refused a call, or the attempt has ended before the reply. */
@@ -55,15 +52,13 @@ export class AttemptJournal {
     const runId = this.work.executionId;
     if (this.records.some((record) => record.type === 'undo-resumed' && record.runId === runId)) return;
     const all = [...(await this.#read(0, { ofRetriedRun: true })), { type: 'undo-resumed', runId } as const];
-    while (this.#recordCount < all.length) {
-      let end = this.#recordCount;
-      for (let length = 1; end < all.length; end++) {
-        length += jsonLength(all[end]!) + 1;
-        if (length > DURABLE_LIMITS.appendLength) break;
-      }
-      await this.append({ records: all.slice(this.#recordCount, end), consume: [], children: [], cancel: [] });
-    }
-    this.records = all;
+    await this.extend(all.slice(this.#recordCount));
+  }
+
+  /** Appends records before the function starts. */
+  async extend(added: readonly JournalRecord[]): Promise<void> {
+    for (const records of inAppends(added)) await this.append({ records, consume: [], children: [], cancel: [] });
+    this.records = this.records.concat(added);
   }
 
   subscribe(listener: (message: InboxMessage) => void): void {
@@ -83,7 +78,13 @@ export class AttemptJournal {
       at: this.#recordCount,
       records: records as readonly Plain[],
       ...(consume.length > 0 && { consume }),
-      ...(children.length > 0 && { children: children.map(({ step, task }) => ({ step, task })) }),
+      ...(children.length > 0 && {
+        children: children.map(({ step, task, retryOf }) => ({
+          step,
+          task,
+          ...(retryOf !== undefined && { retryOf }),
+        })),
+      }),
       ...(cancel.length > 0 && { cancel }),
     });
     this.#recordCount += records.length;

@@ -223,7 +223,7 @@ test('invalid options and signals are rejected with the reason', async () => {
     [() => run.signal(5 as never), /the name must be a string/],
     [() => run.signal(''), /name has 0 characters/],
     [() => run.signal('go', () => 1), /^payload/],
-    [() => run.signal('go', 'x'.repeat(70_000)), /the limit is 65536/],
+    [() => run.signal('go', 'x'.repeat(500_000)), /900000/],
     [() => run.signal('go', 1, { id: 'a' } as never), /^id: there is no such option/],
     [() => task.signal(7 as never, 'go'), /^runKey: expected a string/],
     [() => task.submitWithSignal(null, { name: 'go' }, { transaction: vi.fn() } as never), /^transaction: /],

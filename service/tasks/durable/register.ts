@@ -33,7 +33,7 @@ export function useEngine(loaded: typeof executeDurable): void {
 export function durableFunctionOf(
   options: TaskOptions,
   submitter: Submitter,
-  given: Pick<DurableHandler, 'durable' | 'schema' | 'isClosing'>,
+  given: Pick<DurableHandler, 'durable' | 'schema' | 'stepFailed'>,
 ): TaskFunction {
   for (const [name, reason] of Object.entries(UNSUPPORTED_OPTIONS)) {
     if (name in options) throw new TaskRejected(`${name}: ${reason}`);
@@ -47,7 +47,7 @@ export function durableFunctionOf(
     execute?.(handler, input, context) ?? loadEngine().then((loaded) => loaded(handler, input, context));
 }
 
-export function stepDefaultsOf({ retry: given, timeoutMs }: TaskOptions): AttemptOptions {
+function stepDefaultsOf({ retry: given, timeoutMs }: TaskOptions): AttemptOptions {
   const { atOnce, ...own } = given ?? {};
   const retry = { ...own, ...(atOnce && { immediately: atOnce }) };
   return { ...(given && { retry }), ...(timeoutMs !== undefined && { timeoutMs }) };

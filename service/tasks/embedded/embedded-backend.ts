@@ -5,7 +5,7 @@ import { reasonOf, type Execution } from '../../../scheduler/model/index.js';
 import { schedulerObservation } from '../../../scheduler/observations.js';
 import type { SchedulerRequest } from '../../../scheduler/requests/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
-import { rowOf } from '../../client/request-table.js';
+import { rowOf, type Verb } from '../../client/request-table.js';
 import type { RequestFailure, SchedulerReply } from '../../client/scheduler-client.js';
 import type { NodeConfig } from '../../config/config.js';
 import { readHeldBack } from '../../control/held-back.js';
@@ -59,7 +59,7 @@ export class EmbeddedBackend implements Backend {
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
     const reply = this.#client.ask(request);
     if (request.type === 'submit') this.#results.track(request, reply);
-    return rowOf(request.type).kind === 'idempotent'
+    return rowOf(request.type as Verb).kind === 'idempotent'
       ? reply.then((first) => (first.ok ? first : this.#resend(request, first)))
       : reply;
   }

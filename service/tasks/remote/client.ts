@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../../../runtime/schema/data.js';
+import type { AnySignals } from '../../durable/signal-types.js';
 import type { Stored } from '../../values/stored.js';
 import { WEB_CLOCK } from '../clock.js';
 import type { Connection } from '../connection.js';
@@ -61,7 +62,9 @@ export class Client {
   }
 
   /** Returns a task from `defineTask`, for submitting and scheduling. */
-  task<Input, Result>(spec: TaskSpec<Input, Result, unknown>): Task<Input, Stored<Result>>;
+  task<Input, Result, Signals = AnySignals>(
+    spec: TaskSpec<Input, Result, unknown, Signals>,
+  ): Task<Input, Stored<Result>, Signals>;
   /** Returns a task for submitting and scheduling. `schema` validates its input. */
   task<Schema extends StandardSchemaV1, Result = unknown>(
     name: string,
@@ -75,7 +78,7 @@ export class Client {
   }
 
   /** Returns a handle to the run with this id. Does not check that the run exists. */
-  run<Result>(id: string): Run<Stored<Result>> {
+  run<Result, Signals = AnySignals>(id: string): Run<Stored<Result>, Signals> {
     return this.#submitter.runs.byId(id);
   }
 

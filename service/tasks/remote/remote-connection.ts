@@ -4,7 +4,7 @@ import type { SchedulerReply } from '../../client/scheduler-client.js';
 import type { LogPage, LogQuery } from '../../run-logs/lines.js';
 import { closedBefore, type Connection, type EndedRun } from '../connection.js';
 import { randomSubmissionIds, unwrapReply } from '../requests.js';
-import { rowOf } from '../../client/request-table.js';
+import { rowOf, type Verb } from '../../client/request-table.js';
 import type { RequestQueue } from './request-queue.js';
 
 type ResultResponse =
@@ -19,7 +19,7 @@ export class RemoteConnection implements Connection {
   constructor(protected readonly queue: RequestQueue) {}
 
   ask({ type: verb, ...fields }: SchedulerRequest): Promise<SchedulerReply> {
-    const kind = verb === 'instances' && 'unlike' in fields ? 'watch' : rowOf(verb).kind;
+    const kind = verb === 'instances' && 'unlike' in fields ? 'watch' : rowOf(verb as Verb).kind;
     return this.queue.call({ verb, ...fields }, kind) as Promise<SchedulerReply>;
   }
 

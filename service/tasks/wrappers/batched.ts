@@ -1,5 +1,9 @@
-import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
+import { AsyncResource } from 'node:async_hooks';
+import { clearTimeout, performance, setTimeout } from '../../../runtime/node/real-time.js';
 import type { Plain } from '../../../runtime/schema/data.js';
+import { CLOSING, WORK } from '../../executors/function/context-keys.js';
+import type { FunctionContext } from '../../executors/function/function-executor.js';
+import { sourceOf } from '../../executors/function/lazy-signal.js';
 import type { HandlerContext } from '../handler.js';
 
 /** When a batch is complete. */
@@ -33,6 +37,8 @@ export type BatchHandler<Input, Element, Checkpoint = Plain> = (
 interface Item<Input, Checkpoint> {
   readonly input: Input;
   readonly context: HandlerContext<Checkpoint>;
+  /** The async context of the input's attempt. */
+  readonly scope: AsyncResource;
   readonly resolve: (element: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -42,7 +48,7 @@ const RANGES = { maxSize: [1, 1_024], maxWaitMs: [0, 3_600_000] } as const;
 /**
  * Creates a handler that collects the inputs that arrive in this process, and passes them to `handler` in batches. Each
  * input remains a run of its own, with its own result, retries and timeout. The timeout includes the wait for the
- * batch.
+ * batch. When the scheduler closes, a waiting batch starts immediately.
  *
  * @throws TypeError if `handler` is not a function.
  * @throws RangeError if an option is missing or out of range.
@@ -61,26 +67,47 @@ export function batched<Input, Element, Checkpoint = Plain>(
   const { maxSize, maxWaitMs } = options;
   const waiting = new Set<Item<Input, Checkpoint>>();
   let timer: NodeJS.Timeout | undefined;
+  let startMs = Infinity;
+  const watched = new WeakSet<AbortSignal>();
   const start = (): void => {
     clearTimeout(timer);
+    startMs = Infinity;
     const items = [...waiting];
     waiting.clear();
-    void runBatch(handler, items);
+    if (items.length > 0) void runBatch(handler, items);
+  };
+  const startWithin = (waitMs: number): void => {
+    const [first] = waiting;
+    if (first === undefined || performance.now() + waitMs >= startMs) return;
+    startMs = performance.now() + waitMs;
+    clearTimeout(timer);
+    timer = first.scope.runInAsyncScope(() => setTimeout(start, waitMs));
   };
   const collect = (item: Item<Input, Checkpoint>): void => {
     const { signal } = item.context;
     signal.throwIfAborted();
     signal.addEventListener('abort', () => {
       if (!waiting.delete(item)) return;
-      if (waiting.size === 0) clearTimeout(timer);
+      if (waiting.size === 0) start();
       item.reject(signal.reason);
     });
     waiting.add(item);
-    if (waiting.size === maxSize) start();
-    else if (waiting.size === 1) timer = setTimeout(start, maxWaitMs);
+    if (waiting.size === maxSize) return start();
+    const attempt = sourceOf(item.context) as FunctionContext | undefined;
+    const closing = attempt?.[CLOSING];
+    if (closing !== undefined && !watched.has(closing)) {
+      watched.add(closing);
+      closing.addEventListener('abort', () => startWithin(0));
+    }
+    // The wait alone must not use up the attempt's time.
+    const { timeoutMs = Infinity, heartbeatMs = Infinity } = attempt?.[WORK] ?? {};
+    const limitMs = Math.min(timeoutMs, heartbeatMs);
+    startWithin(closing?.aborted === true ? 0 : maxWaitMs < limitMs ? maxWaitMs : limitMs / 2);
   };
   return async (input, context) => {
-    const element = await new Promise((resolve, reject) => collect({ input, context, resolve, reject }));
+    const element = await new Promise((resolve, reject) =>
+      collect({ input, context, scope: new AsyncResource('orrery'), resolve, reject }),
+    );
     if (isError(element)) throw element;
     return element as Exclude<Awaited<Element>, Error>;
   };

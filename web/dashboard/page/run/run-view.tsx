@@ -150,22 +150,32 @@ function Result({ run: { task, state, result, progress } }: Props): VNode {
 
 function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
   const { executionId, task, state } = run;
+  const canResume = task.durable && state === 'FAILED' && !isStep && !run.parent && run.undo?.state !== 'UNDO_FAILED';
   const cancel = async (_submission: string, form: FormData): Promise<Outcome> => {
     const query = form.has('force') ? { force: 'true' } : {};
     const { isRequested } = await post<{ isRequested?: boolean }>(path`tasks/${executionId}/cancel`, query);
     return { message: isRequested ? `Asked ${executionId} to stop and compensate.` : `Cancelled ${executionId}.` };
   };
-  const retry = async (submission: string): Promise<Outcome> => {
-    location.assign(runHref((await post<Accepted>(path`tasks/${executionId}/retry`, { submission })).executionId));
+  const retry = async (query: Record<string, string>): Promise<Outcome> => {
+    location.assign(runHref((await post<Accepted>(path`tasks/${executionId}/retry`, query)).executionId));
     return { message: `Retried ${executionId} as this run.` };
   };
   return (
     <>
+      {canResume && (
+        <Action
+          label="Retry from failed step"
+          icon={RotateCcw}
+          perform={(submission) => retry({ submission, fromFailedStep: 'true' })}
+        />
+      )}
       {!isStep && (state === 'FAILED' || state === 'CANCELLED') && (
         <Action
-          label={task.executor.kind === 'workflow' ? 'Retry failed steps' : 'Retry'}
+          label={
+            task.executor.kind === 'workflow' ? 'Retry failed steps' : canResume ? 'Retry from the start' : 'Retry'
+          }
           icon={RotateCcw}
-          perform={retry}
+          perform={(submission) => retry({ submission })}
         />
       )}
       {task.durable && isOpen(state) && <SignalAction run={run} />}

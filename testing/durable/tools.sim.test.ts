@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { DurableContext } from '../../service/durable/context.js';
+import { defineTask } from '../../service/tasks/index.js';
 import { checkCrashes } from './check-crashes.js';
 import { checkDeploy } from './check-deploy.js';
 import type { DefineDurable, Effect, TrialOutcome } from './options.js';
@@ -40,7 +41,7 @@ describe('checkCrashes', () => {
     expect(message.split('\n').filter((line) => !line.includes('Run:'))).toEqual([
       'checkCrashes: 1 of 14 crash points failed.',
       '',
-      'Crash before write 6 (the outcome of step "ship" in ship):',
+      'Crash before write 6 (the outcome of child ship):',
       "  The effect 'shipped' happened 2 times, but once in the undisturbed run.",
       "  Effects: [ 'charged', 'shipped', 'shipped' ]",
       "  To repeat only this trial, pass point: 'before write 6'.",
@@ -71,9 +72,34 @@ describe('checkCrashes', () => {
 
   test.each<[string, Body]>([
     ['two undisturbed runs differ', async () => Math.random()],
-    ['The run does not end: it is at waitFor "go"', (run) => run.waitFor('go')],
+    ['The run does not end: it is waiting for signal "go"', (run) => run.waitFor('go')],
+    ['ends before its first step', () => fail('no input')],
+    ['fails in its first step', (run) => run.step('a', () => fail('no input'))],
+    [
+      "'paid' happened 2 times",
+      (run, effect, key = new Date().toDateString()) => run.step('a', () => void effect('paid', key)),
+    ],
+    ['Its key depends on the time', (run, effect) => run.step('a', () => void effect('paid', String(Date.now())))],
   ])('reports: %s', async (text, body) => {
     expect((await failureOf(checkCrashes({ define: defining(body) }))).message).toContain(text);
+  });
+
+  test('accepts a step that returns the time, a patch, a routed child and a schedule', async () => {
+    await checkCrashes({
+      async define(scheduler, effect) {
+        const render = scheduler.handle('render', (_input: null, { dueAt }) => dueAt && effect('scheduled'), {
+          route: { labels: ['gpu'] },
+        });
+        await render.schedule('hourly', { cron: '0 * * * *' }, null);
+        return scheduler.durable('main', async (_input: null, run) => {
+          if (run.patched('p')) await charge(run, effect);
+          await run.sleep('a', { ms: DAY_MS });
+          await run.call('render', render, null);
+          return run.step('time', () => Date.now());
+        });
+      },
+      check: ({ effects }) => expect(effects).toEqual(['charged']),
+    });
   });
 
   test('accepts an endless function if the test has a duration', async () => {
@@ -160,12 +186,32 @@ describe('checkDeploy', () => {
     expect(failures[0]).toMatchObject({ repeat: { point: 'after write 1' }, outcome: { effects: ['charged'] } });
   });
 
-  test('reports a step in flight that runs again under a new name', async () => {
-    const to = versionWith((run, effect) => charge(run, effect, run.patched('rename') ? 'pay' : 'charge'));
-    const { failures } = await failureOf(checkDeploy({ from, to }));
-    expect(failures).toMatchObject([
-      { repeat: { point: 'before write 1' }, problems: [expect.stringContaining("'charged' happened 2 times")] },
-    ]);
+  test('reports a step in flight that runs again under a new name, unless a patch guards it', async () => {
+    const { failures } = await failureOf(
+      checkDeploy({ from, to: versionWith((run, effect) => charge(run, effect, 'pay')), point: 'before write 1' }),
+    );
+    expect(failures).toMatchObject([{ problems: [expect.stringContaining("'charged' happened 2 times")] }]);
+    await checkDeploy({
+      from,
+      to: versionWith((run, effect) => charge(run, effect, run.patched('rename') ? 'pay' : 'charge')),
+    });
+  });
+
+  test('reports an effect and a result that only the deploy causes, unless compare accepts them', async () => {
+    const refunding = (result: unknown, idOf: (result: never) => string) =>
+      defining(async (run, effect) => {
+        const id = idOf((await run.step('charge', () => result)) as never);
+        return run.step('refund', () => effect(`refunded ${id}`)).then(() => ({ id }));
+      });
+    const deploy = {
+      from: refunding('a', String),
+      to: refunding({ id: 'a' }, ({ id }) => id),
+      point: 'after write 1',
+    } as const;
+    expect((await failureOf(checkDeploy(deploy))).message).toMatch(
+      /has the effect 'refunded undefined'[^]*lacks the effect 'refunded a'[^]*has its result/,
+    );
+    await checkDeploy({ ...deploy, compare: ({ state }, old) => state === old.state });
   });
 
   test('reports new code that cannot read an old result', async () => {
@@ -193,7 +239,7 @@ test.each<[object, string]>([
   [{ signals: [{ name: 'a', atMs: -1 }] }, 'signals[0].atMs must be a whole number of at least 0, got -1'],
   [{ point: 'after write 2' }, "with N from 1 to 1, got 'after write 2'"],
   [
-    { define: defining((run) => run.call('a', { name: 'ship' }, null).catch(() => 1)) },
+    { define: defining((run) => run.call('a', defineTask('ship'), null).catch(() => 1)) },
     'the task "ship" has no handler',
   ],
 ])('a mistake in the test is explained (%#)', async (options, message) => {

@@ -24,7 +24,10 @@ export type Failure = {
   readonly isStillRunning?: true;
 };
 
-/** A wait or a child has started. A step has this record only if it has a compensation and is being retried. */
+/**
+ * A wait or a child has started. A step has this record only if its worker is closing, or if it has a
+ * compensation and is being retried.
+ */
 export type Started = OfStep & {
   readonly type: 'started';
   readonly untilMs?: number;
@@ -52,10 +55,55 @@ export type Stopped = {
   readonly atMs: number;
   readonly cause: 'finished' | 'failed' | 'cancelled';
   readonly reason: string;
+  /** The turns of the failures and timeouts that the function has dealt with. A retry does not repeat those steps. */
+  readonly handled?: readonly number[];
+};
+
+/** The run retries another one from its failed step. `Earlier` records follow. */
+export type Retried = {
+  readonly type: 'retried';
+  /** The id of the first run, and the prefix of its idempotency keys. */
+  readonly runId: string;
+  readonly scope: string;
+  /** The number of outcomes that the earlier runs have recorded. */
+  readonly turns: number;
+};
+
+/** What a retry knows about a step of the earlier runs. */
+export type Earlier = {
+  readonly type: 'earlier';
+  readonly id: string;
+  readonly kind: StepKind;
+  /** The position of the step's outcome among all outcomes, from 1. The failed step has lost its position. */
+  readonly turn?: number;
+  /** Absent if the step has to run again. */
+  readonly outcome?: Ended;
+  /** How often the step has been compensated. Each time, it gets a new idempotency key. */
+  readonly undone?: number;
+  /** The value of `shouldContinueAsNew` in this turn. */
+  readonly isLong?: true;
+  /** The step's latest child, and the run whose idempotency keys the next child uses. */
+  readonly child?: { readonly runId: string; readonly taskId: string; readonly retryOf?: string };
 };
 
 /** The run takes the new branch of a patch. Only code that knows the patch may continue, unless it is deprecated. */
 export type Patch = { readonly type: 'patch'; readonly name: string; readonly isDeprecated?: true };
+
+/**
+ * Released workers ignore a type of record that they do not know, but pause at an unknown patch. So this patch precedes
+ * the records that must not be ignored. No function can have a patch with a control character in its name.
+ */
+export const NEWER_FORMAT: Patch = Object.freeze({ type: 'patch', name: 'needs a newer release of Orrery\n' });
+
+/** Whether a journal is so long that its run should continue as new. */
+export function isLongJournal(records: number, length: number): boolean {
+  return records >= 10_000 || length >= 4_000_000;
+}
+
+/** Whether a step or child has failed, or a `waitFor` has timed out. */
+export function isFailure({ kind, error, value }: Ended): boolean {
+  return error !== undefined || (kind === 'signal' && value === undefined);
+}
 
 /** One entry of a run's journal. */
 export type JournalRecord =
@@ -66,6 +114,8 @@ export type JournalRecord =
   | { readonly type: 'child-cancelled'; readonly child: string }
   | { readonly type: 'value'; readonly key: string; readonly value: number | string }
   | Patch
+  | Retried
+  | Earlier
   /** The run `runId` has copied this journal from a run whose compensation failed, and continues to compensate. */
   | { readonly type: 'undo-resumed'; readonly runId: string };
 

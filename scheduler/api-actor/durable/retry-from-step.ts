@@ -1,0 +1,117 @@
+import type { Operation } from '../../../protocols/coordinator/index.js';
+import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
+import { packedText } from '../../../protocols/store/index.js';
+import { clusterMs } from '../../clock/cluster-time-user.js';
+import { VERSION_13 } from '../../model/cluster-versions.js';
+import { stepRetryId } from '../../model/durable/child-ids.js';
+import { runIdOfScope, scopeOf } from '../../model/durable/durable-run.js';
+import { DURABLE_LIMITS } from '../../model/durable/limits.js';
+import { newExecution } from '../../model/execution/execution.js';
+import { dedupedExecutionId, runIdOf } from '../../model/execution/ids.js';
+import type { Execution } from '../../model/execution/records.js';
+import { hasReusableKey } from '../../model/task.js';
+import type { RequestOf } from '../../requests/messages.js';
+import { callerOf, respond } from '../../requests/responses.js';
+import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
+import { doneKey, expiringKey, inboxKey, journalKey, openKey, signalKey, successorKey } from '../../store/keys.js';
+import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
+import { resumesCompensation } from '../../workflows/resumed-compensation.js';
+import type { CopyContinuation, RetryContinuation, RetryKeyContinuation } from '../continuations.js';
+import type { ApiContext, ApiState } from '../state.js';
+import { createManualRun } from '../submit/capacity.js';
+import { isBlockedByVersion } from '../version-gate.js';
+
+/*
+ * A retry from a failed step is a new run whose journal is written before the run exists. The node's client builds that
+ * journal, because only it can read the archive and interpret the records (`service/client/step-retry.ts`).
+ */
+
+/** A prepared journal is kept at least this long, and until its retry has ended. */
+const PREPARED_MS = 3_600_000;
+
+export function copyJournal(context: ApiContext, state: ApiState, request: RequestOf<'copy-journal'>): void {
+  const { executionId, retryId, at, records, messages } = request;
+  const untilMs = clusterMs(context, state) + PREPARED_MS;
+  const cleanup: ExpiringKey = { executionId: retryId, untilMs, whileOpen: true, preparedFor: executionId };
+  const then = [put(signalKey(executionId, 'journal'), cleanup)];
+  if (records.length > 0)
+    then.push(put(journalKey(executionId, at), packedText(records, DURABLE_LIMITS.appendLength) ?? records));
+  for (const { id, atMs, body } of messages) then.push(put(inboxKey(executionId, id), { atMs, body }));
+  // If the retry exists, another request has written the same records.
+  const compare = [isAbsent(openKey(retryId)), isAbsent(doneKey(retryId))];
+  transact(context, state.store, { compare, then, else: [] }, { kind: 'copy-journal', ...callerOf(context) });
+}
+
+export function journalCopied(context: ApiContext, _state: ApiState, settled: Completed<CopyContinuation>): void {
+  respond(context, settled.continuation, { type: 'journal-copied' });
+}
+
+export function retryFromFailedStep(
+  context: ApiContext,
+  state: ApiState,
+  { query, submissionId, replyTo }: RetryContinuation,
+  run: Execution,
+): void {
+  const caller = { submissionId, replyTo };
+  const { executionId: failedId, task, generation, nominalMs, trace, failure } = run;
+  const reason = whyNotRetried(run, query);
+  if (reason !== undefined) return respond(context, caller, { type: 'not-retried', executionId: failedId, reason });
+  if (isBlockedByVersion(context, state, caller, VERSION_13, 'a retry from the failed step')) return;
+  const retryId = stepRetryId(run);
+  if (query.hasJournal !== true) return respond(context, caller, { type: 'journal-needed', run, retryId });
+  const createdMs = clusterMs(context, state);
+  const execution: Execution = {
+    ...newExecution({ executionId: retryId, task, generation, nominalMs, createdMs, notBeforeMs: createdMs }),
+    retryOf: run.retryOf ?? runIdOfScope(scopeOf(run)),
+    ...(trace && { trace }),
+    ...(failure && { failure }),
+  };
+  readKey(context, state, { kind: 'retry-key', execution, failedId, ...caller });
+}
+
+function whyNotRetried(run: Execution, { task, input }: RequestOf<'retry-run'>): string | undefined {
+  const owner = run.stepsBefore === undefined ? run.parent?.executionId : runIdOf(run.executionId);
+  if (owner !== undefined) return `it is a step of ${owner}; retry that run instead`;
+  if (run.task.durable !== true) return 'only a durable function or a workflow has steps; use a plain retry';
+  if (run.state !== 'FAILED') return `it is ${run.state}, so it has no failed step; a plain retry starts it afresh`;
+  if (resumesCompensation(run))
+    return 'its compensation is unfinished; finish it with a plain retry, and then retry that run from its failed step';
+  if (task === undefined && input === undefined) return undefined;
+  return 'its recorded results belong to its input and definition, so these cannot change; use a plain retry';
+}
+
+function keyIdOf({ task }: Execution): string {
+  return dedupedExecutionId(task.id, task.dedupeKey);
+}
+
+function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyContinuation): void {
+  const { execution, holderId = request.failedId } = request;
+  const keys = [openKey(holderId), openKey(execution.executionId), doneKey(execution.executionId)];
+  const runs = keys.map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
+  readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(execution)) }, ...runs], { ...request, holderId });
+}
+
+/** Creates the retry. It takes the place of the failed run, so signals for that run's id or key reach it. */
+export function retryKeyRead(context: ApiContext, state: ApiState, settled: Completed<RetryKeyContinuation>): void {
+  const { continuation: request, results } = settled;
+  const { execution, failedId } = request;
+  const { executionId, task, createdMs, retryOf } = execution;
+  const [entry, openHolder, open, done] = results.map(foundIn);
+  const holderId = expiringKeyIn(entry)?.executionId;
+  const takesKey = task.dedupeWhileOpen === true && (open ?? done) === undefined;
+  if (takesKey && holderId !== undefined && holderId !== request.holderId)
+    return readKey(context, state, { ...request, holderId });
+  if (takesKey && openHolder !== undefined) {
+    const reason = `its key now belongs to ${request.holderId}; retry when that run has ended`;
+    return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
+  }
+  const keyId = keyIdOf(execution);
+  const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
+  // A plain retry has the task's key in its definition, but the key still belongs to the first run.
+  const ids = new Set([failedId, retryOf!, ...(hasReusableKey(task) ? [keyId] : [])]);
+  const keys = [...[...ids].map(successorKey), ...(takesKey ? [expiringKey(keyId)] : [])];
+  createManualRun(context, state, request, execution, {
+    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [],
+    then: keys.map((key) => put(key, record)),
+  });
+}

@@ -1,0 +1,198 @@
+import type { Compare, Operation, OperationResult } from '../../../protocols/coordinator/index.js';
+import type { Settled } from '../../../protocols/recipes/client/client.js';
+import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
+import { plainSizeBytes } from '../../../protocols/store/index.js';
+import { clusterMs } from '../../clock/cluster-time-user.js';
+import { VERSION_13 } from '../../model/cluster-versions.js';
+import { DURABLE_LIMITS } from '../../model/durable/limits.js';
+import { taskIdOf } from '../../model/execution/ids.js';
+import type { Execution } from '../../model/execution/records.js';
+import { LIMITS } from '../../model/limits.js';
+import { hashOf } from '../../model/user-key.js';
+import { jsonLength, storedValue } from '../../model/values/value-types.js';
+import type { Signal } from '../../requests/durable.js';
+import { askToRetry, fail, respond } from '../../requests/responses.js';
+import type { ExpiringKey } from '../../store/expiring-key.js';
+import { messageIdOf, putMessage } from '../../store/inbox.js';
+import { inboxKey, openKey, signalKey, submissionsPrefix } from '../../store/keys.js';
+import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
+import { hasReached } from '../../upgrade/cluster-version.js';
+import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
+import type { ApiContext, ApiState, SignalLine } from '../state.js';
+
+/*
+ * Writes the signals for one run in groups, one group at a time. The store cannot compare a number of keys. So every
+ * group also writes the run's signal record, and commits only if no other group has done so since the inbox was counted.
+ */
+
+/** A signal takes up to four operations, and a transaction in a batch may have 64. */
+const GROUP_MAX = 15;
+/** The id of a long signal starts with this, so that the store can count such signals. Since cluster version 13. */
+const LONG = 'long';
+/** A larger submission is not stored beside its signal, so it cannot be repeated if the run ends first. */
+const SUBMISSION_BYTES = 512 * 1024;
+
+/**
+ * The key that shows that a signal was stored. A request id is remembered under the id that the client used, so that a
+ * resent request is recognised even if another run holds the dedupe key by then.
+ */
+export function receiptOf({ id, key = '' }: Signal, executionId: string, addressedTo: string): string {
+  return key === '' ? signalKey(addressedTo, `=${id}`) : signalKey(executionId, `~${hashOf(key)}`);
+}
+
+export function isLongSignal({ value, types = null }: Signal): boolean {
+  return Math.max(jsonLength(value), jsonLength(types)) > LIMITS.shortValueLength;
+}
+
+export function countInbox(executionId: string): readonly Operation[] {
+  return ['', LONG].map((start) => ({
+    kind: 'range',
+    prefix: inboxKey(executionId, start),
+    limit: 0,
+    countOnly: true,
+  }));
+}
+
+/** Interprets the results of `countInbox`. */
+export function countsIn(results: readonly OperationResult[]): Pick<SignalLine, 'count' | 'longCount'> {
+  const [count = 0, longCount = 0] = results.map((result) => (result.kind === 'range' ? result.count : 0));
+  return { count, longCount };
+}
+
+/** The writes that add a signal to a run that is being created. */
+export function signalWrites({ executionId, task }: Execution, signal: Signal, atMs: number): readonly Operation[] {
+  const writes = messageWrites({ executionId, addressedTo: executionId, signal }, atMs);
+  return task.durable === true ? writes : [...writes, putSignalRecord(executionId, false, atMs)];
+}
+
+/** The messages of one transaction are ordered by their ids, so an id includes the index in the group. */
+function idOf(signal: Signal, atMs: number, index: number): string {
+  const { id, key = '' } = signal;
+  return (isLongSignal(signal) ? LONG : '') + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
+}
+
+function messageWrites(
+  { executionId, addressedTo, signal }: Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'signal'>,
+  atMs: number,
+  index = 0,
+): readonly Operation[] {
+  const { name, value, types, key = '' } = signal;
+  const keptMs = key === '' ? DURABLE_LIMITS.signalRetryMs : DURABLE_LIMITS.signalKeyMs;
+  const receipt: ExpiringKey = { executionId, untilMs: atMs + keptMs };
+  const body = { kind: 'signal', name, ...storedValue(value, types) } as const;
+  return [
+    ...putMessage(executionId, idOf(signal, atMs, index), { atMs, body }),
+    put(receiptOf(signal, executionId, addressedTo), receipt),
+  ];
+}
+
+/** The run may never turn out to be durable. Its inbox is then deleted when this record expires. */
+function putSignalRecord(executionId: string, isDurable: boolean, untilMs: number): Operation {
+  const record: ExpiringKey = { executionId, untilMs, ...(!isDurable && { whileOpen: true, hasInbox: true }) };
+  return put(signalKey(executionId, ''), record);
+}
+
+/** Stores the submission that a signal came with. See `durable/unread-signals.ts`. */
+function submissionWrites(
+  { executionId, signal, submission }: SignalContinuation,
+  atMs: number,
+  index: number,
+): readonly Operation[] {
+  const task = submission?.execution.task;
+  if (task?.dedupeWhileOpen !== true || plainSizeBytes({ task, signal }) > SUBMISSION_BYTES) return [];
+  return [put(submissionsPrefix(executionId) + idOf(signal, atMs, index), { task, signal })];
+}
+
+/** Adds a signal to a run that was found open. */
+export function storeSignal(
+  context: ApiContext,
+  state: ApiState,
+  request: SignalContinuation,
+  found: Omit<SignalLine, 'waiting'>,
+): void {
+  const line = state.signalLines.get(request.executionId);
+  if (line !== undefined) return void line.waiting.push(request);
+  state.signalLines.set(request.executionId, { ...found, waiting: [request] });
+  writeGroup(context, state, request.executionId);
+}
+
+function whyNoRoom({ count, longCount }: SignalLine, signal: Signal): string | undefined {
+  const { bufferedMessages, bufferedLongSignals } = DURABLE_LIMITS;
+  if (count >= bufferedMessages) return `${count} unread messages, and the limit is ${bufferedMessages}`;
+  if (longCount < bufferedLongSignals || !isLongSignal(signal)) return undefined;
+  return `${longCount} unread signals of more than ${LIMITS.shortValueLength} characters, which is the limit`;
+}
+
+function writeGroup(context: ApiContext, state: ApiState, executionId: string): void {
+  const line = state.signalLines.get(executionId)!;
+  const { waiting, count, revision, isDurable } = line;
+  for (let why; waiting[0] !== undefined && (why = whyNoRoom(line, waiting[0].signal)) !== undefined;) {
+    const reason = `the run has ${why}; retry when it has received some`;
+    respond(context, waiting.shift()!, { type: 'not-signalled', executionId, code: 'inbox-full', reason });
+  }
+  if (waiting.length === 0) return void state.signalLines.delete(executionId);
+  const room = DURABLE_LIMITS.bufferedMessages - count;
+  const atMs = clusterMs(context, state);
+  const keepsSubmissions = hasReached(state.store, VERSION_13);
+  const receipts: string[] = [];
+  const then = [putSignalRecord(executionId, isDurable, atMs)];
+  let bytes = 0;
+  for (const [index, request] of waiting.slice(0, Math.min(room, GROUP_MAX)).entries()) {
+    const receipt = receiptOf(request.signal, executionId, request.addressedTo);
+    const writes = [
+      ...messageWrites(request, atMs, index),
+      ...(keepsSubmissions ? submissionWrites(request, atMs, index) : []),
+    ];
+    for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
+    if (receipts.includes(receipt) || (index > 0 && (bytes > BATCH_BYTES || isLongSignal(request.signal)))) break;
+    receipts.push(receipt);
+    then.push(...writes);
+    if (isLongSignal(request.signal)) break;
+  }
+  const open = openKey(executionId);
+  const isCounted: Compare = { key: signalKey(executionId, ''), target: 'mod', operator: '<', operand: revision + 1 };
+  const reads = [open, ...receipts].map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
+  const transaction = {
+    compare: [isPresent(open), isCounted, ...receipts.map(isAbsent)],
+    then: [...then, ...countInbox(executionId)],
+    else: [...reads, ...countInbox(executionId)],
+  };
+  const group = waiting.splice(0, receipts.length);
+  transactTogether(context, state.store, 'signals', transaction, { kind: 'signal-group', executionId, group });
+}
+
+/** Responds to the group, and writes the next one. Returns the signals whose run has ended meanwhile. */
+export function settleGroup(
+  context: ApiContext,
+  state: ApiState,
+  settled: Settled<SignalGroupContinuation>,
+): readonly SignalContinuation[] {
+  const { executionId, group } = settled.continuation;
+  const line = state.signalLines.get(executionId)!;
+  let late: SignalContinuation[] = [];
+  if (settled.kind === 'failed') {
+    for (const request of group) fail(context, request.submission ?? request, settled);
+    for (const request of line.waiting.splice(0)) askToRetry(context, request);
+  } else {
+    const { kind, results, revision } = settled;
+    Object.assign(line, { ...countsIn(results.slice(-2)), revision });
+    const again = group.filter((_request, index) => kind === 'lost' && foundIn(results[index + 1]!) === undefined);
+    for (const request of group) if (!again.includes(request)) confirm(context, request, executionId, kind === 'lost');
+    line.waiting.unshift(...again);
+    if (kind === 'lost' && foundIn(results[0]!) === undefined) late = line.waiting.splice(0);
+  }
+  writeGroup(context, state, executionId);
+  return late;
+}
+
+export function confirm(
+  context: ApiContext,
+  request: SignalContinuation,
+  executionId: string,
+  isDuplicate: boolean,
+): void {
+  const submissionId = request.submission?.submissionId;
+  if (submissionId === undefined) return respond(context, request, { type: 'signalled', executionId, isDuplicate });
+  const taskId = taskIdOf(executionId);
+  respond(context, request, { type: 'accepted', submissionId, taskId, executionId, generation: 0, isDuplicate: true });
+}

@@ -1,0 +1,74 @@
+import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
+import type { Earlier, JournalRecord, Retried } from '../journal/records.js';
+import type { Operation } from './operation.js';
+
+/**
+ * Decides the order in which the function gets its outcomes. That is the order of the journal, except in a retry from
+ * a failed step. There the steps of the earlier runs come first and in their old order, even those that run again.
+ * Otherwise concurrent chains could swap their step ids and random values, and a race could have another winner.
+ */
+export class Deliveries {
+  readonly retried: Retried | undefined;
+  #turns = 0;
+  readonly #earlier = new Map<string, Earlier>();
+  readonly #earlierByTurn = new Map<number | undefined, Earlier>();
+  /** The undelivered operations that have a turn from an earlier run. */
+  readonly #ordered = new Map<number | undefined, Operation>();
+  readonly #order = newDueTimes();
+  readonly #others: Operation[] = [];
+  /** The step that must come next. Once an outcome can differ from the old one, so can the steps after it. */
+  #expected: Earlier | undefined;
+
+  constructor(records: readonly JournalRecord[]) {
+    this.retried = records[1]?.type === 'retried' ? records[1] : undefined;
+    if (this.retried === undefined) return;
+    this.#turns = this.retried.turns;
+    for (const record of records) {
+      if (record.type !== 'earlier') continue;
+      this.#earlier.set(record.id, record);
+      this.#earlierByTurn.set(record.turn, record);
+    }
+    this.#expected = this.#earlierByTurn.get(1);
+  }
+
+  /** The step that the earlier runs had next, if the function has not called it. */
+  get missing(): Earlier | undefined {
+    return this.#ordered.has(this.#expected?.turn) ? undefined : this.#expected;
+  }
+
+  get awaited(): Iterable<Operation> {
+    return this.#ordered.values();
+  }
+
+  /** Gives the operation what the earlier runs know about it. */
+  requested(operation: Operation): void {
+    const earlier = this.#earlier.get(operation.step);
+    if (earlier?.kind !== operation.kind) return;
+    operation.earlier = earlier;
+    if (earlier.outcome !== undefined) operation.apply(earlier.outcome);
+    if (earlier.turn === undefined) return;
+    operation.turn = earlier.turn;
+    this.#ordered.set(earlier.turn, operation);
+    setDue(this.#order, operation.step, earlier.turn);
+  }
+
+  ended(operation: Operation): void {
+    if (operation.turn > 0) return;
+    operation.turn = ++this.#turns;
+    this.#others.push(operation);
+  }
+
+  /** Removes and returns the operation whose outcome is next, if it has one yet. */
+  take(): Operation | undefined {
+    if (this.missing !== undefined) return undefined;
+    if (this.#ordered.size === 0) return this.#others.shift();
+    const operation = this.#ordered.get(nextDue(this.#order))!;
+    if (operation.ended === undefined) return undefined;
+    const { turn, earlier } = operation;
+    takeDue(this.#order, turn);
+    this.#ordered.delete(turn);
+    const isAsBefore = earlier === this.#expected && earlier?.undone === undefined;
+    this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
+    return operation;
+  }
+}

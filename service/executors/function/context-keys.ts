@@ -1,0 +1,8 @@
+/* The keys of the internal fields of a function's context. A symbol is not copied to worker threads. */
+
+/** The attempt's `WorkInput`. */
+export const WORK = Symbol('work');
+/** The signal that is aborted when the scheduler starts to close. */
+export const CLOSING = Symbol('closing');
+/** A durable run's `DurableAttempt`. */
+export const DURABLE = Symbol('durable attempt');

@@ -1,0 +1,238 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { createHash } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { sleep } from '../../runtime/node/real-time.js';
+import type { Plain } from '../../runtime/schema/data.js';
+import { childRunId, type JournalCallOf, type JournalReply } from '../../scheduler/durable/index.js';
+import type { WorkInput } from '../../scheduler/index.js';
+import type { AttemptFailure, TaskDefinition } from '../../scheduler/model/index.js';
+import type { Randomness, Resumption } from '../../service/durable/port.js';
+import { DURABLE, WORK } from '../../service/executors/function/context-keys.js';
+import type {
+  DurableAttempt,
+  DurableHost,
+  FunctionContext,
+  TaskFunction,
+} from '../../service/executors/function/function-executor.js';
+import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
+import { JournalLink } from '../../service/executors/function/journal-link.js';
+import type { JournalRecord } from '../../service/journal/records.js';
+import type { TestedAttempt } from '../../service/tasks/durable/execute.js';
+import { describeWrite } from './describe-write.js';
+import type { CrashPoint } from './options.js';
+import { withoutRoute } from './trial-node.js';
+
+/** How the worker of one trial behaves. */
+export interface WorkerPlan {
+  readonly crashes?: readonly CrashPoint[];
+  /** Decides `run.random` and `run.uuid`. */
+  readonly seed?: number;
+  /** The virtual time that the next write, or the next start of an attempt, takes. */
+  readonly delayMs?: () => number;
+  /** This many workers take turns, and each resumes the executions that it has suspended. With 0, every wake-up replays. */
+  readonly resumingWorkers?: number;
+  /** How often a run that fails is retried from its failed step. */
+  readonly retries?: number;
+}
+
+export interface WorkerListener {
+  /** A child is about to be created. It must have a handler. */
+  requireHandler(task: TaskDefinition): void;
+  childCreated(runId: string): void;
+  /** A run has started an attempt, or is about to write. */
+  worked(): void;
+  attemptEnded(work: WorkInput, failure: AttemptFailure): void;
+  crashed(): void;
+  warn(reason: string): void;
+}
+
+/** A record, and the run that wrote it. */
+export type WrittenRecord = JournalRecord & { readonly writer: { readonly id: string; readonly taskId: string } };
+
+/** The signal that is aborted when the worker of the running code crashes. */
+const workerOfCode = new AsyncLocalStorage<AbortSignal>();
+
+/** The promises of a crashed worker still run in this process, but a real worker could have no further effects. */
+export function isCodeOfCrashedWorker(): boolean {
+  return workerOfCode.getStore()?.aborted === true;
+}
+
+/**
+ * Sits between the production worker and the functions of the run under test and its descendants. It can crash at any
+ * write: it then drops its memory, and hands its attempts over. So the scheduler starts them again without a delay.
+ */
+export class CrashingWorker {
+  /** What each write recorded, such as `the outcome of step "charge"`. */
+  readonly writes: string[] = [];
+  readonly records: WrittenRecord[] = [];
+  /** For each run under test, a name that is the same in every trial. An id can depend on the time. */
+  readonly names = new Map<string, string>();
+  crashCount = 0;
+  /** Whether a call of `run.patched` has returned false. */
+  tookOldBranch = false;
+  #process = new AbortController();
+  readonly #resumptions = new Map<string, Resumption>();
+  /** Counts the attempts and the recorded values of each journal. */
+  readonly #counts = new Map<string, number>();
+
+  constructor(
+    private readonly plan: WorkerPlan,
+    private readonly listener: WorkerListener,
+  ) {}
+
+  crash(): void {
+    const crashed = this.#process;
+    this.#process = new AbortController();
+    this.#resumptions.clear();
+    this.crashCount++;
+    workerOfCode.run(crashed.signal, () => crashed.abort(new Error('the worker has crashed')));
+    this.listener.crashed();
+  }
+
+  /** Runs one attempt. `find` returns the function of the version that is deployed. */
+  async call(find: () => TaskFunction, input: Plain, context: FunctionContext): Promise<unknown> {
+    if (!this.names.has(context.executionId)) return find()(input, context);
+    this.listener.worked();
+    if (context[DURABLE] !== undefined) await this.#delay();
+    const lost = this.#process.signal;
+    const attempt = new AbortController();
+    const writing = { done: Promise.resolve() };
+    const ended = new AbortController();
+    setMaxListeners(0, lost);
+    const crashed = new Promise((resolve) => lost.addEventListener('abort', resolve, { signal: ended.signal }));
+    for (const signal of [lost, context.signal]) {
+      if (signal.aborted) attempt.abort(signal.reason);
+      signal.addEventListener('abort', () => attempt.abort(signal.reason), { signal: ended.signal });
+    }
+    const durable = context[DURABLE] && this.#tested(context[DURABLE], lost, writing);
+    const own = { ...context, signal: attempt.signal, ...(durable && { [DURABLE]: durable }) };
+    const result = workerOfCode.run(lost, async () => find()(input, own));
+    const failure = await Promise.race([
+      crashed.then(() => undefined),
+      result.then(
+        () => undefined,
+        (thrown) => ClassifiedFailure.resultIn(thrown),
+      ),
+    ]);
+    ended.abort();
+    await writing.done;
+    const isWrite = durable === undefined && failure?.durable === undefined && !lost.aborted;
+    const number = isWrite ? this.#beforeWrite(`the outcome of child ${context.taskId}`) : 0;
+    if (lost.aborted)
+      throw new ClassifiedFailure({
+        ok: false,
+        error: 'its worker has crashed',
+        mayHaveHappened: true,
+        outcome: 'handed-over',
+      });
+    this.#crashAt(`after write ${number}`);
+    if (failure !== undefined) this.listener.attemptEnded(context[WORK]!, failure);
+    return result;
+  }
+
+  async #delay(): Promise<void> {
+    const delayMs = this.plan.delayMs?.() ?? 0;
+    if (delayMs > 0) await sleep(delayMs);
+  }
+
+  #count(key: string): number {
+    const before = this.#counts.get(key) ?? 0;
+    this.#counts.set(key, before + 1);
+    return before;
+  }
+
+  #crashAt(point: CrashPoint): void {
+    if (this.plan.crashes?.includes(point) === true) this.crash();
+  }
+
+  /** Returns the number of the write. */
+  #beforeWrite(description: string): number {
+    this.listener.worked();
+    const number = this.writes.push(description);
+    this.#crashAt(`before write ${number}`);
+    return number;
+  }
+
+  #tested(attempt: DurableAttempt, lost: AbortSignal, writing: { done: Promise<void> }): TestedAttempt {
+    const { work, host } = attempt;
+    const { resumingWorkers = 0, retries } = this.plan;
+    const continued = work.durable.scope.slice(work.durable.scope.lastIndexOf('.'));
+    const name = this.names.get(work.executionId)! + (continued === '.0' ? '' : continued);
+    const holder = `${this.#count(name) % (resumingWorkers || 1)} ${name}`;
+    const resumption = this.#resumptions.get(holder);
+    this.#resumptions.delete(holder);
+    const journal = new JournalLink((call) => {
+      const { callId, ...request } = call;
+      const replied = (reply: JournalReply): void => journal.replied({ ...reply, callId });
+      if (request.kind === 'append')
+        writing.done = this.#append(attempt, name, request, lost).then((reply) => reply && replied(reply));
+      else host.journal.call(work, request, replied);
+    });
+    const warn: DurableHost['warn'] = (event, _work, reason) =>
+      void (event !== 'run-paused' && this.listener.warn(reason));
+    return {
+      ...attempt,
+      host: { ...host, journal, warn },
+      // The journal of a retry has the real prefix.
+      keyPrefix: retries === undefined ? name : undefined,
+      randomness: this.#randomness(name),
+      tookOldBranch: () => void (this.tookOldBranch = true),
+      suspended: {
+        take: () => resumption,
+        keep: (_scope, kept) => void (resumingWorkers > 0 && !lost.aborted && this.#resumptions.set(holder, kept)),
+      },
+    };
+  }
+
+  async #append(
+    { work, host }: DurableAttempt,
+    name: string,
+    append: Omit<JournalCallOf<'append'>, 'callId'>,
+    lost: AbortSignal,
+  ): Promise<JournalReply | undefined> {
+    const { executionId: id, taskId, durable } = work;
+    const records = append.records as readonly JournalRecord[];
+    await this.#delay();
+    const number = lost.aborted
+      ? 0
+      : this.#beforeWrite(describeWrite(records) + (id.includes('=child-') ? ` in ${taskId}` : ''));
+    if (lost.aborted) return undefined;
+    const children = (append.children ?? []).map((child) => ({ ...child, task: withoutRoute(child.task) }));
+    const childIds = children.map(({ step, task }) => {
+      const childId = childRunId(durable.scope, step, task.id);
+      this.listener.requireHandler(task);
+      this.names.set(childId, childRunId(name, step, task.id));
+      return childId;
+    });
+    const reply = await new Promise<JournalReply>((resolve) =>
+      host.journal.call(work, { ...append, children }, resolve),
+    );
+    if (reply.kind !== 'appended') return reply;
+    for (const record of records) {
+      this.records.push({ ...record, writer: { id, taskId } });
+      if (record.type === 'value') this.#count(`${name} ${record.key.split(' ', 1)[0]}`);
+    }
+    for (const childId of childIds) this.listener.childCreated(childId);
+    this.#crashAt(`after write ${number}`);
+    return reply;
+  }
+
+  /** Gives every trial of a test the same values, so that their results and effects can be compared. */
+  #randomness(name: string): Randomness {
+    const next = (method: string): (() => Buffer) => {
+      let count = this.#counts.get(`${name} ${method}`) ?? 0;
+      return () =>
+        createHash('sha256')
+          .update(`${this.plan.seed ?? 0} ${name} ${method} ${count++}`)
+          .digest();
+    };
+    const [random, uuid] = [next('random'), next('uuid')];
+    return {
+      random: () => random().readUInt32BE() / 2 ** 32,
+      uuid: () =>
+        uuid()
+          .toString('hex')
+          .replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, '$1-$2-4$3-8$4-$5'),
+    };
+  }
+}

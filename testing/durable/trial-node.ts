@@ -1,0 +1,127 @@
+import { inVirtualTime } from '../../runtime/node/real-time.js';
+import type { Execution, TaskDefinition } from '../../scheduler/model/index.js';
+import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
+import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import type { Backend, BackendOwner } from '../../service/tasks/backend/backend.js';
+import { backendOf, withBackend } from '../../service/tasks/backend/choose-backend.js';
+import { withHost } from '../../service/tasks/embedded/with-host.js';
+import { unwrapReply } from '../../service/tasks/requests.js';
+import type { Run } from '../../service/tasks/runs.js';
+import { Scheduler } from '../../service/tasks/scheduler.js';
+import type { SchedulerSettings } from '../../service/tasks/settings.js';
+import type { Task } from '../../service/tasks/task.js';
+import { MemoryHost } from '../clock/memory-host.js';
+import { splitSettings } from '../clock/settings.js';
+import type { DefineDurable, Effect } from './options.js';
+
+/** One version of the application. */
+export interface Deployment {
+  /** The durable function under test. */
+  readonly main: Task<unknown, unknown>;
+  readonly owner: BackendOwner;
+}
+
+/** No run of a trial waits for a slot. */
+const SLOTS = 1_024;
+
+/** A trial has one worker, which stands for all workers. */
+export function withoutRoute({ route: _route, ...task }: TaskDefinition): TaskDefinition {
+  return task;
+}
+
+/** The production node of one trial, in memory. Several versions of the application can take turns on it. */
+export class TrialNode {
+  readonly host: MemoryHost;
+  /** The version whose functions get the attempts that start now. */
+  current: BackendOwner | undefined;
+  readonly #settings: SchedulerSettings;
+  readonly #functions = new Map<string, TaskFunction>();
+  readonly #schedulers: Scheduler[] = [];
+  #backend: Backend | undefined;
+  #submissionId: string | undefined;
+
+  /** @param around Wraps each function of the application. */
+  constructor(
+    now: number,
+    private readonly around: (name: string) => TaskFunction,
+  ) {
+    const { seed, limits, scheduler } = splitSettings({ now, slots: SLOTS, log: () => undefined });
+    this.host = new MemoryHost(now, seed, limits, (runId) => Promise.resolve(`${runId} does not end`));
+    this.#settings = scheduler;
+  }
+
+  /** Calls `define` with a scheduler of its own. The first call starts the node. */
+  async deploy(define: DefineDurable<never, unknown>, effect: Effect): Promise<Deployment> {
+    const { host } = this;
+    let owner!: BackendOwner;
+    const start = (given: BackendOwner): Promise<Backend> => this.#connect((owner = given));
+    const scheduler = new Scheduler(withBackend(this.#settings, { time: host.time, start }));
+    this.#schedulers.push(scheduler);
+    await (this.#backend === undefined ? host.start(() => scheduler.start()) : scheduler.start());
+    const durables = new Map<string | undefined, Deployment['main']>();
+    const register = scheduler.durable.bind(scheduler) as (...args: unknown[]) => Deployment['main'];
+    Reflect.set(scheduler, 'durable', (...args: unknown[]) => {
+      const task = register(...args);
+      durables.set(task.name, task);
+      return task;
+    });
+    const main = durables.get(((await define(scheduler, effect)) as { readonly name: string } | undefined)?.name);
+    if (main !== undefined) return { main, owner };
+    throw new TypeError('the function that defines the tasks must return the result of scheduler.durable()');
+  }
+
+  /** Gives the run the same id in every trial. */
+  submit({ main }: Deployment, input: unknown): Promise<Run<unknown>> {
+    this.#submissionId = 'test';
+    return main.submit(input);
+  }
+
+  readonly ask = async (request: SchedulerRequest): Promise<SchedulerAnswer> =>
+    unwrapReply(await this.#backend!.ask(request));
+
+  /** Waits for the end of a run, and does not move the clock. */
+  ended(runId: string): Promise<Execution> {
+    return inVirtualTime(this.host.time, () => this.#backend!.ended(runId)) as Promise<Execution>;
+  }
+
+  async close(): Promise<void> {
+    const { host } = this;
+    const closing = this.#schedulers.map((scheduler) => scheduler.close());
+    await host
+      .drive(Promise.all([...closing, inVirtualTime(host.time, async () => this.#backend?.close(0))]))
+      .finally(() => host.scope.close());
+  }
+
+  async #connect(owner: BackendOwner): Promise<Backend> {
+    this.current ??= owner;
+    const shared = Object.defineProperty({ ...owner, functions: this.#functions }, 'events', {
+      get: () => this.current!.events,
+    });
+    const backend = (this.#backend ??= await backendOf(withHost(this.#settings, this.host)).start(shared));
+    return {
+      coordinator: backend.coordinator,
+      log: backend.log,
+      ask: (request) => backend.ask(request.type === 'submit' ? { ...request, task: inTrial(request.task) } : request),
+      nextSubmissionId: () => {
+        const id = this.#submissionId ?? backend.nextSubmissionId();
+        this.#submissionId = undefined;
+        return id;
+      },
+      ended: (runId) => backend.ended(runId),
+      heldBack: (runId) => backend.heldBack(runId),
+      readLogs: (query) => backend.readLogs(query),
+      functionsAdded: () => {
+        for (const name of owner.functions.keys()) this.#functions.set(name, this.around(name));
+        backend.functionsAdded();
+      },
+      close: () => Promise.resolve(),
+    };
+  }
+}
+
+/** A trial follows one run, so the application's schedules are never due. */
+function inTrial(task: TaskDefinition): TaskDefinition {
+  const { schedule } = task;
+  if (schedule.kind !== 'cron') return withoutRoute(task);
+  return { ...task, schedule: { ...schedule, rules: { ...schedule.rules, isDisabled: true } } };
+}
