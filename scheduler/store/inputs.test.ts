@@ -25,6 +25,17 @@ test.each([
   expect(member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' }).execution.task.executor).toEqual(executor);
 });
 
+test('a list of large inputs comes in pages of limited size', () => {
+  const member = new Member(0);
+  const large = functionCall('noop', { value: 'x'.repeat(440_000) });
+  for (let n = 0; n < 25; n++) member.send(`s${n}`, { executor: large });
+  const list = (query: object) => member.ask('n1/scheduler', { type: 'list', limit: 100, ...query });
+  const countWhole = ({ open }) => open.filter(({ task }) => task.executor.input === large.input).length;
+  const first = list({ state: 'PENDING' });
+  expect([first, list({ state: 'PENDING', before: first.next })].map(countWhole)).toEqual([19, 6]);
+  expect([list({}).open.length, countWhole(list({}))]).toEqual([25, 19]);
+});
+
 test('a run whose input is missing fails, and its handler is not called', () => {
   const member = new Member();
   member.send('a', delayed);

@@ -20,7 +20,7 @@ type ListStore = (query: ListQuery) => Promise<Listed>;
 
 /** A search that has not filled its page after this long returns the runs that it has found, and a cursor. */
 const SEARCH_MS = 3_000;
-/** So does a search whose finished runs have reached this size. */
+/** So does a search whose runs have reached this size. */
 const SEARCH_BYTES = 8_000_000;
 const NEWEST: PlaceInList = Object.freeze({ atMs: Number.MAX_SAFE_INTEGER, executionId: '' });
 
@@ -98,7 +98,7 @@ async function filled(
   const deadlineMs = performance.now() + SEARCH_MS;
   let { runs, next } = first;
   while (next !== undefined && runs.length < query.limit && isSearch(query) && performance.now() < deadlineMs) {
-    if (plainSizeBytes(runs.filter(({ state }) => isTerminal(state))) > SEARCH_BYTES) break;
+    if (plainSizeBytes(runs) > SEARCH_BYTES) break;
     const page = await read({ ...query, before: next, limit: query.limit - runs.length });
     [runs, next] = [[...runs, ...page.runs], page.next];
   }

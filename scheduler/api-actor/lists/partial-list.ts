@@ -9,6 +9,14 @@ import { isEnded } from '../../store/schedule.js';
 import { opaqueExecutionIn } from '../../store/stored-execution.js';
 import type { ListQuery, SchedulerAnswer } from '../../requests/messages.js';
 import { comparePlaces, inOrder, placeInList } from '../../requests/list-order.js';
+import { plainSizeBytes } from '../../../protocols/store/index.js';
+import { attachInput, detachedBytesOf } from '../../store/inputs.js';
+
+/** A page ends after the run that takes it beyond this size. Parsed inputs take several times as much memory. */
+const PAGE_BYTES = 16_000_000;
+const OMITTED = Object.freeze({
+  value: Object.freeze({ notKept: 'the list is too large; list by state, or show the run' }),
+});
 
 /** The results of a list request so far: up to `limit` items of each kind, plus one run to detect that more exist. */
 export type PartialList = {
@@ -90,16 +98,26 @@ function isWanted({ state, task, before, workflows, namespace }: ListQuery, exec
   return comparePlaces(execution.state, before, placeInList(execution)) < 0;
 }
 
+function countFitting(runs: readonly Execution[], limit: number): number {
+  let bytes = 0;
+  const last = runs.findIndex((run) => (bytes += plainSizeBytes(run) + detachedBytesOf(run)) > PAGE_BYTES);
+  return last < 0 ? limit : Math.min(limit, last + 1);
+}
+
 export type Listed = Extract<SchedulerAnswer, { type: 'listed' }>;
 
 export function responseOf({ query: { limit, state }, open, done, schedules }: PartialList): Listed {
   const ended = idsOf(done);
   const paged = state === undefined || isTerminal(state) ? done : open;
-  const last = paged.length > limit ? paged[limit - 1] : undefined;
+  const count = countFitting(paged, limit);
+  const last = paged.length > count ? paged[count - 1] : undefined;
+  const stillOpen = open.filter(({ executionId }) => !ended.has(executionId)).slice(0, paged === open ? count : limit);
+  // Without a state, the open runs have no cursor, so the list must include them all.
+  const whole = countFitting(stillOpen, limit);
   return {
     type: 'listed',
-    open: open.filter(({ executionId }) => !ended.has(executionId)).slice(0, limit),
-    done: done.slice(0, limit),
+    open: stillOpen.map((run, index) => (index < whole ? run : attachInput(run, OMITTED))),
+    done: done.slice(0, count),
     schedules,
     ...(last === undefined ? {} : { next: placeInList(last) }),
   };
