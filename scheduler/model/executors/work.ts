@@ -6,7 +6,7 @@ import { fieldValues } from '../field-spec.js';
 import { FIELDS } from '../fields.js';
 import { DEFAULT_RETRY, executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
 import { contextFields, type Execution } from '../execution/records.js';
-import type { HttpRequest } from './executor-fields.js';
+import { withFieldsInBody } from './body-template.js';
 import type { RetryAdvice } from '../retry/backoff.js';
 import type { ValueTypes } from '../values/value-types.js';
 import { durableWorkType, type DurableEnd } from '../durable/protocol.js';
@@ -174,22 +174,5 @@ export type RunFailure = {
 /** Passes the failure to a function as its input, and to an HTTP request in its body. */
 function reporting(executor: Executor, failure: RunFailure): Executor {
   if (executor.kind === 'function') return { ...executor, input: failure };
-  return executor.kind === 'http' ? { ...executor, ...contentOf(executor, failure) } : executor;
-}
-
-function contentOf({ method, headers, body }: HttpRequest, failure: RunFailure): Pick<HttpRequest, 'headers' | 'body'> {
-  if (method === 'GET' || method === 'HEAD') return { headers, body };
-  const [, type] = Object.entries(headers).find(([name]) => name.toLowerCase() === 'content-type') ?? [];
-  if (body === '') {
-    const typed = type === undefined ? { ...headers, 'content-type': 'application/json' } : headers;
-    return { headers: typed, body: JSON.stringify(failure) };
-  }
-  const escaped = (text: string): string => {
-    if (/json/i.test(type ?? '')) return JSON.stringify(text).slice(1, -1);
-    return /x-www-form-urlencoded/i.test(type ?? '') ? encodeURIComponent(text.toWellFormed()) : text;
-  };
-  const filled = body.replace(/\{\{(\w+)\}\}/g, (placeholder, name: string) =>
-    Object.hasOwn(failure, name) ? escaped(String(failure[name as keyof RunFailure])) : placeholder,
-  );
-  return { headers, body: filled };
+  return executor.kind === 'http' ? { ...executor, ...withFieldsInBody(executor, failure) } : executor;
 }
