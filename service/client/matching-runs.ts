@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { stepRetryId } from '../../scheduler/durable/index.js';
 import type { ExecutionState } from '../../scheduler/index.js';
 import { isTerminal, submittedExecutionId, type Execution } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
@@ -17,6 +18,8 @@ type Filter = Omit<SearchQuery, 'limit' | 'before' | 'workflows'>;
 export type MatchingChange = { readonly [Name in keyof Filter]: Filter[Name] | undefined } & {
   readonly change: 'cancel' | 'retry';
   readonly dryRun?: boolean | undefined;
+  /** Durable runs continue from their failed step. */
+  readonly fromFailedStep?: boolean | undefined;
   readonly force?: boolean | undefined;
   /** The `next` of the previous page: a pass over one state, and a place in that state's list. */
   readonly cursor?: string | undefined;
@@ -41,7 +44,7 @@ export function validateMatching(request: MatchingChange): string | undefined {
 export async function changeMatching(client: Client, request: MatchingChange): Promise<MatchingPage | RequestFailure> {
   const invalid = validateMatching(request);
   if (invalid !== undefined) return { ok: false, error: invalid, mayHaveHappened: false };
-  const { change, dryRun = false, force = false, cursor = '0', ...filter } = request;
+  const { change, dryRun = false, force = false, cursor = '0', fromFailedStep: _, ...filter } = request;
   const states = statesFor(request);
   const { pass, ...place } = parseCursor(cursor);
   const state = states[pass];
@@ -58,9 +61,11 @@ export async function changeMatching(client: Client, request: MatchingChange): P
   // A list has all open runs, whatever the start of its range. Cancelling all of them would be a surprise.
   const runs = [...open.filter(({ createdMs }) => createdMs >= (filter.fromMs ?? 0)), ...done];
   const outcomes = await mapInBatches(
-    // A step is cancelled or retried with its workflow.
-    runs.filter(({ stepsBefore }) => stepsBefore === undefined),
-    (run) => (change === 'retry' ? retryOnce(client, run, dryRun) : cancel(client, run, dryRun, force)),
+    // A step is cancelled or retried with its workflow. Retrying a child as well as its parent would run it twice.
+    runs.filter(
+      ({ stepsBefore, parent }) => stepsBefore === undefined && (change === 'cancel' || parent === undefined),
+    ),
+    (run) => (change === 'retry' ? retryOnce(client, run, request) : cancel(client, run, dryRun, force)),
   );
   const nextPass = pass + 1 < states.length ? String(pass + 1) : null;
   return {
@@ -101,16 +106,28 @@ async function cancel(
  * A retried run still matches the filter. So the new run's id is derived from it, and an interrupted command is safe to
  * repeat. Resolves with undefined if that run exists, in the store or the archive.
  */
-async function retryOnce(client: Client, run: Execution, dryRun: boolean): Promise<RunOutcome | undefined> {
+async function retryOnce(
+  client: Client,
+  run: Execution,
+  { dryRun, fromFailedStep }: MatchingChange,
+): Promise<RunOutcome | undefined> {
   const { executionId, createdMs, task } = run;
   const submissionId = retrySubmissionId(String(createdMs), executionId);
-  const earlier = await client.ask({ type: 'show', executionId: submittedExecutionId(task.id, submissionId) });
-  if (runIn(earlier) !== null) return undefined;
-  if (dryRun || !earlier.ok) return outcomeOf(executionId, earlier);
+  for (const retryId of [submittedExecutionId(task.id, submissionId), ...(task.durable ? [stepRetryId(run)] : [])]) {
+    const earlier = await client.ask({ type: 'show', executionId: retryId });
+    if (!earlier.ok) return outcomeOf(executionId, earlier);
+    if (runIn(earlier) !== null) return undefined;
+  }
+  if (dryRun === true) return { executionId, error: null };
   // The id of a run with a key can be used again, and a retry would then take the newer run.
   const newest = task.dedupeKey === '' ? run : runIn(await client.ask({ type: 'show', executionId }));
   if (newest !== null && newest.createdMs !== createdMs) return { executionId, error: 'a newer run has the same id' };
-  const reply = await client.ask({ type: 'retry-run', executionId, submissionId });
+  const reply = await client.ask({
+    type: 'retry-run',
+    executionId,
+    submissionId,
+    ...(fromFailedStep && task.durable && { fromFailedStep }),
+  });
   return reply.ok && reply.result.type === 'accepted' && reply.result.isDuplicate
     ? undefined
     : outcomeOf(executionId, reply);

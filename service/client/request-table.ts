@@ -179,6 +179,7 @@ export const REQUESTS = Object.freeze({
     scope: { namespace: 'filter' },
     fields: ({ z, ...types }) => ({
       change: z.enum(['cancel', 'retry']),
+      fromFailedStep: z.boolean().optional(),
       dryRun: z.boolean().optional(),
       force: z.boolean().optional(),
       cursor: z.string().regex(MATCHING_CURSOR).optional(),

@@ -3,8 +3,6 @@ import { encodeLine } from '../control/wire.js';
 import type { Driver } from './drivers.js';
 import { CHANNEL } from './listener.js';
 
-export type { Queryable } from './drivers.js';
-
 /** SQL that creates the outbox's two tables in PostgreSQL 13 or later, if they are missing. Run it in a migration. */
 export const OUTBOX_TABLES: string = `
 CREATE TABLE IF NOT EXISTS orrery_outbox (

@@ -5,7 +5,7 @@
  * @module orrery/tasks
  */
 export { Scheduler, type QuotaStanding } from './scheduler.js';
-export type { ArchiveSettings, HistorySettings, RemoteSettings, SchedulerSettings } from './settings.js';
+export type { ArchiveSettings, HistorySettings, HttpSettings, RemoteSettings, SchedulerSettings } from './settings.js';
 export type { ConnectionSettings } from './remote/settings.js';
 export { defineTask, type TaskSpec } from './task-spec.js';
 export type { AttemptEnd, AttemptEvent, SchedulerEvents } from './events.js';

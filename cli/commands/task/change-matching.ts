@@ -14,10 +14,10 @@ const PLAIN_PROGRESS_MS = 10_000;
 /** Returns the exit code. */
 export async function changeMatchingRuns(
   change: MatchingChange['change'],
-  flags: MatchingFlags & { readonly force?: boolean },
+  flags: MatchingFlags & Pick<MatchingChange, 'force' | 'fromFailedStep'>,
 ): Promise<number> {
-  const { dryRun, force, json } = flags;
-  const request = { change, dryRun, force, ...filterOf(flags) };
+  const { dryRun, force, fromFailedStep, json } = flags;
+  const request = { change, dryRun, force, fromFailedStep, ...filterOf(flags) };
   const invalid = validateMatching(request);
   if (invalid !== undefined) throw new UsageError(invalid);
   const done = dryRun ? `would ${change}` : { cancel: 'cancelled', retry: 'retried' }[change];

@@ -86,7 +86,9 @@ export function bulkRoutes(client: () => SchedulerClient): readonly DescribedRou
     postRoute('bulk/retry-matching', {
       name: 'retryMatchingTasks',
       summary: 'Retry the next page of failed runs that match the filters, each at most once',
-      query: matchingQuery,
+      query: matchingQuery.extend({
+        fromFailedStep: z.stringbool().default(false).describe('Durable runs keep their recorded steps.'),
+      }),
       response: matchingResponse,
       handle: (_, query) => matchingReply(client(), 'retry', query),
     }),

@@ -17,7 +17,7 @@ import { RemoteConnection } from './remote-connection.js';
 import { RequestQueue } from './request-queue.js';
 import { clusterOf, type ConnectionSettings } from './settings.js';
 import type { OutboxRelay } from '../../outbox/relay.js';
-import type { Queryable } from '../../outbox/table.js';
+import type { DatabaseClient } from '../../outbox/drivers.js';
 import { startRelay, type RelayOptions } from '../transactions.js';
 
 export interface ClientSettings extends ConnectionSettings {
@@ -88,7 +88,7 @@ export class Client {
   }
 
   /** See `Scheduler.relay`. A relay keeps the process alive until it or the client is closed. */
-  relay(database: Queryable, options: RelayOptions = {}): OutboxRelay {
+  relay(database: DatabaseClient, options: RelayOptions = {}): OutboxRelay {
     const relay = startRelay(this.#submitter, database, options, (level, event, fields) => {
       if (level !== 'info') globalThis.console.warn(event, fields);
     });

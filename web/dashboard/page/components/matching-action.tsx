@@ -70,7 +70,7 @@ export function MatchingAction({ verb, filters, lastMs }: Props): VNode {
       <Count verb={verb} select={select} changed={changed} />
       <p>
         {isRetry
-          ? 'Each run is retried as a new run. Runs that were already retried this way are left out.'
+          ? 'Each run is retried as a new run, and a durable run starts afresh. Runs that were already retried this way are left out.'
           : CANCEL_WARNING}
       </p>
     </Action>
