@@ -176,7 +176,7 @@ const overrides = [
     },
   },
   { files: tests, rules: { 'max-lines-per-function': 'off' } },
-  { files: ['**/*.cjs'], rules: { 'typescript/no-require-imports': 'off' } },
+  { files: ['**/*.{cjs,cts}'], rules: { 'typescript/no-require-imports': 'off' } },
   {
     // Once any test has started a node, Orrery ignores fake timers for the rest of that process (see real-time.ts).
     files: tests,

@@ -25,9 +25,16 @@ import {
 import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
+import {
+  serversScenario,
+  type ServersDefinition,
+  type TestPlace,
+} from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';
 import { describeRuledOut } from '../sim/usage/findings.js';
 import { fromEventLoop } from '../sim/process/microtasks.js';
+
+export type { ServerOptions, ServersDefinition } from '../sim/process/inline-client/servers-scenario.js';
 
 export interface SimulateOptions extends ExploreOptions {
   /** The maximum number of runs spent on minimising a failure. Default: 500. Set it to 0 to skip minimisation. */
@@ -51,11 +58,58 @@ const SEEDS_VARIABLE = 'ORRERY_SEEDS';
  * shows that run and the commands that open it.
  */
 export function simulate(name: string, scenario: Scenario | ScenarioReference, options: SimulateOptions = {}): void {
+  declareTest(name, () => scenario, options);
+}
+
+const SERVERS_OPTIONS = [
+  'servers',
+  'client',
+  'faults',
+  'faultMs',
+  'healMs',
+  'latencyMs',
+  'properties',
+  'seeds',
+  'plan',
+  'shrinkRuns',
+  'timeoutMs',
+  'out',
+];
+
+/**
+ * Like `simulate`, for unmodified Node.js servers and a client that is written in the test. The client runs as a simulated
+ * process, which loads the test file again without running its tests or hooks.
+ * @example
+ * ```ts
+ * simulateServers('answers', {
+ *   servers: { api: { module: './server.js', replicas: 2 } },
+ *   client: async () => expect((await fetch('http://api:3000')).status).toBe(200),
+ * });
+ * ```
+ */
+export function simulateServers(
+  name: string,
+  definition: ServersDefinition & Pick<SimulateOptions, 'seeds' | 'plan' | 'shrinkRuns' | 'timeoutMs' | 'out'>,
+): void {
+  const unknown = Object.keys(definition).find((option) => !SERVERS_OPTIONS.includes(option));
+  if (unknown !== undefined)
+    throw new TypeError(
+      `simulateServers has no option ${JSON.stringify(unknown)}; the options are ${SERVERS_OPTIONS.join(', ')}`,
+    );
+  declareTest(name, (place) => serversScenario(place, definition), definition);
+}
+
+function declareTest(
+  name: string,
+  scenarioAt: (place: TestPlace) => Scenario | ScenarioReference,
+  options: SimulateOptions,
+): void {
   requireSupportedVitest();
   test(name, { timeout: options.timeoutMs ?? TIMEOUT_MS }, async ({ task }) => {
     const namesakes = testsIn(task.file).filter((other) => other.name === name);
     const index = namesakes.findIndex(({ id }) => id === task.id);
-    await runTest({ test: name, file: task.file.filepath, index }, scenario, options, process.env[SEEDS_VARIABLE]);
+    const place = { test: name, file: task.file.filepath, index };
+    await runTest(place, scenarioAt(place), options, process.env[SEEDS_VARIABLE]);
   });
 }
 
@@ -96,7 +150,7 @@ export async function simulateSeeds(
 }
 
 async function runTest(
-  place: Pick<FailedTest, 'test' | 'file' | 'index'>,
+  place: TestPlace,
   given: Scenario | ScenarioReference,
   options: SimulateOptions,
   onlySeeds: string | undefined,

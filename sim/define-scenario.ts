@@ -6,7 +6,7 @@ import type { Scenario, SwarmOptions } from './scenario.js';
 import type { NodePlan, Setup, WorkItem } from './setup.js';
 
 /** A `NodePlan` in which only the id is required. */
-export interface NodeDefinition extends Pick<NodePlan, 'id'> {
+export interface NodeDefinition extends Pick<NodePlan, 'id' | 'hostName'> {
   /** A key of the scenario's `programs`. Default: the node's id. */
   readonly program?: string;
   /** The program's parameters. Default null. */

@@ -14,6 +14,8 @@ export interface NodePlan {
    * network faults.
    */
   readonly role: 'server' | 'client' | 'store' | 'sink';
+  /** A second host name, which several nodes can share as replicas do. Each lookup by a process picks one of them. */
+  readonly hostName?: string;
 }
 
 /** One external request to the cluster. It is plain data, so that a workload can be saved and shrunk. */

@@ -42,6 +42,7 @@ const nodePlan = t.object({
   program: t.string,
   params: t.plain,
   role: t.oneOf('server', 'client', 'store', 'sink'),
+  hostName: t.optional(nodeId),
 });
 
 const nodeList = refined(

@@ -92,12 +92,17 @@ async function collect(): Promise<readonly { readonly name: string; readonly sce
 }
 
 /**
- * Returns the scenario of a test. Call it after the test file has been loaded.
+ * Returns the scenario of a test, or a function that builds it. Call it after the test file has been loaded.
  * @param index Selects among several tests with that name, counting from 0.
  */
+export async function findDeclared(testName: string, index: number): Promise<unknown> {
+  return (await collect()).filter(({ name }) => name === testName)[index]?.scenario;
+}
+
+/** Like `findDeclared`, but also finds a scenario by its name. Throws if there is none. */
 export async function findScenario(testName: string, index: number, scenarioName: string): Promise<unknown> {
-  const tests = await collect();
-  const ofTest = tests.filter(({ name }) => name === testName)[index]?.scenario;
+  const ofTest = await findDeclared(testName, index);
+  if (typeof ofTest === 'function') return (ofTest as () => unknown)();
   if (ofTest !== undefined) return ofTest;
   // Fall back to the scenario's name. The test may call `simulateSeeds` directly, or may have been renamed.
   const named = [...defined].filter(({ name }) => name === scenarioName);

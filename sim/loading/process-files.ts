@@ -9,7 +9,7 @@ const SCRIPT_NAME = /["'`]([^"'`\n]+\.(?:[cm]?[jt]s|tsx))["'`]/g;
  */
 export async function processFiles(sources: readonly string[]): Promise<readonly string[]> {
   const texts = sources.map((source) => readFileSync(source, 'utf8'));
-  if (!texts.some((text) => /nodeProcess|handlerScenario/.test(text))) return [];
+  if (!texts.some((text) => /nodeProcess|simulateServers|handlerScenario/.test(text))) return [];
   const named = texts.flatMap((text, index) =>
     [...text.matchAll(SCRIPT_NAME)].flatMap(([, name]) => findScript(resolve(dirname(sources[index]!), name!))),
   );

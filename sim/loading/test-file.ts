@@ -24,6 +24,7 @@ export function isTestExport(exportName: string | undefined): exportName is stri
 }
 
 const STAND_IN = fileURLToPath(new URL(`./declared-tests${extname(import.meta.url)}`, import.meta.url));
+const SERVERS_SCENARIO = new URL('../process/inline-client/servers-scenario.js', import.meta.url).href;
 const NAMESPACE = 'orrery-test';
 
 /** @param name An input name from esbuild's metafile. */
@@ -42,13 +43,19 @@ export function testFilePlugin(file: string, exportName: string): Plugin {
   const wanted = new URLSearchParams(exportName);
   const [standIn, testFile, name] = [STAND_IN, file, exportName].map((text) => JSON.stringify(text));
   const key = JSON.stringify([wanted.get('test'), Number(wanted.get('index')), wanted.get('scenario')]);
-  const ofOrrery = `export { simulate, simulateSeeds, SimulationFailure } from ${standIn};`;
+  const place = JSON.stringify({ file, test: wanted.get('test'), index: Number(wanted.get('index')) });
+  // The import is hidden from the bundler, because a browser cannot load that module and never needs it.
+  const ofOrrery = `import { simulate } from ${standIn};
+    export { simulate, simulateSeeds, SimulationFailure } from ${standIn};
+    export const simulateServers = (name, definition) => simulate(name, async (url = ${JSON.stringify(SERVERS_SCENARIO)}) =>
+      (await import(url)).serversScenario(${place}, definition));`;
   const modules: Readonly<Record<string, string>> = {
     [TEST_ENTRY]: `import { findScenario } from ${standIn}; import ${testFile};
       const found = await findScenario(...${key}); export { found as ${name} };`,
     vitest: `module.exports = require(${standIn}).vitest;`,
     'orrery/vitest': ofOrrery,
-    'orrery/sim': `export * from 'orrery/sim'; export { scenario } from ${standIn};`,
+    'orrery/sim': `import { scenario as complete } from 'orrery/sim'; import { scenario as remember } from ${standIn};
+      export * from 'orrery/sim'; export const scenario = (definition) => remember(complete(definition));`,
   };
   return {
     name: 'test-file',

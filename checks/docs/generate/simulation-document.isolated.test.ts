@@ -33,6 +33,7 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'docs/simulation/scenarios.md': [/\nok detection: 100 seeds/],
   'docs/simulation/properties.md': [/\n {2}linearizable at step c1:\d+/],
   'docs/simulation/hunting.md': [],
+  'docs/simulation/testing-servers.md': [],
   'docs/simulation/fault-plans.md': [/\nviolated: movedOnce/],
   'docs/simulation/debugging.md': [
     /decided\.(\w+): nothing -> done[^]*: crash on [^]*! [^]*decided\.\1: nothing -> done/,

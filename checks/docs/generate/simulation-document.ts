@@ -22,6 +22,7 @@ const PAGES = Object.freeze({
   'docs/simulation/scenarios.md': ['docs/simulation/actors.md'],
   'docs/simulation/properties.md': [],
   'docs/simulation/hunting.md': [],
+  'docs/simulation/testing-servers.md': [],
   'docs/simulation/fault-plans.md': [TRANSFERS],
   'docs/simulation/debugging.md': [TRANSFERS],
   'docs/simulation/checking.md': [],

@@ -2,6 +2,7 @@
 import type { LookupAddress, LookupOptions } from 'node:dns';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
+import { pickOne } from '../../faults/draws.js';
 import { hostModule, invalidType, patchedModule, requireFunction, type Exports } from '../builtins/host-modules.js';
 import { afterPoolWork } from '../builtins/thread-pool.js';
 import { currentProcess, type Replacement } from '../globals.js';
@@ -13,7 +14,7 @@ import {
   LOOPBACK_V4,
   LOOPBACK_V6,
   nodeAt,
-  nodeNamed,
+  nodesNamed,
   reportUnknownHost,
 } from './hosts.js';
 import { errno } from './node-internals.js';
@@ -129,8 +130,11 @@ class Resolver {
   /** Returns undefined for an unknown name, and null for a name that has no address of this family. */
   private addressOf(name: string, wantsV6: boolean): string | null | undefined {
     const { host } = this.process.system;
-    const node = nodeNamed(host, name);
-    if (node !== undefined) return wantsV6 ? null : ipOf(host, node);
+    const nodes = nodesNamed(host, name);
+    if (nodes.length > 0)
+      return wantsV6
+        ? null
+        : ipOf(host, nodes.length === 1 ? nodes[0]! : pickOne(this.process.system.random('replicas'), nodes));
     if (/(^|\.)localhost\.?$/i.test(name)) return wantsV6 ? LOOPBACK_V6 : LOOPBACK_V4;
     if (this.process.isAlive) reportUnknownHost(host, name, 'dns-lookup');
     return undefined;

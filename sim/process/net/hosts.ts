@@ -15,10 +15,14 @@ export function ipOf({ nodes }: MachineHost, node: NodeId): string {
   return `10.0.${number >> 8}.${number & 255}`;
 }
 
-export function nodeNamed({ nodes }: MachineHost, name: string): NodeId | undefined {
-  if (nodes.includes(name)) return name;
+/** The node with this id, or the replicas that share this host name. */
+export function nodesNamed({ nodes, nodePlans }: MachineHost, name: string): readonly NodeId[] {
+  if (nodes.includes(name)) return [name];
   const wanted = name.toLowerCase().replace(/\.$/, '');
-  return nodes.find((node) => node.toLowerCase() === wanted);
+  const node = nodes.find((id) => id.toLowerCase() === wanted);
+  return node === undefined
+    ? nodePlans.filter(({ hostName }) => hostName?.toLowerCase() === wanted).map(({ id }) => id)
+    : [node];
 }
 
 /** The node that an IP address leads to. Loopback addresses lead to the caller's own node. */

@@ -120,11 +120,13 @@ const ROLES: readonly NodePlan['role'][] = ['server', 'client', 'store', 'sink']
 function validateSetup(setup: Setup, scenario: Scenario): string | undefined {
   if (setup.nodes.length === 0) return 'setup returned no nodes; return at least one';
   const ids = new Set<string>();
-  for (const { id, program, params, role } of setup.nodes) {
+  for (const { id, program, params, role, hostName } of setup.nodes) {
     if (!isNodeId(id))
       return `node ${JSON.stringify(id)}: a node id must have at most 64 characters, all letters, digits or . _ -`;
     if (ids.has(id)) return `node ${id} appears twice; ids must be unique`;
     ids.add(id);
+    if (hostName !== undefined && (!isNodeId(hostName) || setup.nodes.some((other) => other.id === hostName)))
+      return `node ${id}: hostName ${JSON.stringify(hostName)} must look like a node id, and differ from the id of every node`;
     if (!Object.hasOwn(scenario.programs, program)) {
       return `node ${id}: unknown program ${JSON.stringify(program)}; the scenario has ${Object.keys(scenario.programs).join(', ')}`;
     }

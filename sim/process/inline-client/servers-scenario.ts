@@ -1,0 +1,99 @@
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { ActorSpec } from '../../../runtime/actor/actor.js';
+import { scenario, type NodeDefinition, type ScenarioDefinition } from '../../define-scenario.js';
+import { clientsFinish } from '../../properties/clients-finish.js';
+import type { Scenario } from '../../scenario.js';
+import { nodeProcess, type NodeProcessOptions } from '../node-process.js';
+
+/** A server of `simulateServers`. */
+export interface ServerOptions extends NodeProcessOptions {
+  /** The main module, as a path relative to the test file or as a file URL. */
+  readonly module: string | URL;
+  /** How many copies run behind the server's host name, from 1 to 100. Each new connection goes to one of them. Default 1. */
+  readonly replicas?: number;
+  /** A `sink` never crashes, so a fake service can keep its data in memory. Default `server`. */
+  readonly role?: 'server' | 'store' | 'sink';
+}
+
+/** The servers and the client of `simulateServers`. */
+export interface ServersDefinition extends Pick<
+  ScenarioDefinition,
+  'faults' | 'faultMs' | 'healMs' | 'latencyMs' | 'properties'
+> {
+  /** The servers by host name. A path or URL stands for `{ module }`. */
+  readonly servers: Readonly<Record<string, string | URL | ServerOptions>>;
+  /** Runs as a simulated process in every seed. The seed fails if it throws or does not finish. */
+  readonly client: () => unknown;
+}
+
+export interface TestPlace {
+  readonly file: string;
+  readonly test: string;
+  /** Selects among the file's tests with that name, counting from 0. */
+  readonly index: number;
+}
+
+const CLIENT = 'client';
+const REPLICAS_MAX = 100;
+const NAME_LENGTH_MAX = 60;
+/** A client does not need these, and would load them again for every seed. */
+const TEST_MODULES = ['vitest', 'orrery/vitest', 'orrery/sim', 'orrery/props', 'orrery/hunt', 'orrery/testing'];
+
+/** @throws TypeError if the definition is invalid. */
+export function serversScenario(place: TestPlace, definition: ServersDefinition): Scenario {
+  const { servers, client, properties, faults, faultMs, healMs, latencyMs } = definition;
+  if (typeof client !== 'function') throw new TypeError('client: expected a function, such as async () => { … }');
+  if (typeof servers !== 'object' || servers === null || Array.isArray(servers))
+    throw new TypeError("servers: expected modules by host name, such as { api: './server.js' }");
+  const programs: Record<string, () => ActorSpec[]> = { [CLIENT]: () => [clientProcess(place)] };
+  const nodes = Object.entries(servers).flatMap(([name, given]): NodeDefinition[] => {
+    const server: ServerOptions = typeof given === 'string' || given instanceof URL ? { module: given } : { ...given };
+    const { module, replicas = 1, role = 'server', ...options } = server;
+    if (name === CLIENT) throw new TypeError(`servers.${CLIENT}: the client has this host name; choose another`);
+    if (!Number.isInteger(replicas) || replicas < 1 || replicas > REPLICAS_MAX)
+      throw new TypeError(`servers.${name}.replicas: expected an integer from 1 to ${REPLICAS_MAX}, got ${replicas}`);
+    const spec = nodeProcess(mainFileOf(name, module, place.file), options);
+    programs[name] = () => [spec];
+    if (replicas === 1) return [{ id: name, role }];
+    return Array.from({ length: replicas }, (_, index) => ({
+      id: `${name}-${index + 1}`,
+      program: name,
+      role,
+      hostName: name,
+    }));
+  });
+  const given = Object.entries({ faults, faultMs, healMs, latencyMs }).filter(([, value]) => value !== undefined);
+  return scenario({
+    name: (place.test.toLowerCase().match(/[a-z\d]+/g) ?? ['test']).join('-').slice(0, NAME_LENGTH_MAX),
+    programs,
+    setup: () => ({ nodes: [...nodes, { id: CLIENT, role: 'client' }] }),
+    properties: { ...properties, eventually: { clientsFinish, ...properties?.eventually } },
+    ...Object.fromEntries(given),
+  });
+}
+
+function mainFileOf(name: string, module: unknown, testFile: string): string {
+  if (typeof module !== 'string' && !(module instanceof URL))
+    throw new TypeError(`servers.${name}.module: expected a path, such as './server.js'`);
+  const file = String(module).startsWith('file:') ? fileURLToPath(module) : resolve(dirname(testFile), String(module));
+  if ([file, file.replace(/js$/, 'ts')].some((path) => existsSync(path))) return file;
+  throw new TypeError(
+    `servers.${name}: ${file} does not exist; give a path with its extension, relative to the test file`,
+  );
+}
+
+/** The client's process loads the test file again, so the function finds its imports and variables, fresh for every seed. */
+function clientProcess({ file, test, index }: TestPlace): ActorSpec {
+  const standIn = new URL('./test-modules.cjs', import.meta.url);
+  const vitest = createRequire(file).resolve('vitest/package.json');
+  return nodeProcess(file, {
+    env: {
+      NODE_OPTIONS: `--import ${new URL('./run-client.js', import.meta.url).href}`,
+      ORRERY_TEST: JSON.stringify({ file, test, index, vitest }),
+    },
+    replaceModules: Object.fromEntries(TEST_MODULES.map((name) => [name, standIn])),
+  });
+}
