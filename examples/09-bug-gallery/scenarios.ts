@@ -31,7 +31,7 @@ function buggyAndFixed(folder: string, nodes: Nodes, always = {}) {
       name,
       programs: Object.fromEntries(programs),
       setup: () => ({ nodes: Object.entries(nodes).map(([id, [role]]) => ({ id, role })) }),
-      faults: {}, // The standard set. No fault is aimed at a bug.
+      faults: {}, // The standard set.
       properties: { always, eventually: hasClient ? { clientsFinish } : {} },
     });
   };

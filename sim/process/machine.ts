@@ -17,7 +17,6 @@ import { requireWorkingDrain } from './microtasks.js';
 import { Network } from './net/network.js';
 import type { Device, Ending, OperatingSystem } from './process.js';
 import { SimulatedProcess } from './simulated-process.js';
-import { Durations } from './timing/durations.js';
 import { PhasedLoop } from './timing/phased-loop.js';
 import { TimerHistory } from './timing/timer-history.js';
 
@@ -76,7 +75,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   isStartingUp(hasConnections: boolean): boolean {
     const loop = this.process?.loop;
     if (!(loop instanceof PhasedLoop) || this.starts > 1 || this.nowUs > START_UP_MAX_US) return false;
-    return hasConnections || loop.hasPendingIo || this.nowUs < this.device(Durations).workedUntilUs + CLIENT_DELAY_US;
+    return hasConnections || loop.isWorking || this.nowUs < loop.lastDelayUs + CLIENT_DELAY_US;
   }
 
   newLoop(): EventLoop {

@@ -23,6 +23,7 @@ import type { Ending, OperatingSystem, Process, Thread } from './process.js';
 import { isRealResource, ResourceWatch } from './resource-watch.js';
 import { groupOf, type ThreadGroup } from './threads/thread-group.js';
 import { CallbackTracer } from './tracer.js';
+import { narrateUnheardError, packageLinesIn } from './tracing/package-lines.js';
 import { trackProcess } from './tracing/thread-control.js';
 
 /** Unwinds the stack of a process that has ended. */
@@ -172,7 +173,14 @@ export class SimulatedProcess implements Process {
   print(stream: 'stdout' | 'stderr', text: string): void {
     if (this.isAlive && this.thread !== undefined) return this.thread.print(stream, text);
     if (!this.isAlive || !this.system.isNarrated) return;
-    this.system.narrate({ type: 'process-output', stream, text: this.local(StackTraces).forReport(text) });
+    const shown = this.local(StackTraces).forReport(text);
+    const packageLines = packageLinesIn(shown);
+    this.system.narrate({
+      type: 'process-output',
+      stream,
+      text: shown,
+      ...(packageLines.length > 0 && { packageLines }),
+    });
   }
 
   exit(code: number): never {
@@ -273,6 +281,7 @@ export class SimulatedProcess implements Process {
     }
     if (this.thread !== undefined) return this.end({ code: 1, signal: null, error });
     const details = this.local(StackTraces).forReport(inspect(error));
+    narrateUnheardError(this, error);
     this.print('stderr', `${details}\n`);
     // A message such as "fetch failed" means little without its cause.
     const cause = types.isNativeError(error) && error.cause !== undefined ? ` (${summaryOf(error.cause)})` : '';

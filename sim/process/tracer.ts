@@ -22,12 +22,14 @@ const promisePrototype = Object.getOwnPropertyDescriptors(Promise.prototype);
  * point.
  */
 export class CallbackTracer {
+  /** The real file of the main module, which may have been named by a link or without its TypeScript extension. */
+  mainFile = '';
   private lastSite = NO_SITE;
   private recorder: LineRecorder | undefined;
   private readonly awaits = new PendingAwaits();
   /** Whether a line needs more than its site to be stored, because it is recorded or a debugger waits for it. */
   private isWatched = false;
-  /** The last promise that a statement outside any function produced, as `main().catch(…)` does. */
+  /** The last promise that the main module produced outside any function, as `main().catch(…)` does. */
   private main: { readonly site: number; readonly promise: unknown } | undefined;
   private microtasks = 0;
   private iterations = 0;
@@ -75,8 +77,8 @@ export class CallbackTracer {
 
   /** Called with the result of each call that is a statement outside any function, and with the operand of a top-level await. */
   topLevel<T>(site: number, value: T): T {
-    const isOfMain = describeSite(site).startsWith(`${shortPath(this.process.mainFile)}:`);
-    if (isOfMain && types.isPromise(value)) this.main = { site, promise: value };
+    if (types.isPromise(value) && describeSite(site).startsWith(`${shortPath(this.mainFile)}:`))
+      this.main = { site, promise: value };
     return value;
   }
 

@@ -51,6 +51,18 @@ describe.skipIf(findBrowser() === undefined)('the debugger for processes', () =>
     expect(errors).toEqual([]);
   });
 
+  it('shows the source of a package that throws', async () => {
+    const failing = writeProject({
+      ...BANK,
+      'client.mjs': `import 'late';`,
+      'node_modules/late/index.js': `setTimeout(() => {\n  throw new Error('too late');\n}, 50);`,
+    });
+    await runHere(failing, 'ui', './scenario.ts', '--seed', '1', '--html', 'run.html');
+    await openFile(page, join(failing, 'run.html'));
+    await page.click('.entry:has-text("too late")');
+    expect(await textOf('.code .ran')).toContain("throw new Error('too late');");
+  });
+
   it('reruns a changed plan through the server, and reports a plan that is invalid', async () => {
     const ui = spawn(process.execPath, [resolve('dist/cli/main.js'), 'ui', './scenario.ts', '--seed', '1'], {
       cwd: folder,

@@ -6,6 +6,7 @@ import {
   type ExplainedRun,
   type WithoutFault,
 } from '../../../sim/explanation/index.js';
+import { LEAST_SEEDS, SEEDS_MAX } from '../../../sim/explanation/what-if/no-return.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
 import { traceLine } from '../../../sim/trace/trace-lines.js';
@@ -57,12 +58,14 @@ export function reportExplanation(output: Output, explanation: Explanation, { br
   reportStory(output, traced.story, { sideColumn, isBrief });
   output.print(isBrief ? colours.dim('Use --full to see what each step read, changed and sent.') : '');
   output.print(describeWithout(withoutFault, explanation));
+  const { slow = [] } = runCase.plan.processes ?? {};
+  if (slow.length > 0) output.print(`Some work takes longer than usual in this run: ${slow.join(', ')}.`);
   output.print(describeNoReturn(otherSeeds, explanation));
 }
 
 /** Draws a bar that shows what fraction of the reruns with other seeds also failed. `####----` means half. */
 function barOf(seeds: OtherSeeds | undefined): string {
-  if (seeds === undefined || seeds.tried === 0) return '';
+  if (seeds === undefined || seeds.tried < LEAST_SEEDS) return '';
   const full = Math.round((seeds.failed / seeds.tried) * BAR_LENGTH);
   return '#'.repeat(full) + '-'.repeat(BAR_LENGTH - full);
 }
@@ -90,6 +93,8 @@ function describeWithout(without: Explanation['withoutFault'], { runCase }: Expl
   const { fault, violation, difference } = without;
   const outcome = violation === undefined ? 'the run does not fail' : 'the run still fails';
   if (difference === undefined) return `Without ${fault}, ${outcome}. The traces are otherwise identical.`;
+  // Between processes, the first difference is a TCP segment, which means nothing to the reader.
+  if (runCase.plan.processes !== undefined) return `Without ${fault}, ${outcome}.`;
   const { step, atMs, first, second } = difference;
   const text = (record: typeof first): string => (record === undefined ? 'the run ends' : traceLine(record).text);
   const where = `Without ${fault}, ${outcome}. The runs with and without this fault first differ at ${step}, ${formatNumber(atMs)} ms.`;
@@ -99,6 +104,8 @@ function describeWithout(without: Explanation['withoutFault'], { runCase }: Expl
 function describeNoReturn(otherSeeds: readonly OtherSeeds[], { traced }: Explanation): string {
   const tried = Math.max(0, ...otherSeeds.map((seeds) => seeds.tried));
   if (tried === 0) return 'No other seeds were tried. Raise --budget-steps or --budget-s.';
+  if (tried < LEAST_SEEDS)
+    return `Only ${formatCount(tried, 'other seed')} could be tried, too few to tell whether the failure depends on chance. Raise --budget-s.`;
   const from = pointOfNoReturn(otherSeeds);
   if (from === undefined)
     return `The failure depends on chance until the end: even from the last event tried, some of ${tried} other seeds pass.`;
@@ -106,7 +113,7 @@ function describeNoReturn(otherSeeds: readonly OtherSeeds[], { traced }: Explana
   const step =
     event === undefined || event.kind === 'fault' ? 'the fault' : event.kind === 'turn' ? event.turn.step : event.step;
   const when = `${formatNumber(from.atUs / 1000)} ms`;
-  return from === otherSeeds[0]
+  return from === otherSeeds[0] && from.tried >= SEEDS_MAX
     ? `The failure does not depend on chance: ${from.failed} of ${from.tried} other seeds also fail when they continue from the first event.`
-    : `The failure is almost certain after ${step} (${when}): ${from.failed} of ${from.tried} other seeds also fail when they continue from there.`;
+    : `The failure is ${from.tried < SEEDS_MAX ? 'likely' : 'almost certain'} after ${step} (${when}): ${from.failed} of ${from.tried} other seeds also fail when they continue from there.`;
 }

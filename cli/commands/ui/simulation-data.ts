@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { readArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { runSpecOf } from '../../../sim/artifact/regressions.js';
+import { packageLinesOf } from '../../../sim/explanation/process/process-steps.js';
 import { runInline, type InlineOptions, type RunResult, type RunSpec, type Scenario } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { within } from '../../../sim/placement/run-within.js';
@@ -105,9 +106,11 @@ function showRun(
   return { run: { ...run, steps: {} }, runCase, hasProcesses: true };
 }
 
-/** The user's files in which the processes ran a line. */
+/** The files of the lines that the steps show. */
 function sourcesOf({ steps = {} }: ShownRun): NodeRunner['sources'] {
-  const lines = Object.values(steps).flatMap(({ process }) => process?.lines ?? []);
+  const lines = Object.values(steps).flatMap(({ process }) =>
+    process === undefined ? [] : [...process.lines, ...packageLinesOf(process)],
+  );
   const names = new Set(lines.map(({ place }) => place.slice(0, place.lastIndexOf(':'))));
   return [...names].filter((name) => existsSync(name)).map((name) => ({ name, text: readFileSync(name, 'utf8') }));
 }

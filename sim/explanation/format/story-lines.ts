@@ -12,7 +12,8 @@ import {
 } from '../story/story-event.js';
 import { TurnWriter } from './turn-lines.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
-import { ACTIVITY_VERBS, isActivityType } from '../../faults/aiming/activity.js';
+import { ACTIVITY_VERBS, isActivityType, isAimed } from '../../faults/aiming/activity.js';
+import { isInstant } from '../../faults/aiming/moves.js';
 
 /** One of the events that led to a violation, formatted for display. */
 export interface StoryLine {
@@ -88,7 +89,7 @@ function describeFault({ name, fault, planned, triggeredBy = 'a node' }: FaultEv
   const where = describeTarget(planned, triggeredBy);
   const isOnItself = where === triggeredBy;
   const when = 'ms' in at ? '' : `, after ${isOnItself ? 'it' : triggeredBy} ${describeTrigger(at)}`;
-  return `fault ${name}: ${fault} on ${where}${when}, ${lasting}${how}`;
+  return `fault ${name}: ${fault} on ${where}${when}${isAimed(planned) && isInstant(fault) ? '' : `, ${lasting}`}${how}`;
 }
 
 function describeTrigger(at: OnObservation | OnMessage): string {

@@ -17,8 +17,13 @@ const HAND_OVER_US = 1000;
  * Picks the steps of processes that best explain a failure: those that the property points to, two tasks that raced,
  * what a crash lost, and then the causes of all these, nearest first.
  * @param crashes The crashes that the explanation shows.
+ * @param faults When and where its faults hit a node.
  */
-export function chooseProcessSteps(failure: Failure, crashes: readonly Moment[]): readonly TurnEvent[] {
+export function chooseProcessSteps(
+  failure: Failure,
+  crashes: readonly Moment[],
+  faults: readonly Moment[],
+): readonly TurnEvent[] {
   if (failure.processNodes.size === 0) return [];
   const history = new History([...failure.processSteps.values()].filter(({ atUs }) => atUs <= failure.untilUs));
   const keyTurns = [failure.focus, ...failure.evidenceTurns.slice(-EVIDENCE_STEPS_MAX)].filter(
@@ -27,14 +32,22 @@ export function chooseProcessSteps(failure: Failure, crashes: readonly Moment[])
   const own = keyTurns.filter((turn) => failure.isOfProcess(turn));
   // The observations of a process that was blocked appear in a later step, which runs no code.
   const pointedTo = own.flatMap((turn) => history.steps.get(turn.step) ?? history.lastBefore(turn) ?? []);
-  const causing = keyTurns.flatMap(({ cause }) => history.steps.get(cause) ?? []);
+  // A late read is not caused by the arrival of its data, so the senders are added.
+  const senders = pointedTo.flatMap(({ received }) => received.map(({ sentAt }) => sentAt));
+  const causing = [...keyTurns.map(({ cause }) => cause), ...senders].flatMap((step) => history.steps.get(step) ?? []);
   const lastOfNodes = failure.isAtEnd ? [...failure.nodes].map((node) => ({ node, atUs: failure.untilUs })) : [];
   const keys = new Set([...pointedTo, ...causing, ...lastOfNodes.flatMap((end) => history.lastBefore(end) ?? [])]);
   const overlap = findOverlap(history.tasks, keys);
   const racing = overlap === undefined ? [] : [overlap.first, overlap.second].flatMap(mainStepsOf);
   const interrupted = crashes.flatMap((crash) => history.lastBefore(crash) ?? []);
-  const needed = new Set([...keys, ...racing, ...history.stepsOfLosses(), ...interrupted]);
-  const chosen = history.withCauses(needed);
+  const needed = new Set([
+    ...keys,
+    ...racing,
+    ...history.stepsOfLosses(),
+    ...interrupted,
+    ...history.stepsAfter(faults),
+  ]);
+  const chosen = history.withCauses(new Set([...needed, ...history.lastSocketEvents()]));
   const turns = new Set([...own, ...[...chosen].flatMap(({ step }) => failure.turns.get(step) ?? [])]);
   return [...turns].flatMap((turn) => {
     const step = history.steps.get(turn.step);
@@ -64,6 +77,18 @@ class History {
     return this.past.findLast((step) => step.node === node && step.atUs <= atUs && step.lines.length > 0);
   }
 
+  /** The last steps in which a connection was closed or failed. */
+  lastSocketEvents(): readonly ProcessStep[] {
+    return this.past
+      .filter(({ notes }) => notes.some(({ kind }) => kind === 'close' || kind === 'disconnect'))
+      .slice(-2);
+  }
+
+  /** What each of these nodes did next. */
+  stepsAfter(moments: readonly Moment[]): readonly ProcessStep[] {
+    return moments.flatMap(({ node, atUs }) => this.past.find((step) => step.node === node && step.atUs >= atUs) ?? []);
+  }
+
   /** The last step that found something missing after a crash, and the last changes to those files. */
   stepsOfLosses(): readonly ProcessStep[] {
     const finder = this.past.findLast(({ notes }) => notes.some(({ kind }) => kind === 'loss'));
@@ -82,7 +107,8 @@ class History {
     const size = (): number => [...chosen].filter((step) => !isImplied(step, chosen)).length;
     for (const step of chosen) {
       const receivers = step.sent.flatMap(({ receivedAt = '' }) => this.steps.get(receivedAt) ?? []);
-      for (const related of [...this.causesOf(step), ...receivers]) if (size() < STEPS_MAX) chosen.add(related);
+      for (const related of [...this.causesOf(step), ...receivers, ...this.rivalsOf(step), ...this.reactionsTo(step)])
+        if (size() < STEPS_MAX) chosen.add(related);
     }
     return chosen;
   }
@@ -100,7 +126,10 @@ class History {
   }
 
   private causesOf(step: ProcessStep): readonly ProcessStep[] {
-    const senders = step.received.map(({ sentAt }) => sentAt);
+    const senders = [
+      ...step.received.map(({ sentAt }) => sentAt),
+      ...step.notes.flatMap(({ causedBy }) => causedBy ?? []),
+    ];
     const continued = step.lines.flatMap(({ continues }) =>
       continues === undefined ? [] : `${step.node}:${continues}`,
     );
@@ -109,8 +138,23 @@ class History {
     // Libraries spread a request or a file operation over callbacks that run none of the user's code.
     const previous = this.earlierOnNode(step).at(-1);
     if (previous === undefined) return known;
-    const isHandOver = previous.lines.length === 0 && step.atUs - previous.atUs <= HAND_OVER_US;
+    const isHandOver =
+      previous.lines.length === 0 && (continued.length === 0 || step.atUs - previous.atUs <= HAND_OVER_US);
     return step.lines.length === 0 || isHandOver ? [previous, ...known] : known;
+  }
+
+  /** The latest earlier steps that used the same files. */
+  private rivalsOf(step: ProcessStep): readonly ProcessStep[] {
+    const own = step.notes.flatMap(({ paths = [] }) => paths);
+    if (own.length === 0) return [];
+    return this.earlierOnNode(step)
+      .filter(({ notes }) => notes.some(({ paths = [] }) => paths.some((path) => own.includes(path))))
+      .slice(-2);
+  }
+
+  /** The steps that saw this step close a connection, or got the results of its calls. */
+  private reactionsTo({ step }: ProcessStep): readonly ProcessStep[] {
+    return this.past.filter(({ notes }) => notes.some(({ causedBy }) => causedBy === step));
   }
 
   private earlierOnNode(step: ProcessStep): readonly ProcessStep[] {

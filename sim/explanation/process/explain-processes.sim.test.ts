@@ -5,7 +5,7 @@ import { BANK } from '../../process/bank.fixture.js';
 import { fromEventLoop } from '../../process/microtasks.js';
 import { processScenario, writeProject, type Mains } from '../../process/simulate.fixture.js';
 import { runInline } from '../../world/run-inline.js';
-import { explainRun, raceRemark, storyLines, tryOtherSeeds, type ExecuteRun } from '../index.js';
+import { explainRun, pointOfNoReturn, raceRemark, storyLines, tryOtherSeeds, type ExecuteRun } from '../index.js';
 
 const calendar = createCalendar();
 
@@ -63,4 +63,41 @@ test('other seeds change the random numbers of a process', async () => {
   const { otherSeeds } = await explain({ 'main.mjs': program }, { n1: 'main.mjs' });
   const { failed, tried } = await fromEventLoop(otherSeeds);
   expect(failed).toBeLessThan(tried);
+});
+
+test('an explanation shows who closed a connection, and the lines of packages', async () => {
+  const { text } = await explain(
+    {
+      'server.cjs': `require('net').createServer(require('idle').limit).listen(80);`,
+      'client.cjs': `setTimeout(() => require('net').connect(80, 'n1').on('end', require('idle').complain), 100);`,
+      'node_modules/idle/index.js': `exports.limit = (socket) => setTimeout(() => {
+socket.destroy();
+}, 1000);
+exports.complain = (isEarly = true) => {
+if (isEarly)
+throw new Error('closed');
+};`,
+    },
+    { n1: 'server.cjs', c1: 'client.cjs' },
+  );
+  expect(text).toContain(
+    'n1 handles setTimeout(1000)\ncloses the connection from c1\n in idle/index.js:2 socket.destroy();',
+  );
+  expect(text).toMatch(/the connection to n1 ends, because n1 closed it in n1:\d+/);
+  expect(text).toContain('in idle/index.js:5 if (isEarly)\n in idle/index.js:6 throw');
+});
+
+test('an explanation shows where a chunk was split', async () => {
+  const { text } = await explain(
+    {
+      'server.cjs': `require('net').createServer((socket) => socket.on('data', (chunk) => require('assert').equal(chunk, 'é'))).listen(80);`,
+      'client.cjs': `setTimeout(() => require('net').connect(80, 'n1').end('é'), 100);`,
+    },
+    { n1: 'server.cjs', c1: 'client.cjs' },
+  );
+  expect(text).toContain('split inside a UTF-8 character, between "\\xc3" and "\\xa9"');
+});
+
+test('one other seed is too few to call a failure certain', () => {
+  expect(pointOfNoReturn([{ atUs: 0, failed: 1, tried: 1 }])).toBeUndefined();
 });

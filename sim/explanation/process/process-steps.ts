@@ -18,15 +18,23 @@ export interface ProcessStep {
   readonly sent: Transfer[];
   /** Everything else that it did, in order. */
   readonly notes: Note[];
+  /** The slowest of the operations that it started, if that took longer than usual. */
+  delay?: { readonly what: string; readonly extraMs: number };
+  /** The lines of packages that made its first write to a socket. */
+  sentBy?: readonly RanLine[] | undefined;
 }
 
 export interface Note {
   /** A `loss` is something that a crash took from the disk. It is noted at the first step that uses a file again. */
-  readonly kind: 'stdout' | 'stderr' | 'socket' | 'file' | 'loss';
+  readonly kind: 'stdout' | 'stderr' | 'socket' | 'close' | 'disconnect' | 'file' | 'loss' | 'package' | 'split';
   /** Console output can have several lines. */
   readonly text: string;
   /** The files that a `file` or `loss` note is about. */
   readonly paths?: readonly string[];
+  /** The lines of packages that did it. */
+  readonly packageLines?: readonly RanLine[] | undefined;
+  /** The step that closed the other end of the connection, or that started the call. */
+  readonly causedBy?: StepAddress | undefined;
 }
 
 /** The steps of all processes in a run. A step in which a process did nothing to show is left out. */
@@ -79,31 +87,68 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
   for (const transfer of traffic.transfers()) {
     steps.get(transfer.sentAt)?.sent.push(transfer);
     steps.get(transfer.receivedAt ?? '')?.received.push(transfer);
+    for (const { step, offset, text } of transfer.splits ?? []) {
+      const what = `has read only the first ${offset} bytes of a message from ${transfer.from}, split ${text}`;
+      steps.get(step)?.notes.unshift({ kind: 'split', text: what, causedBy: transfer.sentAt });
+    }
   }
   return new Map(
     [...steps].filter(([, { lines, received, sent, notes }]) =>
-      [lines, received, sent, notes].some(({ length }) => length > 0),
+      [lines, received, sent, notes.filter(({ kind }) => kind !== 'split')].some(({ length }) => length > 0),
     ),
   );
+}
+
+/** All lines of packages that are known to have run in a step. */
+export function packageLinesOf({ notes, sentBy = [] }: ProcessStep): readonly RanLine[] {
+  return [...notes.flatMap(({ packageLines = [] }) => packageLines), ...sentBy];
 }
 
 function addRecord(step: ProcessStep, record: Observation): void {
   const { notes } = step;
   const field = (name: string): string => record[name] as string;
+  const origin = 'packageLines' in record && { packageLines: record['packageLines'] as unknown as readonly RanLine[] };
   switch (record.type) {
+    case 'package-call':
+    case 'package-result': {
+      const paths = record['paths'] as readonly string[];
+      const call = paths.length === 0 ? field('call') : `${field('call')}(${paths.join(', ')})`;
+      if (record.type === 'package-call') notes.push({ kind: 'package', text: `calls ${call}`, paths, ...origin });
+      else
+        notes.push({
+          kind: 'package',
+          text: `${call} ${field('result')}`,
+          paths,
+          causedBy: `${step.node}:${field('startStep')}`,
+        });
+      break;
+    }
+    case 'process-unheard-error':
+      notes.push({ kind: 'package', text: `an 'error' event on ${field('emitter')} has no listener`, ...origin });
+      break;
+    case 'process-slow': {
+      const extraMs = Math.round(Number(record['extraUs']) / 1000);
+      const what = field('kind') === 'callbacks' ? 'this callback' : field('cause');
+      if (extraMs > (step.delay?.extraMs ?? 0)) step.delay = { what, extraMs };
+      break;
+    }
     case 'process-callback':
       step.cause ||= field('cause');
       step.lines.push(...(record['lines'] as unknown as readonly RanLine[]));
       break;
     case 'process-output':
-      notes.push({ kind: field('stream') === 'stderr' ? 'stderr' : 'stdout', text: field('text').replace(/\n$/, '') });
+      notes.push({
+        kind: field('stream') === 'stderr' ? 'stderr' : 'stdout',
+        text: field('text').replace(/\n$/, ''),
+        ...origin,
+      });
       break;
     case 'process-listening':
       notes.push({ kind: 'socket', text: `listens on ${field('address')}` });
       break;
     case 'file-operation': {
       const paths = 'to' in record ? [field('path'), field('to')] : [field('path')];
-      notes.push({ kind: 'file', text: describeFileOperation(record as unknown as FileOperation), paths });
+      notes.push({ kind: 'file', text: describeFileOperation(record as unknown as FileOperation), paths, ...origin });
       break;
     }
     case 'file-loss':
@@ -117,18 +162,30 @@ interface SocketEvent {
   readonly side: 'client' | 'server';
   readonly bytes: Uint8Array;
   readonly code: string;
+  readonly packageLines?: readonly RanLine[];
 }
 
-function addSocketEvent({ step, notes }: ProcessStep, record: SocketEvent, traffic: Traffic): void {
-  const { event, connection, side, bytes, code } = record;
-  if (event === 'connect') traffic.connect(connection);
-  else if (event === 'open' && side === 'server') traffic.accept(connection);
-  else if (event === 'write' || event === 'read') traffic[event](connection, side, step, bytes);
-  else if (event === 'error') {
-    const { client, server } = hostsOf(connection);
-    const which = side === 'client' ? `to ${server}` : `from ${client}`;
-    notes.push({ kind: 'socket', text: `the connection ${which} fails with ${code}` });
-  }
+function addSocketEvent(step: ProcessStep, record: SocketEvent, traffic: Traffic): void {
+  const { event, connection, side, bytes, code, packageLines } = record;
+  if (event === 'connect') return traffic.connect(connection);
+  if (event === 'open') return side === 'server' ? traffic.accept(connection) : undefined;
+  if (event === 'write') step.sentBy ??= packageLines;
+  if (event === 'write' || event === 'read') return traffic[event](connection, side, step.step, bytes);
+  const { client, server } = hostsOf(connection);
+  const [peer, which] =
+    side === 'client' ? [server, `the connection to ${server}`] : [client, `the connection from ${client}`];
+  const { isFirst, peerClosedAt: causedBy } = traffic.end(
+    connection,
+    side,
+    event === 'end' || event === 'close' ? step.step : undefined,
+  );
+  if (event === 'error') {
+    const why = causedBy === undefined ? '' : `, because ${peer} closed it in ${causedBy}`;
+    step.notes.push({ kind: 'disconnect', text: `${which} fails with ${code}${why}`, causedBy });
+  } else if (isFirst && event === 'peer-end') {
+    const why = causedBy === undefined ? `the process on ${peer} has ended` : `${peer} closed it in ${causedBy}`;
+    step.notes.push({ kind: 'disconnect', text: `${which} ends, because ${why}`, causedBy });
+  } else if (isFirst) step.notes.push({ kind: 'close', text: `closes ${which}`, packageLines });
 }
 
 interface FileOperation {

@@ -7,6 +7,7 @@ import type { Transfer } from './traffic.js';
 const SUMMARY_EFFECTS_MAX = 3;
 const PRINTED_LENGTH_MAX = 300;
 const SAME_VALUES_MAX = 3;
+const PACKAGE_LINE = '  in ';
 
 /** The most source lines and other details that are printed for a step. */
 export interface StepRoom {
@@ -27,7 +28,7 @@ export function stepHeadline({ node, cause, lines, received, request }: ProcessD
 /** Describes a step in one line. */
 export function stepSummary(step: ProcessDetails): string {
   const place = step.lines.slice(0, 1).map((line) => `runs ${line.place}`);
-  const notes = step.notes.filter(({ kind }) => kind !== 'stdout' && kind !== 'stderr');
+  const notes = step.notes.filter(({ kind }) => kind !== 'stdout' && kind !== 'stderr' && kind !== 'split');
   const effects = [...notes.map(describeNote), ...step.sent.map(describeSent)];
   return [stepHeadline(step), ...place, ...effects.slice(0, SUMMARY_EFFECTS_MAX)].join('; ');
 }
@@ -36,14 +37,29 @@ export function stepSummary(step: ProcessDetails): string {
 export function stepLines(step: ProcessDetails, room: StepRoom): readonly string[] {
   const { received, sent, notes, overlaps } = step;
   const waiting = overlaps?.waiting;
-  const losses = notes.filter(({ kind }) => kind === 'loss');
-  const effects = [...notes.filter((note) => !losses.includes(note)).map(describeNote), ...sent.map(describeSent)];
+  const inputs = notes.filter(
+    ({ kind, causedBy }) => kind === 'loss' || kind === 'disconnect' || causedBy !== undefined,
+  );
+  const splits = received
+    .flatMap((transfer) => transfer.splits ?? [])
+    .map(({ text }) => `it arrived in chunks, split ${text}`);
+  // A package's way to send is only of interest if none of the user's lines asked for it.
+  const sentBy = step.lines.length === 0 ? step.sentBy : [];
+  const outputs = notes.filter((note) => !inputs.includes(note));
+  const describe = (note: Note): string => withPackageLines(describeNote(note), note.packageLines);
+  const effects = [
+    ...outputs.filter(({ kind }) => kind !== 'close').map(describe),
+    ...sent.map((transfer, index) => withPackageLines(describeSent(transfer), index === 0 ? sentBy : [])),
+    ...outputs.filter(({ kind }) => kind === 'close').map(describe),
+  ];
   return [
+    ...splits.slice(-room.details),
     ...shortened(received.slice(1).map(describeReceived), room.details),
     ...(waiting === undefined ? [] : [`while ${waiting.step} is still waiting at ${waiting.place}`]),
-    ...shortened(losses.map(describeNote), room.details),
+    ...shortened(inputs.map(describeNote), room.details),
     ...sourceLines(step, room.lines),
-    ...shortened(effects, room.details),
+    ...withoutRepeatedCode(shortened(effects, room.details).flatMap((text) => text.split('\n'))),
+    ...(step.delay === undefined ? [] : [`${step.delay.what} takes ${step.delay.extraMs} ms longer than usual`]),
   ];
 }
 
@@ -57,6 +73,23 @@ export function raceRemark({ events }: Story): string | undefined {
   return `Possible race: ${second} started before the work of ${first} had finished. Both got ${both}.`;
 }
 
+function withPackageLines(text: string, lines: readonly RanLine[] = []): string {
+  const rows = lines.map(
+    ({ place, source }) => `${PACKAGE_LINE}${place.replace(/^.*node_modules[\\/]/, '')}  ${printable(source)}`,
+  );
+  return [text, ...rows].join('\n');
+}
+
+/** One call of a package often has several effects. Its lines are shown with the first. */
+function withoutRepeatedCode(rows: readonly string[]): readonly string[] {
+  return rows.filter((row, index) => !row.startsWith(PACKAGE_LINE) || rows.indexOf(row) === index);
+}
+
+/** Test runners print explanations too, and they pass escape codes on to the terminal. */
+function printable(text: string): string {
+  return text.replaceAll(/[^\P{Cc}\n\t]/gu, (code) => `\\u${code.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
 function describeReceived({ from, text }: Transfer): string {
   return `receives from ${from}: ${text}`;
 }
@@ -66,8 +99,7 @@ function describeSent({ to, text, receivedAt }: Transfer): string {
 }
 
 function describeNote({ kind, text: raw }: Note): string {
-  // Test runners print this text too, and they pass escape codes on to the terminal.
-  const text = raw.replaceAll(/[^\P{Cc}\n\t]/gu, (code) => `\\u${code.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  const text = printable(raw);
   if (kind === 'loss') return `lost in the crash: ${text}`;
   if (kind !== 'stdout' && kind !== 'stderr') return text;
   const [first = '', ...rest] = text.split('\n');

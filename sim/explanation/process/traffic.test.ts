@@ -70,8 +70,21 @@ test('a message is received in the step that reads its last byte', () => {
   traffic.read(NAME, 'server', 'n1:1', Buffer.from('SET'));
   traffic.read(NAME, 'server', 'n1:2', Buffer.from(' a 1\nGE'));
   expect(traffic.transfers()).toEqual([
-    { from: 'c1', to: 'n1', text: 'SET a 1', sentAt: 'c1:1', receivedAt: 'n1:2' },
-    { from: 'c1', to: 'n1', text: 'GET a', sentAt: 'c1:2' },
+    {
+      from: 'c1',
+      to: 'n1',
+      text: 'SET a 1',
+      sentAt: 'c1:1',
+      receivedAt: 'n1:2',
+      splits: [{ step: 'n1:1', offset: 3, text: 'between "SET" and " a 1\\nGET a\\n"' }],
+    },
+    {
+      from: 'c1',
+      to: 'n1',
+      text: 'GET a',
+      sentAt: 'c1:2',
+      splits: [expect.objectContaining({ step: 'n1:2', offset: 2 })],
+    },
   ]);
 });
 

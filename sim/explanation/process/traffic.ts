@@ -1,5 +1,5 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
-import { wireMessages, type WireMessage } from './wire-text.js';
+import { responseParts, splitText, wireMessages, type WireMessage } from './wire-text.js';
 
 type Side = 'client' | 'server';
 
@@ -14,11 +14,14 @@ export interface Transfer {
   readonly sentAt: StepAddress;
   /** The step that read its last byte. Absent if it never arrived. */
   readonly receivedAt?: StepAddress;
+  /** The last reads that ended inside the message, except in HTTP headers. `text` quotes the bytes on both sides. */
+  readonly splits?: readonly { readonly step: StepAddress; readonly offset: number; readonly text: string }[];
 }
 
 /** Only this much of each direction of a connection is decoded. Later writes are shown by their length. */
 const STREAM_BYTES_MAX = 8_000_000;
 const SLICE_BYTES = 4096;
+const SPLITS_MAX = 3;
 
 /** How far a stream had been written or read after a step. */
 interface Mark {
@@ -31,6 +34,10 @@ interface Stream {
   bytes: string;
   readonly writes: Mark[];
   readonly reads: Mark[];
+  /** Whether the writer has closed the connection or has seen it end. */
+  isOver?: true;
+  /** The step in which the writer closed the connection of its own accord. */
+  closedAt?: StepAddress | undefined;
 }
 
 /** Each stream is named after the side that writes it. */
@@ -72,6 +79,21 @@ export class Traffic {
     if (stream !== undefined) addMark(stream.reads, step, bytes.length);
   }
 
+  /**
+   * Records that a side has closed a connection in `step`, or has seen it end. `isFirst` is false for the tidying up that
+   * follows either.
+   */
+  end(
+    name: string,
+    side: Side,
+    step: StepAddress | undefined,
+  ): { isFirst: boolean; peerClosedAt: StepAddress | undefined } {
+    const connection = this.open[side].get(name);
+    const isFirst = connection !== undefined && connection[side].isOver !== true;
+    if (isFirst) Object.assign(connection[side], { isOver: true, closedAt: step });
+    return { isFirst, peerClosedAt: connection?.[side === 'client' ? 'server' : 'client'].closedAt };
+  }
+
   transfers(): readonly Transfer[] {
     return this.all.flatMap(({ name, client, server }) => {
       const hosts = hostsOf(name);
@@ -98,16 +120,38 @@ function addMark(marks: Mark[], step: StepAddress, length: number): void {
 
 function messagesOf({ bytes, writes }: Stream, requests: readonly string[]): readonly WireMessage[] {
   const writeEnds = writes.map(({ end }) => end);
-  return wireMessages(bytes, writeEnds, requests);
+  return wireMessages(bytes, writeEnds, requests).flatMap((message) => streamedParts(message, bytes, writes));
+}
+
+/** A body that was written over several steps is shown part by part, because each part can arrive or be lost. */
+function streamedParts(message: WireMessage, bytes: string, writes: readonly Mark[]): readonly WireMessage[] {
+  const { bodyStart, end } = message;
+  if (bodyStart === undefined || message.request !== undefined) return [message];
+  const ends = writes.filter(
+    (mark, index) => mark.end >= bodyStart && mark.end < end && writes[index + 1]?.step !== mark.step,
+  );
+  return ends.length === 0 ? [message] : responseParts(message, bytes, [...ends.map((mark) => mark.end), end]);
 }
 
 function transfersOf(messages: readonly WireMessage[], stream: Stream, from: string, to: string): readonly Transfer[] {
   const { writes, reads } = stream;
   let [write, read] = [0, 0];
-  return messages.map(({ start, end, ...contents }) => {
+  return messages.map(({ start, end, bodyStart = start, ...contents }) => {
     while (writes[write]!.end <= start) write++;
-    while (read < reads.length && reads[read]!.end < end) read++;
+    const splits = [];
+    for (; read < reads.length && reads[read]!.end < end; read++) {
+      const { step, end: at } = reads[read]!;
+      if (at > bodyStart && at < stream.bytes.length)
+        splits.push({ step, offset: at - start, text: splitText(stream.bytes, at) });
+    }
     const receivedAt = reads[read]?.step;
-    return { from, to, ...contents, sentAt: writes[write]!.step, ...(receivedAt && { receivedAt }) };
+    return {
+      from,
+      to,
+      ...contents,
+      sentAt: writes[write]!.step,
+      ...(receivedAt && { receivedAt }),
+      ...(splits.length > 0 && { splits: splits.slice(-SPLITS_MAX) }),
+    };
   });
 }

@@ -8,9 +8,12 @@ export interface WireMessage {
   readonly text: string;
   /** For an HTTP request: the method and the target. */
   readonly request?: string;
+  /** For an HTTP message: where its headers end. */
+  readonly bodyStart?: number;
 }
 
 const BODY_LENGTH_MAX = 300;
+const SPLIT_CONTEXT_BYTES = 16;
 const HEAD_END = '\r\n\r\n';
 const REQUEST_LINE = /^([A-Z]+ \S+) HTTP\/1\.[01]$/;
 const STATUS_LINE = /^HTTP\/1\.[01] (\d{3}.*)$/;
@@ -47,6 +50,35 @@ export function wireMessages(
   return messages;
 }
 
+/** Cuts an HTTP response into parts that end at these offsets. */
+export function responseParts({ start }: WireMessage, bytes: string, ends: readonly number[]): readonly WireMessage[] {
+  const head = headAt(bytes, start)!;
+  const first = httpMessage(bytes.slice(0, ends[0]), head, undefined);
+  const rest = ends.slice(1).map((end, index) => {
+    const part = bytes.slice(ends[index], end);
+    const body = head.headers.has('transfer-encoding') ? chunksAt(part, 0).body : part;
+    return {
+      start: ends[index]!,
+      end,
+      text: body === '' ? '(end of the response)' : `(more of the response) ${payloadText(body)}`,
+    };
+  });
+  return [{ ...first, end: ends[0]! }, ...rest];
+}
+
+/** Quotes the bytes on both sides of the offset at which a read ended. */
+export function splitText(bytes: string, at: number): string {
+  const [before, after] = [
+    bytes.slice(Math.max(0, at - SPLIT_CONTEXT_BYTES), at),
+    bytes.slice(at, at + SPLIT_CONTEXT_BYTES),
+  ];
+  const quoted = (part: string): string =>
+    JSON.stringify(part).replaceAll(/[\x7f-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`);
+  const character = `${/[\xc2-\xf4][\x80-\xbf]{0,2}$/.exec(before)?.[0] ?? '\xff'}${/^[\x80-\xbf]{1,3}/.exec(after)?.[0] ?? '\xff'}`;
+  const inside = decodeUtf8(character) === undefined ? '' : 'inside a UTF-8 character, ';
+  return `${inside}between ${quoted(before)} and ${quoted(after)}`;
+}
+
 interface Head {
   readonly start: number;
   readonly end: number;
@@ -70,7 +102,7 @@ function headAt(bytes: string, start: number): Head | undefined {
 
 function httpMessage(bytes: string, head: Head, answered: string | undefined): WireMessage {
   const { start, request, status, headers } = head;
-  const { body, end } = bodyOf(bytes, head, answered);
+  const { body, end, isUnfinished } = bodyOf(bytes, head, answered);
   const notable = [...headers].filter(([name]) => !ROUTINE_HEADER.test(name));
   const encoding = headers.get('content-encoding');
   // Express's `sendStatus` repeats the reason phrase as the body.
@@ -79,31 +111,42 @@ function httpMessage(bytes: string, head: Head, answered: string | undefined): W
     request ?? status,
     notable.length === 0 ? '' : `[${cut(notable.map((field) => field.join(': ')).join(', '), BODY_LENGTH_MAX)}]`,
     isRedundant ? '' : encoding === undefined ? payloadText(body) : `(${body.length} bytes of ${encoding})`,
+    isUnfinished === true ? '(the body is not complete yet)' : '',
     status === undefined || answered === undefined ? '' : `(for ${answered})`,
   ];
   const text = oneLine(parts.filter((part) => part !== '').join(' '));
-  return { start, end, text, ...(request && { request }) };
+  return { start, end, bodyStart: head.end, text, ...(request && { request }) };
+}
+
+interface Body {
+  readonly body: string;
+  readonly end: number;
+  readonly isUnfinished?: boolean;
 }
 
 /** The body may be incomplete. It then ends with the stream. */
-function bodyOf(bytes: string, head: Head, answered: string | undefined): { body: string; end: number } {
+function bodyOf(bytes: string, head: Head, answered: string | undefined): Body {
   const { status, headers, end: start } = head;
   if (status !== undefined && (/^(1|[23]04)/.test(status) || answered?.startsWith('HEAD ') === true))
     return { body: '', end: start };
   if (headers.get('transfer-encoding')?.includes('chunked') === true) return chunksAt(bytes, start);
   const length = Number(headers.get('content-length') ?? (status === undefined ? 0 : Infinity));
   const body = bytes.slice(start, start + (length > 0 ? length : 0));
-  return { body, end: start + body.length };
+  return { body, end: start + body.length, isUnfinished: body.length < length && length < Infinity };
 }
 
-function chunksAt(bytes: string, start: number): { body: string; end: number } {
+function chunksAt(bytes: string, start: number): Body {
   let body = '';
   for (let at = start; ;) {
     const lineEnd = bytes.indexOf('\r\n', at);
     const size = lineEnd < 0 ? NaN : Number.parseInt(bytes.slice(at, lineEnd), 16);
     if (!(size > 0)) {
       const trailersEnd = size === 0 ? bytes.indexOf(HEAD_END, lineEnd) : -1;
-      return { body, end: trailersEnd < 0 ? bytes.length : trailersEnd + HEAD_END.length };
+      return {
+        body,
+        end: trailersEnd < 0 ? bytes.length : trailersEnd + HEAD_END.length,
+        isUnfinished: trailersEnd < 0,
+      };
     }
     body += bytes.slice(lineEnd + 2, lineEnd + 2 + size);
     at = lineEnd + size + 4;

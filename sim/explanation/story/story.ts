@@ -28,7 +28,8 @@ export function eventsOf(failure: Failure, disks: DiskLog): readonly StoryEvent[
   const crashes = [...around, ...ofOthers]
     .filter((event) => event.kind === 'node')
     .filter(({ observation }) => observation.type === 'node-crashed');
-  const turns = [...chooseTurns(failure, EVENTS_MAX - around.length), ...chooseProcessSteps(failure, crashes)];
+  const hits = faults.flatMap((fault) => nodesHitBy(fault).map((node) => ({ node, atUs: fault.atUs })));
+  const turns = [...chooseTurns(failure, EVENTS_MAX - around.length), ...chooseProcessSteps(failure, crashes, hits)];
   return [...around, ...ofOthers, ...turns].sort(inOrder);
 }
 

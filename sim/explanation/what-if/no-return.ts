@@ -17,8 +17,9 @@ export interface OtherSeeds {
 /** A failure counts as inevitable if it occurs with at least this fraction of the seeds. */
 const SURE = 0.9;
 const MOMENTS_MAX = 12;
-const SEEDS_MAX = 8;
-const LEAST_SEEDS = 3;
+export const SEEDS_MAX = 8;
+/** Fewer seeds than this often fail together by chance. */
+export const LEAST_SEEDS = 3;
 
 /**
  * Continues a failing run with other seeds from each of several points in time. Yields the results so far after each
@@ -56,7 +57,7 @@ export function* tryOtherSeeds(
  */
 export function pointOfNoReturn(moments: readonly OtherSeeds[]): OtherSeeds | undefined {
   const last = moments.findLastIndex(({ failed, tried }) => failed < SURE * tried);
-  return moments.slice(last + 1).find(({ tried }) => tried > 0);
+  return moments.slice(last + 1).find(({ tried }) => tried >= LEAST_SEEDS);
 }
 
 /** Picks `count` evenly spaced items, including the first and the last. */

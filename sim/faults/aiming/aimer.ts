@@ -6,19 +6,29 @@ import type { FaultEntry, FaultParams } from '../fault-entry.js';
 import type { FaultPalette } from '../palette.js';
 import type { FaultTarget, PlannedFault } from '../plan.js';
 import type { ActivityType, PlacedActivity } from './activity.js';
-import { familyOf, movesAfter, type Move } from './moves.js';
+import { familyOf, isInstant, movesAfter, type Move } from './moves.js';
 
 /** Each seed picks the share of the activity types at which it aims. */
 const TYPE_PERCENTS = Object.freeze([25, 50, 50, 80]);
+/** A seed that picks one of these kinds uses no other, and aims at all types of activity. */
+const ONLY_KINDS = Object.freeze(
+  Object.entries({ reset: 3, crash: 4, 'clock-jump': 2, mixed: 5 }).flatMap(([kind, weight]) =>
+    Array<string>(weight).fill(kind),
+  ),
+);
+const ONLY_KIND_CHANCE = 0.3;
+/** A later fault can hide the damage of an earlier one, as a restart hides a leak. So some seeds stop early, until new work starts. */
+const FAULT_LIMITS = Object.freeze([1, 1, 2, Infinity, Infinity]);
 /** Each of those types picks the chance of a fault at the first occurrence of a subject. At the nth, it is 2 / (n + 1) of that. */
 const CHANCES = Object.freeze([0.9, 0.6, 0.4, 0.1]);
 /** Libraries set many timers that have little to do with the work. A write or a response usually commits to something. */
 const TYPE_FACTORS: Readonly<Partial<Record<ActivityType, number>>> = Object.freeze({
   'timer:set': 0.5,
   'timer:fire': 0.3,
-  'socket:connect': 0.7,
+  'socket:connect': 0.5,
+  'socket:request': 0.7,
   'socket:response': 1.4,
-  'file:write': 2,
+  'file:write': 1.4,
 });
 /** The longest faults outlast the usual timeouts and leases. */
 const SCALES_MS = Object.freeze([20, 200, 1_000, 3_000, 12_000, 40_000]);
@@ -44,6 +54,12 @@ export class Aimer {
   readonly faults: PlannedFault[] = [];
   private readonly random: Random;
   private readonly typePercent: number;
+  private readonly limit: number;
+  /** Jumps in both directions would cancel each other out. */
+  private readonly clockDirection: number;
+  private readonly onlyKind: FaultEntry | undefined;
+  /** By node index: the peer whose request the node has read and not yet answered. */
+  private readonly callers = new Map<number, string | undefined>();
   private readonly styles = new Map<ActivityType, Style>();
   private readonly seen = new Map<string, { count: number; readonly firstUs: number }>();
   private readonly startsUs: number[] = [];
@@ -57,6 +73,12 @@ export class Aimer {
   ) {
     this.random = randomStream(`${seed}/aim`);
     this.typePercent = pickOne(this.random, TYPE_PERCENTS);
+    const kind = pickOne(this.random, ONLY_KINDS);
+    const { nodes } = palette.context;
+    const hasTarget = kind === 'reset' ? nodes.length > 1 : nodes.some(mayCrash);
+    this.onlyKind = palette.entries.find(({ name }) => name === kind && hasTarget);
+    this.limit = this.onlyKind?.concerns === 'nodes' ? Infinity : pickOne(this.random, FAULT_LIMITS);
+    this.clockDirection = pickOne(this.random, [-1, 1]);
     this.leftMs = palette.entries.some(({ name }) => FAILURE_KINDS.includes(name)) ? Infinity : palette.context.faultMs;
   }
 
@@ -67,6 +89,8 @@ export class Aimer {
   aimAt(activity: PlacedActivity, isClientRunning: boolean, phaseLeftMs: number): PlannedFault | undefined {
     const { type, subject, nodeIndex, atUs } = activity;
     const { maxFaults, context } = this.palette;
+    if (type === 'socket:response') this.callers.delete(nodeIndex);
+    else if (type === 'socket:read' && activity.isLast !== true) this.callers.set(nodeIndex, activity.peer);
     const { chance, moves } = this.styleOf(type);
     if (chance === 0 || this.leftMs < 1 || this.planned.length + this.faults.length >= maxFaults) return undefined;
     const key = `${nodeIndex} ${type} ${subject}`;
@@ -76,14 +100,17 @@ export class Aimer {
     const isRoutine = seen.count > ROUTINE_COUNT && seen.firstUs < recentUs;
     if (phaseLeftMs < 1) return undefined;
     if (isRoutine && (!isClientRunning || activity.resource === undefined)) return undefined;
+    if (this.faults.length >= this.limit && seen.firstUs < this.startsUs.at(-1)! + context.faultMs * 1000)
+      return undefined;
     // A burst of work must not use up the budget before later work has started.
     const crowding = 1 + this.startsUs.filter((startUs) => startUs > recentUs).length / 2;
     if (this.fraction() * (seen.count + 1) * crowding >= 2 * chance) return undefined;
     const self = context.nodes[nodeIndex]!;
-    const peer = context.nodes.find(({ id }) => id === activity.peer);
-    const move = this.pick(moves.filter((one) => this.isPossible(one, self, peer)));
+    const otherEnd = ({ side }: Move): NodePlan | undefined =>
+      context.nodes.find(({ id }) => id === (side === 'caller' ? this.callers.get(nodeIndex) : activity.peer));
+    const move = this.pick(moves.filter((one) => this.isPossible(one, self, otherEnd(one))));
     const at = { on: type, subject, occurrence: seen.count, node: self.id };
-    const fault = move && this.draw(move, at, this.targetOf(move, self, peer), phaseLeftMs);
+    const fault = move && this.draw(move, at, this.targetOf(move, self, otherEnd(move)), phaseLeftMs);
     if (fault === undefined) return undefined;
     this.faults.push(fault);
     this.startsUs.push(atUs);
@@ -93,17 +120,18 @@ export class Aimer {
   private styleOf(type: ActivityType): Style {
     let style = this.styles.get(type);
     if (style === undefined) {
-      const { random } = this;
-      const percent = this.typePercent * (TYPE_FACTORS[type] ?? 1);
-      const chance = random.between(0, 99) < percent ? pickOne(random, CHANCES) : 0;
-      style = { chance, moves: chance === 0 ? [] : movesAfter(type, this.palette.entries) };
+      const { random, onlyKind } = this;
+      const factor = TYPE_FACTORS[type] ?? 1;
+      const mixed = random.between(0, 99) < this.typePercent * factor ? pickOne(random, CHANCES) : 0;
+      const chance = onlyKind === undefined ? mixed : ONLY_KIND_CHANCE * factor * pickOne(random, [0.3, 1, 1.6]);
+      style = { chance, moves: chance === 0 ? [] : movesAfter(type, onlyKind ? [onlyKind] : this.palette.entries) };
       this.styles.set(type, style);
     }
     return style;
   }
 
   private isPossible({ entry, side }: Move, self: NodePlan, peer: NodePlan | undefined): boolean {
-    if (side === 'link') {
+    if (entry.concerns === 'links') {
       const hasSink = self.role === 'sink' || peer?.role === 'sink';
       return peer !== undefined && peer !== self && !(hasSink && familyOf(entry) === 'partitions');
     }
@@ -113,7 +141,7 @@ export class Aimer {
   }
 
   private targetOf({ entry, side }: Move, self: NodePlan, peer = self): FaultTarget {
-    if (side !== 'link') return { kind: 'node', node: (side === 'self' ? self : peer).id };
+    if (entry.concerns === 'nodes') return { kind: 'node', node: (side === 'self' ? self : peer).id };
     // A delay does not affect the message that has just left, so it usually goes to the link of the reply.
     const isReply = !entry.bothWays && entry.name !== 'half-open' && this.random.between(0, 3) > 0;
     return { kind: 'links', from: [(isReply ? peer : self).id], to: [(isReply ? self : peer).id] };
@@ -134,8 +162,7 @@ export class Aimer {
       random,
       scalesMs.filter((ms, index) => index === 0 || ms <= 2 * phaseLeftMs),
     );
-    const isInstant = entry.name === 'reset' || !entry.lasts;
-    const forMs = isInstant ? 1 : Math.min(this.leftMs, random.between(scaleMs / 4, scaleMs));
+    const forMs = isInstant(entry.name) ? 1 : Math.min(this.leftMs, random.between(scaleMs / 4, scaleMs));
     this.leftMs -= forMs;
     const params = this.strengthened(entry, drawn.params);
     return {
@@ -152,7 +179,7 @@ export class Aimer {
   private strengthened({ concerns }: FaultEntry, params: FaultParams): FaultParams {
     if (concerns === 'links' && 'ppm' in params) return { ...params, ppm: 500_000 };
     const { offsetMs } = params;
-    return typeof offsetMs === 'number' ? { offsetMs: Math.sign(offsetMs) * pickOne(this.random, OFFSETS_MS) } : params;
+    return typeof offsetMs === 'number' ? { offsetMs: this.clockDirection * pickOne(this.random, OFFSETS_MS) } : params;
   }
 
   private pick(moves: readonly Move[]): Move | undefined {

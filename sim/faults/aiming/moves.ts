@@ -1,11 +1,14 @@
 import type { FaultEntry } from '../fault-entry.js';
-import { faultFamilies } from '../registry.js';
+import { faultEntry, faultFamilies } from '../registry.js';
 import type { ActivityType } from './activity.js';
 
-/** A kind of fault, and where it goes: to the node that acted, to the other end of its socket, or to the link between them. */
+/**
+ * A kind of fault, and where it goes: to the node that acted, to the other end of its socket, to the link between them, or
+ * to the link of a caller that is waiting for the node's response.
+ */
 export interface Move {
   readonly entry: FaultEntry;
-  readonly side: 'self' | 'peer' | 'link';
+  readonly side: 'self' | 'peer' | 'link' | 'caller';
   readonly weight: number;
 }
 
@@ -22,18 +25,19 @@ const LINK: Weights = Object.freeze({
   delays: 2,
 });
 const NODE: Weights = Object.freeze({ crash: 8, pause: 4, 'clock-jump': 4, 'slow-node': 1, disk: 1 });
+const CALLER: Weights = Object.freeze({ reset: 16 });
 const FILE: Weights = Object.freeze({ crash: 16, pause: 1, disk: 4 });
 const TIMER: Weights = Object.freeze({ crash: 4, pause: 4, 'clock-jump': 4, 'clock-skew': 1 });
 
 /** A fault starts just after its activity, while the message is in flight. So a fault on the peer comes before the read. */
 const WEIGHTS: Readonly<Record<ActivityType, Partial<Record<Move['side'], Weights>>>> = Object.freeze({
-  'socket:connect': { link: { ...LINK, reset: 0 }, peer: { ...NODE, pause: 8 } },
-  'socket:request': { link: LINK, peer: NODE, self: NODE },
+  'socket:connect': { caller: CALLER, link: { ...LINK, reset: 0 }, peer: { ...NODE, pause: 8 } },
+  'socket:request': { caller: CALLER, link: LINK, peer: NODE, self: NODE },
   'socket:response': { link: { ...LINK, reset: 30 }, self: { ...NODE, crash: 24 }, peer: { pause: 4, crash: 4 } },
   'socket:read': { link: LINK, self: NODE },
-  'file:write': { self: FILE },
+  'file:write': { caller: { reset: 4 }, self: FILE },
   'file:sync': { self: FILE },
-  'timer:set': { self: TIMER },
+  'timer:set': { caller: { reset: 4 }, self: TIMER },
   'timer:fire': { self: TIMER },
 });
 
@@ -44,6 +48,11 @@ export function familyOf(entry: FaultEntry): string {
   return faultFamilies.find(({ entries }) => entries.includes(entry))!.name;
 }
 
+/** Whether this kind of fault has its whole effect on a process when it starts. */
+export function isInstant(kind: string): boolean {
+  return kind === 'reset' || !faultEntry(kind).lasts;
+}
+
 export function isCrashBias({ name }: FaultEntry): boolean {
   return CRASH_BIASES.includes(name);
 }
@@ -51,7 +60,7 @@ export function isCrashBias({ name }: FaultEntry): boolean {
 /** The moves that the enabled kinds of faults allow after an activity. */
 export function movesAfter(type: ActivityType, enabled: readonly FaultEntry[]): readonly Move[] {
   const entries = enabled.filter((entry) => !isCrashBias(entry) && entry.costClass !== 'diskLost');
-  return (['link', 'self', 'peer'] as const).flatMap((side) => {
+  return (['link', 'caller', 'self', 'peer'] as const).flatMap((side) => {
     const weights = WEIGHTS[type][side] ?? {};
     const unlisted = entries.filter(({ name }) => weights[name] === undefined).map(familyOf);
     const shareOf = (family: string): number =>

@@ -5,6 +5,7 @@ import type { CrashBias, CrashKind } from '../../disk/index.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { shortPath } from '../modules/source-places.js';
 import type { Device, OperatingSystem } from '../process.js';
+import { callingPackageLines } from '../tracing/package-lines.js';
 import { fail } from './errors.js';
 import { Directory, File, type Inode } from './inodes.js';
 import { FileTree } from './file-tree.js';
@@ -291,7 +292,15 @@ export class FileSystem implements Device {
     if (operation === 'sync') this.system.report({ type: 'file:sync', subject: name, resource });
     else this.system.report({ type: 'file:write', subject: `${name} (${operation})`, resource });
     if (!this.system.isNarrated) return;
+    const packageLines = callingPackageLines();
     const origin = isFromProject ? { fromProject: true } : {};
-    this.system.narrate({ type: 'file-operation', operation, path: shortPath(path), ...details, ...origin });
+    this.system.narrate({
+      type: 'file-operation',
+      operation,
+      path: shortPath(path),
+      ...details,
+      ...origin,
+      ...(packageLines.length > 0 && { packageLines }),
+    });
   }
 }

@@ -1,8 +1,11 @@
 // Each function of `node:fs` is written once, as a generator that yields its system calls. This file runs such a
 // generator synchronously, with a callback, or as a promise.
+import { isAbsolute } from 'node:path';
 import { types } from 'node:util';
+import { shortPath } from '../modules/source-places.js';
 import type { Process } from '../process.js';
 import { Durations } from '../timing/durations.js';
+import { callingPackageLines } from '../tracing/package-lines.js';
 import { Errno, systemError } from './errors.js';
 import { FileSystem, type Sync } from './file-system.js';
 
@@ -15,6 +18,7 @@ const LATENCIES_US = {
   sync: [100, 2000],
 } as const;
 
+const RESULT_LENGTH_MAX = 80;
 const STALL_POLL_US = { first: 1000, max: 100_000 };
 /** A callback cannot see a fault end, so faults delay its synchronous calls by at most this long in total. */
 const BLOCKING_FAULT_US_MAX = 2_000_000;
@@ -90,20 +94,48 @@ export function runAsync<T>(
   resolve: (value: T) => void,
   reject: (error: unknown) => void,
 ): void {
+  const first = steps.next();
+  const narrateEnd = narrateCall(process, cause, first.done === true ? [] : first.value.paths);
   const advance = (outcome: Outcome): void => {
     let next: IteratorResult<Step, T>;
     try {
       next = resume(steps, outcome);
     } catch (error) {
+      narrateEnd?.({ error });
       return reject(error);
     }
-    if (next.done === true) resolve(next.value);
-    else start(process, cause, next.value, advance);
+    if (next.done !== true) return start(process, cause, next.value, advance);
+    narrateEnd?.({ value: next.value });
+    resolve(next.value);
   };
-  const first = steps.next();
   process.system.device(FileSystem).reportLosses();
   if (first.done === true) process.loop.after(0, cause, () => resolve(first.value));
   else start(process, cause, first.value, advance);
+}
+
+/**
+ * Narrates an asynchronous call that a package makes, and returns the function that narrates its result. The user's own
+ * lines already show their calls and results.
+ */
+function narrateCall(
+  { system }: Process,
+  cause: string,
+  paths: readonly string[],
+): ((outcome: Outcome) => void) | undefined {
+  const packageLines = system.isNarrated && paths.length > 0 ? callingPackageLines() : [];
+  if (packageLines.length === 0) return undefined;
+  const call = { call: cause, paths: paths.map((path) => (isAbsolute(path) ? shortPath(path) : path)) };
+  const startStep = system.host.step();
+  system.narrate({ type: 'package-call', ...call, packageLines });
+  return (outcome) => system.narrate({ type: 'package-result', ...call, startStep, result: describeOutcome(outcome) });
+}
+
+function describeOutcome(outcome: Outcome): string {
+  if ('error' in outcome)
+    return `fails with ${(outcome.error as NodeJS.ErrnoException | undefined)?.code ?? 'an error'}`;
+  const { value } = outcome;
+  if (typeof value === 'string') return `returns ${JSON.stringify(value.slice(0, RESULT_LENGTH_MAX))}`;
+  return types.isUint8Array(value) ? `returns ${value.length} bytes` : 'succeeds';
 }
 
 export function runPromise<T>(process: Process, cause: string, steps: Steps<T>): Promise<T> {

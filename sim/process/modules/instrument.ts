@@ -77,8 +77,12 @@ export function instrument(
     }
   }
 
+  const started = new Set(isUsers ? topLevelWork(program) : []);
+  const workWrapping = (node: AnyNode): Wrapping | undefined =>
+    started.has(node) ? [node.start, ` ${TRACER}.topLevel(${siteOf(node)},(`, node.end, '))'] : undefined;
+
   function visit(node: AnyNode): void {
-    const wrappings = [wrappingOf(node), changeWrapping(node, edits.source, isUsers)].filter(
+    const wrappings = [workWrapping(node), wrappingOf(node), changeWrapping(node, edits.source, isUsers)].filter(
       (each) => each !== undefined,
     );
     for (const [start, before] of wrappings) if (before !== '') edits.prepend(start, before);
@@ -89,6 +93,19 @@ export function instrument(
   }
 
   visit(program);
+}
+
+/** The calls that are statements outside any function, such as `main().catch(…)`, and the operands of top-level awaits. */
+function topLevelWork(node: AnyNode): readonly AnyNode[] {
+  if (/Function|Class/.test(node.type)) return [];
+  if (node.type === 'AwaitExpression') return [node.argument];
+  const found: AnyNode[] = [];
+  if (node.type === 'ExpressionStatement') {
+    const call = node.expression.type === 'UnaryExpression' ? node.expression.argument : node.expression;
+    if (call.type === 'CallExpression') found.push(call);
+  }
+  forEachChild(node, (child) => found.push(...topLevelWork(child)));
+  return found;
 }
 
 /** Redirects `import()` and `import.meta`, also inside the text that is passed to `eval` or `Function`. */

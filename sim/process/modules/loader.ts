@@ -2,6 +2,7 @@ import { basename, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { SharedObjects } from '../isolation/shared-objects.js';
 import type { Modules, Process } from '../process.js';
+import { ModuleReads } from '../timing/module-reads.js';
 import type { CallbackTracer } from '../tracer.js';
 import { compileFile, compileText, type CompiledModule } from './compile.js';
 import { EsModule, ImportedObject, type Importable } from './es-module.js';
@@ -50,7 +51,7 @@ export class ModuleLoader implements Modules {
 
   runMain(path: string, source?: string): void {
     const file = source !== undefined ? path : resolveModule('require', path, path);
-    this.commonJs.mainFile = file;
+    this.commonJs.mainFile = this.tracer.mainFile = file;
     const base = join(this.process.cwd, '-');
     const imports: string[] = [];
     for (const [, option, quoted, name = quoted!] of (this.process.params.env['NODE_OPTIONS'] ?? '').matchAll(
@@ -67,7 +68,7 @@ export class ModuleLoader implements Modules {
     this.isMainPending = true;
     // Node evaluates an ES module inside a promise callback, so its promise callbacks run before its ticks.
     const [first, ...rest] = [
-      ...imports.map((name) => () => this.import(name, base)),
+      ...imports.map((name) => () => evaluateSoon(() => this.importable(this.resolve('import', name, base)))),
       () => evaluateSoon(() => this.importable(file, compiled)),
     ];
     void rest
@@ -171,7 +172,15 @@ export class ModuleLoader implements Modules {
   }
 
   private import(specifier: unknown, parentFile: string): Promise<object> {
-    return evaluateSoon(() => this.importable(this.resolve('import', String(specifier), parentFile)));
+    try {
+      const file = this.resolve('import', String(specifier), parentFile);
+      const read = this.importables.has(file) ? undefined : this.process.local(ModuleReads).read(file);
+      return evaluateSoon(() => this.importable(file), read);
+    } catch (error) {
+      return evaluateSoon(() => {
+        throw error;
+      });
+    }
   }
 
   private importable(file: string, compiled?: CompiledModule): Importable {

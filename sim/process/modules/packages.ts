@@ -17,13 +17,18 @@ export function packageNameOf(file: string): string | undefined {
 
 /** Whether the closest package.json has `"type": "module"`. */
 export function isInModulePackage(file: string): boolean {
+  return packageTypeOf(file) === 'module';
+}
+
+/** The `type` in the closest package.json. */
+export function packageTypeOf(file: string): string | undefined {
   const folder = findPackageFolder(dirname(file));
-  if (folder === undefined) return false;
+  if (folder === undefined) return undefined;
   if (!packageTypes.has(folder)) {
     const manifest = readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '');
     packageTypes.set(folder, (JSON.parse(manifest) as { type?: string }).type);
   }
-  return packageTypes.get(folder) === 'module';
+  return packageTypes.get(folder);
 }
 
 function findPackageFolder(folder: string): string | undefined {

@@ -1,5 +1,7 @@
 // The records that sockets add to a narrated run. Explanations show them.
 
+import type { RanLine } from '../../world/host/machine.js';
+
 /** Something that a program did with a socket, or learned from it. */
 export type SocketRecord = {
   readonly type: 'process-socket';
@@ -12,6 +14,8 @@ export type SocketRecord = {
   readonly bytes?: Uint8Array;
   /** The code of an `error`, such as `ECONNRESET`. */
   readonly code?: string;
+  /** The lines of packages that wrote to the socket or closed it. */
+  readonly packageLines?: readonly RanLine[];
 };
 
 export type ListeningRecord = {

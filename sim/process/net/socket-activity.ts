@@ -3,8 +3,10 @@ import { withoutIds, type ActivityType } from '../../faults/aiming/activity.js';
 import type { OperatingSystem } from '../process.js';
 import type { Endpoint } from './network.js';
 
-const HEAD_BYTES = 80;
+const HEAD_BYTES = 200;
 const HTTP_REQUEST = /^[A-Z]{3,7} \/[!->@-~]*/;
+/** Simulated HTTP/2 sends its headers uncompressed. */
+const HTTP2_PATH = /(?<=:path[^])\/[!->@-~]*/;
 /** A Redis command, an SQL statement or a similar keyword, or the first string value of a JSON object. */
 const COMMAND = /^\*\d+\r\n\$\d+\r\n([a-zA-Z]+)|^[^]{0,8}?([A-Z]{3,12})\b|^\{"(?:type|op|method|cmd)":"([a-zA-Z.-]+)"/;
 
@@ -50,7 +52,7 @@ export class SocketActivity {
 
   private nameAfter(bytes: Uint8Array): void {
     const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, HEAD_BYTES)).toString('latin1');
-    const request = HTTP_REQUEST.exec(head)?.[0];
+    const request = (HTTP_REQUEST.exec(head) ?? HTTP2_PATH.exec(head))?.[0];
     if (request === undefined && this.isHttp) return;
     this.isHttp = request !== undefined;
     const name = request === undefined ? COMMAND.exec(head)?.slice(1).join('') : withoutIds(request);

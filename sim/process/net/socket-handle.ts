@@ -4,6 +4,7 @@ import type { Random } from '../../../runtime/ports.js';
 import { Handle, type Callback } from '../event-loop.js';
 import type { Process } from '../process.js';
 import { Durations } from '../timing/durations.js';
+import { callingPackageLines } from '../tracing/package-lines.js';
 import { SEGMENT_BYTES } from './connection.js';
 import { cancelIdleTimeout, refreshIdleTimeout } from './idle-timeout.js';
 import type { SocketRecord } from './narration.js';
@@ -100,6 +101,8 @@ export class SocketHandle implements EndpointOwner {
     if (!process.system.isNarrated || endpoint === undefined) return;
     const { side } = endpoint.connection;
     const record: SocketRecord = { type: 'process-socket', event, connection: label, side, ...details };
+    if (event === 'write' || event === 'end' || event === 'close')
+      Object.assign(record, { packageLines: callingPackageLines() });
     // The program may reuse its buffer.
     process.system.narrate(details?.bytes === undefined ? record : { ...record, bytes: new Uint8Array(details.bytes) });
   }

@@ -16,6 +16,8 @@ const TAILS: Readonly<
 /** Hashing a password is slow on purpose. */
 const HEAVY_WORK = /pbkdf2|scrypt|argon2|derive|generateKeyPair|Prime/;
 const HEAVY_SCALES_US = [4_000, 30_000, 120_000, 400_000, 1_500_000];
+/** Node's `fetch` loses a request if its socket closes while its parser compiles, which no program can guard against. */
+const NEVER_SLOW = 'WebAssembly.';
 /** After this many operations with one cause, slow ones get rarer, so that they add little to a long loop. */
 const FREQUENT_COUNT = 8;
 const CAUSES_MAX = 200;
@@ -23,8 +25,6 @@ const BETWEEN_TIMERS_MAX_US = 3_000;
 
 /** Gives the durations of a node's work a long tail. The plan says which kinds of work can be slow. */
 export class Durations implements Device {
-  /** Until when the process had work that could have been slow. */
-  workedUntilUs = -Infinity;
   private readonly percents = new Map<SlowKind, number>();
   private readonly counts = new Map<string, number>();
   private hasSetTimer = false;
@@ -34,17 +34,17 @@ export class Durations implements Device {
       this.percents.set(kind, pickOne(system.random(`slow ${kind}`), TAILS[kind].percents));
   }
 
-  crash(): void {
-    this.workedUntilUs = -Infinity;
-  }
-
   /** Returns how much longer than usual an operation takes, which is mostly 0. `cause` names it in explanations. */
   extraUs(kind: SlowKind, cause: string, maxUs = Infinity): number {
     const { system } = this;
     const extraUs = Math.min(maxUs, this.draw(kind, cause));
-    if (extraUs > 0 || kind !== 'callbacks') this.workedUntilUs = Math.max(this.workedUntilUs, system.nowUs + extraUs);
+
     if (extraUs > 0) system.narrate({ type: 'process-slow', kind, cause, extraUs });
     return extraUs;
+  }
+
+  crash(): void {
+    this.hasSetTimer = false;
   }
 
   afterCallback(cause: string): void {
@@ -63,7 +63,7 @@ export class Durations implements Device {
 
   private draw(kind: SlowKind, cause: string): number {
     const percent = this.percents.get(kind) ?? 0;
-    if (percent === 0) return 0;
+    if (percent === 0 || (kind === 'thread-pool' && cause.startsWith(NEVER_SLOW))) return 0;
     const { counts } = this;
     const key = counts.size < CAUSES_MAX || counts.has(kind + cause) ? kind + cause : kind;
     const count = (counts.get(key) ?? 0) + 1;

@@ -25,6 +25,8 @@ const NEXT_PHASE = {
  * callbacks that were due when it started, however long they take.
  */
 export class PhasedLoop extends EventLoop {
+  /** When the loop last handled I/O, or ran late. */
+  lastDelayUs = -Infinity;
   private phase: keyof typeof NEXT_PHASE = 'start';
   /** The rest of the current phase, last first. */
   private batch: string[] = [];
@@ -48,8 +50,9 @@ export class PhasedLoop extends EventLoop {
     return !this.system.isBusy && !this.hasQueuedWork;
   }
 
-  get hasPendingIo(): boolean {
-    return this.dueTimesUs.timesMs.size > 0;
+  /** Whether the loop waits for more than a future timer. */
+  get isWorking(): boolean {
+    return this.dueTimesUs.timesMs.size > 0 || this.nextDueUs <= this.nowUs();
   }
 
   timers(): readonly (readonly [timer: Callback, dueUs: number])[] {
@@ -77,6 +80,7 @@ export class PhasedLoop extends EventLoop {
 
   override finishCallback(cause: string): void {
     this.durations.afterCallback(cause);
+    if (this.system.isBusy || this.phase === 'poll' || this.phase === 'waiting') this.lastDelayUs = this.nowUs();
     // Only I/O enters a loop that is waiting.
     if (this.phase === 'waiting') this.phase = 'poll';
     this.skipEmptyPhases();
@@ -110,6 +114,7 @@ export class PhasedLoop extends EventLoop {
 
   private enterNextPhase(): void {
     const phase = (this.phase = NEXT_PHASE[this.phase]);
+    if (phase === 'timers' && (nextDue(this.timersUs) ?? Infinity) < this.nowUs()) this.lastDelayUs = this.nowUs();
     if (phase === 'timers') this.batch = this.byDelay(this.takeAllDue(this.timersUs));
     else if (phase === 'poll') this.batch = this.takeAllDue(this.dueTimesUs);
     else if (phase === 'check') [this.batch, this.immediates] = [this.immediates, this.batch];

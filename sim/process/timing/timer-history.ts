@@ -1,6 +1,7 @@
 import type { PendingTimer } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
 import type { Device, OperatingSystem } from '../process.js';
+import { callingPackageLines } from '../tracing/package-lines.js';
 
 /**
  * A run stops waiting for a kind of timer after it has fired this often, because a periodic job never ends. A client's loop
@@ -21,6 +22,9 @@ export class TimerHistory implements Device {
 
   set(timer: Callback): void {
     this.report('timer:set', timer);
+    const packageLines = this.system.isNarrated && timer.cause.startsWith('set') ? callingPackageLines() : [];
+    if (packageLines.length > 0)
+      this.system.narrate({ type: 'package-call', call: timer.cause, paths: [], packageLines });
   }
 
   fire(timer: Callback): void {

@@ -1,3 +1,4 @@
+import { packageLinesOf } from '../../../../sim/explanation/process/process-steps.js';
 import type { Simulation } from '../../file/page-data.js';
 import { box, button, element, fill, note, scrollTo, span, type Child } from '../elements.js';
 import type { Session } from '../session.js';
@@ -62,7 +63,10 @@ export function sourcePanel(session: Session, runner: Simulation['runner']): Sou
   session.on(['inspection'], () => {
     const { turn, recorded } = session.inspection instanceof Error ? {} : (session.inspection ?? {});
     if (recorded !== undefined) {
-      marked = recorded.process?.lines.flatMap(({ place }) => sourceMap.ofText(place)) ?? [];
+      const { process } = recorded;
+      marked = (process ? [...process.lines, ...packageLinesOf(process)] : []).flatMap(({ place }) =>
+        sourceMap.ofText(place),
+      );
       return show(marked[0]);
     }
     const handler = turn === undefined ? [] : sourceMap.ofFunction(turn.handler);

@@ -113,7 +113,7 @@ function recordedSections(
         box('tree text', shortValue(message, 300), span('note', ` to ${to}`)),
       ),
     ],
-    Sockets: noteRows('socket'),
+    Sockets: noteRows('socket', 'close', 'disconnect', 'split', 'package'),
     Files: noteRows('file', 'loss'),
     Console: noteRows('stdout', 'stderr'),
   };

@@ -1,0 +1,45 @@
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { sized } from '../../../checks/vitest/long-run.fixture.js';
+import { SLOW_KINDS } from '../../faults/aiming/process-plan.js';
+import { processScenario, simulate, writeProject } from '../simulate.fixture.js';
+import { brokenRule, filesOf, generateProgram } from './orders.fixture.js';
+
+/** The search stops as soon as it has seen all real orders. The limit leaves room for those that a busy machine adds. */
+const SEEDS_MAX = 20_000;
+const programs = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
+
+async function simulatedOrder(folder: string, seed: number): Promise<string> {
+  const plan = { faults: [], processes: { slow: SLOW_KINDS } };
+  const { lines, violation } = await simulate(
+    processScenario(folder, { n1: 'main.cjs' }),
+    { seed, plan },
+    { keepTrace: false },
+  );
+  return violation ?? lines.join();
+}
+
+test.each(programs(sized(12, 150)))('every order of program %i on Node occurs in some seed', async (number) => {
+  const program = generateProgram(number, number <= 12 ? 4 : 5);
+  const folder = writeProject(filesOf(program));
+  const output = execFileSync(process.execPath, ['main.cjs', String(sized(20, 100))], {
+    cwd: folder,
+    encoding: 'utf8',
+    timeout: 60_000,
+  });
+  const missing = new Set(output.trim().split('\n'));
+  // This checks the rules themselves.
+  expect([...missing].flatMap((order) => brokenRule(program, order) ?? [])).toEqual([]);
+  for (let seed = 1; seed <= SEEDS_MAX && missing.size > 0; seed++) missing.delete(await simulatedOrder(folder, seed));
+  expect([...missing], JSON.stringify(program)).toEqual([]);
+});
+
+test.each(programs(sized(8, 100)))('no seed of program %i breaks a rule of the event loop', async (number) => {
+  const program = generateProgram(number, 16);
+  const folder = writeProject(filesOf(program));
+  for (let seed = 1; seed <= sized(20, 60); seed++)
+    expect(
+      brokenRule(program, await simulatedOrder(folder, seed)),
+      `seed ${seed} of ${JSON.stringify(program)}`,
+    ).toBeUndefined();
+});
