@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startEtcd, type EtcdCluster } from '../../examples/cluster/etcd-cluster.js';
-import { freePort } from '../../examples/cluster/free-port.js';
+import { startEtcd, type EtcdCluster } from '../../testing/cluster/etcd-cluster.js';
+import { ProcessGroup } from '../../testing/cluster/process-group.js';
 import { readJournal } from '../../runtime/node/index.js';
 import type { Observation } from '../../runtime/actor/observation.js';
 import { Member } from './member.js';
@@ -35,6 +35,7 @@ const ETCD_FLAGS = Object.freeze([
 /** The cluster members and their coordination store, as processes on this machine. */
 export class Cluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'orrery-backlog-'));
+  readonly #processes = new ProcessGroup(this.#directory);
   readonly #nodes = new Map<string, Member>();
   #etcd: EtcdCluster | undefined;
 
@@ -64,14 +65,8 @@ export class Cluster {
     const work = { slots: SLOTS / memberCount, prefetch: Math.floor(prefetch / memberCount) };
     const shared = { cluster: 'backlog', coordinator, coordinatorOptions, stores, etcd, ...work };
     const ids = [...Array.from({ length: memberCount }, (_, n) => `n${n + 1}`), ...stores];
-    const addresses = new Map<string, string>();
-    for (const id of ids) addresses.set(id, `127.0.0.1:${await freePort()}`);
-    for (const [node, listen] of addresses) {
-      const config = join(this.#directory, `${node}.json`);
-      const peers = Object.fromEntries([...addresses].filter(([id]) => id !== node));
-      writeFileSync(config, JSON.stringify({ ...shared, node, listen, peers, dataDirectory: node }));
-      this.#nodes.set(node, new Member({ config }));
-    }
+    await this.#processes.link(ids, shared);
+    for (const id of ids) this.#nodes.set(id, new Member(this.#processes, id));
     await Promise.all(this.nodes.map((node) => node.start()));
   }
 
@@ -91,7 +86,7 @@ export class Cluster {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.kill()));
+    await this.#processes.close();
     await this.#etcd?.close();
     rmSync(this.#directory, { recursive: true, force: true });
   }

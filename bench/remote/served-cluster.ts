@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { generateToken, hashOf, writeTokenList } from '../../service/http/access/token-list.js';
-import { Cluster, MAIN } from '../../testing/cluster/cluster.js';
+import { Cluster } from '../../testing/cluster/cluster.js';
 import { freePort } from '../../testing/cluster/free-port.js';
 import { Ledger } from '../../testing/cluster/ledger.js';
 
@@ -39,8 +39,7 @@ export class ServedCluster {
   }
 
   startMember(member: string): void {
-    const command = [process.execPath, MAIN, 'node', '--config', this.processes.configFile(member)] as const;
-    this.pids.set(member, this.processes.startProgram(member, command).child.pid!);
+    this.pids.set(member, this.processes.startNode(member).pid);
   }
 
   /** Waits until all members are serving. */

@@ -8,57 +8,57 @@ import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { readJournal } from '../../runtime/node/index.js';
 import { factOf } from '../../props/scheduler/index.js';
 import { effectsIn, firstAfter, nowUs } from './reporter.js';
-import { EtcdTrial } from './etcd-trial.js';
+import { EtcdDemo } from './etcd-demo.js';
 import { readOptions } from './options.js';
 import { descendantsOf, NODES, stillRunning, until } from './processes.js';
-import { definitions, LIMIT_MS, runTrial, type Trial } from './trial.js';
+import { definitions, LIMIT_MS, runDemo, type Demo } from './demo-cluster.js';
 
 /** The demo submits extra tasks until one of them runs on the leader. This is the maximum number of extra tasks. */
 const MORE_IMPORTS = 20;
 
 const options = readOptions(process.argv.slice(2));
 
-await runTrial(async (trial) => {
-  const etcd = options.coordinator === 'etcd' ? await EtcdTrial.start(trial, options) : undefined;
+await runDemo(async (demo) => {
+  const etcd = options.coordinator === 'etcd' ? await EtcdDemo.start(demo, options) : undefined;
   try {
-    const killed = await runDemo(trial, etcd);
-    const records = trial.records();
-    trial.printEvents(records);
-    printFailover(trial, records, killed);
-    return trial.printVerdict(records);
+    const killed = await killAndRecover(demo, etcd);
+    const records = demo.records();
+    demo.printEvents(records);
+    printFailover(demo, records, killed);
+    return demo.printVerdict(records);
   } finally {
     await etcd?.close();
   }
 });
 
 /** Runs the demo and returns the name of the killed node. */
-async function runDemo(trial: Trial, etcd: EtcdTrial | undefined): Promise<string> {
-  const { reporter, processes } = trial;
-  await trial.start(etcd && { etcd: etcd.endpoints });
-  await submitAll(trial);
-  const killed = await killAtWork(trial);
+async function killAndRecover(demo: Demo, etcd: EtcdDemo | undefined): Promise<string> {
+  const { reporter, processes } = demo;
+  await demo.start(etcd && { etcd: etcd.endpoints });
+  await submitAll(demo);
+  const killed = await killAtWork(demo);
   await etcd?.killLeader();
   const survivors = NODES.filter((node) => node !== killed);
-  const successor = await trial.leader([killed]);
+  const successor = await demo.leader([killed]);
   reporter.log(`${successor} is the new leader`);
-  processes.startNode(killed);
+  processes.start(killed);
   reporter.log(`restarted ${killed} (process ${processes.pidOf(killed)})`);
   if (options.outage !== undefined) {
-    await until(`${killed} rejoins`, LIMIT_MS, async () => (await trial.isConnected(killed)) || undefined);
+    await until(`${killed} rejoins`, LIMIT_MS, async () => (await demo.isConnected(killed)) || undefined);
     await etcd?.outage(options.outage);
   }
-  await trial.allEnded(survivors[0] ?? '', killed);
-  await trial.stop();
+  await demo.allEnded(survivors[0] ?? '', killed);
+  await demo.stop();
   return killed;
 }
 
-async function submitAll(trial: Trial): Promise<void> {
-  const { reporter } = trial;
+async function submitAll(demo: Demo): Promise<void> {
+  const { reporter } = demo;
   reporter.log(
-    `${await trial.leader([])} is the leader; submitting ${definitions.length} tasks from examples/tasks.yaml`,
+    `${await demo.leader([])} is the leader; submitting ${definitions.length} tasks from examples/tasks.yaml`,
   );
-  await trial.submit('n1', ...definitions.map(({ id }) => id));
-  const [again] = await trial.submit('n2', 'invoice');
+  await demo.submit('n1', ...definitions.map(({ id }) => id));
+  const [again] = await demo.submit('n2', 'invoice');
   reporter.line(
     `the second submission of "invoice" is ${again?.isDuplicate === true ? 'a duplicate' : 'NOT A DUPLICATE'}`,
   );
@@ -67,20 +67,20 @@ async function submitAll(trial: Trial): Promise<void> {
 /**
  * Kills the leader in the middle of a command, after the command has applied its side effect. Returns the node's name.
  */
-async function killAtWork(trial: Trial): Promise<string> {
-  const { reporter, deaths, processes, submitted } = trial;
+async function killAtWork(demo: Demo): Promise<string> {
+  const { reporter, deaths, processes, submitted } = demo;
   let more = 0;
   const { leader, executionId } = await until('a command on the leader has applied its effect', LIMIT_MS, async () => {
-    const leader = await trial.leader([]);
-    const executionId = midwayOn(trial, leader);
+    const leader = await demo.leader([]);
+    const executionId = midwayOn(demo, leader);
     const imports = submitted.filter(({ task }) => task.id.startsWith('import-'));
     const open = imports.length - effectsIn(readJournal(processes.dataDirectory('sink')).records).length;
-    if (executionId === undefined && open <= 0 && ++more <= MORE_IMPORTS) await trial.submit(leader, 'import-north');
+    if (executionId === undefined && open <= 0 && ++more <= MORE_IMPORTS) await demo.submit(leader, 'import-north');
     return executionId === undefined ? undefined : { leader, executionId };
   });
   const pid = processes.pidOf(leader);
   const children = descendantsOf(pid);
-  processes.kill(leader, 'SIGKILL');
+  processes.signal(leader, 'SIGKILL');
   const atUs = nowUs();
   deaths.push({ node: leader, atUs });
   reporter.log(
@@ -96,7 +96,7 @@ async function killAtWork(trial: Trial): Promise<string> {
 }
 
 /** Finds a run that is in flight on `node` and has already applied its side effect. */
-function midwayOn({ processes }: Trial, node: string): string | undefined {
+function midwayOn({ processes }: Demo, node: string): string | undefined {
   const { records } = readJournal(processes.dataDirectory(node));
   const running = new Set<string>();
   for (const record of records) {
@@ -108,7 +108,7 @@ function midwayOn({ processes }: Trial, node: string): string | undefined {
   return effects.find(({ executionId }) => executionId.startsWith('import-') && running.has(executionId))?.executionId;
 }
 
-function printFailover({ reporter, deaths }: Trial, records: readonly ObservedRecord[], killed: string): void {
+function printFailover({ reporter, deaths }: Demo, records: readonly ObservedRecord[], killed: string): void {
   const diedUs = deaths[0]?.atUs ?? 0;
   const since = (type: string): string => {
     const found = firstAfter(records, type, diedUs, killed);

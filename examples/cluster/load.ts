@@ -1,7 +1,6 @@
 import type { TaskDefinition } from '../../scheduler/index.js';
-import { ControlClient } from '../../service/control/control-client.js';
 import { NODES, until } from './processes.js';
-import { LIMIT_MS, type Trial } from './trial.js';
+import { LIMIT_MS, type Demo } from './demo-cluster.js';
 
 /** Submits tasks to any node that responds. Each submission has its own id, so it is safe to retry after a timeout. */
 export class Load {
@@ -10,7 +9,7 @@ export class Load {
   repeated = 0;
 
   constructor(
-    private readonly trial: Trial,
+    private readonly demo: Demo,
     private readonly taskOf: (number: number) => TaskDefinition,
     private readonly everyMs: number,
     private readonly most = Infinity,
@@ -28,27 +27,11 @@ export class Load {
     let tries = 0;
     const executionId = await until(`task ${number} is accepted`, LIMIT_MS, async () => {
       const node = NODES[(number + tries++) % NODES.length]!;
-      return submitTo(this.trial.processes.dataDirectory(node), `load-${number}`, task);
+      const request = { verb: 'submit', submissionId: `load-${number}`, task } as const;
+      const response = await this.demo.processes.ask(node, request).catch(() => undefined);
+      return response?.type === 'accepted' ? response.executionId : undefined;
     });
     if (tries > 1) this.repeated++;
-    this.trial.submitted.push({ task, executionId });
-  }
-}
-
-async function submitTo(
-  dataDirectory: string,
-  submissionId: string,
-  task: TaskDefinition,
-): Promise<string | undefined> {
-  try {
-    const client = await ControlClient.open(dataDirectory);
-    try {
-      const response = await client.ask({ verb: 'submit', submissionId, task });
-      return response.type === 'accepted' ? response.executionId : undefined;
-    } finally {
-      client.close();
-    }
-  } catch {
-    return undefined;
+    this.demo.submitted.push({ task, executionId });
   }
 }

@@ -21,7 +21,7 @@ let settled: Date;
 
 beforeAll(async () => ({ settled } = await recordRun(processes, 6000, {})), 400_000);
 afterAll(() => {
-  processes.killAll();
+  void processes.close();
   rmSync(folder, { recursive: true, force: true });
 });
 

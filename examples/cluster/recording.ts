@@ -46,26 +46,26 @@ async function isRunGood(run: number): Promise<boolean> {
   mkdirSync(folder, { recursive: true });
   const processes = new Processes(mkdtempSync(join(folder, 'orrery-recorded-')));
   running.add(processes);
-  reporter.log(`starting run ${run} of ${options.runs} in ${processes.directory}, for ${formatDuration(forMs)}`);
+  reporter.log(`starting run ${run} of ${options.runs} in ${processes.folder}, for ${formatDuration(forMs)}`);
   try {
     const { tasks, kills, settled } = await recordRun(processes, forMs, options.atOnce > 1 ? SHARING : {});
     const report = await check(processes, settled);
     reporter.log(`run ${run} PASSED: ${formatCount(tasks, 'task')}, ${formatCount(kills, 'kill')}\n${report}`);
-    if (options.keep === undefined) rmSync(processes.directory, { recursive: true });
+    if (options.keep === undefined) rmSync(processes.folder, { recursive: true });
     return true;
   } catch (error) {
     const { message, stdout = '' } = error as Error & { readonly stdout?: string };
-    reporter.log(`run ${run} FAILED (files kept in ${processes.directory}): ${message}\n${stdout}`);
+    reporter.log(`run ${run} FAILED (files kept in ${processes.folder}): ${message}\n${stdout}`);
     return false;
   } finally {
-    processes.killAll();
+    void processes.close();
     running.delete(processes);
   }
 }
 
 for (const signal of ['SIGINT', 'SIGTERM']) {
   process.once(signal, () => {
-    for (const processes of running) processes.killAll();
+    for (const processes of running) void processes.close();
     interrupted.abort();
     process.exit(130);
   });

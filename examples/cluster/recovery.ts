@@ -12,7 +12,7 @@ import { DEFAULT_LEASE_MS, isTerminal, type TaskDefinition } from '../../schedul
 import { nowUs } from './reporter.js';
 import { Load } from './load.js';
 import { NODES, SLOTS, until } from './processes.js';
-import { definitions, LIMIT_MS, runTrial, type Trial } from './trial.js';
+import { definitions, LIMIT_MS, runDemo, type Demo } from './demo-cluster.js';
 
 /**
  * The recovery targets, measured from the kill. New tasks must start within `RESUME_MS`. The dead worker's tasks must
@@ -74,24 +74,24 @@ const { runs, queued, prefetch } = new Command('npm run demo:recovery --')
   .opts<{ readonly runs: number; readonly queued: boolean; readonly prefetch: boolean }>();
 const { submitters, longEvery, settings } = prefetch ? BRIEF_LOAD : LIGHT_LOAD;
 
-await runTrial(async (trial) => {
-  await trial.start({ settings });
-  await trial.leader([]);
-  const load = new Load(trial, taskOf, BETWEEN_SUBMISSIONS_MS);
+await runDemo(async (demo) => {
+  await demo.start({ settings });
+  await demo.leader([]);
+  const load = new Load(demo, taskOf, BETWEEN_SUBMISSIONS_MS);
   const submitting = Promise.all(Array.from({ length: submitters }, async () => load.run()));
   const deaths: Death[] = [];
   try {
-    for (let run = 1; run <= runs; run++) deaths.push(await killOne(trial, run % 2 === 1));
+    for (let run = 1; run <= runs; run++) deaths.push(await killOne(demo, run % 2 === 1));
   } finally {
     load.isOver = true;
     await submitting;
   }
-  trial.reporter.log(`submitted ${load.submitted} tasks; ${load.repeated} submissions were retried`);
-  await trial.allEnded(NODES[0]!, deaths.at(-1)!.node);
-  await trial.stop();
-  const records = trial.records();
-  const isSoon = printTimes(trial, deaths, records);
-  return trial.printVerdict(records) && isSoon;
+  demo.reporter.log(`submitted ${load.submitted} tasks; ${load.repeated} submissions were retried`);
+  await demo.allEnded(NODES[0]!, deaths.at(-1)!.node);
+  await demo.stop();
+  const records = demo.records();
+  const isSoon = printTimes(demo, deaths, records);
+  return demo.printVerdict(records) && isSoon;
 });
 
 /**
@@ -117,29 +117,26 @@ function taskOf(number: number): TaskDefinition {
  * Kills the leader or a follower while it is running tasks. Restarts the node once other nodes have taken over those
  * tasks.
  */
-async function killOne(trial: Trial, isLeader: boolean): Promise<Death> {
-  const { processes } = trial;
-  const leader = await trial.leader([]);
+async function killOne(demo: Demo, isLeader: boolean): Promise<Death> {
+  const { processes } = demo;
+  const leader = await demo.leader([]);
   const node = isLeader ? leader : NODES.find((id) => id !== leader)!;
   const held = await until(`${node} has work in flight`, LIMIT_MS, async () => {
-    const running = await runningOn(trial, node, node);
+    const running = await runningOn(demo, node, node);
     const isBusy = prefetch ? running.length > SLOTS : running.some(isLong);
     return isBusy ? running : undefined;
   });
-  processes.kill(node, 'SIGKILL');
+  processes.signal(node, 'SIGKILL');
   const atUs = nowUs();
-  trial.deaths.push({ node, atUs });
-  trial.reporter.log(
-    `kill -9 ${node} (${isLeader ? 'leader' : 'follower'}), which is running ${held.join(', ')}`,
-    atUs,
-  );
+  demo.deaths.push({ node, atUs });
+  demo.reporter.log(`kill -9 ${node} (${isLeader ? 'leader' : 'follower'}), which is running ${held.join(', ')}`, atUs);
   const survivor = NODES.find((id) => id !== node)!;
   await until('its work is taken over', LIMIT_MS, async () => {
-    const left = await runningOn(trial, survivor, node).catch(() => held);
+    const left = await runningOn(demo, survivor, node).catch(() => held);
     return left.length > 0 ? undefined : true;
   });
-  processes.startNode(node);
-  await until(`${node} rejoins`, LIMIT_MS, async () => (await trial.isConnected(node)) || undefined);
+  processes.start(node);
+  await until(`${node} rejoins`, LIMIT_MS, async () => (await demo.isConnected(node)) || undefined);
   await new Promise((done) => setTimeout(done, QUIET_MS));
   return { node, isLeader, atUs, held: held.filter(isLong) };
 }
@@ -149,14 +146,14 @@ function isLong(executionId: string): boolean {
 }
 
 /** Asks the node `asked` which runs are assigned to `worker`. */
-async function runningOn({ processes }: Trial, asked: string, worker: string): Promise<readonly string[]> {
+async function runningOn({ processes }: Demo, asked: string, worker: string): Promise<readonly string[]> {
   const response = await processes.ask(asked, { verb: 'list', limit: 1000, state: 'RUNNING' });
   if (response.type !== 'listed') throw new Error(`unexpected response from ${asked}: ${response.type}`);
   return response.open.filter(({ claim }) => claim?.worker === worker).map(({ executionId }) => executionId);
 }
 
 /** Prints the recovery times. Returns true if all of them meet the targets. */
-function printTimes({ reporter }: Trial, deaths: readonly Death[], records: readonly ObservedRecord[]): boolean {
+function printTimes({ reporter }: Demo, deaths: readonly Death[], records: readonly ObservedRecord[]): boolean {
   reporter.heading("Time from each kill until new work started, and until the killed node's work restarted (ms)");
   reporter.line(['run', 'killed', 'new work', 'its work', 'reclaimed'].map((head) => head.padEnd(14)).join(''));
   const times = deaths.map((death, index) => {

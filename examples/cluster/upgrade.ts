@@ -9,7 +9,7 @@ import type { TaskDefinition } from '../../scheduler/index.js';
 import { NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { Load } from './load.js';
 import { dist, NODES, until } from './processes.js';
-import { definitions, LIMIT_MS, runTrial, type Trial } from './trial.js';
+import { definitions, LIMIT_MS, runDemo, type Demo } from './demo-cluster.js';
 
 /**
  * Every task in the file is submitted once. After that, these tasks are submitted repeatedly. Some of them take
@@ -28,31 +28,31 @@ if (process.argv[2] === undefined || !existsSync(join(other, 'cli/main.js'))) {
 }
 
 /** Stops a node gracefully, and restarts it with another build on the same data directory. */
-async function change(trial: Trial, node: string, build: string, name: string): Promise<void> {
-  const code = await trial.processes.stop(node);
-  if (code !== 0) throw new Error(`${node} exited with ${code} after SIGTERM:\n${trial.processes.logTail(node)}`);
-  trial.processes.startNode(node, build);
-  await until(`${node} rejoins`, LIMIT_MS, async () => (await trial.isConnected(node)) || undefined);
-  const leader = await trial.leader([]);
-  trial.reporter.log(`${node} runs ${name}; ${leader} is the leader`);
+async function change(demo: Demo, node: string, build: string, name: string): Promise<void> {
+  const code = await demo.processes.end(node, 'SIGTERM');
+  if (code !== 0) throw new Error(`${node} exited with ${code} after SIGTERM:\n${demo.processes.logTail(node)}`);
+  demo.processes.start(node, build);
+  await until(`${node} rejoins`, LIMIT_MS, async () => (await demo.isConnected(node)) || undefined);
+  const leader = await demo.leader([]);
+  demo.reporter.log(`${node} runs ${name}; ${leader} is the leader`);
 }
 
 /**
  * Waits until all nodes report the newest cluster version. Then checks that a build without cluster versions is
  * rejected.
  */
-async function awaitVersionRaise(trial: Trial, node: string, isOtherUnversioned: boolean): Promise<void> {
+async function awaitVersionRaise(demo: Demo, node: string, isOtherUnversioned: boolean): Promise<void> {
   const versions = await until('the cluster version is raised', LIMIT_MS, async () => {
-    const all = await Promise.all(NODES.map(async (id) => (await trial.processes.status(id))?.version ?? 1));
+    const all = await Promise.all(NODES.map(async (id) => (await demo.processes.status(id))?.version ?? 1));
     return all.every((version) => version >= NEWEST_VERSION) ? all : undefined;
   });
-  trial.reporter.log(`all nodes are at version ${versions[0]}`);
+  demo.reporter.log(`all nodes are at version ${versions[0]}`);
   if (!isOtherUnversioned) return;
-  await trial.processes.stop(node);
-  trial.processes.startNode(node, other);
-  await until(`${node} is rejected`, LIMIT_MS, () => REFUSED.exec(trial.processes.logTail(node)) ?? undefined);
-  trial.reporter.log(`the cluster rejected ${node} with the other build, and the node logged the reason`);
-  await change(trial, node, dist, 'this build');
+  await demo.processes.end(node, 'SIGTERM');
+  demo.processes.start(node, other);
+  await until(`${node} is rejected`, LIMIT_MS, () => REFUSED.exec(demo.processes.logTail(node)) ?? undefined);
+  demo.reporter.log(`the cluster rejected ${node} with the other build, and the node logged the reason`);
+  await change(demo, node, dist, 'this build');
 }
 
 /** Returns each task in the file once, and then the tasks of `LOAD` in rotation. */
@@ -61,27 +61,27 @@ function taskOf(number: number): TaskDefinition {
   return definitions[number] ?? definitions.find(({ id }) => id === again)!;
 }
 
-await runTrial(async (trial) => {
-  const { reporter } = trial;
-  await trial.start({ build: other });
-  reporter.log(`${await trial.leader([])} is the leader; all nodes run the build in ${other}`);
-  const load = new Load(trial, taskOf, BETWEEN_SUBMISSIONS_MS, SUBMISSIONS_MAX);
+await runDemo(async (demo) => {
+  const { reporter } = demo;
+  await demo.start({ build: other });
+  reporter.log(`${await demo.leader([])} is the leader; all nodes run the build in ${other}`);
+  const load = new Load(demo, taskOf, BETWEEN_SUBMISSIONS_MS, SUBMISSIONS_MAX);
   const submitting = load.run();
   const [first = '', ...others] = NODES;
-  const isOtherUnversioned = (await trial.processes.status(first))?.version === undefined;
+  const isOtherUnversioned = (await demo.processes.status(first))?.version === undefined;
   try {
-    await change(trial, first, dist, 'this build');
-    await change(trial, first, other, 'the other build again');
-    for (const node of [first, ...others]) await change(trial, node, dist, 'this build');
-    await awaitVersionRaise(trial, first, isOtherUnversioned);
+    await change(demo, first, dist, 'this build');
+    await change(demo, first, other, 'the other build again');
+    for (const node of [first, ...others]) await change(demo, node, dist, 'this build');
+    await awaitVersionRaise(demo, first, isOtherUnversioned);
   } finally {
     load.isOver = true;
     await submitting;
   }
   reporter.log(`submitted ${load.submitted} tasks; ${load.repeated} submissions were retried`);
-  await trial.allEnded(first, others.at(-1) ?? first);
-  await trial.stop();
-  const records = trial.records();
-  trial.printEvents(records);
-  return trial.printVerdict(records);
+  await demo.allEnded(first, others.at(-1) ?? first);
+  await demo.stop();
+  const records = demo.records();
+  demo.printEvents(records);
+  return demo.printVerdict(records);
 });

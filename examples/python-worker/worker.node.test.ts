@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { Result } from '../../service/control/control-protocol.js';
 import { linesOf, openLines, postLines, taskOf } from '../../service/http/remote/line-client.fixture.js';
 import { grantRoles, tokenOf } from '../../service/http/served-node.fixture.js';
-import { freePort } from '../../service/node/free-port.fixture.js';
+import { freePort } from '../../testing/cluster/free-port.js';
 import { NodeProcesses } from '../../service/node/node-processes.fixture.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];

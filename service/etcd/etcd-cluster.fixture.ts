@@ -1,6 +1,6 @@
-import { findMissingPrograms, type ProgramName } from '../../examples/cluster/programs.js';
+import { findMissingPrograms, type ProgramName } from '../../testing/cluster/programs.js';
 
-export { startEtcd, type EtcdCluster, type EtcdMember } from '../../examples/cluster/etcd-cluster.js';
+export { startEtcd, type EtcdCluster, type EtcdMember } from '../../testing/cluster/etcd-cluster.js';
 
 /** Whether the programs that some tests need are installed. If not, prints to stderr which tests are skipped. */
 export function hasPrograms(testsOf: string, ...names: readonly ProgramName[]): boolean {

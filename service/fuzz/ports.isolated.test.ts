@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { FRAME, FrameReader } from '../../runtime/node/transport/frame.js';
 import { refusalIn, type Frame } from '../../runtime/node/transport/raw-peer.fixture.js';
 import { grantRoles, tokenOf } from '../http/served-node.fixture.js';
-import { freePort } from '../node/free-port.fixture.js';
+import { freePort } from '../../testing/cluster/free-port.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
 import type { NodeStatus } from '../status/node-status.js';
 import { damagedBytes, oddText } from './damage.fixture.js';

@@ -8,7 +8,7 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
 import { makeCertificates } from '../certificates/make-certificates.js';
 import type { NodeConfig } from '../config/config.js';
-import { freePort } from '../node/free-port.fixture.js';
+import { freePort } from '../../testing/cluster/free-port.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
 import { CertificateFiles } from '../certificates/certificate-files.js';
 import { Gate } from './access/gate.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { makeCertificates } from '../certificates/make-certificates.js';
 import { hasPrograms } from '../etcd/etcd-cluster.fixture.js';
-import { freePort } from '../node/free-port.fixture.js';
+import { freePort } from '../../testing/cluster/free-port.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
 
 const RULES = 'examples/operating/alerts.yaml';

@@ -1,1 +1,1 @@
-export { freePort } from '../../examples/cluster/free-port.js';
+export { freePort } from '../../testing/cluster/free-port.js';

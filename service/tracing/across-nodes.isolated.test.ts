@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
-import { freePort } from '../node/free-port.fixture.js';
+import { freePort } from '../../testing/cluster/free-port.js';
 import { NodeProcesses } from '../node/node-processes.fixture.js';
 
 const WAIT = { timeout: 120_000, interval: 200 };

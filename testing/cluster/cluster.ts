@@ -1,38 +1,24 @@
-import { spawn } from 'node:child_process';
-import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { stringify } from 'yaml';
 import { SINK_NODE } from '../../props/scheduler/workloads/tasks/simulated-work.js';
 import type { NodeStatus } from '../../service/status/node-status.js';
-import { ControlClient } from '../../service/control/control-client.js';
-import type { ControlRequestBody, ControlResult } from '../../service/control/control-protocol.js';
-import { freePort } from './free-port.js';
 import type { FromNode, ToNode } from './in-node/messages.js';
 import type { Ledger, Submission } from './ledger.js';
 import type { CommandLine, Namespaces } from './namespaces.js';
 import { ObservationStream } from './observation-stream.js';
-import { OwnProcess } from './own-process.js';
+import type { OwnProcess } from './own-process.js';
+import { MAIN, ProcessGroup } from './process-group.js';
 import { WAIT_TIMEOUT_MS, TrialFailure, until } from './waiting.js';
 
-/** The path of this build's CLI. */
-export const MAIN = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
 const FUNCTIONS = fileURLToPath(new URL('./in-node/functions.js', import.meta.url));
 const FAULTY_MACHINE = new URL('./in-node/faulty-machine.js', import.meta.url).href;
 const SLOTS = 64;
 
-/**
- * A cluster of `orrery node` processes. Each node has `NAME.yaml`, `NAME.log` and a data directory `NAME` in one shared
- * folder.
- */
-export class Cluster {
+/** A cluster under trial. It collects the nodes' observations and effects, and reports a process that exits. */
+export class Cluster extends ProcessGroup {
   readonly observations = new ObservationStream();
   /** The nodes that clients submit to. */
   members: readonly string[] = [];
-  readonly #addresses = new Map<string, string>();
-  readonly #configs = new Map<string, object>();
-  readonly #processes = new Map<string, OwnProcess>();
-  readonly #clients = new Map<string, Promise<ControlClient>>();
+  readonly #configured = new Set<string>();
   readonly #mayEnd = new WeakSet<OwnProcess>();
   #turn = 0;
 
@@ -41,45 +27,27 @@ export class Cluster {
    * @param network If absent, all nodes listen on loopback.
    */
   constructor(
-    readonly folder: string,
+    folder: string,
     private readonly ledger: Ledger,
     private readonly fail: (reason: string) => void,
     readonly network?: Namespaces,
-  ) {}
-
-  configFile(node: string): string {
-    return join(this.folder, `${node}.yaml`);
-  }
-  dataDirectory(node: string): string {
-    return join(this.folder, node);
-  }
-  log(node: string): string {
-    return readFileSync(join(this.folder, `${node}.log`), 'utf8');
+  ) {
+    super(folder);
   }
 
   /** Configures these nodes as each other's only peers. Other settings are kept unless `fields` overrides them. */
   async configure(nodes: readonly string[], fields: object = {}): Promise<void> {
-    for (const node of nodes.filter((name) => !this.#addresses.has(name))) {
-      const listen = `${this.network?.hostOf(node) ?? '127.0.0.1'}:${await freePort()}`;
-      this.#addresses.set(node, listen);
-      const work = { slots: SLOTS, executors: { functions: FUNCTIONS } };
-      this.amend(node, { node, cluster: 'trial', coordinator: 'raft', listen, dataDirectory: node, ...work });
+    for (const node of nodes.filter((name) => !this.#configured.has(name))) {
+      this.#configured.add(node);
+      this.amend(node, { cluster: 'trial', slots: SLOTS, executors: { functions: FUNCTIONS } });
       if (this.network !== undefined) this.amend(node, { allowPlaintext: true });
       this.observations.follow(node, this.dataDirectory(node));
     }
-    for (const node of nodes) {
-      const peers = [...this.#addresses].filter(([peer]) => peer !== node && nodes.includes(peer));
-      this.amend(node, { peers: Object.fromEntries(peers), ...fields });
-    }
-  }
-
-  amend(node: string, fields: object): void {
-    this.#configs.set(node, { ...this.#configs.get(node), ...fields });
-    writeFileSync(this.configFile(node), stringify(this.#configs.get(node)));
+    await this.link(nodes, fields, this.network?.hostOf.bind(this.network));
   }
 
   /**
-   * Starts a node.
+   * Starts a node into which faults can be injected.
    * @param main The CLI of the build to run.
    */
   start(node: string, main = MAIN): void {
@@ -92,62 +60,38 @@ export class Cluster {
   }
 
   /** Starts an arbitrary program as a node. */
-  startProgram(node: string, command: CommandLine): OwnProcess {
-    const [program, ...args] = this.network?.within(node, command) ?? command;
-    const log = openSync(join(this.folder, `${node}.log`), 'a');
+  override startProgram(node: string, command: CommandLine): OwnProcess {
     // Start the node detached, so that Ctrl-C reaches only the test process. The test process stops the nodes after
     // checking them.
-    const own = new OwnProcess(spawn(program, args, { stdio: ['ignore', log, log, 'ipc'], detached: true }));
-    closeSync(log);
-    this.#processes.set(node, own);
+    const own = super.startProgram(node, this.network?.within(node, command) ?? command, {
+      hasIpc: true,
+      detached: true,
+    });
     void own.exited.then((code) => {
-      this.#disconnect(node);
       this.observations.add(node, { type: 'node-crashed' });
-      if (!this.#mayEnd.has(own)) this.fail(`${node} exited unexpectedly with code ${code}: ${this.#logTail(node)}`);
+      if (!this.#mayEnd.has(own)) this.fail(`${node} exited unexpectedly with code ${code}: ${this.logTail(node, 3)}`);
     });
     return own;
   }
 
   tell(node: string, message: ToNode): void {
-    this.#processOf(node).child.send(message, () => undefined);
-  }
-
-  signal(node: string, signal: NodeJS.Signals): void {
-    this.#processOf(node).kill(signal);
+    this.processOf(node)!.child.send(message, () => undefined);
   }
 
   /** Allows the node's current process to exit without failing the test. */
   expectEnd(node: string): void {
-    this.#mayEnd.add(this.#processOf(node));
+    this.#mayEnd.add(this.processOf(node)!);
   }
 
-  /** Sends the signal and resolves with the exit code. */
-  end(node: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<number> {
+  override end(node: string, signal?: NodeJS.Signals): Promise<number> {
     this.expectEnd(node);
-    this.signal(node, signal);
-    return this.#processOf(node).exited;
+    return super.end(node, signal);
   }
 
-  /** Kills all processes and resolves when they have exited. */
-  async close(): Promise<void> {
+  override async close(): Promise<void> {
     this.network?.close();
-    await Promise.all([...this.#processes.keys()].map((node) => this.end(node, 'SIGKILL')));
-    for (const node of this.#clients.keys()) this.#disconnect(node);
+    await super.close();
     this.observations.close();
-  }
-
-  /**
-   * Sends a control request to a node, as the CLI does. Rejects with a `ControlError` if the node refuses the request
-   * or does not respond.
-   */
-  async ask(node: string, request: ControlRequestBody): Promise<ControlResult> {
-    let client = this.#clients.get(node);
-    if (client === undefined) {
-      client = ControlClient.open(this.dataDirectory(node));
-      this.#clients.set(node, client);
-      client.catch(() => this.#clients.delete(node));
-    }
-    return (await client).ask(request);
   }
 
   nextMember(): string {
@@ -166,7 +110,7 @@ export class Cluster {
    */
   untilMembers<T>(what: string, poll: (all: readonly NodeStatus[]) => T | undefined): Promise<T> {
     return until(what, WAIT_TIMEOUT_MS, async () => {
-      const ended = this.members.find((node) => this.#processes.get(node)?.isRunning === false);
+      const ended = this.members.find((node) => this.processOf(node)?.isRunning === false);
       if (ended !== undefined) throw new TrialFailure(`${ended} exited while the trial was waiting until ${what}`);
       const asked = this.members.map((node) => this.ask(node, { verb: 'status' }) as Promise<NodeStatus>);
       return Promise.all(asked).then(poll, () => undefined);
@@ -187,21 +131,5 @@ export class Cluster {
       const leader = planner?.coordinator === 'raft' ? all.find(({ role }) => role === 'leader') : planner;
       return leader && !rival && all.every(isReady) ? leader.node : undefined;
     });
-  }
-
-  #processOf(node: string): OwnProcess {
-    return this.#processes.get(node)!;
-  }
-
-  #disconnect(node: string): void {
-    this.#clients.get(node)?.then(
-      (client) => client.close(),
-      () => undefined,
-    );
-    this.#clients.delete(node);
-  }
-
-  #logTail(node: string): string {
-    return this.log(node).trim().split('\n').slice(-3).join('\n');
   }
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { freePort } from '../../../service/node/free-port.fixture.js';
+import { freePort } from '../../../testing/cluster/free-port.js';
 import { testScheduler } from '../../../service/tasks/open-schedulers.fixture.js';
 import { Deployment, type Started } from './deployment.fixture.js';
 

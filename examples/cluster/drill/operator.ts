@@ -1,5 +1,4 @@
-import { execFile } from 'node:child_process';
-import { MAIN, type Cluster } from '../../../testing/cluster/cluster.js';
+import type { Cluster } from '../../../testing/cluster/cluster.js';
 import { WAIT_TIMEOUT_MS, TrialFailure, until } from '../../../testing/cluster/waiting.js';
 
 /** The actions available to a human operator: edit files, send signals, read logs and run `orrery`. */
@@ -15,16 +14,11 @@ export class Operator {
   }
 
   /** Runs `orrery` in the cluster's folder and returns its output. Rejects if the exit code is not `expectedCode`. */
-  orrery(command: string, expectedCode = 0): Promise<string> {
+  async orrery(command: string, expectedCode = 0): Promise<string> {
     console.log(`  orrery ${command}`);
-    const options = { cwd: this.cluster.folder, timeout: WAIT_TIMEOUT_MS };
-    return new Promise((resolve, reject) => {
-      execFile(process.execPath, [MAIN, ...command.split(' ')], options, (error, stdout, stderr) => {
-        const code = error === null ? 0 : error.code;
-        if (code === expectedCode) resolve(stdout + stderr);
-        else reject(new TrialFailure(`orrery ${command} exited with ${code}: ${stdout}${stderr}`));
-      });
-    });
+    const { code, stdout, stderr } = await this.cluster.orrery(...command.split(' '));
+    if (code !== expectedCode) throw new TrialFailure(`orrery ${command} exited with ${code}: ${stdout}${stderr}`);
+    return stdout + stderr;
   }
 
   async certify(nodes: readonly string[]): Promise<void> {

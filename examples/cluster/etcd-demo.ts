@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { readJournal } from '../../runtime/node/index.js';
 import { firstAfter, nowUs } from './reporter.js';
-import { startEtcd, type EtcdCluster, type EtcdMember } from './etcd-cluster.js';
+import { startEtcd, type EtcdCluster, type EtcdMember } from '../../testing/cluster/etcd-cluster.js';
 import type { DemoOptions } from './options.js';
 import { NODES, until } from './processes.js';
-import { startSlowRelay } from './slow-relay.js';
-import { LIMIT_MS, TASKS, type Trial } from './trial.js';
+import { startSlowRelay } from '../../testing/cluster/slow-relay.js';
+import { LIMIT_MS, TASKS, type Demo } from './demo-cluster.js';
 
 const COMPACT_EVERY_MS = 300;
 const SLOW_BY_MS = 200;
@@ -15,25 +15,25 @@ const SLOW_BY_MS = 200;
 const RESUME_WITHIN_MS = 5000;
 
 /** A three-member etcd that coordinates the nodes, and the faults injected into it. */
-export class EtcdTrial {
+export class EtcdDemo {
   #compactions = 0;
   #isOver = false;
   #compacting = Promise.resolve();
 
   private constructor(
-    private readonly trial: Trial,
+    private readonly demo: Demo,
     private readonly etcd: EtcdCluster,
   ) {}
 
-  static async start(trial: Trial, { compact, slow }: DemoOptions): Promise<EtcdTrial> {
+  static async start(demo: Demo, { compact, slow }: DemoOptions): Promise<EtcdDemo> {
     const etcd = await startEtcd({
       size: 3,
-      folder: join(trial.processes.directory, 'etcd'),
+      folder: join(demo.processes.folder, 'etcd'),
       ...(slow && { reach: async (member, port) => (member === 0 ? startSlowRelay(port, SLOW_BY_MS) : port) }),
     });
-    const started = new EtcdTrial(trial, etcd);
+    const started = new EtcdDemo(demo, etcd);
     const slowly = slow ? `; traffic to and from ${etcd.members[0]?.name} is delayed by ${SLOW_BY_MS} ms` : '';
-    trial.reporter.log(`started three etcd members${slowly}`);
+    demo.reporter.log(`started three etcd members${slowly}`);
     if (compact) started.#compacting = started.#compactAllTheTime();
     return started;
   }
@@ -44,7 +44,7 @@ export class EtcdTrial {
 
   /** Kills the etcd leader, and restarts it once another member has been elected. */
   async killLeader(): Promise<void> {
-    const { reporter } = this.trial;
+    const { reporter } = this.demo;
     const leader = await this.#leader();
     await leader.kill();
     reporter.log(`kill -9 ${leader.name}, the etcd leader`);
@@ -59,7 +59,7 @@ export class EtcdTrial {
    * does not resume running tasks.
    */
   async outage(forMs: number): Promise<void> {
-    const { reporter } = this.trial;
+    const { reporter } = this.demo;
     const [goneUs, goneMs] = [nowUs(), Date.now()];
     await Promise.all(this.etcd.members.map((member) => member.kill()));
     reporter.log('kill -9 all etcd members');
@@ -82,7 +82,7 @@ export class EtcdTrial {
   async close(): Promise<void> {
     this.#isOver = true;
     await this.#compacting;
-    if (this.#compactions > 0) this.trial.reporter.log(`etcd was compacted ${this.#compactions} times`);
+    if (this.#compactions > 0) this.demo.reporter.log(`etcd was compacted ${this.#compactions} times`);
     await this.etcd.close();
   }
 
@@ -108,11 +108,11 @@ export class EtcdTrial {
 
   /** Submits a task during the outage, and checks that the node rejects the task and gives the reason. */
   async #refusal(node: string): Promise<void> {
-    const { reporter, processes } = this.trial;
+    const { reporter, processes } = this.demo;
     await until(`${node} detects the etcd outage`, LIMIT_MS, async () => (await processes.status(node))?.outage);
     const askedUs = nowUs();
-    const args = ['task', 'submit', TASKS, '--only', 'welcome-mail', '--config', processes.configOf(node)];
-    const said = await processes.orrery(...args).then(
+    const args = ['task', 'submit', TASKS, '--only', 'welcome-mail', '--config', processes.configFile(node)];
+    const said = await processes.outputOf(...args).then(
       () => 'nothing',
       (error: Error) => error.message,
     );
@@ -122,12 +122,15 @@ export class EtcdTrial {
   }
 
   #journals(): readonly ObservedRecord[] {
-    return NODES.flatMap((node) => readJournal(this.trial.processes.dataDirectory(node)).records);
+    return NODES.flatMap((node) => readJournal(this.demo.processes.dataDirectory(node)).records);
   }
 
   /** Whether the node has logged the outage once and the recovery once since `sinceMs`. */
   #hasLoggedOutage(node: string, sinceMs: number): true | undefined {
-    const lines = this.trial.processes.log(node).filter((line) => /"etcd-(unreachable|answers-again)"/.test(line));
+    const lines = this.demo.processes
+      .log(node)
+      .split('\n')
+      .filter((line) => /"etcd-(unreachable|answers-again)"/.test(line));
     const since = lines.map((line) => JSON.parse(line) as { time: string; message: string });
     const messages = since.filter(({ time }) => Date.parse(time) >= sinceMs).map(({ message }) => message);
     return messages.join() === 'etcd-unreachable,etcd-answers-again' || undefined;

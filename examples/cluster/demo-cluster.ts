@@ -30,7 +30,7 @@ interface StartOptions {
  * The cluster that the demos use: three nodes and a mock external service (the sink). This class logs the cluster's
  * progress and checks the result.
  */
-export class Trial {
+export class Demo {
   readonly reporter = new Reporter();
   readonly submitted: Submitted[] = [];
   readonly deaths: Death[] = [];
@@ -43,7 +43,7 @@ export class Trial {
     if (etcd !== undefined) this.#coordinator = 'etcd';
     await this.processes.startSink();
     await this.processes.writeConfigs(etcd, settings);
-    for (const node of NODES) this.processes.startNode(node, build);
+    for (const node of NODES) this.processes.start(node, build);
     const pids = [...NODES, 'sink'].map((name) => `${name} ${this.processes.pidOf(name)}`).join(', ');
     this.reporter.log(`started three nodes and a sink (processes: ${pids})`);
   }
@@ -64,8 +64,8 @@ export class Trial {
 
   /** Submits tasks from `examples/tasks.yaml` with the CLI. */
   async submit(node: string, ...ids: readonly string[]): Promise<readonly { readonly isDuplicate: boolean }[]> {
-    const args = ['task', 'submit', TASKS, '--json', '--config', this.processes.configOf(node), '--only', ...ids];
-    const printed = await this.processes.orrery(...args);
+    const args = ['task', 'submit', TASKS, '--json', '--config', this.processes.configFile(node), '--only', ...ids];
+    const printed = await this.processes.outputOf(...args);
     const responses = JSON.parse(printed) as { taskId: string; executionId: string; isDuplicate: boolean }[];
     for (const { taskId, executionId } of responses) {
       const task = definitions.find(({ id }) => id === taskId);
@@ -101,7 +101,7 @@ export class Trial {
   }
 
   async stop(): Promise<void> {
-    const codes = await Promise.all([...NODES, 'sink'].map(async (name) => this.processes.stop(name)));
+    const codes = await Promise.all([...NODES, 'sink'].map(async (name) => this.processes.end(name, 'SIGTERM')));
     this.reporter.log(`all processes have stopped (exit codes ${codes.join(', ')})`);
     if (codes.some((code) => code !== 0)) throw new Error('a process did not exit with 0 after SIGTERM');
   }
@@ -154,18 +154,18 @@ export class Trial {
  * Runs a demo in a temporary directory, which is kept on failure. Sets the exit code to 1 if `run` returns false or
  * throws.
  */
-export async function runTrial(run: (trial: Trial) => Promise<boolean>): Promise<void> {
+export async function runDemo(run: (demo: Demo) => Promise<boolean>): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'orrery-demo-'));
   const processes = new Processes(directory);
   const interrupt = (): void => {
-    processes.killAll();
+    void processes.close();
     process.exit(130);
   };
   process.once('SIGINT', interrupt);
   process.once('SIGTERM', interrupt);
   process.exitCode = 1;
   try {
-    const isGood = await run(new Trial(processes));
+    const isGood = await run(new Demo(processes));
     console.log(`\n${isGood ? 'PASSED' : 'FAILED'}`);
     if (isGood) rmSync(directory, { recursive: true, force: true });
     else console.log(`journals and logs are in ${directory}`);
@@ -174,6 +174,6 @@ export async function runTrial(run: (trial: Trial) => Promise<boolean>): Promise
     const message = error instanceof Error ? error.message : String(error);
     console.error(`\nFAILED: ${message}\njournals and logs are in ${directory}`);
   } finally {
-    processes.killAll();
+    void processes.close();
   }
 }
