@@ -78,6 +78,13 @@ function expectNone(cluster: ServedCluster, problem: string, holds: (job: Job) =
     cluster.problems.push(`${found.length} runs ${problem}, such as ${found.slice(0, 5).join(', ')}`);
 }
 
+/** Returns a function that says how many jobs a second have reached a stage since this call. */
+function rateOf(stage: 'isAccepted' | 'hasEnded'): () => number {
+  const count = (): number => jobsThat((job) => job[stage]).length;
+  const [sinceMs, before] = [performance.now(), count()];
+  return () => Math.floor((1000 * (count() - before)) / (performance.now() - sinceMs));
+}
+
 const untilTrue = (what: string, holds: () => boolean): Promise<true> =>
   until(what, WAIT_TIMEOUT_MS, () => holds() || undefined);
 
@@ -86,8 +93,7 @@ await ServedCluster.run(async (cluster) => {
   await untilTrue('all sessions are open', () => counts.sessions >= SESSIONS);
   const producers = PRODUCERS.map((name) => startClient(cluster, name));
   await untilTrue('the load has started', () => jobs.size >= 2 * runsPerSecond);
-  const countEnded = (): number => jobsThat(({ hasEnded }) => hasEnded).length;
-  const [sinceMs, endedBefore] = [performance.now(), countEnded()];
+  const meters = (['isAccepted', 'hasEnded'] as const).map(rateOf);
 
   // No worker dies in this phase, so a second start of a run means that a member's death has cost an attempt.
   await killMember(cluster, 'leader');
@@ -102,9 +108,9 @@ await ServedCluster.run(async (cluster) => {
 
   await killWorkers(cluster, WORKERS[0]!);
   await Promise.all([killMember(cluster, 'leader'), killWorkers(cluster, WORKERS[1]!)]);
-  const achieved = Math.floor((1000 * (countEnded() - endedBefore)) / (performance.now() - sinceMs));
-  console.log(`${achieved} runs a second ended during the kills, of ${runsPerSecond} offered`);
-  if (achieved < runsPerSecond / 2) cluster.problems.push('less than half of the offered rate was achieved');
+  const [accepted = 0, ended = 0] = meters.map((read) => read());
+  console.log(`runs a second during the kills: ${runsPerSecond} offered, ${accepted} accepted, ${ended} ended`);
+  if (accepted < runsPerSecond / 2) cluster.problems.push('less than half of the offered rate was accepted');
   for (const send of producers) send('stop');
   await untilTrue('every accepted run has ended', () => counts.finishedProducers === PRODUCERS.length);
   expectNone(cluster, 'were accepted but had no effect', ({ isAccepted, effects }) => isAccepted && effects === 0);

@@ -4,8 +4,6 @@ import type { RemoteProgress, RemoteResult, SessionHandle, WorkerRequest } from 
 import { keepAbandoned, timeoutMsOf } from './slow-cluster.js';
 import type { RemoteWorker, RemoteWorkerPort } from './state.js';
 
-export { timeoutMsOf };
-
 /** A report waits for the store. A few in flight keep slots from waiting for the previous report. */
 const REPORTS_IN_FLIGHT = 8;
 

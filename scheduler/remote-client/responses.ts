@@ -2,7 +2,8 @@ import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import { failOver } from './failover.js';
 import { SESSION_LIMITS } from './limits.js';
 import type { RefusalCode, WorkerCommand, WorkerResponse } from './protocol.js';
-import { disconnect, timeoutMsOf } from './requests.js';
+import { disconnect } from './requests.js';
+import { timeoutMsOf } from './slow-cluster.js';
 import type { HeldAttempt, PendingRequest, RemoteWorker, RemoteWorkerPort } from './state.js';
 import { callsRefused, dropCalls, takeReply } from './calls.js';
 

@@ -1,8 +1,10 @@
 import type { Compare, KeyValue } from '../../protocols/coordinator/index.js';
 import { askCoordinator, readStore, transact, type Outcome } from '../../protocols/recipes/client/client.js';
+import type { Random } from '../../runtime/ports.js';
+import { hashOf } from '../model/user-key.js';
+import { isRemoteWorker, REMOTE_PREFIX } from '../model/worker-messages.js';
 import { decode } from '../model/execution/records.js';
 import type { Offer } from '../model/routing/offer.js';
-import { REMOTE_PREFIX } from '../model/worker-messages.js';
 import { SESSION_LIMITS } from '../remote-client/limits.js';
 import type { RefusalCode, WorkerRequest } from '../remote-client/protocol.js';
 import { sessionKey } from '../store/keys.js';
@@ -59,8 +61,8 @@ export function connect(
   }
   // The member chooses the id, so that a delayed duplicate of this request cannot revive a session that has ended.
   const { name, leaseMs = SESSION_LIMITS.leaseMsDefault } = request;
-  const suffix = [0, 1].map(() => context.random('session').between(0x100_0000, 0x39a_a3ff).toString(36)).join('');
-  const connecting = { session: `${REMOTE_PREFIX}${name}-${suffix}`, epoch: 1, requester, settings, attempts: [] };
+  const session = newSessionId(context.random('session'), name, requester.owner);
+  const connecting = { session, epoch: 1, requester, settings, attempts: [] };
   const grant = { type: 'lease-grant', requestId: `${context.uniqueId()}#1`, ttlMs: leaseMs } as const;
   askCoordinator(
     context,
@@ -171,4 +173,31 @@ function fail(
 ): void {
   state.connecting--;
   refuse(context, requester.replyTo, code, message);
+}
+
+/*
+ * A session id is the worker's name, 10 random characters, and a hash of the name of its token. A run's history keeps
+ * the id, so any member can tell which token had an attempt, even after the session has ended.
+ */
+
+const RANDOM_LENGTH = 10;
+const HASH_LENGTH = 4;
+
+function newSessionId(random: Random, name: string, owner: string): string {
+  const unique = [0, 1].map(() => random.between(0x100_0000, 0x39a_a3ff).toString(36)).join('');
+  return `${REMOTE_PREFIX}${name}-${unique}${ownerHash(unique, owner)}`;
+}
+
+/** Whether a worker is a session of this token. A session that an earlier release opened may belong to any token. */
+export function isSessionOf(worker: string, owner: string): boolean {
+  const suffix = worker.slice(worker.lastIndexOf('-') + 1);
+  const hash = suffix.slice(RANDOM_LENGTH);
+  return isRemoteWorker(worker) && (hash === '' || hash === ownerHash(suffix.slice(0, RANDOM_LENGTH), owner));
+}
+
+function ownerHash(unique: string, owner: string): string {
+  return parseInt(hashOf(unique + owner).slice(0, 12), 16)
+    .toString(36)
+    .padStart(HASH_LENGTH, '0')
+    .slice(-HASH_LENGTH);
 }

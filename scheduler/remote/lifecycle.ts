@@ -80,7 +80,7 @@ function newRemoteRunner(
   const runner = newRunnerState(state.options);
   return {
     ...runner,
-    // As on a node without peers, the executors enforce the timeouts. See `overdue.ts`.
+    // As on a node without peers, the executors enforce the timeouts. See `endOverdueAttempts`.
     isSole: true,
     store: { ...runner.store, mirrors: state.store.mirrors },
     remote: { name: session, guard: isUnchanged(sessionKey(session), revision) },

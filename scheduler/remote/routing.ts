@@ -6,8 +6,7 @@ import { hasReached, isVersionKnown, knownVersion } from '../upgrade/cluster-ver
 import { advance } from './advance.js';
 import { markAbsent, poll } from './commands.js';
 import { connect, endedMessage, isOwner } from './connect.js';
-import { heartbeat } from './heartbeats.js';
-import { endOverdueAttempts } from './overdue.js';
+import { endOverdueAttempts, heartbeat } from './heartbeats.js';
 import { report } from './reports.js';
 import { responseTimeoutMs, type SessionRequest } from './requests.js';
 import { askTag, findSession, refuse, type SessionsContext, type SessionsState } from './state.js';

@@ -16,7 +16,7 @@ import {
   type Signal,
 } from '../../scheduler/requests/index.js';
 import { TASK_ORDERS } from './node-archive.js';
-import { ANY_ROLE, FOLLOWS_RUNS, RESOLVES_SERVICES, SUBMITS_RUNS, type NeededRole } from './roles.js';
+import { ANY_ROLE, FOLLOWS_RUNS, RESOLVES_SERVICES, ROLES, SUBMITS_RUNS, type NeededRole } from './roles.js';
 
 /**
  * How a request is retried:
@@ -318,6 +318,20 @@ export const REQUESTS = Object.freeze({
     }),
   },
   'hand-over': { role: 'admin', kind: 'once', fields: ({ nodeName }) => ({ to: nodeName.optional() }) },
+  tokens: { role: 'admin', kind: 'read', fields: () => ({}) },
+  'create-token': {
+    role: 'admin',
+    kind: 'idempotent',
+    fields: ({ z, simpleId, namespaceName }) => ({
+      name: simpleId,
+      role: z.enum(ROLES),
+      namespace: namespaceName.optional(),
+      sha256: z.string().regex(/^[0-9a-f]{64}$/),
+      created: z.iso.datetime(),
+      expires: z.iso.datetime().optional(),
+    }),
+  },
+  'revoke-token': { role: 'admin', kind: 'once', fields: ({ simpleId }) => ({ name: simpleId }) },
   backup: { role: null, kind: 'once', fields: ({ absolutePath }) => ({ file: absolutePath }) },
   hello: { role: ANY_ROLE, kind: 'read', scope: {}, isStreamOnly: true, fields: () => ({}) },
   result: {

@@ -31,6 +31,7 @@ import { issueMessage } from '../parsing/issue-message.js';
 import { isCursor } from '../run-logs/cursor.js';
 import { LOG_LIMITS, type LogPage } from '../run-logs/lines.js';
 import { REQUESTS, rowOf, type FieldTypes, type Verb } from '../client/request-table.js';
+import type { Caller } from '../client/roles.js';
 import { decodeLine } from './wire.js';
 import type { Diagnosis } from '../status/diagnosis.js';
 import type { NodeStatus } from '../status/node-status.js';
@@ -165,6 +166,13 @@ export const REMOTE_PATH = '/control/v1/';
 export type ControlRequestBody = WithoutId<ControlRequest>;
 type WithoutId<Request> = Request extends unknown ? Omit<Request, 'id'> : never;
 
+/** `source` is `file` for a token in the file of the member that responds. */
+export type TokenSummary = Caller & {
+  readonly created: string;
+  readonly expires?: string;
+  readonly source: 'cluster' | 'file';
+};
+
 export type ControlResult =
   | Exclude<SchedulerAnswer, { type: 'listed' }>
   | Listed
@@ -175,6 +183,8 @@ export type ControlResult =
   /** `page` is null if there is no such run. */
   | { readonly type: 'logs'; readonly page: LogPage | null }
   | { readonly type: 'members-changed'; readonly voters: readonly string[] }
+  | { readonly type: 'tokens'; readonly tokens: readonly TokenSummary[] }
+  | { readonly type: 'token-changed' }
   | { readonly type: 'handed-over'; readonly leader: string }
   | { readonly type: 'backed-up'; readonly file: string };
 

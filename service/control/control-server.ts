@@ -17,7 +17,8 @@ import { ControlVerbs } from './control-verbs.js';
 import { LineReader, LineWriter } from './lines.js';
 
 const CLOSE_GRACE_MS = 500;
-const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
+/** All requests in flight can be answered in one turn, and each response can hold a large input and a large result. */
+const MAX_UNREAD_BYTES = MAX_REQUESTS_IN_FLIGHT * 2 * 1024 * 1024;
 /** A connection is closed after this many malformed lines, because megabytes of them would block the node. */
 const MAX_MALFORMED_LINES = 100;
 

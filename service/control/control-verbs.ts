@@ -32,6 +32,8 @@ export class ControlVerbs {
     if (request.verb === 'submit') return this.#submit(request);
     if (request.verb === 'change-matching') return this.#changeMatching(request);
     if (request.verb === 'logs') return this.readLogs(request);
+    if (request.verb === 'tokens' || request.verb === 'create-token' || request.verb === 'revoke-token')
+      return import('./token-admin.js').then(({ manageTokens }) => manageTokens(this.node, request));
     const { verb: type, id: _id, ...fields } = request;
     if (type === 'status' || type === 'diagnose') return this.#describe(type);
     if (type === 'task-stats' || type === 'backup' || type === 'change-members' || type === 'hand-over')

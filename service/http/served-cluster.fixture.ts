@@ -20,10 +20,10 @@ export class ServedCluster {
     await vi.waitUntil(() => this.nodes.every(isRaised), 90_000);
   }
 
-  startMember(index: number): Promise<void> {
+  startMember(index: number, http: Partial<NodeConfig['http']> = {}): Promise<void> {
     const node = `n${index + 1}`;
     const { [node]: listen, ...peers } = this.#addresses;
-    return this.nodes[index]!.start({}, { node, listen: listen!, peers });
+    return this.nodes[index]!.start(http, { node, listen: listen!, peers });
   }
 
   async remove(): Promise<void> {

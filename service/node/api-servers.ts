@@ -10,7 +10,9 @@ import type { NodeStatus } from '../status/node-status.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { ControlVerbs } from '../control/control-verbs.js';
 import type { SchedulerClient } from '../client/scheduler-client.js';
-import { Gate } from '../http/access/gate.js';
+import { isMember } from '../config/topology.js';
+import { ClusterTokens } from '../http/access/cluster-tokens.js';
+import { Gate, type GateRules } from '../http/access/gate.js';
 import { Tokens } from '../http/access/tokens.js';
 import { writeRoutes } from '../http/api/write-routes.js';
 import { backupRoute, memberRoutes } from '../http/api/cluster-routes.js';
@@ -54,7 +56,8 @@ export function apiServerParts(
   const { listen, tls, grpcPort } = config.http;
   const hasTokens = config.http.tokens !== undefined || config.http.tokenFile !== undefined;
   const tokens = hasTokens ? new Tokens(config.http, log) : undefined;
-  const gate = gateOf(config.http, tokens, log);
+  const shared = tokens && isMember(config) ? [new ClusterTokens(tokens, config.dataDirectory, log)] : [];
+  const gate = gateOf(config.http, { tokens, clusterTokens: shared[0] }, log);
   const siteAt = (port: number): Site => {
     return { host: listen.host, port, gate, log, certificates: tls && new CertificateFiles('http.tls', tls, log) };
   };
@@ -65,7 +68,7 @@ export function apiServerParts(
   const changes = changesPart(verbs);
   const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
   const workers = new WorkerPart(tokens, findOutage, log);
-  const remote = [producers.route, workers.route, workerLogsRoute(verbs)];
+  const remote = [producers.route, workers.route, workerLogsRoute(verbs, workers.owners)];
   const definitions = new DefinitionsReader();
   const depth = new QueueDepthPart();
   const api = [...apiRoutes(config, verbs, definitions), changes.route, depth.route];
@@ -82,7 +85,18 @@ export function apiServerParts(
   const grpc = grpcPort === undefined ? [] : [grpcPart(siteAt(grpcPort), api)];
   // The change feed and the parser thread are closed after the servers, so that a late request cannot restart either of
   // them.
-  return [metrics.part, part, depth, producers, workers, httpPart(site, routes), ...grpc, changes.part, definitions];
+  return [
+    metrics.part,
+    part,
+    ...shared,
+    depth,
+    producers,
+    workers,
+    httpPart(site, routes),
+    ...grpc,
+    changes.part,
+    definitions,
+  ];
 }
 
 /** These routes are served over HTTP and gRPC, and appear in the OpenAPI document and the proto file. */
@@ -113,10 +127,19 @@ function apiRoutes(
   ];
 }
 
-function gateOf(http: NonNullable<NodeConfig['http']>, tokens: Tokens | undefined, log: Log): Gate {
+function gateOf(
+  http: NonNullable<NodeConfig['http']>,
+  access: Pick<GateRules, 'tokens' | 'clusterTokens'>,
+  log: Log,
+): Gate {
   const { listen, changes, requestsPerSecond, messagesPerSecond, maxSessions } = http;
-  const limits = { requestsPerSecond, messagesPerSecond, maxSessions, hasNamedClients: http.tokens !== undefined };
-  return new Gate({ host: listen.host, changes, tokens, ...limits }, log);
+  const limits = {
+    requestsPerSecond,
+    messagesPerSecond,
+    maxSessions,
+    hasNamedClients: http.tokens !== undefined,
+  };
+  return new Gate({ host: listen.host, changes, ...access, ...limits }, log);
 }
 
 function verbsPart(

@@ -2,7 +2,7 @@ import { Option, type Command } from 'commander';
 import { ROLES } from '../../../service/client/roles.js';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import type { CreateFlags, TokenFlags } from './run-token.js';
-import { namespaceValue } from '../../client/flags.js';
+import { addRemoteNodeOptions, namespaceValue } from '../../client/flags.js';
 
 const EXAMPLES = `
 Roles for people and tools (each includes the permissions of those above it):
@@ -19,14 +19,14 @@ Roles for applications (operator and admin include them):
 Examples:
   orrery token create deploy --role operator > deploy.token
   orrery token create ann --role reader --days 90 --config n1.yaml
-  orrery token create web --role producer --namespace shop
+  orrery token create web --role producer --namespace shop --cluster
   orrery token list
   orrery token revoke ann
 
-These commands edit the file named by "http.tokens" in the configuration. A running node applies changes immediately.
-Copy the file to the other nodes yourself.
+With --cluster or --url, these commands go to a running member, and a change applies on all members.
+Otherwise they edit the file named by "http.tokens" in the configuration, which only that node reads.
 
-Exit codes: 0 success, 2 usage error.`;
+Exit codes: 0 success, 1 the cluster refused the change, 2 usage error.`;
 
 export function registerTokenCommands(program: Command): void {
   const token = program
@@ -34,11 +34,13 @@ export function registerTokenCommands(program: Command): void {
     .description("Manages the tokens that give access to a node's dashboard and API.")
     .addHelpText('after', EXAMPLES);
   const verb = (usage: string, description: string): Command =>
-    token
-      .command(usage)
+    addRemoteNodeOptions(token.command(usage))
       .description(description)
       .option('-c, --config <file>', 'node configuration file (default: ./orrery.yaml)')
-      .addOption(new Option('--file <file>', 'the token file, instead of --config').conflicts('config'))
+      .addOption(
+        new Option('--file <file>', 'the token file, instead of --config').conflicts(['config', 'cluster', 'url']),
+      )
+      .option('--cluster', 'use the running cluster instead of a file, so that a change applies on all members')
       .option('--json', 'print the result as JSON');
   verb('create <name>', 'Creates a token and prints it once. Only its hash is stored.')
     .addOption(new Option('--role <role>', "the token's role").choices(ROLES).makeOptionMandatory())

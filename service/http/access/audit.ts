@@ -23,7 +23,7 @@ export function audit(
  */
 export function namesIn({ verb: _verb, ...fields }: StreamRequestBody): Details {
   const named = Object.entries(fields)
-    .filter(([name]) => name !== 'input')
+    .filter(([name]) => name !== 'input' && name !== 'sha256')
     .map(([name, value]) => [name, name === 'task' ? ((value as { readonly id?: string }).id ?? value) : value]);
   return Object.fromEntries(named.filter(([, value]) => typeof value === 'string'));
 }

@@ -94,7 +94,7 @@ function isHostOf(origin: string, host: string): boolean {
 }
 
 /** Reads a bearer token, or the password of basic authentication, which browsers use. The user name is ignored. */
-function tokenIn(authorization = ''): string {
+export function tokenIn(authorization = ''): string {
   const [, scheme = '', text = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? [];
   if (scheme.toLowerCase() === 'bearer') return text;
   if (scheme.toLowerCase() !== 'basic') return '';

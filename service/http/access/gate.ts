@@ -2,13 +2,15 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { performance } from '../../../runtime/node/real-time.js';
 import { DEFAULT_MAX_SESSIONS } from '../../config/http-defaults.js';
 import type { Log } from '../../log/log.js';
-import { maxBodyBytesOf, plainText, roleFor, type RouteRequest, type Reply, type Route } from '../route.js';
-import { identify, refusalOf, type AccessRules } from './authorization.js';
+import { maxBodyBytesOf, plainText, retryLater, roleFor, type RouteRequest, type Reply, type Route } from '../route.js';
+import { identify, refusalOf, tokenIn, type AccessRules } from './authorization.js';
 import { ConcurrencyLimit, RateLimit } from './client-limits.js';
 import { isForChanges, type Caller } from '../../client/roles.js';
 import { audit } from './audit.js';
 import { confineRequest } from './namespace-scope.js';
 import { Pacer, type Urgency } from './pacer.js';
+import type { ClusterTokens } from './cluster-tokens.js';
+import { CLUSTER_TOKEN_PREFIX } from './token-list.js';
 import { RECHECK_MS, Revocations } from './revocations.js';
 
 const DEFAULT_REQUESTS_PER_SECOND = 1_000;
@@ -21,6 +23,7 @@ const REQUESTS_PER_SESSION = 4;
 const MAX_REMOTE_BYTES = 256 * 1024 * 1024;
 
 export type GateRules = AccessRules & {
+  readonly clusterTokens?: Pick<ClusterTokens, 'refresh' | 'refreshIfStale'> | undefined;
   /** The rate limit per client. */
   readonly requestsPerSecond?: number | undefined;
   /** The rate limit per client for the messages of remote producers and workers. */
@@ -83,7 +86,9 @@ export class Gate {
       const content = { named: {}, query: new URLSearchParams(), body: '', type: '' };
       return route.respond({ ...content, headers, peer, caller: ANYBODY });
     }
-    const caller = identify(this.rules, headers);
+    this.rules.clusterTokens?.refreshIfStale();
+    const known = identify(this.rules, headers);
+    const caller = 'status' in known ? await this.#identifyAfterRead(headers, known) : known;
     if ('status' in caller) return caller;
     if (route.remote !== undefined) return this.#serveRemote(route, arrival, caller);
     const limit = route.isEndless === true ? this.#streams : this.#requests;
@@ -96,6 +101,14 @@ export class Gate {
     else stream.once('close', () => limit.release(caller.name));
     if (stream !== undefined) this.#revocations.watch(stream, headers, caller);
     return reply;
+  }
+
+  /** A client takes a refusal as final. So a member must not refuse a new token only because its copy is behind. */
+  async #identifyAfterRead(headers: IncomingHttpHeaders, refusal: Reply): Promise<Caller | Reply> {
+    const { clusterTokens } = this.rules;
+    if (clusterTokens === undefined || !tokenIn(headers.authorization).startsWith(CLUSTER_TOKEN_PREFIX)) return refusal;
+    if (await clusterTokens.refresh()) return identify(this.rules, headers);
+    return retryLater(503, "this member does not know the token, and cannot reach the cluster's store");
   }
 
   /** Serves a remote producer or worker. These routes write the audit log themselves, because they are so busy. */

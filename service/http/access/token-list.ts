@@ -10,7 +10,7 @@ import { ROLES } from '../../client/roles.js';
 export const MAX_TOKENS = 1_000;
 const MAX_FILE_BYTES = 1024 * 1024;
 
-const listedToken = z.strictObject({
+export const listedToken = z.strictObject({
   name: z.string().refine(isTaskId, `use ${ID_FORM}`),
   role: z.enum(ROLES),
   namespace: z.string().refine(isNamespace, `use ${NAMESPACE_FORM}`).exactOptional(),
@@ -23,9 +23,12 @@ export type ListedToken = z.infer<typeof listedToken>;
 
 const tokenList = z.strictObject({ version: z.literal(1), tokens: z.array(listedToken).max(MAX_TOKENS) });
 
+/** A member that does not know a token with this prefix reads the store before it refuses the token. */
+export const CLUSTER_TOKEN_PREFIX = 'orrery_cluster_';
+
 /** Generates a token. The prefix lets secret scanners recognise it. */
-export function generateToken(): string {
-  return `orrery_${randomBytes(32).toString('base64url')}`;
+export function generateToken(prefix = 'orrery_'): string {
+  return `${prefix}${randomBytes(32).toString('base64url')}`;
 }
 
 /** A token has 256 random bits, so unlike a password it needs neither salt nor a slow hash. */

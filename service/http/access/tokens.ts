@@ -2,15 +2,17 @@ import { readFileSync, statSync } from 'node:fs';
 import { NodeSetupError } from '../../../runtime/node/index.js';
 import type { Log } from '../../log/log.js';
 import { includesRole, type Caller, type Role } from '../../client/roles.js';
-import { hashOf, readTokenList } from './token-list.js';
+import { hashOf, readTokenList, type ListedToken } from './token-list.js';
 
-type Grant = { readonly caller: Caller; readonly expiresMs: number };
+type Grant = { readonly caller: Caller; readonly expiresMs: number; readonly listed?: ListedToken };
 /** The permissions of each token, keyed by the token's hash, so that lookup timing reveals nothing about the token. */
 type Grants = ReadonlyMap<string, Grant>;
 
 /** The tokens that a node accepts. The files are checked on each request, so changes apply immediately. */
 export class Tokens {
   readonly #files: readonly GrantFile[];
+  #ofCluster: Grants = new Map();
+  #revoked: ReadonlySet<string> = new Set();
 
   /** Throws NodeSetupError if a file is unusable. */
   constructor({ tokens, tokenFile }: { tokens?: string | undefined; tokenFile?: string | undefined }, log: Log) {
@@ -23,15 +25,33 @@ export class Tokens {
   /** Returns the caller that a token identifies. Undefined if the token is unknown or has expired. */
   callerOf(token: string): Caller | undefined {
     const hash = hashOf(token);
-    const grants = this.#files.map((file) => file.current().get(hash));
+    if (this.#revoked.has(hash)) return undefined;
+    const grants = [this.#ofCluster.get(hash), ...this.#files.map((file) => file.current().get(hash))];
     return grants.find((grant) => grant !== undefined && Date.now() < grant.expiresMs)?.caller;
   }
 
   /** The names of the valid tokens that include this role. */
   namesWith(role: Role): readonly string[] {
-    const grants = this.#files.flatMap((file) => [...file.current().values()]);
+    const grants = [...this.#ofCluster.values(), ...this.#ofFiles()];
     const valid = grants.filter(({ caller, expiresMs }) => Date.now() < expiresMs && includesRole(caller.role, role));
     return valid.map(({ caller }) => caller.name);
+  }
+
+  /** The named tokens in this node's file, unless the cluster has revoked them. */
+  listedInFile(): readonly ListedToken[] {
+    return this.#ofFiles().flatMap(({ listed }) => listed ?? []);
+  }
+
+  /** @param revoked The hashes of tokens that no file can grant any more. */
+  setClusterTokens(tokens: readonly ListedToken[], revoked: readonly string[]): void {
+    this.#ofCluster = grantsOf(tokens);
+    this.#revoked = new Set(revoked);
+  }
+
+  #ofFiles(): readonly Grant[] {
+    return this.#files
+      .flatMap((file) => [...file.current()])
+      .flatMap(([hash, grant]) => (this.#revoked.has(hash) ? [] : grant));
   }
 }
 
@@ -76,17 +96,19 @@ function stampOf(file: string): string {
   }
 }
 
+function grantsOf(tokens: readonly ListedToken[]): Grants {
+  return new Map(
+    tokens.map((listed) => {
+      const { name, role, namespace, sha256, expires } = listed;
+      const caller = { name, role, ...(namespace === undefined ? {} : { namespace }) };
+      return [sha256, { caller, listed, expiresMs: expires === undefined ? Infinity : Date.parse(expires) }];
+    }),
+  );
+}
+
 function namedGrants(file: string): Grants {
   try {
-    return new Map(
-      readTokenList(file).map(({ name, role, namespace, sha256, expires }) => [
-        sha256,
-        {
-          caller: { name, role, ...(namespace === undefined ? {} : { namespace }) },
-          expiresMs: expires === undefined ? Infinity : Date.parse(expires),
-        },
-      ]),
-    );
+    return grantsOf(readTokenList(file));
   } catch (error) {
     throw new NodeSetupError(`http.tokens: ${(error as Error).message}; "orrery token create" writes this file`);
   }

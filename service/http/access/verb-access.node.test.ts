@@ -86,6 +86,13 @@ const VERBS: Readonly<Record<string, Row>> = {
   'set-quota': [ADMINS, 'never', (namespace) => ({ namespace, quota: {} })],
   'change-members': [ADMINS, 'never', () => ({ remove: 'n9' })],
   'hand-over': [ADMINS, 'never', () => ({ to: 'n9' })],
+  tokens: [ADMINS, 'never', none],
+  'create-token': [
+    ADMINS,
+    'never',
+    () => ({ name: 'new', role: 'reader', sha256: hashOf('new'), created: new Date().toISOString() }),
+  ],
+  'revoke-token': [ADMINS, 'never', () => ({ name: 'none' })],
   backup: [[], 'never', () => ({ file: node.file('backup') })],
 };
 

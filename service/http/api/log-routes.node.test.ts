@@ -9,6 +9,7 @@ const TOKENS = [
   { name: 'monitor', role: 'monitor' },
   { name: 'reader', role: 'reader' },
   { name: 'worker', role: 'worker' },
+  { name: 'other', role: 'worker' },
   { name: 'acme', role: 'operator', namespace: 'acme' },
 ] as const;
 const tokenOf = (name: string): string => `the-token-named-${name}`;
@@ -21,20 +22,32 @@ beforeAll(async () => {
     TOKENS.map((token) => ({ ...token, sha256: hashOf(tokenOf(token.name)), created })),
   );
   await node.start({ tokens });
-  const tasks = ['later', 'followed', 'acme:later'].map((id) => ({
-    id,
-    schedule: { delay: '1h' },
-    run: { function: 'count' },
-  }));
-  const submit = (): Promise<Response> =>
-    node.fetch(tokenOf('operator'), 'tasks?submission=s', JSON.stringify({ tasks }));
-  await vi.waitUntil(async () => (await submit()).ok, { timeout: 30_000 });
+  await assign('worker', 'later');
+  await assign('worker', 'followed');
+  await assign('acme', 'acme:later');
 });
 afterAll(() => node.remove());
 
 function post(name: string, path: string, body: object): Promise<Response> {
   const headers = { authorization: `Bearer ${tokenOf(name)}`, 'content-type': 'application/json' };
   return fetch(new URL(path, node.url()), { method: 'POST', headers, body: JSON.stringify(body) });
+}
+
+/** Opens a session, and lets it receive a new run of the task. Resolves with the session's handle. */
+async function assign(name: string, id: string): Promise<object> {
+  const send = async (request: object) =>
+    (await (await post(name, '/api/v1/worker', request)).json()) as Record<string, unknown>;
+  const handler = id.replace(':', '-');
+  const open = { type: 'open', name, slots: 1, leaseMs: 300_000, offer: { types: [`function ${handler}`] } };
+  const { session, epoch, member } = await vi.waitUntil(
+    () => send(open).then((opened) => 'epoch' in opened && opened),
+    30_000,
+  );
+  const polled = send({ type: 'poll', session, epoch, member, cursor: 0, waitMs: 30_000 });
+  const tasks = [{ id, schedule: 'now', run: { function: handler } }];
+  await node.fetch(tokenOf('operator'), 'tasks?submission=s', JSON.stringify({ tasks }));
+  await polled;
+  return { session, epoch, member };
 }
 
 function write(name: string, executionId: string, firstLine: number, ...texts: string[]): Promise<Response> {
@@ -71,6 +84,8 @@ test.each([
   ['monitor', 'later=s', 403, 403],
   ['reader', 'later=s', 200, 403],
   ['worker', 'later=s', 403, 200],
+  ['other', 'later=s', 403, 403],
+  ['operator', 'later=s', 200, 403],
   ['acme', 'later=s', 403, 403],
   ['acme', 'acme:later=s', 200, 200],
 ])('the token %s gets for %s: %i to read and %i to write', async (name, executionId, toRead, toWrite) => {
@@ -81,6 +96,35 @@ test.each([
     await write(name, executionId, 0, 'a'),
   ].map((response) => (void response.body?.cancel(), response.status));
   expect(statuses).toEqual([toRead, toRead, toRead, toWrite]);
+});
+
+test('after its session has ended, a token can still write to its own attempt, and to no other', async () => {
+  const handle = await assign('worker', 'ended');
+  await node.fetch(tokenOf('operator'), 'tasks/ended=s/cancel', '');
+  await post('worker', '/api/v1/worker', { type: 'close', ...handle });
+  await node.fetch(
+    tokenOf('operator'),
+    'tasks?submission=s',
+    'tasks: [{ id: local, schedule: now, run: { function: count } }]',
+  );
+  await vi.waitUntil(async () => (await read('tasks/local=s/logs')).isFinished, 30_000);
+  for (const [name, id] of [
+    ['other', 'ended=s'],
+    ['worker', 'local=s'],
+    ['worker', 'none=s'],
+  ] as const)
+    expect((await write(name, id, 0, 'forged')).status).toBe(403);
+  const chunks = [2, 1].map((attempt) => ({
+    executionId: 'ended=s',
+    attempt,
+    fencingToken: attempt,
+    firstLine: 0,
+    lines: [{ atMs: 1, stream: 'info', text: 'late' }],
+  }));
+  expect(await (await post('worker', '/api/v1/worker/logs', { chunks })).text()).toContain(
+    'attempt 2 of ended=s was not given',
+  );
+  expect((await read('tasks/ended=s/logs')).lines).toMatchObject([{ attempt: 1, text: 'late' }]);
 });
 
 test('bad input is refused', async () => {

@@ -4,11 +4,13 @@ import { sleep } from '../../../runtime/node/real-time.js';
 import { isIn } from '../../../scheduler/model/index.js';
 import { LOG_FIELDS } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
+import { mapInBatches } from '../../client/map-in-batches.js';
 import { FOLLOWS_RUNS } from '../../client/roles.js';
 import { lengthOfChunk, LOG_LIMITS, LOG_STREAMS, type LogPage, type LogQuery } from '../../run-logs/lines.js';
 import { logsOf } from '../../run-logs/node-logs.js';
 import { logPages } from '../../run-logs/pages.js';
 import { outsideOf } from '../access/namespace-scope.js';
+import type { AttemptOwners } from '../remote/attempt-owners.js';
 import { EVENTS_TYPE, jsonReply, plainText, retryLater, type Reply, type RouteRequest } from '../route.js';
 import { getRoute, postRoute, type DescribedRoute } from './described-route.js';
 import { failureReply } from './responses.js';
@@ -113,7 +115,7 @@ async function* followedPages(
   }
 }
 
-export function workerLogsRoute(verbs: () => ControlVerbs): DescribedRoute {
+export function workerLogsRoute(verbs: () => ControlVerbs, owners: AttemptOwners): DescribedRoute {
   return postRoute('worker/logs', {
     name: 'sendWorkerLogs',
     summary: "Add lines to the logs of a worker's attempts",
@@ -121,13 +123,14 @@ export function workerLogsRoute(verbs: () => ControlVerbs): DescribedRoute {
     remote: 'json',
     json: workerLogs,
     response: z.strictObject({}),
-    handle: (asked, _query, body) => appendWorkerLogs(verbs(), asked, body),
+    handle: (asked, _query, body) => appendWorkerLogs(verbs(), owners, asked, body),
   });
 }
 
 async function appendWorkerLogs(
-  { node }: ControlVerbs,
-  { caller: { namespace } }: RouteRequest,
+  { node, scheduler }: ControlVerbs,
+  owners: AttemptOwners,
+  { caller: { name, namespace } }: RouteRequest,
   { chunks }: z.infer<typeof workerLogs>,
 ): Promise<Reply> {
   if (!chunks.every(({ executionId }) => isIn(namespace, executionId))) return plainText(403, outsideOf(namespace!));
@@ -139,6 +142,16 @@ async function appendWorkerLogs(
   }
   const logs = await logsOf(node);
   if (logs === undefined) return retryLater(503, 'this node only holds the store; use a member');
-  await logs.append(chunks);
-  return jsonReply({});
+  const given = await mapInBatches(chunks, (chunk) => owners.wasGiven(scheduler, chunk, name));
+  const failure = given.find((one) => typeof one === 'object');
+  if (failure !== undefined) return retryLater(503, failure.error);
+  // A worker drops a refused request, so its other lines must not be lost with it.
+  const own = chunks.filter((_, index) => given[index]);
+  if (own.length > 0) await logs.append(own);
+  const other = chunks[given.indexOf(false)];
+  if (other === undefined) return jsonReply({});
+  return plainText(
+    403,
+    `attempt ${other.attempt} of ${other.executionId} was not given to the token ${name}, so its lines were dropped`,
+  );
 }

@@ -48,8 +48,6 @@ const TASKS = `tasks:
     steps: [{ id: only, retry: { maxAttempts: 1 }, run: { function: sometimes } }]
 `;
 const DAY_MS = 86_400_000;
-const LINE = { atMs: 1, stream: 'info', text: 'started' };
-const CHUNK = { executionId: 'later=s', attempt: 1, fencingToken: 1, firstLine: 2, lines: [LINE] };
 
 /** A sample request for each operation. They are ordered so that all succeed. */
 const ASKED: readonly (readonly [operation: string, path: string, body?: string])[] = [
@@ -58,7 +56,7 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['get /api/v1/tasks', 'tasks?state=pending&limit=5'],
   ['get /api/v1/tasks/{id}', 'tasks/later=s'],
   ['get /api/v1/tasks/{id}/held-back', 'tasks/later=s/held-back'],
-  ['post /api/v1/worker/logs', 'worker/logs', JSON.stringify({ chunks: [CHUNK] })],
+  ['post /api/v1/worker/logs', 'worker/logs', '{"chunks":[]}'],
   ['get /api/v1/tasks/{id}/logs', 'tasks/later=s/logs?tail=5'],
   ['post /api/v1/tasks/{id}/signal', 'tasks/later=s/signal?submission=one', '{"name":"go","payload":[1]}'],
   ['get /api/v1/tasks/{id}/steps', 'tasks/later=s/steps?after=0&limit=5'],

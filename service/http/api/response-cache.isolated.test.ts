@@ -26,3 +26,10 @@ it('identical requests reach the route once per second', async () => {
   vi.advanceTimersByTime(1_000);
   expect(await ask('a=1')).toBe('3\n');
 });
+
+it('keeps only as many large responses as fit', async () => {
+  const respond = vi.fn(() => plainText(200, 'x'.repeat(3_000_000)));
+  const route = cached<Route>({ path: '/', purpose: 'read', respond });
+  for (const id of 'abcabc') await route.respond({ named: { id }, caller } as never);
+  expect(respond).toHaveBeenCalledTimes(4);
+});

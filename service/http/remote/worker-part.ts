@@ -17,6 +17,7 @@ import { RECHECK_MS } from '../access/revocations.js';
 import type { Tokens } from '../access/tokens.js';
 import { postRoute, type DescribedRoute } from '../api/described-route.js';
 import { plainText, type Reply, type RouteRequest } from '../route.js';
+import { AttemptOwners } from './attempt-owners.js';
 import { withAllowedNotifications } from './child-notifications.js';
 
 const STOPPING = 'this node is stopping; use another member';
@@ -36,6 +37,7 @@ export class WorkerPart implements NodePart {
     response: workerResponse,
     handle: (asked) => this.#serve(asked),
   });
+  readonly owners = new AttemptOwners();
   /** The callbacks of the requests in flight, by question id. */
   readonly #waiting = new Map<number, (response: WorkerResponse) => void>();
   #client: LocalClient | undefined;
@@ -64,6 +66,8 @@ export class WorkerPart implements NodePart {
     const request = parseWorkerRequest(asked.body);
     if (typeof request === 'string') return plainText(400, request.slice(0, QUOTED_LENGTH));
     const response = await this.#ask(request, asked);
+    for (const command of response.type === 'commands' ? response.commands : [])
+      if (command.kind === 'start') this.owners.remember(command.work, asked.caller.name);
     if (request.type === 'open' && response.type === 'session') {
       const source = { from: asked.peer, path: WORKER_PATH, status: 200 };
       audit(this.log, asked.caller, source, { verb: 'open', session: response.session });

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, expect, expectTypeOf, test, vi } from 'vitest';
 import { z } from 'zod';
 import { ServedNode, tokenOf } from '../../http/served-node.fixture.js';
@@ -136,4 +137,13 @@ test('start() rejects if the token may not work, or a setting is invalid', async
   await expect(producer.start()).rejects.toThrow(TaskRejected);
   await expect(started({ labels: ['a b'] })).rejects.toThrow('labels: "a b" is not valid');
   await expect(started({ leaseMs: 5 })).rejects.toThrow('leaseMs: expected a whole number from 1000');
+});
+
+test('several of the largest results arrive together', async () => {
+  const values = ['字'.repeat(290_000), Buffer.alloc(600_000, 200), '\u0001'.repeat(140_000)];
+  const worker = connect();
+  const large = worker.handle('large', (index: number) => values[index % values.length]);
+  await worker.start();
+  const results = await Promise.all((await large.submitMany([0, 1, 2, 3, 4, 5])).map((run) => run.result()));
+  expect(results.map((result, index) => isDeepStrictEqual(result, values[index % values.length]))).not.toContain(false);
 });

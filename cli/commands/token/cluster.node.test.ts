@@ -1,0 +1,57 @@
+import { writeFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { runHere } from '../../../dist/cli/command-line.fixture.js';
+import { ServedCluster } from '../../../service/http/served-cluster.fixture.js';
+import { tokenOf } from '../../../service/http/served-node.fixture.js';
+
+const POLL = { timeout: 60_000 };
+
+it('a token that is created or revoked on one member takes effect on all, and outlasts their majority', async () => {
+  const cluster = new ServedCluster();
+  onTestFinished(() => cluster.remove());
+  await cluster.start();
+  const [n1, n2, n3] = cluster.nodes;
+  writeFileSync(
+    n1.file('orrery.yaml'),
+    '{ node: n1, cluster: single, listen: "127.0.0.1:0", coordinator: raft, dataDirectory: data }',
+  );
+  writeFileSync(n2.file('admin'), tokenOf('admin'));
+  const local = (command: string) => runHere(n1.folder, 'token', ...command.split(' '), '--cluster');
+  const remote = (command: string) =>
+    runHere(n2.folder, 'token', ...command.split(' '), '--url', n2.url().href, '--token-file', 'admin');
+  const statusOn = async (node: typeof n1, token: string) => (await node.fetch(token, 'caller')).status;
+  const statuses = (token: string) => Promise.all(cluster.nodes.map((node) => statusOn(node, token)));
+
+  const ann = (await local('create ann --role reader')).stdout.trim();
+  const bob = (await remote('create bob --role operator --namespace acme --days 1')).stdout.trim();
+  expect(await statuses(bob)).toEqual([200, 200, 200]);
+  expect(await (await n3.fetch(bob, 'caller')).json()).toMatchObject({
+    name: 'bob',
+    role: 'operator',
+    namespace: 'acme',
+  });
+  for (const name of ['ann', 'monitor'])
+    expect(await remote(`create ${name} --role admin`)).toMatchObject({
+      code: 1,
+      stdout: '',
+      stderr: expect.stringContaining('already a token'),
+    });
+  expect((await local('list')).stdout).toMatch(/^ann\s+reader.*cluster$[^]*^admin.*file$/m);
+
+  const stream = await n3.fetch(ann, 'changes');
+  expect(stream.status).toBe(200);
+  for (const [name, token] of [
+    ['ann', ann],
+    ['reader', tokenOf('reader')],
+  ] as const) {
+    expect(await remote(`revoke ${name}`)).toMatchObject({ code: 0 });
+    await expect.poll(() => statuses(token), POLL).toEqual([401, 401, 401]);
+  }
+  await expect(stream.text()).rejects.toThrow();
+  expect(await local('revoke ann')).toMatchObject({ code: 1 });
+  expect(JSON.stringify(n2.logged)).not.toContain(bob);
+
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  await cluster.startMember(2);
+  expect(await Promise.all([bob, tokenOf('reader'), ann].map((token) => statusOn(n3, token)))).toEqual([200, 401, 503]);
+}, 180_000);
