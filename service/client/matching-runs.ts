@@ -35,6 +35,8 @@ export function validateMatching(request: MatchingChange): string | undefined {
   const { change, state, task, name, key, error, attributes = {}, fromMs, toMs } = request;
   if ((state ?? task ?? name ?? key ?? error ?? Object.keys(attributes)[0] ?? fromMs ?? toMs) === undefined)
     return `to ${change} several runs, give a filter other than the namespace, such as a state or a task`;
+  const [empty] = Object.entries({ task, name, key, error }).find(([, value]) => value === '') ?? [];
+  if (empty !== undefined) return `${empty}: is empty; give a value, or leave the filter out`;
   if (state === undefined || isTerminal(state) === (change === 'retry')) return undefined;
   const states = change === 'retry' ? 'failed, cancelled or succeeded' : 'pending or running';
   return `state: cannot ${change} a ${state.toLowerCase()} run; use ${states}`;

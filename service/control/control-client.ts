@@ -68,7 +68,7 @@ export class ControlClient {
     const socket = connect(path);
     await once(socket, 'connect').catch(({ code = '', message }: NodeJS.ErrnoException) => {
       const reason = ['ENOENT', 'ECONNREFUSED', 'ENOTDIR'].includes(code)
-        ? `no node is running at ${path}; start it, or name another configuration. An application with a folder needs the setting "http"`
+        ? `no node is running at ${path}; start it, or name another configuration. With --folder, the application needs the setting "http". To reach another member, use --url`
         : `cannot reach the node at ${path}: ${message}; only the user who runs the node can open its socket`;
       throw new ControlError(reason, false);
     });

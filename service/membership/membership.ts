@@ -8,7 +8,12 @@ import { MEMBERS_FILE, membersOf } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 
-type Recorded = { readonly founders: readonly string[]; readonly members: readonly string[] };
+type Recorded = {
+  readonly founders: readonly string[];
+  readonly members: readonly string[];
+  /** Absent if an earlier release wrote the record. */
+  readonly voters?: readonly string[];
+};
 
 /** Tracks the Raft group's members from this node's log. Reports an outage if this node is not a member. */
 export class Membership implements NodePart {
@@ -27,6 +32,7 @@ export class Membership implements NodePart {
     this.#founders = membersOf(config);
     const recorded = readRecord(config.dataDirectory);
     if (recorded !== undefined) checkFounders(recorded.founders, this.#founders);
+    requireReachable(config, recorded?.voters ?? []);
     this.#membersAtStart = recorded?.members ?? this.#founders;
     this.#members = this.#membersAtStart;
     this.#voters = this.#founders;
@@ -76,7 +82,7 @@ export class Membership implements NodePart {
     this.#voters = voters;
     this.#learners = learners;
     this.#members = [...new Set([...voters, ...outgoing, ...learners])].sort();
-    const record: Recorded = { founders: this.#founders, members: this.#members };
+    const record: Recorded = { founders: this.#founders, members: this.#members, voters };
     replaceFile(join(this.config.dataDirectory, MEMBERS_FILE), `${JSON.stringify(record)}\n`);
     if (index > 0) this.log('info', 'members-changed', { voters, learners });
   }
@@ -93,6 +99,14 @@ function readRecord(dataDirectory: string): Recorded | undefined {
       `cannot read ${join(dataDirectory, MEMBERS_FILE)}: ${(error as Error).message}; remove it`,
     );
   }
+}
+
+/** An application with a `folder` has neither peers nor a fixed port, so it could never reach a majority. */
+function requireReachable({ peers, listen, dataDirectory }: NodeConfig, voters: readonly string[]): void {
+  if (voters.length <= 1 || listen.port !== 0 || Object.keys(peers).length > 0) return;
+  throw new NodeSetupError(
+    `${dataDirectory} belongs to a cluster of ${voters.join(', ')}, and cannot run alone; start those members, and connect with "url" instead of "folder"`,
+  );
 }
 
 /** Throws if the list of founding members has changed. Nodes with different lists could elect two leaders. */

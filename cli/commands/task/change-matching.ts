@@ -24,7 +24,8 @@ export async function changeMatchingRuns(
   return withNode(flags, async (client, output) => {
     const outcomes = new Map<string, RunOutcome>();
     const gaps = await changeAll(client, request, outcomes).catch((error: unknown) => {
-      output.note(`stopped after ${formatCount(outcomes.size, 'run')}; it is safe to repeat the command`);
+      if (outcomes.size > 0)
+        output.note(`stopped after ${formatCount(outcomes.size, 'run')}; it is safe to repeat the command`);
       throw error;
     });
     const results = [...outcomes.values()];
@@ -35,7 +36,10 @@ export async function changeMatchingRuns(
       else output.print(retriedAs ?? executionId);
     }
     noteGaps(output, gaps);
-    const hint = change === 'retry' && results.length === 0 ? '; a filter retries each run only once' : '';
+    const hint =
+      change === 'retry' && results.length === 0
+        ? `; no ${flags.state ?? 'failed'} run matches, or all were already retried (--state selects another state)`
+        : '';
     output.note(`${done} ${formatCount(changed, 'run')}${hint}`);
     return changed === results.length ? EXIT.fine : REFUSED;
   });

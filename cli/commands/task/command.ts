@@ -21,7 +21,7 @@ import { TASK_ORDERS } from '../../../service/client/node-archive.js';
 import { addAttribute } from '../../client/attributes.js';
 
 const EXAMPLES = `
-Select the node with --config or --url. Tables and JSON output call a run an "execution".
+Select the node with --config, --folder or --url. Tables and JSON output call a run an "execution".
 
 Examples:
   orrery task submit examples/tasks.yaml --config n1.yaml            submit every task in the file

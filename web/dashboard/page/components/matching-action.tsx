@@ -70,7 +70,7 @@ export function MatchingAction({ verb, filters, lastMs }: Props): VNode {
       <Count verb={verb} select={select} changed={changed} />
       <p>
         {isRetry
-          ? 'Each run is retried as a new run, and a durable run starts afresh. Runs that were already retried this way are left out.'
+          ? 'Each run is retried immediately as a new run, even if it had a delay. A durable run starts afresh. Runs that were already retried this way are left out.'
           : CANCEL_WARNING}
       </p>
     </Action>
@@ -98,6 +98,12 @@ function Count({ verb, select, changed }: CountProps): VNode {
   }
   if (outcome instanceof Error) return <Notice tone="danger">{outcome.message}</Notice>;
   const state = selection.query['state'] ?? (verb === 'retry' ? 'failed' : 'unfinished');
+  if (outcome && count === 0)
+    return (
+      <p>
+        No matching {state} run is left to {verb}. Choose another state or filter.
+      </p>
+    );
   return (
     <p aria-live="polite">
       {outcome ? (

@@ -88,7 +88,7 @@ function factsOf(run: Execution, isWorkflow: boolean): Record<string, ComponentC
     'Scheduled for': nominalMs > 0 && <Absolute atMs={nominalMs} />,
     Created: <Absolute atMs={createdMs} />,
     Ended: !isOpen(state) && <Absolute atMs={finishedMs} />,
-    'Total time':
+    'Time from first start':
       startedMs !== undefined &&
       (isOpen(state) ? <Elapsed atMs={startedMs} /> : formatDuration(finishedMs - startedMs)),
     Steps: isWorkflow && `${steps.filter((step) => step.state === 'SUCCEEDED').length} of ${steps.length} succeeded`,
