@@ -168,3 +168,31 @@ tests:
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="OrreryArchiveGap"}', value: 1 }
+  - name: a backlog fills a Raft store and a gossip store, and is drained
+    interval: 1m
+    input_series:
+      - { series: 'orrery_store_used_bytes{job="orrery",instance="n1"}', values: 55x9 75x9 101 98 100 97 100x5 50x5 }
+      - { series: 'orrery_store_capacity_bytes{job="orrery",instance="n1"}', values: 100x35 }
+      - {
+          series: 'orrery_store_used_registers{job="orrery-gossip",instance="n1"}',
+          values: 55x9 75x9 101 98 100 97 100x5 50x5,
+        }
+      - { series: 'orrery_store_capacity_registers{job="orrery-gossip",instance="n1"}', values: 100x35 }
+      - { series: 'orrery_backlog_age_seconds{job="orrery",instance="n1"}', values: 0+60x29 0x5 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="OrreryStoreFillsUp"}', value: 2 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 23m
+        exp_samples:
+          - { labels: '{alertname="OrreryStoreFillsUp"}', value: 2 }
+          - { labels: '{alertname="OrreryStoreFull"}', value: 2 }
+          - { labels: '{alertname="OrreryBacklogOld"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 33m
+        exp_samples: []

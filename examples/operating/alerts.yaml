@@ -27,6 +27,31 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No node is assigning runs. Search the logs for "actor-failed", and check that the coordinator responds.
+      # Finished runs alone take up to half of the store.
+      - alert: OrreryStoreFillsUp
+        expr: >-
+          max by (job) (orrery_store_used_bytes / orrery_store_capacity_bytes
+          or orrery_store_used_registers / orrery_store_capacity_registers) >= 0.7
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The store is over 70% full. Add workers or cancel runs. Run "orrery status" to see how to raise the capacity.
+      # A full store that is being drained stays just below 100%.
+      - alert: OrreryStoreFull
+        expr: >-
+          max by (job) (orrery_store_used_bytes / orrery_store_capacity_bytes
+          or orrery_store_used_registers / orrery_store_capacity_registers) >= 0.95
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The store refuses new runs, or is about to. Add workers, cancel runs or raise the capacity.
+      - alert: OrreryBacklogOld
+        expr: >-
+          max by (job) (orrery_backlog_age_seconds) > 15 * 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A due run has waited for over 15 minutes. Add workers, and check for paused tasks, limits and missing handlers.
       - alert: OrreryTicksUnaccounted
         expr: >-
           sum by (job) (increase(orrery_ticks_unaccounted_total[1h])) > 0

@@ -75,7 +75,7 @@ export function isUsageStale({ addedBytes }: FinishedRuns, usage: StoreUsage | n
 }
 
 /** Finished runs may take half of the space that open work leaves. The other half is free for new work. */
-function bytesToFree({ bytes }: Totals, usage: StoreUsage | null): number {
+export function bytesToFree({ bytes }: Totals, usage: StoreUsage | null): number {
   if (usage === null) return 0;
   const freeBytes = INDEX_BYTES_PER_BYTE * (usage.maxBytes - usage.bytes);
   // The index overestimates small runs, which cannot take more than the whole store.

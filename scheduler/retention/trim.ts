@@ -18,7 +18,7 @@ import { applyChange, noFinishedRuns } from './finished-runs.js';
 import { isReplaced, operationOf } from './listed-runs.js';
 import { BATCH_OPERATIONS, batchesAfter } from './pace.js';
 import { notePruned, scanIfDue } from './scan.js';
-import { canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
+import { bytesToFree, canOffload, hasExcess, isUsageStale, selectRemovals, type Removal } from './selection.js';
 import {
   ARCHIVE_TIMEOUT_MS,
   type Pass,
@@ -167,8 +167,14 @@ function proceed(context: RetentionContext, state: RetentionState, pass: Pass): 
     return commit(context, state, pass, [{ kind: 'delete', key: KEYS.spaceWanted }]);
   }
   const batchesMax = sentMs === null ? 1 : batchesAfter(context.nowMs() - sentMs);
+  if (sentMs === null && dropsHistory(state, removals)) context.observe({ type: 'history-dropped' });
   pass.sentMs = context.nowMs();
   while (removals.length > 0 && pass.batchesInFlight < batchesMax) sendBatch(context, state, pass);
+}
+
+function dropsHistory({ store, trim }: RetentionState, removals: readonly Removal[]): boolean {
+  const isUnarchived = ({ entry }: Removal): boolean => entry.createRevision > trim.archivedRevision;
+  return bytesToFree(trim.runs, store.usage) > 0 && removals.some(isUnarchived);
 }
 
 function sendBatch(context: RetentionContext, state: RetentionState, pass: Pass): void {

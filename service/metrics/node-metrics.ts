@@ -1,6 +1,8 @@
 import type { RunningNode } from '../../runtime/node/index.js';
 import { askActor, readOpenBreakers } from '../client/node-queries.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
+import { readBacklogAgeMs } from '../status/backlog.js';
+import { gossipCapacity, readCapacity } from '../status/capacity.js';
 import { readRemoteWorkers, slotsOf, type RemoteWorker } from '../status/remote-workers.js';
 import { readQueueLengths } from './queue-lengths.js';
 import type { CertificateFiles } from '../certificates/certificate-files.js';
@@ -31,10 +33,27 @@ export function nodeMetrics(metrics: ScrapedMetrics, node: RunningNode, findOuta
   );
   const openBreakers = async () => (await readOpenBreakers(node))?.length;
   metrics.gauge('orrery_breakers_open', 'Open circuit breakers in the whole cluster.', openBreakers);
+  capacityMetrics(metrics, node);
   runnerMetrics(metrics, node);
   remoteWorkerMetrics(metrics, node);
   const openHelp = 'Unfinished runs in the whole cluster, by state: waiting, or given to a worker.';
   metrics.gauge('orrery_executions_open', openHelp, () => readQueueLengths(node), 'state');
+}
+
+function capacityMetrics(metrics: ScrapedMetrics, node: RunningNode): void {
+  const unit = gossipCapacity(node)?.unit ?? 'bytes';
+  let reading: ReturnType<typeof readCapacity> | undefined;
+  const figure = (field: 'used' | 'limit') => async (): Promise<number | undefined> => {
+    const capacity = await (reading ??= readCapacity(node));
+    reading = undefined;
+    return capacity?.[field];
+  };
+  metrics.gauge(`orrery_store_used_${unit}`, 'The size of the store.', figure('used'));
+  metrics.gauge(`orrery_store_capacity_${unit}`, 'The size from which the store refuses new runs.', figure('limit'));
+  metrics.gauge('orrery_backlog_age_seconds', 'How long the oldest due run has been waiting, or 0.', async () => {
+    const ageMs = await readBacklogAgeMs(node);
+    return ageMs && ageMs / 1000;
+  });
 }
 
 /** Each member reports the sessions that it holds, so the metrics can be summed. Names would be unbounded labels. */

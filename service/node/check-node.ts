@@ -38,7 +38,7 @@ export async function checkNode(configFile: string, log: Log): Promise<readonly 
     () => requireWritable(dataDirectory),
     () => controlPath(dataDirectory),
     () => recordedCoordinatorPart(config),
-    () => isMember(config) && memberPart(coordinator, config, log),
+    () => isMember(config) && memberPart(coordinator, config),
     () => new HealingPart(config, { log, restart: () => undefined, recoveries: new Recoveries() }),
     () => tls && new CertificateFiles('tls', tls, log).check(),
     () => http?.tls && new CertificateFiles('http.tls', http.tls, log).check(),

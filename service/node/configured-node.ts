@@ -19,6 +19,7 @@ import { sayFarewell } from '../lifecycle/shutdown.js';
 import { logEvent } from './log-event.js';
 import type { Log } from '../log/log.js';
 import { Membership } from '../membership/membership.js';
+import { capacityWarningsPart } from '../status/capacity-warnings.js';
 import { StatusPart } from '../status/node-status.js';
 import { observerOf, type NodePart } from '../lifecycle/node-part.js';
 import { quorumPart } from '../status/quorum-part.js';
@@ -204,13 +205,13 @@ async function clusterPartsOf(
   hasHalted: () => boolean,
   archive?: ArchivePart,
 ): Promise<readonly NodePart[]> {
-  const parts: NodePart[] = [resultsPart()];
+  const parts: NodePart[] = [resultsPart(), capacityWarningsPart(config.coordinator, log)];
   const coordinator = await loadCoordinator(config);
   const etcd = config.etcd && { settings: config.etcd, ...(await import('../etcd/etcd-part.js')) };
-  if (config.stores.includes(config.node)) parts.push(storePart(coordinator, config, log));
+  if (config.stores.includes(config.node)) parts.push(storePart(coordinator, config));
   if (etcd !== undefined) parts.push(etcd.etcdPart(config, etcd.settings, log));
   if (isMember(config)) {
-    const member = memberPart(coordinator, config, log);
+    const member = memberPart(coordinator, config);
     // A controlled node has a configuration file, to which a reload may add `tasks`.
     const readsTasks = isControlled || config.tasks !== undefined;
     const definitions = readsTasks

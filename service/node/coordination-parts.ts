@@ -6,7 +6,6 @@ import { NodeSetupError } from '../../runtime/node/index.js';
 import { changeRelayActor } from '../backup/change-relay.js';
 import type { NodeConfig } from '../config/config.js';
 import { etcdPrefixOf, membersOf } from '../config/topology.js';
-import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { sleepsWhenIdle } from './sole-node.js';
 
@@ -16,29 +15,18 @@ export async function loadCoordinator(config: NodeConfig): Promise<Coordinator> 
   return (await import('../config/coordinators.js')).coordinatorOf(config);
 }
 
-export function storePart({ storeActors, farewell }: Coordinator, config: NodeConfig, log: Log): NodePart {
-  return { actors: storeActors(...coordinationOf(config)), farewell: farewell.store, ...warnOfSize(log) };
+export function storePart({ storeActors, farewell }: Coordinator, config: NodeConfig): NodePart {
+  return { actors: storeActors(...coordinationOf(config)), farewell: farewell.store };
 }
 
 /** The coordinator's actors on a member node. Throws NodeSetupError if `coordinatorOptions` is invalid. */
-export function memberPart({ memberActors, farewell }: Coordinator, config: NodeConfig, log: Log): NodePart {
+export function memberPart({ memberActors, farewell }: Coordinator, config: NodeConfig): NodePart {
   try {
     const actors = [...memberActors(...coordinationOf(config)), changeRelayActor];
-    return { actors, farewell: farewell.member, ...(config.coordinator === 'raft' && warnOfSize(log)) };
+    return { actors, farewell: farewell.member };
   } catch (error) {
     throw new NodeSetupError(`coordinatorOptions: ${error instanceof Error ? error.message : String(error)}`);
   }
-}
-
-/** Logs a warning before the replicated state grows so large that the cluster rejects new work. */
-function warnOfSize(log: Log): NodePart {
-  return {
-    observedTypes: ['raft-state-large', 'store-state-large'],
-    observed({ observation: { size, maxStateBytes } }) {
-      const remedy = 'keep less history, cancel runs that are not needed, or raise maxStateBytes in coordinatorOptions';
-      log('warn', 'state-large', { bytes: size, newWorkRefusedFromBytes: maxStateBytes, remedy });
-    },
-  };
 }
 
 /**

@@ -3,6 +3,8 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { RUNNER_ACTOR } from '../../scheduler/model/index.js';
 import type { RunnerState } from '../../scheduler/worker/index.js';
 import { readOpenBreakers } from '../client/node-queries.js';
+import { readBacklogAgeMs } from './backlog.js';
+import { readCapacity, type Capacity } from './capacity.js';
 import { summariseRemoteWorkers, type RemoteWorkers } from './remote-workers.js';
 
 /** A node's view of its cluster, in addition to its own status. */
@@ -17,16 +19,32 @@ export type Diagnosis = {
   readonly openBreakers: readonly string[];
   /** Absent if there is no remote worker, or the cluster does not respond. */
   readonly remoteWorkers?: RemoteWorkers;
+  /** Absent if the store does not respond, or does not report its size. */
+  readonly capacity?: Capacity;
+  /** How long the oldest due run has been waiting, or 0 if none is. Absent if the cluster does not respond. */
+  readonly backlogAgeMs?: number;
 };
 
 export async function diagnose(node: RunningNode, serves: boolean): Promise<Diagnosis> {
   const group = node.stateOf(RAFT_ACTOR, groupOf) ?? { leader: null, behind: [] };
   const loweredSlots =
     node.stateOf(RUNNER_ACTOR, ({ slots, options }: RunnerState) => (slots < options.slots ? slots : null)) ?? null;
-  const [openBreakers = [], remoteWorkers] = serves
-    ? await Promise.all([readOpenBreakers(node), summariseRemoteWorkers(node)])
+  const [openBreakers = [], remoteWorkers, capacity, backlogAgeMs] = serves
+    ? await Promise.all([
+        readOpenBreakers(node),
+        summariseRemoteWorkers(node),
+        readCapacity(node),
+        readBacklogAgeMs(node),
+      ])
     : [];
-  return { ...group, loweredSlots, openBreakers, ...(remoteWorkers && { remoteWorkers }) };
+  return {
+    ...group,
+    loweredSlots,
+    openBreakers,
+    ...(remoteWorkers && { remoteWorkers }),
+    ...(capacity && { capacity }),
+    ...(backlogAgeMs !== undefined && { backlogAgeMs }),
+  };
 }
 
 function groupOf({ self, role, leader, commit, progress }: RaftState): Pick<Diagnosis, 'leader' | 'behind'> {

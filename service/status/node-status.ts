@@ -2,6 +2,7 @@ import { assert } from '../../runtime/assert.js';
 import type { NodeEvent, RunningNode } from '../../runtime/node/index.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { schedulerObservation } from '../../scheduler/observations.js';
+import { describeShortage, type Capacity } from './capacity.js';
 import { Recoveries, type Recovery } from './recoveries.js';
 import { archiveOf, type ArchiveStall } from '../client/node-archive.js';
 import type { NodeConfig } from '../config/config.js';
@@ -124,6 +125,7 @@ export function adviceOn(
     diskProblems = [],
     archiveStall,
   }: Pick<NodeStatus, 'archiveStall' | 'outage' | 'coordinator' | 'diskProblems'>,
+  capacity?: Capacity,
 ): string | undefined {
   const silent = nodes.filter(({ state }) => state === 'does not answer').map(({ node }) => node);
   const problems = diskProblems.map((problem) => describeDiskProblem(problem, coordinator));
@@ -132,6 +134,8 @@ export function adviceOn(
     const since = new Date(archiveStall.sinceMs).toISOString();
     problems.push(`the archive has been stalled since ${since}, so history may be lost: ${archiveStall.reason}`);
   }
+  const shortage = describeShortage(capacity, coordinator);
+  if (shortage !== undefined) problems.push(shortage);
   return outage ?? (problems.length === 0 ? undefined : problems.join('. '));
 }
 

@@ -7,7 +7,7 @@ Examples:
   orrery status --config n1.yaml --json   the same as JSON
   orrery status --url https://10.0.0.1:7200 --ca ca.pem --token-file my.token
 
-Exit codes: 0 the node is serving, 1 it is not serving, 2 it cannot be reached.`;
+Exit codes: 0 the node is serving, 1 it is not serving or the store is full, 2 it cannot be reached.`;
 
 export function registerStatusCommand(program: Command): void {
   addNodeOptions(program.command('status'))

@@ -1,10 +1,11 @@
+import { describeCapacity, isFull } from '../../../service/status/capacity.js';
 import type { Recovery } from '../../../service/status/recoveries.js';
 import type { NodeOverview } from '../../../service/http/api/node-overview.js';
 import { adviceOn, clusterNodes, type NodeStatus } from '../../../service/status/node-status.js';
 import { readConfig } from '../../../service/config/config.js';
 import type { Diagnosis } from '../../../service/status/diagnosis.js';
 import { EXIT } from '../../../terminal/exit-code.js';
-import { renderTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import type { RemoteWorkers } from '../../../service/status/remote-workers.js';
@@ -26,7 +27,8 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
     const { type: _type, ...status } = await statusOf(client);
     const diagnosis = await readDiagnosis(client);
-    const code = status.outage === undefined ? EXIT.fine : REFUSED;
+    const { capacity, backlogAgeMs = 0 } = diagnosis;
+    const code = status.outage === undefined && !(capacity && isFull(capacity)) ? EXIT.fine : REFUSED;
     if (flags.json === true) {
       output.print(JSON.stringify({ ...status, ...diagnosis }, null, 2));
       return code;
@@ -39,6 +41,8 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
     ]);
     if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
+    if (capacity !== undefined) output.print(`store: ${describeCapacity(capacity)}`);
+    if (backlogAgeMs > 0) output.print(`backlog: the oldest due run has waited ${formatDuration(backlogAgeMs)}`);
     if (diagnosis.remoteWorkers !== undefined) printRemoteWorkers(output, diagnosis.remoteWorkers);
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
     if (diagnosis.openBreakers.length > 0)
@@ -47,7 +51,7 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
     if (loweredSlots === 0)
       output.note('this node is not taking work: it is shutting down, or a "healing" rule is active');
     else if (loweredSlots !== null) output.note(`this node's slots are reduced to ${loweredSlots}`);
-    const advice = adviceOn(nodes, status);
+    const advice = adviceOn(nodes, status, capacity);
     const consequence = status.outage === undefined ? '' : `${output.colours.red('not serving:')} `;
     if (advice !== undefined) output.note(`${consequence}${advice}`);
     return code;

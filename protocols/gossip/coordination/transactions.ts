@@ -8,6 +8,7 @@ import {
   type OperationResult,
 } from '../../coordinator/index.js';
 import { findDuplicateKey, plainEqual } from '../../store/index.js';
+import { registersWhenFull } from '../options.js';
 import { validateRegister } from '../registers/exchange.js';
 import { OWN_PREFIX } from '../registers/register.js';
 import { startBatch, liveAt, liveWithPrefix, type Batch, type Change } from '../registers/replica.js';
@@ -19,11 +20,6 @@ import { keyValueOf, reply, type CoordinatorContext, type CoordinatorState } fro
 
 const OPERATIONS_MAX = 1024;
 const ANSWERS_KEPT = 1024;
-/**
- * The replica reports that it is full at this fraction of `registersMax`. The remaining capacity is reserved for jobs
- * that were already accepted and need more registers to finish.
- */
-const FULL_FROM = 3 / 4;
 
 type Failure = Extract<CoordinatorAnswer, { type: 'failed' }>;
 
@@ -52,7 +48,7 @@ export function onTxn(context: CoordinatorContext, state: CoordinatorState, txn:
     succeeded,
     revision: state.replica.revision,
     results,
-    ...(state.replica.held.size >= FULL_FROM * state.options.registersMax && { isFull: true }),
+    ...(state.replica.held.size >= registersWhenFull(state.options) && { isFull: true }),
   });
   return changes;
 }

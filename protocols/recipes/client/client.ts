@@ -404,7 +404,14 @@ function askOnce(context: StoreContext, client: StoreClient, requestId: string, 
     request.kind === 'txn'
       ? { type: 'txn', requestId, ...request.transaction }
       : { type: 'read', operations: request.operations };
-  askCoordinator(context, message, client.options.askTimeoutMs, { store: 'request', requestId });
+  askCoordinator(context, message, timeoutOf(client, requestId), { store: 'request', requestId });
+}
+
+/** A read of single keys cannot be split into pages. So each retry waits longer, or a slow read would never finish. */
+function timeoutOf({ options: { askTimeoutMs }, pending }: StoreClient, requestId: string): number {
+  const { request, triedMs = 0 } = pending.get(requestId) ?? {};
+  const grows = request?.kind === 'read' && request.operations.every(({ kind }) => kind === 'get');
+  return grows ? askTimeoutMs * Math.min(4, 1 + Math.round(triedMs / askTimeoutMs)) : askTimeoutMs;
 }
 
 /** The outcome of a finished request, with the continuation or batch that it belongs to. */
@@ -440,11 +447,11 @@ export function requestFailed<C extends object>(
   if (pending === undefined) return undefined;
   if (error === 'unknown') pending.mayHaveHappened = true;
   const canRetry = error === 'unavailable' || error === 'unknown';
-  const { askTimeoutMs, retryMs, giveUpMs } = client.options;
+  const { retryMs, giveUpMs } = client.options;
   const nowMs = context.nowMs();
   // Cap the time counted for one attempt. An attempt takes longer only if the process was paused, and a pause should
   // not count towards `giveUpMs`.
-  pending.triedMs += Math.min(nowMs - pending.sinceMs, askTimeoutMs + 2 * retryMs);
+  pending.triedMs += Math.min(nowMs - pending.sinceMs, timeoutOf(client, requestId) + 2 * retryMs);
   pending.sinceMs = nowMs;
   if (!canRetry || pending.triedMs >= giveUpMs) {
     client.pending.delete(requestId);

@@ -72,5 +72,6 @@ export function confineReply(reply: ControlReply, namespace: string | undefined)
   if (reply.result.type === 'status') return { ok: true, result: { ...reply.result, confinedTo: namespace } };
   if (reply.result.type !== 'diagnosis') return reply;
   const openBreakers = reply.result.openBreakers.filter((key) => namespaceOf(key) === namespace);
-  return { ok: true, result: { ...reply.result, openBreakers } };
+  const { backlogAgeMs: _ofAnyNamespace, ...diagnosis } = reply.result;
+  return { ok: true, result: { ...diagnosis, openBreakers } };
 }

@@ -36,12 +36,13 @@ export async function nodeOverview(config: NodeConfig, node: RunningNode, status
   const listen = { ...config.listen, port: node.port };
   const nodes = clusterNodes({ ...config, listen, peers: node.peers }, connectedTo, status.members);
   const serves = outage === undefined;
+  const diagnosis = await diagnose(node, serves);
   return {
     ...fields,
-    ...(await diagnose(node, serves)),
+    ...diagnosis,
     cluster: config.cluster,
     serves,
-    advice: adviceOn(nodes, status) ?? null,
+    advice: adviceOn(nodes, status, diagnosis.capacity) ?? null,
     nodes,
     // The store cannot be read during an outage.
     ...(serves ? await readWork(node) : { workers: [], waiting: null }),

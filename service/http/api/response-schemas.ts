@@ -145,6 +145,11 @@ export const overviewResponse = z.strictObject({
       ),
     })
     .exactOptional(),
+  capacity: z
+    .strictObject({ used: count, limit: count, unit: z.enum(['bytes', 'registers']) })
+    .exactOptional()
+    .describe('The store refuses new runs while used is at least limit.'),
+  backlogAgeMs: count.exactOptional().describe('How long the oldest due run has been waiting, or 0 if none is.'),
   archiveStall: z.strictObject({ sinceMs: ms, reason: z.string() }).exactOptional(),
   recoveries: z.array(z.strictObject({ cause: z.string(), action: z.string(), count, lastMs: ms })).exactOptional(),
   cluster: z.string(),

@@ -7,7 +7,7 @@ import { Card, Facts, Loaded, Page } from '../components/layout.js';
 import { Badge, Meter } from '../components/state.js';
 import { Table } from '../components/table.js';
 import { Relative } from '../components/time.js';
-import { formatCount, labelOf, plural } from '../format.js';
+import { formatCount, formatDuration, labelOf, plural } from '../format.js';
 
 type Props = { readonly status: NodeOverview };
 
@@ -20,6 +20,7 @@ export function ClusterView(): VNode {
         {(status) => (
           <>
             <Members status={status} />
+            <Capacity status={status} />
             <Workers status={status} />
             <Recoveries status={status} />
           </>
@@ -54,6 +55,25 @@ function Members({ status }: Props): VNode {
           { title: 'Address', kind: 'plain', cell: ({ address }) => <code>{address}</code> },
           { title: 'Role', kind: 'text', cell: ({ node }) => roleOf(node, status) },
         ]}
+      />
+    </Card>
+  );
+}
+
+function Capacity({ status: { capacity, backlogAgeMs } }: Props): VNode | null {
+  if (capacity === undefined && backlogAgeMs === undefined) return null;
+  const isBytes = capacity?.unit === 'bytes';
+  const amount = (count: number): number => (isBytes ? Number((count / 1e6).toFixed(1)) : count);
+  return (
+    <Card title="Capacity">
+      <Facts
+        facts={{
+          [isBytes ? 'Store (MB)' : 'Store (registers)']: capacity && (
+            <Meter used={amount(capacity.used)} limit={amount(capacity.limit)} />
+          ),
+          'Oldest due run':
+            backlogAgeMs === 0 ? 'None is waiting' : backlogAgeMs && `Waiting for ${formatDuration(backlogAgeMs)}`,
+        }}
       />
     </Card>
   );

@@ -1,6 +1,14 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Series } from '../../../../service/http/api/history-routes.js';
-import { useOpenBreakers, usePausedTasks, useQueueDepth, useRuns, useSeries, useTaskStats } from '../api/queries.js';
+import {
+  useOpenBreakers,
+  usePausedTasks,
+  useQueueDepth,
+  useRuns,
+  useSeries,
+  useStatus,
+  useTaskStats,
+} from '../api/queries.js';
 import { rangeOrDefault, type Range } from '../api/ranges.js';
 import { RangePicker } from '../components/filters.js';
 import { HistoryChart, QueueDepthChart } from '../components/history-charts.js';
@@ -13,6 +21,8 @@ import { formatCount, formatDuration, plural } from '../format.js';
 import { href, runHref, taskHref, useLocation } from '../location.js';
 
 const ROWS = 5;
+/** The threshold of the shipped alert. */
+const OLD_BACKLOG_MS = 15 * 60_000;
 
 type Props = { readonly range: Range };
 
@@ -23,6 +33,7 @@ export function Overview(): VNode {
     <Page title="Overview" subtitle={`The last ${range.label}`} actions={<RangePicker range={range} />}>
       <Gaps gaps={series.data?.gaps} />
       <HeldBack />
+      <OldBacklog />
       <Totals range={range} series={series.data} />
       <FailingTasks range={range} />
       <div class="columns">
@@ -49,6 +60,17 @@ function HeldBack(): VNode | null {
   return (
     <Notice tone="warning">
       Runs are held back by {causes.join(' and ')}. <a href={href('limits')}>See the limits</a>
+    </Notice>
+  );
+}
+
+function OldBacklog(): VNode | null {
+  const ageMs = useStatus().data?.backlogAgeMs ?? 0;
+  if (ageMs < OLD_BACKLOG_MS) return null;
+  return (
+    <Notice tone="warning">
+      The oldest due run has waited {formatDuration(ageMs)}. Add workers, or check for paused tasks, limits and missing
+      handlers. <a href={href('runs', { state: 'pending' })}>See the waiting runs</a>
     </Notice>
   );
 }

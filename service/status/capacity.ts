@@ -1,0 +1,66 @@
+import { COORDINATOR_ACTOR, type StoreUsage } from '../../protocols/coordinator/index.js';
+import type { GossipCoordinatorState } from '../../protocols/gossip/index.js';
+import { registersWhenFull } from '../../protocols/gossip/options.js';
+import type { RunningNode } from '../../runtime/node/index.js';
+import { KEYS } from '../../scheduler/store/index.js';
+import { askActor } from '../client/node-queries.js';
+
+/** How full the store is. It refuses new runs while `used` is at least `limit`. */
+export type Capacity = { readonly used: number; readonly limit: number; readonly unit: 'bytes' | 'registers' };
+
+/** Finished runs alone take up to half of the store. */
+const NEARLY_FULL_SHARE = 0.7;
+
+export function isFull({ used, limit }: Capacity): boolean {
+  return used >= limit;
+}
+
+export function isNearlyFull({ used, limit }: Capacity): boolean {
+  return used >= NEARLY_FULL_SHARE * limit;
+}
+
+export function capacityOf({ bytes, maxBytes }: StoreUsage): Capacity {
+  return { used: bytes, limit: maxBytes, unit: 'bytes' };
+}
+
+/** Undefined unless the coordinator is gossip. */
+export function gossipCapacity(node: RunningNode): Capacity | undefined {
+  return node.stateOf(
+    COORDINATOR_ACTOR,
+    ({ replica, options }: Partial<GossipCoordinatorState>): Capacity | undefined =>
+      replica && options && { used: replica.held.size, limit: registersWhenFull(options), unit: 'registers' },
+  );
+}
+
+/** Undefined if the store does not respond, or does not report its size. */
+export async function readCapacity(node: RunningNode): Promise<Capacity | undefined> {
+  const operations = [{ kind: 'get', key: KEYS.clusterVersion }];
+  const response = await askActor(node, COORDINATOR_ACTOR, { type: 'read', operations });
+  const { usage } = (response ?? {}) as { readonly usage?: StoreUsage };
+  return usage === undefined ? gossipCapacity(node) : capacityOf(usage);
+}
+
+/** For example `75% full (6 of 8 MB)`. */
+export function describeCapacity({ used, limit, unit }: Capacity): string {
+  const amount = (count: number): number => (unit === 'bytes' ? Number((count / 1e6).toFixed(1)) : count);
+  const percent = limit === 0 ? 100 : Math.floor((100 * used) / limit);
+  return `${percent}% full (${amount(used)} of ${amount(limit)} ${unit === 'bytes' ? 'MB' : unit})`;
+}
+
+const WAYS_TO_GROW: Readonly<Record<string, string>> = {
+  raft: 'raise the heap limit (--max-old-space-size) or coordinatorOptions.maxStateBytes',
+  lease: "raise the heap limit (--max-old-space-size) or coordinatorOptions.store.maxStateBytes on the store's nodes",
+  etcd: 'compact etcd more often, or raise its --quota-backend-bytes (and coordinatorOptions.store.maxStateBytes, if set)',
+  gossip: 'raise coordinatorOptions.registersMax',
+};
+
+export function capacityRemedy(coordinator: string): string {
+  return `add workers, cancel runs that you do not need, or ${WAYS_TO_GROW[coordinator]}`;
+}
+
+/** Undefined while the store has enough room. */
+export function describeShortage(capacity: Capacity | undefined, coordinator: string): string | undefined {
+  if (capacity === undefined || !isNearlyFull(capacity)) return undefined;
+  const consequence = isFull(capacity) ? 'refuses new runs' : 'will refuse new runs at 100%';
+  return `the store is ${describeCapacity(capacity)} and ${consequence}; ${capacityRemedy(coordinator)}`;
+}
