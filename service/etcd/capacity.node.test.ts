@@ -23,7 +23,7 @@ describe.skipIf(!hasPrograms('the capacity of etcd', 'etcd'))('a node on etcd', 
   it('refuses runs at half of the quota, and drains them although their results exceed the rest', async () => {
     const { scheduler, logged, whileCompacting } = await nodeOnEtcd(QUOTA_BYTES);
     let calls = 0;
-    const task = scheduler.handle('double', (input: string) => `${calls++}${input}${input}`);
+    const task = scheduler.handle('repeat', (input: string) => `${calls++}${input.repeat(3)}`);
     await scheduler.start();
     await task.pause();
     const runs = await fillStore(() => task.submit(INPUT), 200);

@@ -38,7 +38,7 @@ export class EtcdSpace {
   #isIdle = false;
   #isClosed = false;
   #pauseLoggedMs = -Infinity;
-  #firstMeasurement: Promise<void> | undefined;
+  #phase: 'new' | 'starting' | 'started' = 'new';
 
   constructor(
     private readonly source: SpaceSource,
@@ -53,21 +53,25 @@ export class EtcdSpace {
   }
 
   /** Starts polling, unless it has started already. Call this once etcd has responded. */
-  start(): Promise<void> {
-    return (this.#firstMeasurement ??= this.#measure().then(() => {
-      if (this.usage !== undefined || this.#isClosed) return;
-      this.log('warn', 'etcd-capacity-unknown', {
-        reason: 'etcd did not report its size or its quota, so this node cannot refuse new runs before etcd is full',
-        remedy: "allow GET /metrics on etcd's client port, or set coordinatorOptions.store.maxStateBytes",
-      });
-    }));
+  async start(): Promise<void> {
+    if (this.#phase !== 'new') return;
+    this.#phase = 'starting';
+    await this.#measure();
+    this.#phase = 'started';
+    if (this.usage !== undefined || this.#isClosed) return;
+    this.log('warn', 'etcd-capacity-unknown', {
+      reason: 'etcd did not report its size or its quota, so this node cannot refuse new runs before etcd is full',
+      remedy: "allow GET /metrics on etcd's client port, or set coordinatorOptions.store.maxStateBytes",
+    });
   }
 
-  /** Returns false if the command must wait for a compaction. Otherwise counts it; call `ended` with its response. */
+  /** Returns false if the command must wait. Otherwise counts it; call `ended` with its response. */
   admit(command: StoreCommand): boolean {
     const { usage } = this;
-    if (command.kind !== 'txn' || usage === undefined) return true;
+    if (command.kind !== 'txn') return true;
     const bytes = bytesPutBy(command);
+    // A burst must not overtake the first measurement.
+    if (usage === undefined) return this.#phase !== 'starting' || bytes <= SMALL_WRITE_BYTES;
     const pauseBytes = Math.max(usage.maxBytes, PAUSE_SHARE * (this.#quotaBytes ?? Infinity));
     if (bytes > SMALL_WRITE_BYTES && usage.bytes >= pauseBytes) {
       this.#logPause(usage);
