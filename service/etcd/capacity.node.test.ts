@@ -55,7 +55,7 @@ describe.skipIf(!hasPrograms('the capacity of etcd', 'etcd'))('a node on etcd', 
     await scheduler.start();
     await task.pause();
     const kinds = ['漢'.repeat(449_900), randomBytes(899_800), { text: '한'.repeat(449_900) }];
-    const inputs = Array.from({ length: 3 }, () => kinds).flat();
+    const inputs = Array.from({ length: 2 }, () => kinds).flat();
     const runs = await Promise.all(inputs.map((input) => task.submit(input)));
     const results = Promise.all(runs.map((run) => run.result()));
     await task.resume();

@@ -2,6 +2,7 @@ import type { Operation, StoreUsage } from '../../protocols/coordinator/index.js
 import type { StoreCommand } from '../../protocols/store/index.js';
 import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-time.js';
+import { KEYS } from '../../scheduler/store/index.js';
 import type { Log } from '../log/log.js';
 
 /*
@@ -73,7 +74,7 @@ export class EtcdSpace {
     // A burst must not overtake the first measurement.
     if (usage === undefined) return this.#phase !== 'starting' || bytes <= SMALL_WRITE_BYTES;
     const pauseBytes = Math.max(usage.maxBytes, PAUSE_SHARE * (this.#quotaBytes ?? Infinity));
-    if (bytes > SMALL_WRITE_BYTES && usage.bytes >= pauseBytes) {
+    if (bytes > SMALL_WRITE_BYTES && usage.bytes >= pauseBytes && !removesFinishedRuns(command)) {
       this.#logPause(usage);
       return false;
     }
@@ -131,6 +132,13 @@ export class EtcdSpace {
       remedy: 'compact etcd, shorten its --auto-compaction-retention, or raise its --quota-backend-bytes',
     });
   }
+}
+
+/** Retention must never wait, or a compaction would find nothing to free. Only it deletes or compares index entries. */
+function removesFinishedRuns(operation: Operation): boolean {
+  const isInIndex = ({ key }: { readonly key: string }): boolean => key.includes(KEYS.ended);
+  if (operation.kind === 'delete') return isInIndex(operation);
+  return operation.kind === 'txn' && (operation.compare.some(isInIndex) || operation.then.some(removesFinishedRuns));
 }
 
 /** Estimates the size of the keys and values that an operation writes. */

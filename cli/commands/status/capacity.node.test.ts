@@ -50,7 +50,7 @@ it('finds the oldest due run behind long queues of delayed runs, and ignores sle
   for (const task of [scheduler.task('plain'), limited('a')]) await task.submitMany(Array(250).fill(null), TOMORROW);
   await expect.poll(() => diagnosis(folder), WAIT).toMatchObject({ backlogAgeMs: 0 });
   const run = await limited('b').submit(null);
-  await expect.poll(async () => (await status(folder)).stdout, WAIT).toContain('the oldest due run has waited');
+  await expect.poll(async () => (await diagnosis(folder)).backlogAgeMs, WAIT).toBeGreaterThan(0);
   await run.cancel();
   expect(await diagnosis(folder)).toMatchObject({ backlogAgeMs: 0 });
 });

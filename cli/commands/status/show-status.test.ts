@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeStatus } from './show-status.js';
+import { describeLoad, describeStatus } from './show-status.js';
 
 const status = {
   node: 'n2',
@@ -22,4 +22,10 @@ it('describes a node in one line', () => {
   expect(describeStatus({ ...old, plannerToken: null, incarnation: 1_797_886_653 })).toBe(
     'n2: coordinated by raft, leader',
   );
+});
+
+it('describes the store and the backlog unless they are negligible', () => {
+  const capacity = { used: 6e6, limit: 8e6, unit: 'bytes' } as const;
+  expect(describeLoad({ capacity, backlogAgeMs: 180_000 })).toEqual(['store: 75% full (6 of 8 MB)', 'backlog: the oldest due run has waited 3 min']);
+  expect(describeLoad({ capacity: { ...capacity, used: 900 }, backlogAgeMs: 20 })).toEqual([]);
 });

@@ -27,7 +27,7 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
     const { type: _type, ...status } = await statusOf(client);
     const diagnosis = await readDiagnosis(client);
-    const { capacity, backlogAgeMs = 0 } = diagnosis;
+    const { capacity } = diagnosis;
     const code = status.outage === undefined && !(capacity && isFull(capacity)) ? EXIT.fine : REFUSED;
     if (flags.json === true) {
       output.print(JSON.stringify({ ...status, ...diagnosis }, null, 2));
@@ -41,8 +41,7 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
     ]);
     if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
-    if (capacity !== undefined) output.print(`store: ${describeCapacity(capacity)}`);
-    if (backlogAgeMs > 0) output.print(`backlog: the oldest due run has waited ${formatDuration(backlogAgeMs)}`);
+    for (const line of describeLoad(diagnosis)) output.print(line);
     if (diagnosis.remoteWorkers !== undefined) printRemoteWorkers(output, diagnosis.remoteWorkers);
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
     if (diagnosis.openBreakers.length > 0)
@@ -111,4 +110,15 @@ export function describeStatus({ node, coordinator, role, plannerToken, version,
     ...(incarnation > START_COUNT_MAX ? [] : [`started ${incarnation === 1 ? 'once' : `${incarnation} times`}`]),
   ];
   return `${node}: ${parts.join(', ')}`;
+}
+
+const STORE_SHOWN_FROM_SHARE = 0.01;
+const BACKLOG_SHOWN_FROM_MS = 10_000;
+
+/** One line each for the store and the backlog, unless they are negligible. */
+export function describeLoad({ capacity, backlogAgeMs = 0 }: Pick<Diagnosis, 'capacity' | 'backlogAgeMs'>): string[] {
+  const lines = [];
+  if (capacity && capacity.used >= STORE_SHOWN_FROM_SHARE * capacity.limit) lines.push(`store: ${describeCapacity(capacity)}`);
+  if (backlogAgeMs >= BACKLOG_SHOWN_FROM_MS) lines.push(`backlog: the oldest due run has waited ${formatDuration(backlogAgeMs)}`);
+  return lines;
 }
