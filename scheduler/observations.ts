@@ -120,6 +120,8 @@ export type SchedulerObservation =
       /** If set, the runs ended at or before this revision. */
       readonly revision?: number;
     }
+  /** The store needs space, so retention removes finished runs, or their values, that no archive has. */
+  | { readonly type: 'history-dropped' }
   | { readonly type: 'record-damaged'; readonly key: string };
 
 type AttemptId = { readonly executionId: string; readonly attempt: number };

@@ -26,6 +26,9 @@ it('describes a node in one line', () => {
 
 it('describes the store and the backlog unless they are negligible', () => {
   const capacity = { used: 6e6, limit: 8e6, unit: 'bytes' } as const;
-  expect(describeLoad({ capacity, backlogAgeMs: 180_000 })).toEqual(['store: 75% full (6 of 8 MB)', 'backlog: the oldest due run has waited 3 min']);
+  expect(describeLoad({ capacity, backlogAgeMs: 180_000 })).toEqual([
+    'store: 75% full (6 of 8 MB)',
+    'backlog: the oldest due run has waited 3 min',
+  ]);
   expect(describeLoad({ capacity: { ...capacity, used: 900 }, backlogAgeMs: 20 })).toEqual([]);
 });

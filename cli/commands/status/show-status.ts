@@ -118,7 +118,9 @@ const BACKLOG_SHOWN_FROM_MS = 10_000;
 /** One line each for the store and the backlog, unless they are negligible. */
 export function describeLoad({ capacity, backlogAgeMs = 0 }: Pick<Diagnosis, 'capacity' | 'backlogAgeMs'>): string[] {
   const lines = [];
-  if (capacity && capacity.used >= STORE_SHOWN_FROM_SHARE * capacity.limit) lines.push(`store: ${describeCapacity(capacity)}`);
-  if (backlogAgeMs >= BACKLOG_SHOWN_FROM_MS) lines.push(`backlog: the oldest due run has waited ${formatDuration(backlogAgeMs)}`);
+  if (capacity && capacity.used >= STORE_SHOWN_FROM_SHARE * capacity.limit)
+    lines.push(`store: ${describeCapacity(capacity)}`);
+  if (backlogAgeMs >= BACKLOG_SHOWN_FROM_MS)
+    lines.push(`backlog: the oldest due run has waited ${formatDuration(backlogAgeMs)}`);
   return lines;
 }

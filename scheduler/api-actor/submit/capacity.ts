@@ -138,16 +138,20 @@ export function checkSpace(context: ApiContext, state: ApiState): void {
 }
 
 /** An earlier try of the same submission may have created the run, and a refusal would then be wrong. */
-function refuseUnlessStored(context: ApiContext, { store }: ApiState, submission: CreateContinuation): void {
+function refuseUnlessStored(context: ApiContext, { store, options }: ApiState, submission: CreateContinuation): void {
   // An outbox row needs its marker before it counts as accepted. The relay submits it again later.
   if (submission.row) return rejectSubmission(context, submission, STORE_IS_FULL);
-  const reads = readExecution(submission.execution.executionId).map((get) => ({ ...get, keysOnly: true }));
+  // Gossip does not support `keysOnly`.
+  const reads = readExecution(submission.execution.executionId).map((get) =>
+    options.assigns ? { ...get, keysOnly: true } : get,
+  );
   readStore(context, store, reads, { kind: 'refusal', submission });
 }
 
 export function refusalSettled(context: ApiContext, state: ApiState, settled: Settled<RefusalContinuation>): void {
   const { submission } = settled.continuation;
-  const isStored = settled.kind !== 'failed' && settled.results.some((result) => foundIn(result) !== undefined);
+  if (settled.kind === 'failed') return askToRetry(context, submission);
+  const isStored = settled.results.some((result) => foundIn(result) !== undefined);
   if (isStored) accept(context, state, submission, submission.execution.executionId, true);
   else rejectSubmission(context, submission, STORE_IS_FULL);
 }
