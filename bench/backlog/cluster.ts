@@ -28,6 +28,7 @@ const STATE_BYTES = 1_500_000_000;
 /** The flags that docs/operating/cluster.md recommends. */
 const ETCD_FLAGS = Object.freeze([
   '--auto-compaction-retention=5m',
+  '--quota-backend-bytes=8589934592',
   '--snapshot-count=2000',
   '--backend-batch-limit=400',
 ]);

@@ -72,7 +72,9 @@ describe.skipIf(!hasPrograms('alerts and the Grafana dashboard', 'prometheus', '
       const nodes = new NodeProcesses();
       onTestFinished(() => nodes.remove());
       const address = await startPrometheus(nodes.folder, await startCluster(nodes));
-      const queries = [...queriesOfBoard(), ...readFileSync(RULES, 'utf8').match(/orrery_\w+/g)!];
+      // Only gossip has registers. The tests of `orrery status` read those metrics.
+      const rules = readFileSync(RULES, 'utf8').replaceAll('_registers', '_bytes');
+      const queries = [...queriesOfBoard(), ...rules.match(/orrery_\w+/g)!];
       const unanswered = async (query: string): Promise<readonly string[]> => {
         const response = await fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(query)}`);
         const { data } = (await response.json()) as { data?: { result: readonly unknown[] } };
