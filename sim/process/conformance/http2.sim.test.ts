@@ -93,7 +93,7 @@ const PROGRAMS = {
     const gone = http2.createServer().listen(0, '127.0.0.1');
     await once(gone, 'listening');
     const { port } = gone.address();
-    await once(gone.close(), 'close');
+    await new Promise((done) => gone.close(done));
     const refused = http2.connect('http://127.0.0.1:' + port);
     log((await Promise.all([refused, refused.request()].map((each) => once(each, 'error')))).map(([{ code }]) => code));`,
   'pushes and files': `

@@ -7,8 +7,8 @@ const PRELUDE = `
   const { log } = console;
   const start = (main, options) => new Worker('(' + main + ')(require("node:worker_threads"))', { eval: true, ...options });
   const newCells = () => new Int32Array(new SharedArrayBuffer(16));
-  const watch = (worker) => new Promise((done) => worker.on('online', () => log('online')).on('message', log)
-    .on('error', ({ name, message, code }) => log(name, message, code)).on('exit', (code) => done(log('exit', code, worker.threadId))));`;
+  const watch = (worker) => new Promise((done) => worker.on('online', () => (worker.wasOnline = true)).on('message', log)
+    .on('error', ({ name, message, code }) => log(name, message, code)).on('exit', (code) => done(log('exit', code, worker.threadId, worker.wasOnline))));`;
 
 const PROGRAMS = {
   'a worker has its own globals, and its own order of callbacks': `
