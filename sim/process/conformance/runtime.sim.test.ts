@@ -45,6 +45,12 @@ const PROGRAMS = {
     log(structuredClone(process.env).A, structuredClone({ list: [process.env] }).list[0].A, process.report.getReport().header.processId === process.pid);
     const bytes = Buffer.alloc(64);
     log(fs.readSync(fs.openSync('/dev/urandom'), bytes), new Set(bytes).size > 20, fs.readSync(fs.openSync('/dev/zero'), bytes), new Set(bytes));`,
+  'the message of a failed assertion': `
+    const assert = require('node:assert/strict'), ok = (...args) => log(args);
+    try {
+      ok(1); assert((1)); assert(await 1,);
+      assert.ok(1 > 2);
+    } catch ({ message }) { log(message); }`,
   domains: `
     const domain = require('node:domain'), { EventEmitter } = require('node:events');
     const fail = (message) => () => { throw new Error(message); };

@@ -82,9 +82,12 @@ export function instrument(
     started.has(node) ? [node.start, ` ${TRACER}.topLevel(${siteOf(node)},(`, node.end, '))'] : undefined;
 
   function visit(node: AnyNode): void {
-    const wrappings = [workWrapping(node), wrappingOf(node), changeWrapping(node, edits.source, isUsers)].filter(
-      (each) => each !== undefined,
-    );
+    const wrappings = [
+      workWrapping(node),
+      wrappingOf(node),
+      changeWrapping(node, edits.source, isUsers),
+      isUsers ? assertionWrapping(node, edits.source) : undefined,
+    ].filter((each) => each !== undefined);
     for (const [start, before] of wrappings) if (before !== '') edits.prepend(start, before);
     const statements = isUsers ? statementsOf(node) : [];
     for (const statement of statements) edits.prepend(statement.start, lineReport(siteOf(statement)));
@@ -134,6 +137,18 @@ function changeWrapping(node: AnyNode, source: string, isUsers: boolean): Wrappi
   return isUsers || BUILT_IN_OBJECT.test(source.slice(start, end))
     ? [start, `${SCOPE}.shared.changing((`, end, '))']
     : undefined;
+}
+
+/** Node quotes a failed assertion by reading the file at the caller's column, which instrumentation has moved. */
+function assertionWrapping(node: AnyNode, source: string): Wrapping | undefined {
+  if (node.type !== 'CallExpression' || node.arguments.length !== 1) return undefined;
+  const callee = source.slice(node.callee.start, node.callee.end);
+  if (!/^(assert|ok|assert\.ok)$/.test(callee)) return undefined;
+  const quote = JSON.stringify(source.slice(node.start, node.end));
+  const { start, end, type } = node.arguments[0]!;
+  // Only a lone argument without parentheses of its own can be followed by another.
+  const isPlain = type !== 'SpreadElement' && /^[\s,]*\)$/.test(source.slice(end, node.end));
+  return isPlain ? [start, '', end, `,...${SCOPE}.assertionMessage(${callee},${quote})`] : undefined;
 }
 
 function lineReport(site: string): string {

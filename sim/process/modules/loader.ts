@@ -17,6 +17,7 @@ import { isOwnFile, shortPath } from './source-places.js';
 const PRELOAD_OPTION = /(?:^|\s)(-r|--require|--import)(?:=|\s+)(?:"([^"]*)"|(\S+))/g;
 /** The simulator compiles TypeScript itself. */
 const TYPESCRIPT_LOADER = /^(tsx|ts-node|@swc-node\/register|esbuild-register|tsconfig-paths)(\/|$)/;
+const PLATFORM_PACKAGE = /\b(linux|darwin|win32)/;
 
 interface Addon {
   readonly file: string;
@@ -86,7 +87,8 @@ export class ModuleLoader implements Modules {
   /** Throws to a package that is loading, so that it can fall back to JavaScript. Otherwise it fails the run. */
   loadAddon(file: string): never {
     const loading = this.loadingPackages.at(-1);
-    const addon = { file, user: packageNameOf(loading ?? file) };
+    const names = [file, ...this.loadingPackages].map(packageNameOf);
+    const addon = { file, user: names.findLast((name) => !PLATFORM_PACKAGE.test(name ?? '')) ?? names[0] };
     if (loading === undefined) this.refuseAddon(addon);
     this.missingAddon = addon;
     throw Object.assign(new Error(`the native addon ${file} cannot be simulated`), { code: 'ERR_DLOPEN_DISABLED' });

@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import type { SharedObjects } from '../isolation/shared-objects.js';
 import type { EsModule } from './es-module.js';
 import { SCOPE } from './instrument.js';
@@ -23,6 +24,12 @@ export class ModuleScope {
     return function (...parts) {
       return build(parts);
     };
+  }
+
+  /** The message that Node's `assert` would generate for a call. Any other function gets no further argument. */
+  assertionMessage(callee: unknown, call: string): readonly string[] {
+    const isFromNode = callee === assert || callee === assert.ok || callee === assert.strict;
+    return isFromNode ? [`The expression evaluated to a falsy value:\n\n  ${call}\n`] : [];
   }
 
   /** Makes source text that is evaluated in the module's scope use the simulated loader. */
