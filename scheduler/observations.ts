@@ -241,6 +241,8 @@ export type ExecutionChanged = {
   readonly snoozes?: number;
   /** Set if the dispatcher only moved the waiting run to another queue, so that it does not block other runs. */
   readonly isSetAside?: boolean;
+  /** Set if a durable run resumes at the highest priority. */
+  readonly isUrgent?: boolean;
   /** The session of the worker that is running the attempt. Absent unless the run is RUNNING. */
   readonly session?: string;
   /**

@@ -77,10 +77,13 @@ class JournalCopy {
     if (undo === undefined && old.some((record) => 'step' in record && record.kind === 'undo'))
       throw new NotPrepared(`${executionId} ended in the middle of its compensation, so its effects are unknown`);
     const records = retriedJournal(old, scopeOf(run));
+    const turns = new Set(records.map((record) => record.type === 'earlier' && record.turn));
+    let failedTurn = 1;
+    while (turns.has(failedTurn)) failedTurn++;
     for (let from = 0; from < records.length; from += CONCURRENT_CHILDREN) {
       const part = records.slice(from, from + CONCURRENT_CHILDREN);
       const prepared = part.map(async (record) =>
-        record.type === 'earlier' ? this.#withChild(record, nextId) : record,
+        record.type === 'earlier' ? this.#withChild(record, nextId, failedTurn) : record,
       );
       records.splice(from, part.length, ...(await Promise.all(prepared)));
     }
@@ -89,17 +92,21 @@ class JournalCopy {
   }
 
   /** A child that runs again keeps its idempotency key. A durable child also continues from its failed step. */
-  async #withChild(step: Earlier, parentId: string): Promise<Earlier> {
-    if (step.child === undefined || step.outcome !== undefined) return step;
+  async #withChild(step: Earlier, parentId: string, failedTurn: number): Promise<Earlier> {
+    if (step.child === undefined || (step.outcome !== undefined && step.turn! < failedTurn)) return step;
     const { runId, taskId } = step.child;
     const first = await this.find(runId);
+    const again = { ...step, child: { runId, taskId, retryOf: first?.retryOf ?? runId } };
+    // A plain child that ended after the failure may have to run again. See `Deliveries`.
+    if (step.outcome !== undefined)
+      return first === null || first.task.durable === true ? { ...step, child: { runId, taskId } } : again;
     if (first === null) throw lost(runId);
     const child = await this.#afterCompensation(first);
     if (first.continued !== undefined)
       throw new NotPrepared(`its child ${runId} has continued as new; use a plain retry`);
     if (child.task.durable === true)
       await this.fromFailedStep(child, childRunId(scopeOfRetry(parentId), step.id, taskId));
-    return { ...step, child: { runId, taskId, retryOf: first.retryOf ?? runId } };
+    return again;
   }
 
   /** Follows the retries of a child's failed compensation. */

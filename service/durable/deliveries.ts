@@ -18,6 +18,8 @@ export class Deliveries {
   readonly #others: Operation[] = [];
   /** The step that must come next. Once an outcome can differ from the old one, so can the steps after it. */
   #expected: Earlier | undefined;
+  /** Whether the function has had an outcome without an old turn, such as that of the failed step. */
+  #hasDiverged = false;
 
   constructor(records: readonly JournalRecord[]) {
     this.retried = records[1]?.type === 'retried' ? records[1] : undefined;
@@ -45,7 +47,7 @@ export class Deliveries {
     const earlier = this.#earlier.get(operation.step);
     if (earlier?.kind !== operation.kind) return;
     operation.earlier = earlier;
-    if (earlier.outcome !== undefined) operation.apply(earlier.outcome);
+    if (earlier.outcome !== undefined && !(this.#hasDiverged && canRunAgain(earlier))) operation.apply(earlier.outcome);
     if (earlier.turn === undefined) return;
     operation.turn = earlier.turn;
     this.#ordered.set(earlier.turn, operation);
@@ -61,7 +63,10 @@ export class Deliveries {
   /** Removes and returns the operation whose outcome is next, if it has one yet. */
   take(): Operation | undefined {
     if (this.missing !== undefined) return undefined;
-    if (this.#ordered.size === 0) return this.#others.shift();
+    if (this.#ordered.size === 0) {
+      this.#hasDiverged ||= this.#others.length > 0;
+      return this.#others.shift();
+    }
     const operation = this.#ordered.get(nextDue(this.#order))!;
     if (operation.ended === undefined) return undefined;
     const { turn, earlier } = operation;
@@ -71,4 +76,12 @@ export class Deliveries {
     this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
     return operation;
   }
+}
+
+/**
+ * A step that the function reaches only through the failed step, as in a `finally` block, has acted on that failure. So
+ * it runs again, if it can keep its idempotency key. A handled failure stays, because its fallback has run.
+ */
+function canRunAgain({ kind, outcome, child }: Earlier): boolean {
+  return outcome?.error === undefined && (kind === 'step' || child?.retryOf !== undefined);
 }

@@ -160,6 +160,10 @@ class Execution {
       (value) => this.outcomes.push([id, value]),
       (error: StepFailed) => this.outcomes.push([id, error.message]),
     );
+    promise.then(
+      (value) => value ?? this.world.noteFailure(),
+      () => this.world.noteFailure(),
+    );
     return promise;
   }
 }
@@ -172,6 +176,7 @@ class World {
   /** The idempotency keys of each step and its compensation, without repeats in a row. */
   readonly keys = new Map<string, string[]>();
   #count = 0;
+  firstFailure = Infinity;
 
   readonly define: DefineDurable<Program, unknown> = (scheduler) =>
     scheduler.durable('main', (program: Program, run: DurableContext) => {
@@ -188,6 +193,11 @@ class World {
   /** A step that fails in both of its attempts succeeds when a retry of the run calls it. */
   isRepaired(key: string): boolean {
     return this.calls.get(key)!.length > 2;
+  }
+
+  /** The steps after a failure or a timeout may depend on it, and a retry then repeats them. */
+  noteFailure(): void {
+    this.firstFailure = Math.min(this.firstFailure, this.#count);
   }
 
   called(key: string): number {
@@ -276,38 +286,43 @@ function withOwnNames(program: Program): Program {
   ) as Program;
 }
 
-test('retries from a failed step repeat only what has failed or was compensated', { timeout: 3_600_000 }, async () => {
-  const failing: Program = { type: 'step', name: '', ms: 1, failures: 2, hasUndo: false };
-  const property = fc.asyncProperty(programs(3), typed('sequence', 'all'), fc.nat(20), async (body, type, write) => {
-    const world = new World();
-    const input = withOwnNames({ type, parts: [body, failing] } as Program);
-    const trial = await runTrial(world.define, { input }, { retries: 3, crashes: [`before write ${write}`] });
-    expect(trial.problem).toBeUndefined();
-    for (const keys of world.keys.values()) {
-      // A step gets a new key after its compensation, and only then.
-      const own = keys.filter((key) => !key.endsWith('+undo'));
-      expect(new Set(keys).size).toBe(keys.length);
-      for (const key of own.slice(0, -1)) expect(keys[keys.indexOf(key) + 1]).toBe(`${key}+undo`);
-    }
-    const results = new Set(trial.records.flatMap((record) => (record.type === 'ended' ? [record.value] : [])));
-    for (const [key, calls] of world.calls) {
-      if (!key.includes(' step ')) continue;
-      const undos = world.calls.get(key.replace(' step ', ' undo ')) ?? [];
-      calls.slice(1).forEach((next, index) => {
-        const call = calls[index]!;
-        if (results.has(call))
-          expect(
-            undos.some((undo) => call < undo && undo < next),
-            key,
-          ).toBe(true);
-      });
-    }
-    // The function never gets the result of a step that has been compensated.
-    for (const [id, value] of trial.outcome.state === 'SUCCEEDED'
-      ? world.executions.get('main=test')!.at(-1)!.outcomes
-      : []) {
-      if (typeof value === 'number') expect(world.calls.get(`main=test undo ${id}`)?.at(-1) ?? -1).toBeLessThan(value);
-    }
-  });
-  await fc.assert(property, { numRuns: sized(30, 2_000) });
-});
+test(
+  'retries from a failed step repeat no step before the failure, unless it was compensated',
+  { timeout: 3_600_000 },
+  async () => {
+    const failing: Program = { type: 'step', name: '', ms: 1, failures: 2, hasUndo: false };
+    const property = fc.asyncProperty(programs(3), typed('sequence', 'all'), fc.nat(20), async (body, type, write) => {
+      const world = new World();
+      const input = withOwnNames({ type, parts: [body, failing] } as Program);
+      const trial = await runTrial(world.define, { input }, { retries: 3, crashes: [`before write ${write}`] });
+      expect(trial.problem).toBeUndefined();
+      for (const keys of world.keys.values()) {
+        // A step gets a new key after its compensation, and only then.
+        const own = keys.filter((key) => !key.endsWith('+undo'));
+        expect(new Set(keys).size).toBe(keys.length);
+        for (const key of own.slice(0, -1)) expect(keys[keys.indexOf(key) + 1]).toBe(`${key}+undo`);
+      }
+      const results = new Set(trial.records.flatMap((record) => (record.type === 'ended' ? [record.value] : [])));
+      for (const [key, calls] of world.calls) {
+        if (!key.includes(' step ')) continue;
+        const undos = world.calls.get(key.replace(' step ', ' undo ')) ?? [];
+        calls.slice(1).forEach((next, index) => {
+          const call = calls[index]!;
+          if (results.has(call) && call <= world.firstFailure)
+            expect(
+              undos.some((undo) => call < undo && undo < next),
+              key,
+            ).toBe(true);
+        });
+      }
+      // The function never gets the result of a step that has been compensated.
+      for (const [id, value] of trial.outcome.state === 'SUCCEEDED'
+        ? world.executions.get('main=test')!.at(-1)!.outcomes
+        : []) {
+        if (typeof value === 'number')
+          expect(world.calls.get(`main=test undo ${id}`)?.at(-1) ?? -1).toBeLessThan(value);
+      }
+    });
+    await fc.assert(property, { numRuns: sized(30, 2_000) });
+  },
+);

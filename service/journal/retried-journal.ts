@@ -11,9 +11,13 @@ export function retriedJournal(records: readonly JournalRecord[], scope: string)
   const { steps, turns } = stepsIn(records, first.turns);
   const handled = handledTurns(records, steps);
   const undone = new Set(records.flatMap((one) => (one.type === 'ended' && one.kind === 'undo' ? one.step : [])));
-  const earlier = steps.map((step) => stepOfRetry(step, handled, undone.has(step.id)));
+  const deadline = missedDeadline(records);
+  const earlier = steps
+    .filter(({ id }) => id !== deadline)
+    .map((step) => stepOfRetry(step, handled, undone.has(step.id)));
   // A patch is checked before any step runs, and the function cannot pass a step that runs again until later.
   const repeated = new Set(earlier.flatMap(({ id, outcome }) => (outcome === undefined ? id : [])));
+  if (deadline !== undefined) repeated.add(deadline);
   const firstRepeated = records.findIndex((record) => record.type === 'ended' && repeated.has(record.step));
   const decisions = records.flatMap((record, index): JournalRecord[] => {
     if (record.type === 'value') return [record];
@@ -45,6 +49,18 @@ function stepsIn(records: readonly JournalRecord[], earlierTurns: number): { ste
     }
   });
   return { steps: [...steps.values()], turns };
+}
+
+/** The id of the sleep that made the function fail by winning a race, if there is one. It starts afresh. */
+function missedDeadline(records: readonly JournalRecord[]): string | undefined {
+  const stop = records.find((record) => record.type === 'stopped');
+  const last = records.slice(0, records.indexOf(stop!)).findLast((record) => record.type === 'ended');
+  if (stop?.cause !== 'failed' || last?.kind !== 'sleep') return undefined;
+  const before = records.slice(0, records.indexOf(last) + 1);
+  const ended = new Set(before.flatMap((record) => (record.type === 'ended' ? record.step : [])));
+  return records.some((record) => 'step' in record && record.kind !== 'undo' && !ended.has(record.step))
+    ? last.step
+    : undefined;
 }
 
 /** Released workers do not list the handled failures. A failure then counts as handled if a later step has started. */

@@ -263,6 +263,20 @@ describe.skipIf(!hasPostgresql)('an embedded scheduler', () => {
     expect(await outcome).toBeInstanceOf(SchedulerUnavailable);
   });
 
+  test("works on a virtual clock, where a step can also return the driver's result", async () => {
+    const scheduler = new TestScheduler();
+    onTestFinished(() => scheduler.close());
+    await pool.query('CREATE TABLE payments (id serial, at timestamptz DEFAULT now())');
+    const pay = scheduler.durable('pay', (_input: null, run) =>
+      run.step('insert', () => pool.query('INSERT INTO payments DEFAULT VALUES RETURNING *')),
+    );
+    await scheduler.start();
+    const query = (text: string, values: unknown[]) => pool.query(text, values);
+    const result = (await pay.submit(null, { transaction: query })).result();
+    scheduler.relay(query, { pollMs: 10 });
+    expect(await result).toMatchObject({ rowCount: 1, rows: [{ id: 1, at: expect.any(Date) }] });
+  });
+
   test("runs the manual's example", async () => {
     const contents = /```ts\n([^]*?)```/.exec(readFileSync('docs/tasks/transactions.md', 'utf8'))![1]!;
     const code = contents.replace("'data'", JSON.stringify(temporaryFolder())).replace(': number', '');

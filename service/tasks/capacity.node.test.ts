@@ -117,3 +117,73 @@ test('below cluster version 13, inputs stay in the record and results keep the e
   expect(await (await echo.submit(page(1))).result()).toEqual(page(1));
   expect(await (await echo.submit(page(2, 70_000))).result()).toEqual({ notKept: expect.stringContaining('65536') });
 });
+
+test.each(BACKENDS)(
+  '%s: large values pass through steps, children, signals, continuations and retries',
+  async (_, settings) => {
+    const { scheduler } = testScheduler(await settings());
+    const large = '語'.repeat(449_000);
+    let calls = 0;
+    const echo = scheduler.handle('echo', (input: string) => input);
+    const relay = scheduler.durable('relay', async (input: string | null, run): Promise<string> => {
+      if (input !== null) return input;
+      const signalled = await run.waitFor<string>('text');
+      const echoed = await run.call('echo', echo, await run.step('copy', () => signalled));
+      await run.step('flaky', () => (calls++ === 0 ? large + large : 1));
+      return run.continueAsNew(echoed);
+    });
+    await scheduler.start();
+    const run = await relay.submit(null);
+    await run.signal('text', large);
+    await expect(run.result()).rejects.toThrow('step "flaky"');
+    expect(calls).toBe(1);
+    expect((await (await run.retry({ fromFailedStep: true })).result()) === large).toBe(true);
+  },
+);
+
+test('a failed compensation and a failed step are retried after their journals have left the store', async () => {
+  const scheduler = await smallStore();
+  const calls: string[] = [];
+  const flaky = (name: string) =>
+    calls.includes(name) ? calls.push(name) : Promise.reject(new Error(`down ${calls.push(name)}`));
+  const order = scheduler.durable(
+    'order',
+    async (_input: null, run) => {
+      await run.step('charge', () => page(calls.push('charge')));
+      await run.step('reserve', () => calls.push('reserve'), { undo: () => flaky('release') });
+      await run.step('ship', () => flaky('ship'));
+    },
+    { retry: { maxAttempts: 1 } },
+  );
+  const echo = scheduler.handle('echo', (input: unknown) => input);
+  const displace = async (run: { result(): Promise<unknown> }) => {
+    await expect(run.result()).rejects.toThrow('down');
+    for (let n = 0; n < 15; n++) await (await echo.submit(page(n))).result();
+  };
+  await scheduler.start();
+  const first = await order.submit(null);
+  await displace(first);
+  const compensated = await first.retry();
+  await displace(compensated);
+  await (await compensated.retry({ fromFailedStep: true })).result();
+  expect(calls).toEqual(['charge', 'reserve', 'ship', 'release', 'release', 'reserve', 'ship']);
+});
+
+test('a full store refuses large signals until the run has made room', async () => {
+  const scheduler = await smallStore();
+  const hoard = scheduler.durable('hoard', async (isDrained: boolean, run): Promise<unknown> => {
+    await run.waitFor(isDrained ? 'last' : 'drain');
+    while (await run.waitFor('page', { timeoutMs: 0 }));
+    return isDrained || run.continueAsNew(true);
+  });
+  await scheduler.start();
+  const run = await hoard.submit(false);
+  const fill = async () => {
+    for (let n = 0; n < 30; n++) await run.signal('page', page(n));
+  };
+  await expect(fill()).rejects.toThrow('accepts no large signals');
+  await run.signal('drain');
+  await expect.poll(() => run.heldBack(), { timeout: 60_000 }).toContain('"last"');
+  await run.signal('last', page(0));
+  expect(await run.result()).toBe(true);
+});

@@ -89,11 +89,14 @@ describe('a signal', () => {
     expect(warnings).toEqual(['signals-unread']);
   });
 
-  test('is refused beyond the limit, even if all are sent concurrently', async () => {
+  test.each([
+    [1, 1_000],
+    [70_000, 32],
+  ])('of %i characters is refused beyond %i, even if all are sent concurrently', async (length, limit) => {
     const { scheduler } = await startedScheduler();
     const run = await scheduler.durable('idle', () => 1).submit(null, { delayMs: DAY_MS });
-    const sent = await Promise.allSettled(range(1_100).map((payload) => run.signal('n', payload)));
-    expect(sent.filter(({ status }) => status === 'fulfilled')).toHaveLength(1_000);
+    const sent = await Promise.allSettled(range(limit + 20).map(() => run.signal('n', 'x'.repeat(length))));
+    expect(sent.filter(({ status }) => status === 'fulfilled')).toHaveLength(limit);
   });
 });
 

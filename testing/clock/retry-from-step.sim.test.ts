@@ -69,6 +69,36 @@ test('a failure that the function has dealt with stays, and one that it throws l
   expect(calls).toEqual(['ship 1']);
 });
 
+test('the steps and children that followed the failure run again, with their old keys', async () => {
+  const { scheduler, calls, down, call, step, retry } = await open();
+  const work = scheduler.handle('work', call);
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    try {
+      await Promise.all([run.sleep('late', { ms: 5 }).then(() => step(run, 'ship')), step(run, 'mail')]);
+      return await run.step('status', () => 'shipped');
+    } catch (error) {
+      await run.step('status', () => 'failed');
+      throw error;
+    } finally {
+      await step(run, 'clean up');
+      await run.call('report', work, 'report');
+    }
+  });
+  down.add('ship');
+  expect(await (await retry(await retry(await order.submit(null), 'ship'))).result()).toBe('shipped');
+  expect(calls).toEqual(['ship 1', 'clean up 1', 'report 1']);
+});
+
+test('a deadline that has won a race starts afresh', async () => {
+  const { scheduler, down, retry } = await open();
+  const slow = scheduler.handle('slow', (_input: null, { signal }) => delay(down.size > 0 ? 50_000 : 1_000, signal));
+  const order = scheduler.durable('order', (_input: null, run) =>
+    Promise.race([run.call('slow', slow, null), run.sleep('deadline', { ms: 5_000 }).then(() => fail('too late'))]),
+  );
+  down.add('slow');
+  expect(await (await retry(await order.submit(null))).result()).toBeNull();
+});
+
 test('concurrent chains keep their own steps, although the repeated steps end in another order', async () => {
   const { scheduler, down, step, retry } = await open();
   const order = scheduler.durable('order', async (_input: null, run) => {

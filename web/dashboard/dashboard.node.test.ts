@@ -196,6 +196,14 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await text(page.getByRole('status')).toBe('Cancelled approval=b.');
   });
 
+  it('retries a durable run from its failed step', async () => {
+    await node.submit('a', { id: 'delivery', run: { function: 'delivery' } });
+    await open('runs/delivery=a');
+    await press('Retry from failed step');
+    await text(card('Result')).toContain('charge 1');
+    await text(card('Timeline of 2 steps')).toMatch(/charge.*ship/s);
+  });
+
   it('runs a task with another input, and reports invalid JSON', async () => {
     await open('tasks/greet');
     await press('Run now');

@@ -76,6 +76,12 @@ export async function startWithSamples(node: DashboardNode): Promise<void> {
   await node.submit('s', ...TASKS);
   await node.api('quotas/acme?open=50&atOnce=3', '');
   await node.startWorker((worker) => {
+    let calls = 0;
+    worker.durable('delivery', async (_input: unknown, run) => {
+      const charge = await run.step('charge', () => `charge ${++calls}`);
+      const ship = () => (++calls === 2 ? Promise.reject(new Error('the carrier is down')) : charge);
+      return run.step('ship', ship, { retry: { maxAttempts: 1 } });
+    });
     worker.durable('approval', async (_input: unknown, run) => {
       await run.step('<b>draft</b>', () => HOSTILE);
       return run.waitFor('review');

@@ -6,7 +6,7 @@ import { temporaryFolder, testScheduler } from '../../../service/tasks/open-sche
 
 const WAIT = { timeout: 30_000, interval: 20 };
 
-test('task signal, show and cancel work on a durable run', async () => {
+test('task signal, show, cancel and retry work on a durable run', async () => {
   const folder = temporaryFolder();
   const config = join(folder, 'orrery.yaml');
   writeFileSync(config, `{ node: n1, cluster: c, listen: '127.0.0.1:0', coordinator: raft, dataDirectory: data }`);
@@ -39,4 +39,19 @@ test('task signal, show and cancel work on a durable run', async () => {
 
   expect((await task('cancel', 'order~o1')).stdout).toMatch(/^cancelling order~o1/);
   await expect(scheduler.run('order~o1').result()).rejects.toMatchObject({ state: 'CANCELLED' });
+
+  let calls = 0;
+  const flaky = scheduler.durable(
+    'flaky',
+    async (_input: null, run) => {
+      const first = await run.step('count', () => ++calls);
+      return run.step('flaky', () => (++calls === 2 ? Promise.reject(new Error('down')) : first));
+    },
+    { retry: { maxAttempts: 1 } },
+  );
+  await expect((await flaky.submit(null, { key: 'a' })).result()).rejects.toThrow('down');
+  expect((await task('retry', '--task', 'flaky', '--from-failed-step')).stderr).toContain('needs a run id');
+  const retried = await task('retry', 'flaky~a', '--from-failed-step');
+  expect(await scheduler.run(retried.stdout.trim()).result()).toBe(1);
+  expect((await task('retry', 'flaky~a', '--from-failed-step')).stderr).toContain('already retried');
 });

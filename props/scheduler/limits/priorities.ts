@@ -1,6 +1,6 @@
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
-import { DEFAULT_PRIORITY, namespaceOf, type TaskDefinition } from '../../../scheduler/model/index.js';
+import { DEFAULT_PRIORITY, LIMITS, namespaceOf, type TaskDefinition } from '../../../scheduler/model/index.js';
 import { isOldestFirstPosition } from '../../../scheduler/dispatcher/index.js';
 import { POSITIONS } from '../../../scheduler/store/index.js';
 import { watching } from '../../watching.js';
@@ -28,7 +28,8 @@ export function moreUrgentFirst(setup: Setup): Monitor {
   return watching(['execution-changed'], (fact) => {
     const { executionId, taskId, state, attempt, token, revision, notBeforeMs: dueMs } = fact;
     if (state === 'PENDING') waited.add(`${executionId}/${attempt + 1}`);
-    const task = tasks.get(taskId);
+    const defined = tasks.get(taskId);
+    const task = defined && fact.isUrgent === true ? { ...defined, priority: LIMITS.priority } : defined;
     const position = token - revision * POSITIONS;
     // Skip a run if a worker claimed it directly, because its fencing token does not encode an order of assignment.
     // Also skip workflow steps, which are not in `tasks`.
@@ -38,7 +39,7 @@ export function moreUrgentFirst(setup: Setup): Monitor {
     if (!waited.has(`${executionId}/${attempt}`)) return undefined;
     const tenant = tenantOf(task);
     const takesTurns = [...tasks.values()].some(
-      (one) => priorityOf(one) === priorityOf(task) && tenantOf(one) !== tenant,
+      (one) => (priorityOf(one) === priorityOf(task) || fact.isUrgent === true) && tenantOf(one) !== tenant,
     );
     const given = { executionId, position, priority: priorityOf(task), dueMs, tenant, takesTurns };
     const others = together.get(revision) ?? new Map<string, Given>();

@@ -308,6 +308,7 @@ function reportExecution(
     notBeforeMs,
     ...(state === 'RUNNING' && execution.claim !== null && { session: execution.claim.session }),
     ...(execution.isSetAside === true && { isSetAside: true }),
+    ...(execution.snooze?.isUrgent === true && { isUrgent: true }),
     ...(isDueBeforeMade(execution) && { createdMs: execution.createdMs }),
   };
   context.observe(observed.executionChanged(withSnoozes(withHandOvers(fields, execution), execution)));
