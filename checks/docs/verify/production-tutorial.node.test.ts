@@ -35,6 +35,9 @@ it('ten commands turn a folder into a cluster that keeps its runs, even without 
   const read = (file: string) => readFileSync(join(site.folder, file), 'utf8').trim();
   await expect.poll(() => read('n2.log'), WAIT).toMatch(/archive-logs-copied.*"n1"/);
   await site.kill(started[0]!);
+  await expect(testScheduler({ folder: join(site.folder, 'data') }).scheduler.start()).rejects.toThrow(
+    'a cluster of n1, n2, n3',
+  );
 
   const url = /url: '(.*)'/.exec(app!)![1]!;
   const { scheduler } = testScheduler({

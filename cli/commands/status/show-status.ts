@@ -25,8 +25,7 @@ const CAUSES: Readonly<Record<string, string>> = { 'a worker was lost at work': 
 /** Returns the exit code. */
 export async function showStatus(flags: TaskFlags): Promise<number> {
   return withNode(flags, async (client, output) => {
-    const { type: _type, ...status } = await statusOf(client);
-    const diagnosis = await readDiagnosis(client);
+    const { status, diagnosis, nodes } = await readView(client, flags);
     const { capacity } = diagnosis;
     const code = status.outage === undefined && !(capacity && isFull(capacity)) ? EXIT.fine : REFUSED;
     if (flags.json === true) {
@@ -34,7 +33,6 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       return code;
     }
     output.print(describeStatus(status));
-    const nodes = status.confinedTo === undefined ? await readNodes(client, status, flags) : [];
     const rows = nodes.map(({ node, address, state }) => [
       node,
       address,
@@ -57,14 +55,27 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
   });
 }
 
-async function readNodes(
-  client: NodeClient,
-  status: NodeStatus,
-  { config }: TaskFlags,
-): Promise<NodeOverview['nodes']> {
-  if ('read' in client) return ((await client.read('/api/v1/status')) as NodeOverview).nodes;
-  // A data folder does not record the addresses of peers.
-  return config === undefined ? [] : clusterNodes(readConfig(config), status.connectedTo, status.members);
+type View = { readonly status: NodeStatus; readonly diagnosis: Diagnosis; readonly nodes: NodeOverview['nodes'] };
+
+async function readView(client: NodeClient, { config, json }: TaskFlags): Promise<View> {
+  const { type: _type, ...status } = await statusOf(client);
+  const view = { status, diagnosis: await readDiagnosis(client), nodes: [] };
+  if (json === true || status.confinedTo !== undefined) return view;
+  if (!('read' in client)) {
+    // A data folder does not record the addresses of peers.
+    return config === undefined
+      ? view
+      : { ...view, nodes: clusterNodes(readConfig(config), status.connectedTo, status.members) };
+  }
+  const overview = (await client.read('/api/v1/status')) as NodeOverview;
+  const { node, nodes, serves, advice } = overview;
+  if (node === status.node) return { ...view, nodes };
+  // A load balancer has chosen another member. Its overview is complete, though it may be a second old.
+  return {
+    status: { ...overview, connectedTo: [], ...(!serves && { outage: advice ?? '' }) },
+    diagnosis: overview,
+    nodes,
+  };
 }
 
 function statusSuffixOf(node: string, { diskProblems }: NodeStatus, { leader, behind }: Diagnosis): string {

@@ -58,3 +58,18 @@ it('retries each matching failure once, however often the command is repeated', 
   for (const mistake of [[], ['--dry-run'], [runs[2]!.id, '--dry-run'], ['--task', 'sync', '--input', '1']])
     expect((await task('retry', ...mistake)).code).toBe(2);
 });
+
+it('retries a durable run from its failed step, and does not retry its child separately', async () => {
+  const { scheduler, task } = await start();
+  const calls: string[] = [];
+  const ship = scheduler.handle('ship', () => calls.push('ship') > 2 || Promise.reject(new Error('down')), {
+    retry: { maxAttempts: 1 },
+  });
+  const order = scheduler.durable('order', async (_, run) => {
+    await run.step('charge', () => calls.push('charge'));
+    await run.call('ship', ship, null);
+  });
+  await expect((await order.submit(null)).result()).rejects.toThrow('down');
+  await scheduler.run((await task('retry', '--state', 'failed', '--from-failed-step')).stdout.trim()).result();
+  expect([calls, (await task('retry', '--state', 'failed')).stdout]).toEqual([['charge', 'ship', 'ship'], '']);
+});
