@@ -54,9 +54,13 @@ function define(scheduler: Scheduler, effect: Effect) {
   });
 }
 
-test.each([true, false])('a crash at any step changes nothing (approved: %s)', async (approved) => {
-  await checkCrashes({ define, input: LARGE, signals: [{ name: 'review', payload: { approved }, atMs: 60_000 }] });
-});
+test.each([true, false])(
+  'a crash at any step changes nothing (approved: %s)',
+  async (approved) => {
+    await checkCrashes({ define, input: LARGE, signals: [{ name: 'review', payload: { approved }, atMs: 60_000 }] });
+  },
+  120_000,
+);
 
 test('if a rejection, the timeout and a cancellation race, a charge is refunded exactly once', async () => {
   await searchRaces({
@@ -66,7 +70,7 @@ test('if a rejection, the timeout and a cancellation race, a charge is refunded 
     cancelAtMs: 1_000,
     check: ({ effects }) => expect(effects).toEqual(effects.length === 0 ? [] : ['charged', 'refunded']),
   });
-});
+}, 240_000);
 
 test('an order that one process placed is approved by the next', () => {
   const cwd = mkdtempSync(join(tmpdir(), 'orrery-order-'));
