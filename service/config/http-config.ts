@@ -13,6 +13,8 @@ export const httpServerSchema = z.preprocess(
     tokens: z.string().min(1).optional(),
     /** A file whose first line is a single token with full access. */
     tokenFile: z.string().min(1).optional(),
+    /** Requires a token even without a token file. The tokens are then those that are stored in the cluster. */
+    requireToken: z.boolean().optional(),
     /** Whether local clients may submit and cancel runs and change schedules when no access tokens are configured. */
     changes: z.boolean().default(false),
     /** Enables HTTPS. The files are reloaded when they change. */

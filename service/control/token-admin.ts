@@ -12,6 +12,6 @@ export function setTokenAdmin(node: RunningNode, admin: TokenAdmin): void {
 }
 
 export async function manageTokens(node: RunningNode, request: TokenRequest): Promise<ControlReply> {
-  const error = `${node.node} checks no tokens, or only holds the store; set "http.tokens" on the members`;
+  const error = `${node.node} checks no tokens, or only holds the store; set "http.requireToken: true" on the members`;
   return (await admins.get(node)?.(request)) ?? { ok: false, error, mayHaveHappened: false };
 }

@@ -54,7 +54,8 @@ export function apiServerParts(
 ): readonly NodePart[] {
   if (config.http === undefined) return [];
   const { listen, tls, grpcPort } = config.http;
-  const hasTokens = config.http.tokens !== undefined || config.http.tokenFile !== undefined;
+  const hasTokens =
+    config.http.tokens !== undefined || config.http.tokenFile !== undefined || config.http.requireToken === true;
   const tokens = hasTokens ? new Tokens(config.http, log) : undefined;
   const shared = tokens && isMember(config) ? [new ClusterTokens(tokens, config.dataDirectory, log)] : [];
   const gate = gateOf(config.http, { tokens, clusterTokens: shared[0] }, log);
@@ -137,7 +138,7 @@ function gateOf(
     requestsPerSecond,
     messagesPerSecond,
     maxSessions,
-    hasNamedClients: http.tokens !== undefined,
+    hasNamedClients: http.tokens !== undefined || http.requireToken === true,
   };
   return new Gate({ host: listen.host, changes, ...access, ...limits }, log);
 }

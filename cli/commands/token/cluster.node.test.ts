@@ -54,4 +54,6 @@ it('a token that is created or revoked on one member takes effect on all, and ou
   await Promise.all(cluster.nodes.map((node) => node.stop()));
   await cluster.startMember(2);
   expect(await Promise.all([bob, tokenOf('reader'), ann].map((token) => statusOn(n3, token)))).toEqual([200, 401, 503]);
+  await cluster.startMember(1, { tokens: undefined, requireToken: true });
+  expect(await Promise.all([bob, tokenOf('admin'), ''].map((token) => statusOn(n2, token)))).toEqual([200, 401, 401]);
 }, 180_000);

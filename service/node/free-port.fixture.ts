@@ -1,1 +1,0 @@
-export { freePort } from '../../testing/cluster/free-port.js';
