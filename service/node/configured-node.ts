@@ -12,7 +12,7 @@ import { NodeLogs } from '../run-logs/node-logs.js';
 import { schedulerPart } from './scheduler-part.js';
 import type { NodeConfig } from '../config/config.js';
 import { isMember } from '../config/topology.js';
-import { loadCoordinator, memberPart, storePart } from './coordination-parts.js';
+import { coordinationOf, loadCoordinator, memberPart, storePart } from './coordination-parts.js';
 import { fakeTimersPart, refusedWritesPart } from './warning-parts.js';
 import { DiskProblems } from '../membership/disk-problems.js';
 import { sayFarewell } from '../lifecycle/shutdown.js';
@@ -102,7 +102,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const runtime: StartRuntime = (given) =>
     startNode({
       ...given,
-      ...recordingOptionsOf?.(config, log),
+      ...recordingOptionsOf?.(config, log, coordinationOf(config)[2]),
       ...(tls === undefined ? {} : { tls: tls.current }),
       condition: () => disks.condition(),
     });

@@ -41,7 +41,7 @@ const HEAP_PER_STATE = 8;
  */
 const RAFT_LIMITS = Object.freeze({ maxCommandBytes: 8 * 1024 * 1024 });
 
-function coordinationOf(config: NodeConfig): Parameters<Coordinator['memberActors']> {
+export function coordinationOf(config: NodeConfig): Parameters<Coordinator['memberActors']> {
   const cluster = { members: membersOf(config), stores: config.stores };
   const options = (config.coordinatorOptions ?? null) as Plain;
   const maxStateBytes = Math.floor(getHeapStatistics().heap_size_limit / HEAP_PER_STATE);

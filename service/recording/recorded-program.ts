@@ -18,20 +18,21 @@ export type RecordedProgram = Pick<NodeConfig, 'coordinator' | 'stores'> & {
   readonly name: typeof PROGRAM_NAME;
   readonly members: readonly string[];
   readonly isMember: boolean;
+  /** Includes the defaults that depend on the machine, such as the capacity. */
   readonly coordinatorOptions: Plain;
   readonly codeHash: string;
 };
 
 const PROGRAM_NAME = 'orrery node';
 
-function recordedProgramOf(config: NodeConfig): RecordedProgram {
+function recordedProgramOf(config: NodeConfig, coordinatorOptions: Plain): RecordedProgram {
   return {
     name: PROGRAM_NAME,
     coordinator: config.coordinator,
     stores: config.stores,
     members: membersOf(config),
     isMember: isMember(config),
-    coordinatorOptions: (config.coordinatorOptions ?? null) as Plain,
+    coordinatorOptions,
     codeHash: hashActorCode(),
   };
 }
@@ -71,9 +72,13 @@ export function hashActorCode(): string {
 }
 
 /** The runtime options for recording, if it is configured. Logs a warning about what a recording contains. */
-export function recordingOptionsOf(config: NodeConfig, log: Log): Pick<NodeOptions, 'recording'> {
+export function recordingOptionsOf(
+  config: NodeConfig,
+  log: Log,
+  coordinatorOptions: Plain,
+): Pick<NodeOptions, 'recording'> {
   if (config.recording === undefined) return {};
   const { megabytes } = config.recording;
   log('warn', 'recording', { megabytes, holds: 'all inputs and results of tasks, secrets included' });
-  return { recording: { maxBytes: megabytes * 1_000_000, program: recordedProgramOf(config) } };
+  return { recording: { maxBytes: megabytes * 1_000_000, program: recordedProgramOf(config, coordinatorOptions) } };
 }
