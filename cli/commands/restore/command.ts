@@ -10,6 +10,7 @@ Examples (run each on that member's machine, before starting any member):
   orrery restore monday.backup --config m3.yaml
 
 Attempts that were running at backup time are retried, as if their worker had crashed.
+If a restore is interrupted, delete the data directory and run it again.
 Stop the old cluster first, or both clusters will run the same tasks.
 
 Exit codes: 0 the data directory was created, 2 the backup is damaged or the directory already contains data.`;
@@ -35,11 +36,11 @@ export function registerRestoreCommand(program: Command): void {
         const node = readConfig(config);
         const { store, takenMs, members, paused } = await restoreBackup(file, node, { pauseSchedules });
         const output = processOutput();
-        output.print(`restored the backup from ${new Date(takenMs).toISOString()} to ${node.dataDirectory}`);
         const { restoreArchive } = await import('../../../service/archive/restore.js');
         await restoreArchive(file, node, store).catch(({ message }: Error) =>
           output.note(`the archive of finished runs was not restored: ${message}`),
         );
+        output.print(`restored the backup from ${new Date(takenMs).toISOString()} to ${node.dataDirectory}`);
         const { missingHistoryIn } = await import('../../../service/backup/take-backup.js');
         const { noteMissingHistory } = await import('../../client/missing-history.js');
         noteMissingHistory(output, await missingHistoryIn(file));

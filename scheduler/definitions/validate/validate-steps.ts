@@ -43,7 +43,7 @@ export function validateStepsSize(steps: readonly Step[]): string | undefined {
     return `has ${steps.length} steps; at most ${stepsPerWorkflow} are allowed, so move some into a sub-workflow`;
   }
   const sizeError = validateSize(steps, stepsBytes);
-  return sizeError && `the list of steps ${sizeError}`;
+  return sizeError && `the list of steps, with the input of each step, ${sizeError}`;
 }
 
 export function validateOverlap(schedule: Schedule, steps: readonly Step[]): string | undefined {
