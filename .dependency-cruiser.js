@@ -223,7 +223,8 @@ export default {
   forbidden: [...layers, ...hygiene],
   options: {
     doNotFollow: { path: 'node_modules' },
-    exclude: { path: '^(dist|coverage|orrery-out)/' },
+    // The programs of bench/bugs have their own package.json, which only that benchmark installs.
+    exclude: { path: '^(dist|coverage|orrery-out|bench/bugs/programs)/' },
     tsPreCompilationDeps: true,
     detectProcessBuiltinModuleCalls: true,
     skipAnalysisNotInRules: true,

@@ -10,7 +10,7 @@ export const VERSION_11 = 11;
 /** The third release: typed values, remote workers, durable functions, flow control and the archive. */
 export const VERSION_12 = 12;
 export const VERSION_13 = 13;
-export const NEWEST_VERSION = VERSION_13;
+export const NEWEST_VERSION = 13;
 
 /** Nodes of the second release stop claiming runs at this cluster version, so newer nodes must do the same. */
 const FIRST_ASSIGNING_VERSION = 3;

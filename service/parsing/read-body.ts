@@ -7,12 +7,6 @@ import { LIMITS } from '../../scheduler/model/index.js';
  */
 export const MAX_BODY_BYTES = LIMITS.fileBytes;
 
-/** Resolves with the body of a response, or with undefined if it is longer than `maxBytes` or is cut off. */
-export async function readBody(response: IncomingMessage, maxBytes = MAX_BODY_BYTES): Promise<string | undefined> {
-  const bytes = await readBytes(response, maxBytes);
-  return typeof bytes === 'string' ? undefined : bytes.toString('utf8');
-}
-
 export function readBytes(message: IncomingMessage, maxBytes: number): Promise<Buffer | 'too-large' | 'cut-off'> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];

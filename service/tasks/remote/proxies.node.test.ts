@@ -182,7 +182,7 @@ function haproxy(port: number): string {
 describe.each([
   ['nginx', nginx, ['-p', '.', '-e', 'errors', '-c'], /^TaskRejected.*client_max_body_size/],
   ['haproxy', haproxy, ['-db', '-f'], /^accepted/],
-])('%s with its default settings', (program, configuration, flags, largeInput) => {
+] as const)('%s with its default settings', (program, configuration, flags, largeInput) => {
   test.runIf(hasPrograms(`Orrery behind ${program}`, program))('carries producers and workers', async () => {
     const [cwd, port] = [temporaryFolder(), await freePort()];
     writeFileSync(join(cwd, 'proxy.conf'), configuration(port, await freePort()));

@@ -21,9 +21,10 @@ export function startClient(): void {
 
 /** Builds `expect` from vitest's own matchers. The complete `expect` only works inside vitest's runner. */
 function loadAssertions(): NonNullable<typeof assertions> {
-  const require = createRequire(place.vitest);
-  const matchers = require('@vitest/expect') as Record<string, unknown>;
-  const chai = (matchers['chai'] ?? require('chai')) as Chai;
+  // These are dependencies of the user's vitest, and not of Orrery.
+  const requireFromVitest = createRequire(place.vitest);
+  const matchers = requireFromVitest('@vitest/expect') as Record<string, unknown>;
+  const chai = (matchers['chai'] ?? requireFromVitest('chai')) as Chai;
   for (const plugin of ['JestExtend', 'JestChaiExpect', 'JestAsymmetricMatchers']) chai.use(matchers[plugin]);
   const expect = Object.assign((value: unknown, message?: string) => chai.expect(value, message), chai.expect);
   Object.assign(expect, {
