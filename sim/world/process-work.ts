@@ -44,7 +44,8 @@ export class ProcessWork {
   take(reports: readonly WindowReport[], steps: number): void {
     const { prepared, ledger, phases, aimer } = this;
     const { lookAheadUs, faultUs } = prepared.timing;
-    const activities = reports.flatMap((report) => report.activities);
+    const activities =
+      reports.length === 1 ? [...reports[0]!.activities] : reports.flatMap((report) => report.activities);
     for (const activity of activities.sort((a, b) => a.atUs - b.atUs || a.nodeIndex - b.nodeIndex)) {
       const { type, subject, nodeIndex, atUs } = activity;
       const startUs = (Math.floor(atUs / lookAheadUs) + 1) * lookAheadUs;

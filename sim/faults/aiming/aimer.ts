@@ -12,11 +12,13 @@ import { familyOf, isInstant, movesAfter, type Move } from './moves.js';
 const TYPE_PERCENTS = Object.freeze([25, 50, 50, 80]);
 /** A seed that picks one of these kinds uses no other, and aims at all types of activity. */
 const ONLY_KINDS = Object.freeze(
-  Object.entries({ reset: 3, crash: 4, 'clock-jump': 2, mixed: 5 }).flatMap(([kind, weight]) =>
+  Object.entries({ reset: 3, crash: 4, 'clock-jump': 2, pause: 2, mixed: 3 }).flatMap(([kind, weight]) =>
     Array<string>(weight).fill(kind),
   ),
 );
 const ONLY_KIND_CHANCE = 0.3;
+/** Only a lost response makes a client repeat work that was done, so seeds with only resets nearly always try it. */
+const LOST_RESPONSE_CHANCE = 0.9;
 /** A later fault can hide the damage of an earlier one, as a restart hides a leak. So some seeds stop early, until new work starts. */
 const FAULT_LIMITS = Object.freeze([1, 1, 2, Infinity, Infinity]);
 /** Each of those types picks the chance of a fault at the first occurrence of a subject. At the nth, it is 2 / (n + 1) of that. */
@@ -124,7 +126,11 @@ export class Aimer {
       const factor = TYPE_FACTORS[type] ?? 1;
       const mixed = random.between(0, 99) < this.typePercent * factor ? pickOne(random, CHANCES) : 0;
       const chance = onlyKind === undefined ? mixed : ONLY_KIND_CHANCE * factor * pickOne(random, [0.3, 1, 1.6]);
-      style = { chance, moves: chance === 0 ? [] : movesAfter(type, onlyKind ? [onlyKind] : this.palette.entries) };
+      const losesResponses = onlyKind?.name === 'reset' && type === 'socket:response';
+      style = {
+        chance: losesResponses ? LOST_RESPONSE_CHANCE : chance,
+        moves: chance === 0 ? [] : movesAfter(type, onlyKind ? [onlyKind] : this.palette.entries),
+      };
       this.styles.set(type, style);
     }
     return style;
