@@ -12,6 +12,7 @@ import { replicaDefaults, type ReplicaOptions } from './state.js';
 
 /** The shape of `options.store`: server options and Raft parameters. They must be the same on all servers. */
 type ReplicatedStoreOptions = Partial<ReplicaOptions> & {
+  readonly namespace?: string;
   readonly raft?: Partial<RaftParameters>;
   readonly maxStateBytes?: number;
 };

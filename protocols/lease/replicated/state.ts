@@ -3,14 +3,12 @@ import type { Context, ReplyTo } from '../../../runtime/actor/context.js';
 import type { PlainObject } from '../../../runtime/schema/data.js';
 import { newLessor, type Lessor, type LessorOptions, type LessorContinuation } from '../../replicated-store/index.js';
 import { emptyHub, type StoreLimits } from '../../store/index.js';
-import { defaultServerOptions, type WatchOptions, type WatchServer } from '../server/state.js';
+import { defaultServerOptions, type LeaseServerOptions, type WatchOptions, type WatchServer } from '../server/state.js';
 import type { ServerMessage, ServerMessageOf } from './server-messages.js';
 
 /** The options of a replicated store server. They must be the same on all servers. */
 export interface ReplicaOptions extends PlainObject, WatchOptions, LessorOptions {
   readonly limits: Partial<StoreLimits>;
-  /** The members' key prefix, under which the store finds the cluster version. */
-  readonly namespace?: string;
 }
 
 const { snapshotEvery: _snapshots, ...singleDefaults } = defaultServerOptions;
@@ -18,7 +16,7 @@ export const replicaDefaults: Omit<ReplicaOptions, 'extendMs' | 'raftTimeoutMs'>
 
 /** The state of a replicated store server. None of it is durable; the local Raft replica holds the durable state. */
 export interface ReplicaServer extends WatchServer, Lessor {
-  readonly options: ReplicaOptions;
+  readonly options: ReplicaOptions & Pick<LeaseServerOptions, 'namespace'>;
   readonly store: Lessor['store'];
   /** New watches that start "from now on" and are waiting for a linearizable read of the current revision. */
   readonly asking: Set<string>;
