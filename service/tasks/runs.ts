@@ -70,8 +70,7 @@ export interface Run<Result, Signals = AnySignals> {
   cancel(options?: { readonly force?: boolean }): Promise<boolean>;
   /**
    * Sends a signal to a durable run. The signal is buffered until the function calls `waitFor` with this name. Resolves
-   * once the signal is stored.
-   * @param payload As large as an input. See `Stored`.
+   * once the signal is stored. Its payload can be as large as an input; see `Stored`.
    * @throws TaskRejected if the run has ended or does not exist, or has 1,000 buffered signals.
    * @throws SchedulerUnavailable if the scheduler is not running or does not respond.
    */
