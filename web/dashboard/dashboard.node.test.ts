@@ -202,6 +202,9 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await press('Retry from failed step');
     await text(card('Result')).toContain('charge 1');
     await text(card('Timeline of 2 steps')).toMatch(/charge.*ship/s);
+    await open('runs/delivery=a');
+    await text(note('Already retried')).toContain('delivery=resumed-');
+    expect(await page.getByRole('button', { name: /^Retry/ }).count()).toBe(0);
   });
 
   it('runs a task with another input, and reports invalid JSON', async () => {

@@ -1,3 +1,5 @@
+import { stepRetryId } from '../../../scheduler/durable/index.js';
+import type { Execution } from '../../../scheduler/index.js';
 import type { SchedulerAnswer } from '../../../scheduler/requests/index.js';
 import type { ControlRequestBody } from '../../../service/control/control-protocol.js';
 import type { StepSummary } from '../../../service/durable/describe-journal.js';
@@ -5,7 +7,7 @@ import { readSteps, type RunSteps } from '../../../service/durable/read-steps.js
 import { jsonOf } from '../../../service/values/json.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import { stripControls } from '../../client/format.js';
-import type { NodeClient } from '../../client/with-node.js';
+import type { NodeClient, Result } from '../../client/with-node.js';
 
 const DETAIL_LENGTH = 80;
 
@@ -14,6 +16,12 @@ export function fetchSteps(client: NodeClient, executionId: string): Promise<Run
     ({ type: verb, ...fields }) => client.ask({ verb, ...fields } as ControlRequestBody) as Promise<SchedulerAnswer>,
     executionId,
   );
+}
+
+/** Finds the run that retries `run` from its failed step. */
+export async function fetchRetry(client: NodeClient, run: Execution): Promise<Execution | null> {
+  if (run.task.durable !== true || run.state !== 'FAILED') return null;
+  return ((await client.ask({ verb: 'show', executionId: stepRetryId(run) })) as Result<'shown'>).execution;
 }
 
 /** Prints the last `count` steps of a durable run, and its buffered signals. */

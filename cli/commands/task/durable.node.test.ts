@@ -54,4 +54,5 @@ test('task signal, show, cancel and retry work on a durable run', async () => {
   const retried = await task('retry', 'flaky~a', '--from-failed-step');
   expect(await scheduler.run(retried.stdout.trim()).result()).toBe(1);
   expect((await task('retry', 'flaky~a', '--from-failed-step')).stderr).toContain('already retried');
+  expect((await task('show', 'flaky~a')).stdout).toContain(`as ${retried.stdout.trim()}  SUCCEEDED`);
 });

@@ -6,7 +6,7 @@ import { EXIT } from '../../../terminal/exit-code.js';
 import { formatDuration, renderTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
-import { fetchSteps, printSteps } from './durable-steps.js';
+import { fetchRetry, fetchSteps, printSteps } from './durable-steps.js';
 import { colouredState, dueOf } from './list-tasks.js';
 import { formatProgress, stripControls, formatWork } from '../../client/format.js';
 import { REFUSED, withNode, type Result } from '../../client/with-node.js';
@@ -29,6 +29,9 @@ export async function showTask(executionId: string, flags: ShowFlags): Promise<n
       const heldBack = await heldBackReasons(client, [execution]);
       printExecution(output, execution, heldBack.get(executionId) ?? dueOf(execution));
       if (steps !== undefined) printSteps(output, steps, flags.steps);
+      const retry = await fetchRetry(client, execution);
+      if (retry !== null)
+        output.print(`  retried from its failed step as ${retry.executionId}  ${colouredState(output, retry)}`);
     }
     if (execution !== null) return EXIT.fine;
     // If the argument looks like a task id instead of a run id, suggest listing that task's runs.

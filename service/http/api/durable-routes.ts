@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { findNotPlain, type Plain } from '../../../runtime/schema/data.js';
+import { stepRetryId } from '../../../scheduler/durable/index.js';
 import {
   dedupedExecutionId,
   inNamespace,
@@ -49,6 +50,7 @@ const stepListResponse = z.strictObject({
     .array(z.strictObject({ name: z.string(), payload: z.unknown(), sentMs: ms }))
     .describe('The oldest signals that the run has not received yet.'),
   hasMoreSignals: z.boolean(),
+  retriedAs: z.string().exactOptional().describe('The id of the run that retries this one from its failed step.'),
 });
 export type StepList = z.infer<typeof stepListResponse>;
 
@@ -128,6 +130,10 @@ function stepsReply(
       return shown;
     }, executionId);
     if (typeof read === 'string') return failure === undefined ? plainText(409, read) : failureReply(failure);
+    const retriedAs = stepRetryId(shown.execution);
+    const retry =
+      shown.execution.state === 'FAILED' ? await client.ask({ type: 'show', executionId: retriedAs }) : undefined;
+    const isRetried = retry?.ok === true && retry.result.type === 'shown' && retry.result.execution !== null;
     const wait = waitOf(shown.execution);
     const total = read.steps.length;
     return jsonReply({
@@ -137,6 +143,7 @@ function stepsReply(
       next: after + limit < total ? after + limit : null,
       signals: [...read.signals],
       hasMoreSignals: read.hasMoreSignals,
+      ...(isRetried && { retriedAs }),
     } satisfies StepList);
   });
 }

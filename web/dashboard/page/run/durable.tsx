@@ -5,7 +5,7 @@ import type { StepList } from '../../../../service/http/api/durable-routes.js';
 import { path, post, useApi, useRefetchAfterChange, type ApiQuery } from '../api/client.js';
 import { isOpen } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
-import { Card, Collapsed, Json, Loaded } from '../components/layout.js';
+import { Card, Collapsed, Json, Loaded, Notice } from '../components/layout.js';
 import { jsonIn } from '../components/run-actions.js';
 import { Pager, Table } from '../components/table.js';
 import { Relative } from '../components/time.js';
@@ -19,12 +19,24 @@ const KINDS = { step: '', sleep: 'Sleep', signal: 'Signal', call: 'Child run', u
 type Props = { readonly run: Execution };
 
 /** A page of a durable run's steps and its buffered signals. */
-function useDurableSteps({ executionId, state }: Execution): ApiQuery<StepList> {
+export function useDurableSteps({ executionId, state, task }: Execution): ApiQuery<StepList> {
   const query = { after: useLocation().query['after'], limit: PAGE_STEPS };
   // The node reads the run's whole journal for each request.
   const everyMs = (list: StepList | undefined): number | false =>
     isOpen(state) && ((list?.total ?? 0) > PAGE_STEPS ? 10_000 : 1_000);
-  return useApi(path`tasks/${executionId}/steps`, query, { everyMs });
+  return useApi(path`tasks/${executionId}/steps`, query, { everyMs, enabled: task.durable === true });
+}
+
+export function RetriedNotice({ run }: Props): VNode | null {
+  const retriedAs = useDurableSteps(run).data?.retriedAs;
+  if (retriedAs === undefined) return null;
+  return (
+    <Notice tone="info" title="Already retried">
+      <p>
+        It was retried from its failed step as <a href={runHref(retriedAs)}>{retriedAs}</a>.
+      </p>
+    </Notice>
+  );
 }
 
 export function DurableSteps({ run }: Props): VNode {

@@ -10,7 +10,7 @@ import { Badge } from '../components/state.js';
 import { Absolute, Elapsed } from '../components/time.js';
 import { formatDuration, withoutColours } from '../format.js';
 import { href, runHref, taskHref, useLocation } from '../location.js';
-import { DurableSteps, SignalAction } from './durable.js';
+import { DurableSteps, RetriedNotice, SignalAction, useDurableSteps } from './durable.js';
 import { Logs } from './logs.js';
 import { WhyFailed, WhyWaiting } from './run-status.js';
 import { stepTreeOf, trailTo } from './step-tree.js';
@@ -50,6 +50,7 @@ function Details({ run }: Props): VNode {
     <>
       <WhyWaiting run={run} />
       <WhyFailed run={run} />
+      {run.task.durable && <RetriedNotice run={run} />}
       <section class="card" aria-label="Summary">
         <Facts facts={factsOf(run, isWorkflow)} />
       </section>
@@ -150,7 +151,9 @@ function Result({ run: { task, state, result, progress } }: Props): VNode {
 
 function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
   const { executionId, task, state } = run;
-  const canResume = task.durable && state === 'FAILED' && !isStep && !run.parent && run.undo?.state !== 'UNDO_FAILED';
+  const isRetried = useDurableSteps(run).data?.retriedAs !== undefined;
+  const canRetry = !isStep && !isRetried && (state === 'FAILED' || state === 'CANCELLED');
+  const canResume = canRetry && task.durable && state === 'FAILED' && !run.parent && run.undo?.state !== 'UNDO_FAILED';
   const cancel = async (_submission: string, form: FormData): Promise<Outcome> => {
     const query = form.has('force') ? { force: 'true' } : {};
     const { isRequested } = await post<{ isRequested?: boolean }>(path`tasks/${executionId}/cancel`, query);
@@ -169,7 +172,7 @@ function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
           perform={(submission) => retry({ submission, fromFailedStep: 'true' })}
         />
       )}
-      {!isStep && (state === 'FAILED' || state === 'CANCELLED') && (
+      {canRetry && (
         <Action
           label={
             task.executor.kind === 'workflow' ? 'Retry failed steps' : canResume ? 'Retry from the start' : 'Retry'
