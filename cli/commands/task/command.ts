@@ -74,7 +74,7 @@ export function registerTaskCommands(program: Command): void {
       process.exitCode = await (await import('./show-task.js')).showTask(executionId, flags);
     });
   registerLogsCommand(task);
-  addRunOrFilters(addNodeOptions(task.command('retry')), 'retry', ['with', 'input', 'from-failed-step'])
+  addRunOrFilters(addNodeOptions(task.command('retry')), 'retry', ['with', 'input'])
     .summary('rerun a finished run, or all that match filters')
     .description('Creates a new run from a finished one, with a new idempotency key, and prints its id.')
     .option('--with <file>', 'use the corrected task definition in this file')

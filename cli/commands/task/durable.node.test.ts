@@ -50,7 +50,6 @@ test('task signal, show, cancel and retry work on a durable run', async () => {
     { retry: { maxAttempts: 1 } },
   );
   await expect((await flaky.submit(null, { key: 'a' })).result()).rejects.toThrow('down');
-  expect((await task('retry', '--task', 'flaky', '--from-failed-step')).stderr).toContain('needs a run id');
   const retried = await task('retry', 'flaky~a', '--from-failed-step');
   expect(await scheduler.run(retried.stdout.trim()).result()).toBe(1);
   expect((await task('retry', 'flaky~a', '--from-failed-step')).stderr).toContain('already retried');
