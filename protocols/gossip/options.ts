@@ -155,8 +155,3 @@ export function gossipOptions(given: Plain): GossipOptions {
   if (eraProblem !== undefined) throw new Error(`gossip option registerTombstoneMs: ${eraProblem}`);
   return options;
 }
-
-/** A replica reports that it is full from this many registers. The rest is reserved for accepted runs to finish. */
-export function registersWhenFull({ registersMax }: GossipOptions): number {
-  return Math.ceil((3 / 4) * registersMax);
-}

@@ -1,6 +1,6 @@
 export { validateInput } from '../definitions/validate/validate-definition.js';
 export { runIdOfScope, scopeOf, scopeOfRetry } from '../model/durable/durable-run.js';
-export { childRunId, stepRetryId } from '../model/durable/child-ids.js';
+export { childRunId } from '../model/durable/child-ids.js';
 export { DURABLE_LIMITS } from '../model/durable/limits.js';
 export type {
   DurableEnd,

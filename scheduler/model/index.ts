@@ -110,6 +110,7 @@ export {
   executionIdOf,
   hasReusableKey,
 } from './task.js';
+export { stepRetryId } from './durable/child-ids.js';
 export { waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export {

@@ -1,4 +1,4 @@
-import { stepRetryId } from '../../scheduler/durable/index.js';
+import { stepRetryId } from '../../scheduler/model/index.js';
 import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';

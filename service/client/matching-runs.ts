@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
-import { stepRetryId } from '../../scheduler/durable/index.js';
 import type { ExecutionState } from '../../scheduler/index.js';
-import { isTerminal, submittedExecutionId, type Execution } from '../../scheduler/model/index.js';
+import { stepRetryId, isTerminal, submittedExecutionId, type Execution } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
 import { mapInBatches } from './map-in-batches.js';
 import type { SearchQuery, WithGaps } from './node-archive.js';

@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import type { RunningNode } from '../../runtime/node/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isDeclared } from '../../scheduler/model/index.js';
-import { takeBackup } from '../backup/take-backup.js';
 import { diagnose } from '../status/diagnosis.js';
 import { changeMembers, handOverLeadership, UnsettledChange } from '../membership/member-changes.js';
 import type { NodeStatus } from '../status/node-status.js';
@@ -109,6 +108,7 @@ export class ControlVerbs {
     if (request.verb === 'task-stats')
       return { type: 'task-stats', ...(await requireArchive(this.node).taskStats(request)) };
     if (request.verb === 'backup') {
+      const { takeBackup } = await import('../backup/take-backup.js');
       await takeBackup(this.node, request.file);
       return { type: 'backed-up', file: request.file };
     }

@@ -2,7 +2,6 @@ import { makeDirectory, startNode, type NodeOptions, type RunningNode } from '..
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { ArchivePart } from '../archive/archive-part.js';
-import { CertificateFiles, peerCertificatesPart } from '../certificates/certificate-files.js';
 import { HealingPart } from '../self-healing/healing-part.js';
 import type { ControlRequestBody, ControlReply } from '../control/control-protocol.js';
 import { ControlVerbs } from '../control/control-verbs.js';
@@ -78,14 +77,15 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const control = Server ? [new Server(config.dataDirectory, () => status.status(), findOutage)] : [];
   const apiServerParts = config.http && (await import('./api-servers.js')).apiServerParts;
   const recordingOptionsOf = config.recording && (await import('../recording/recorded-program.js')).recordingOptionsOf;
+  const certificates = config.tls && (await import('../certificates/certificate-files.js'));
   makeDirectory(config.dataDirectory, 0o700);
-  const tls = config.tls && new CertificateFiles('tls', config.tls, log);
+  const tls = config.tls && new certificates!.CertificateFiles('tls', config.tls, log);
   const archive = isMember(config) ? new ArchivePart(config, log) : undefined;
   const parts: readonly NodePart[] = [
     status,
     ...(archive === undefined ? [] : [archive]),
     peersPart(config),
-    ...(tls === undefined ? [] : [peerCertificatesPart(tls)]),
+    ...(tls === undefined ? [] : [certificates!.peerCertificatesPart(tls)]),
     disks,
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership, disks),

@@ -1,6 +1,6 @@
 import { COORDINATOR_ACTOR, type StoreUsage } from '../../protocols/coordinator/index.js';
 import type { GossipCoordinatorState } from '../../protocols/gossip/index.js';
-import { registersWhenFull } from '../../protocols/gossip/options.js';
+import { registersWhenFull } from '../../protocols/gossip/capacity.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { KEYS } from '../../scheduler/store/index.js';
 import { askActor } from '../client/node-queries.js';

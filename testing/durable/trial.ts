@@ -1,7 +1,8 @@
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
-import { stepRetryId, type InboxMessage } from '../../scheduler/durable/index.js';
+import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { WorkInput } from '../../scheduler/index.js';
 import {
+  stepRetryId,
   LIMITS,
   reasonOf,
   waitOf,

@@ -1,4 +1,4 @@
-import { stepRetryId } from '../../../scheduler/durable/index.js';
+import { stepRetryId } from '../../../scheduler/model/index.js';
 import type { Execution } from '../../../scheduler/index.js';
 import type { SchedulerAnswer } from '../../../scheduler/requests/index.js';
 import type { ControlRequestBody } from '../../../service/control/control-protocol.js';

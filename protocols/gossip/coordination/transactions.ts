@@ -8,7 +8,7 @@ import {
   type OperationResult,
 } from '../../coordinator/index.js';
 import { findDuplicateKey, plainEqual } from '../../store/index.js';
-import { registersWhenFull } from '../options.js';
+import { registersWhenFull } from '../capacity.js';
 import { validateRegister } from '../registers/exchange.js';
 import { OWN_PREFIX } from '../registers/register.js';
 import { startBatch, liveAt, liveWithPrefix, type Batch, type Change } from '../registers/replica.js';

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { findNotPlain, type Plain } from '../../../runtime/schema/data.js';
-import { stepRetryId } from '../../../scheduler/durable/index.js';
 import {
+  stepRetryId,
   dedupedExecutionId,
   inNamespace,
   isFullTaskId,
