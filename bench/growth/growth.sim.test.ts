@@ -10,7 +10,7 @@ import { findGrowth, isGrowing, seriesOf } from './trend.js';
  * requests.
  */
 const STILL_FILLING =
-  /^disk|^dispatcher\.state\.leadership\.rates\.recent|^coordinator\.state\.store|^raft\.(\w+\.snapshot|state\.replica\.(requests|machine\.(history|past|superseded)))/;
+  /^disk|^dispatcher\.state\.leadership\.rates\.recent|^coordinator\.state\.store|^raft\.(\w+\.snapshot|state\.replica\.(requests|machine\.(history|changeBytes|past|superseded)))/;
 
 const hoarder = actor(messages('hoarder', { more: {} }), {
   init: () => ({ seen: new Set<string>() }),
