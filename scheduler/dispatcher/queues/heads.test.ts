@@ -108,3 +108,12 @@ test('when the clock goes back, only the runs with an order key stay due', () =>
   expect([first, ...early].filter((id) => id === 'ordered')).toHaveLength(2);
   expect(early).not.toContain('fair');
 });
+
+test("a namespace's new weight applies to the queues that already wait", () => {
+  const backlog = new Backlog();
+  for (const namespace of [0, 1])
+    for (let key = 0; key < 40; key++) backlog.add(`${namespace}:a`, { fairnessKey: `k${key}` }, 1);
+  backlog.queues.weights.set('1', 3);
+  const started = Array.from({ length: 42 }, () => Number.parseInt(backlog.start()!));
+  expect(started.filter((namespace) => namespace === 1).length).toBe(31);
+});

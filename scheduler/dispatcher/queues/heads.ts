@@ -16,6 +16,7 @@ import {
   leave,
   offer,
   withdraw,
+  withNamespaceWeight,
   type Flow,
   type Shares,
 } from './shares.js';
@@ -231,10 +232,11 @@ export function setUnqueued(queues: Queues, dueMs: number | undefined): void {
 }
 
 /** Call before a run is taken from a queue, or from the unqueued runs if `prefix` is ''. */
-export function countTurn({ byPrefix, due, dueCount, held }: Queues, prefix: string): void {
+export function countTurn({ byPrefix, due, dueCount, held, weights }: Queues, prefix: string): void {
   if (dueCount === 0) return;
   const queue = byPrefix.get(prefix);
-  const flow = queue?.flow ?? UNQUEUED_FLOW;
+  // The namespace's weight may have changed while the run waited.
+  const flow = queue?.flow ? withNamespaceWeight(queue.flow, weights) : UNQUEUED_FLOW;
   charge(due, flow);
   if (queue !== undefined && queue.gate !== '') charge(held.get(queue.gate)!, flow);
 }

@@ -43,6 +43,11 @@ export function flowOf(priority: string, namespace = '', key = '', namespaceWeig
   return { path: [priority, ofNamespace, `${ofNamespace}/${key}`], weights: [1, namespaceWeight, keyWeight] };
 }
 
+export function withNamespaceWeight({ path, weights }: Flow, byNamespace: ReadonlyMap<string, number>): Flow {
+  const namespace = path[1].slice(path[0].length + 1);
+  return { path, weights: [1, byNamespace.get(namespace) ?? 1, weights[KEY_LEVEL]] };
+}
+
 export function isSameFlow(left: Flow, right: Flow): boolean {
   return left.path[KEY_LEVEL] === right.path[KEY_LEVEL];
 }
