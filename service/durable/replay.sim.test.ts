@@ -267,8 +267,7 @@ test('a replay after a crash at any point agrees with the journal', { timeout: 3
         return trial;
       };
       const { writes } = await check([]);
-      const stride = sized(Math.ceil(writes.length / 4), 1) || 1;
-      for (let write = 1 + (gap % stride); write <= writes.length; write += stride) {
+      for (let write = 1; write <= writes.length; write++) {
         await check([`after write ${write}`]);
         // The second crash hits a run that has already been replayed.
         await check([`before write ${write}`, `after write ${write + 1 + gap}`]);
