@@ -95,7 +95,7 @@ export type Patch = { readonly type: 'patch'; readonly name: string; readonly is
  */
 export const NEWER_FORMAT: Patch = Object.freeze({ type: 'patch', name: 'needs a newer release of Orrery\n' });
 
-/** Whether a journal is so long that its run should continue as new. */
+/** Whether the journal is long enough that the function should call `continueAsNew`. */
 export function isLongJournal(records: number, length: number): boolean {
   return records >= 10_000 || length >= 4_000_000;
 }

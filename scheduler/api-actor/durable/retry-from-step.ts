@@ -26,7 +26,7 @@ import { isBlockedByVersion } from '../version-gate.js';
  * journal, because only it can read the archive and interpret the records (`service/client/step-retry.ts`).
  */
 
-/** A prepared journal is kept at least this long, and until its retry has ended. */
+/** A journal that was copied for a retry is kept at least this long, and until the retry has ended. */
 const PREPARED_MS = 3_600_000;
 
 export function copyJournal(context: ApiContext, state: ApiState, request: RequestOf<'copy-journal'>): void {

@@ -7,7 +7,7 @@ import { decodeLine, encodeLine } from '../../control/wire.js';
 
 export const FINISHED_STATES = ['SUCCEEDED', 'FAILED', 'CANCELLED'] as const;
 
-/** Converts a run's value in the store. A packed run, which is JSON already, stays as it is. */
+/** Converts a stored run to the text that the archive keeps. A run that is stored as JSON text is unchanged. */
 export function recordOf(value: Plain): string {
   return typeof value === 'string' ? value : encodeLine({ run: value });
 }
