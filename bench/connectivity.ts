@@ -6,7 +6,7 @@ import { tryConnectivity, type Timing } from '../props/raft/connectivity-trial.j
 import { CONNECTIVITY_CASES, type ConnectivityCase } from '../props/raft/partial-connectivity.js';
 import { quantile } from './papers/statistics.js';
 
-/** The output of `npm run bench -- connectivity --json`, shown in docs/internals/partial-connectivity.md. */
+/** The output of `npm run bench -- connectivity --json`, shown in docs/reference/partial-connectivity.md. */
 interface ConnectivityDocument {
   readonly version: 1;
   readonly trials: number;

@@ -229,8 +229,8 @@ describe('the examples of --help', () => {
 
   it('belong to commands whose options all appear in the documentation', () => {
     const guides = readdirSync(join(ROOT, 'docs/simulation')).map((name) => `simulation/${name}`);
-    const pages = [...guides, 'reference/command-line.md'].map((name) =>
-      readFileSync(join(ROOT, 'docs', name), 'utf8'),
+    const pages = [...guides, ...['command-line', 'strategies', 'histories'].map((name) => `reference/${name}.md`)].map(
+      (name) => readFileSync(join(ROOT, 'docs', name), 'utf8'),
     );
     const documented = new Set(pages.flatMap((page) => page.match(/--[a-z-]+/g) ?? []));
     for (const command of ['hunt', 'replay', 'minimise', 'regressions', 'verify', 'check', 'mutants']) {

@@ -45,7 +45,7 @@ describe('the package', () => {
   it('contains every file that its Markdown pages link to', () => {
     const missing: string[] = [];
     const pages = paths.filter((path) => path.endsWith('.md') && path !== 'CHANGELOG.md');
-    expect(pages).toContain('docs/simulation/exploration.md');
+    expect(pages).toContain('docs/reference/strategies.md');
     for (const page of pages) {
       // Code such as `console[level](message)` looks like a link.
       const prose = readFileSync(join(root, page), 'utf8').replace(/^```[^]*?^```|`[^`\n]*`/gm, '');

@@ -1,6 +1,6 @@
 """Submits a task, waits for it and prints its result, with a client that was generated from the OpenAPI document.
 
-docs/operating/api.md shows how to generate the orrery_client package. The node needs a function named "count".
+docs/reference/http-api.md shows how to generate the orrery_client package. The node needs a function named "count".
 """
 
 import json

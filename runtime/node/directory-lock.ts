@@ -140,7 +140,7 @@ class DirectoryLock {
     if (isHeld(this.directory, this.#file, holder)) {
       throw new DirectoryInUseError(
         `data directory ${this.directory} is in use by ${nameHolder(holder)}; stop it, or give this node its own directory. ` +
-          'To share one queue between processes, see "Several processes on one machine" in docs/tasks/remote.md',
+          'To share one queue between processes, see "Several processes on one machine" in docs/scheduler/remote.md',
       );
     }
     this.#dead.add(text);

@@ -278,7 +278,7 @@ describe.skipIf(!hasPostgresql)('an embedded scheduler', () => {
   });
 
   test("runs the manual's example", async () => {
-    const contents = /```ts\n([^]*?)```/.exec(readFileSync('docs/tasks/transactions.md', 'utf8'))![1]!;
+    const contents = /```ts\n([^]*?)```/.exec(readFileSync('docs/scheduler/transactions.md', 'utf8'))![1]!;
     const code = contents.replace("'data'", JSON.stringify(temporaryFolder())).replace(': number', '');
     await pool.query('CREATE TABLE orders (id integer)');
     const options = { env: { PGHOST: server.folder, PGUSER: 'postgres' }, timeout: 100_000 };

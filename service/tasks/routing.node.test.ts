@@ -10,9 +10,13 @@ const folder = mkdtempSync(join(tmpdir(), 'orrery-routing-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test('the routing example in the manual runs, with a handler registered after its task', async () => {
-  const [, program] = /```ts\n([^]*?)```/.exec(readFileSync('docs/scheduler/routing.md', 'utf8')) ?? [];
+  const [, program] = /from 'orrery\/tasks';\n([^]*?)```/.exec(readFileSync('docs/scheduler/routing.md', 'utf8')) ?? [];
   const log = vi.fn();
-  await compileFunction(`return (async () => {${program}})()`, ['Scheduler', 'folder', 'console'])(Scheduler, folder, {
+  await compileFunction(`return (async () => {${program!.replace("'data'", 'folder')}})()`, [
+    'Scheduler',
+    'folder',
+    'console',
+  ])(Scheduler, folder, {
     log,
   });
   expect(log.mock.calls).toEqual([['intro.mov.mp4']]);

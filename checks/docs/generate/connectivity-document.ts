@@ -35,7 +35,7 @@ const EXPECTED: Readonly<Record<string, string>> = Object.freeze({
 });
 
 /**
- * Generates docs/internals/partial-connectivity.md from the results of `npm run bench -- connectivity --json`.
+ * Generates docs/reference/partial-connectivity.md from the results of `npm run bench -- connectivity --json`.
  * @throws if the results are invalid.
  */
 export function connectivityPage(measurements: string): string {

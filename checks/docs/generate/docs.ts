@@ -65,7 +65,7 @@ export function papersDocuments(root: string): readonly Document[] {
   if (!existsSync(measured)) return [];
   const { text, pictures } = papersPages(readFileSync(measured, 'utf8'));
   return [
-    { path: 'docs/internals/papers.md', text },
+    { path: 'docs/reference/papers.md', text },
     ...Object.entries(pictures).map(([name, picture]) => ({ path: `docs/images/${name}`, text: picture })),
   ];
 }
@@ -74,7 +74,7 @@ export function papersDocuments(root: string): readonly Document[] {
 export function connectivityDocuments(root: string): readonly Document[] {
   const measured = join(root, 'bench/partial-connectivity.json');
   if (!existsSync(measured)) return [];
-  return [{ path: 'docs/internals/partial-connectivity.md', text: connectivityPage(readFileSync(measured, 'utf8')) }];
+  return [{ path: 'docs/reference/partial-connectivity.md', text: connectivityPage(readFileSync(measured, 'utf8')) }];
 }
 
 /** Returns the page that lists the guarantees of each coordinator. */

@@ -5,7 +5,7 @@ import { explorationDocuments } from './docs.js';
 import { comparisonType, favouredStrategy, withMeasurements, type Outcome } from './exploration-table.js';
 
 const MEASURED = 'bench/exploration.json';
-const STRATEGIES = 'docs/simulation/exploration.md';
+const STRATEGIES = 'docs/reference/strategies.md';
 const BUGS = 'props/planted/README.md';
 const PAGE = 'before\n<!-- exploration:begin -->\nold\n<!-- exploration:end -->\nafter\n';
 

@@ -28,7 +28,7 @@ export type Outcome = z.infer<typeof outcome>;
 export type ExplorationComparison = z.infer<typeof comparisonType>;
 
 /** The pages that show the benchmark results. The first summarises each strategy, and the second lists each bug. */
-export const EXPLORATION_PAGES = Object.freeze(['docs/simulation/exploration.md', 'props/planted/README.md'] as const);
+export const EXPLORATION_PAGES = Object.freeze(['docs/reference/strategies.md', 'props/planted/README.md'] as const);
 type ExplorationPage = (typeof EXPLORATION_PAGES)[number];
 
 const MARKED_SECTION = /(<!-- exploration:begin -->\n)[^]*?(\n<!-- exploration:end -->)/;
@@ -41,7 +41,7 @@ export function withMeasurements(path: ExplorationPage, page: string, measuremen
   if (!MARKED_SECTION.test(page))
     throw new Error(`${path} lacks the markers <!-- exploration:begin --> and <!-- exploration:end -->. Add them.`);
   const comparison = comparisonType.parse(JSON.parse(measurements));
-  const shown = path === 'docs/simulation/exploration.md' ? strategySummary(comparison) : bugTable(comparison);
+  const shown = path === 'docs/reference/strategies.md' ? strategySummary(comparison) : bugTable(comparison);
   return page.replace(MARKED_SECTION, (_, before: string, after: string) => `${before}\n${shown}\n${after}`);
 }
 

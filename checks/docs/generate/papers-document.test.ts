@@ -5,7 +5,7 @@ import { connectivityDocuments, papersDocuments, promisesDocument } from './docs
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
-describe('docs/internals/papers.md', () => {
+describe('docs/reference/papers.md', () => {
   it('and its charts show the current results (`npm run docs` regenerates them)', () => {
     const documents = papersDocuments(root);
     expect(documents.length).toBe(4);
@@ -16,7 +16,7 @@ describe('docs/internals/papers.md', () => {
   });
 });
 
-describe('docs/internals/partial-connectivity.md', () => {
+describe('docs/reference/partial-connectivity.md', () => {
   it('shows the current results (`npm run docs` regenerates it)', () => {
     const documents = connectivityDocuments(root);
     expect(documents.length).toBe(1);

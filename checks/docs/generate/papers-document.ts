@@ -64,7 +64,7 @@ const FIGURE_16: Readonly<Record<string, string>> = Object.freeze({
 });
 
 export interface PapersPages {
-  /** docs/internals/papers.md */
+  /** docs/reference/papers.md */
   readonly text: string;
   /** SVG charts by file name, for docs/images. */
   readonly pictures: Readonly<Record<string, string>>;

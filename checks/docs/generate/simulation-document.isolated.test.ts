@@ -23,12 +23,6 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
     /stalled-disk on n1[^]*askTimedOut[^]*! n1\/counter receives/,
     /\nok counting: 200 seeds/,
   ],
-  'docs/simulation/tutorial.md': [
-    /movedOnce at step \w+:\d+/,
-    /\tparameters\nslow-disk-\d+\t.*\ncrash-\d+\t.*\n {2}movedOnce/,
-    /\nok transfers: 200 seeds/,
-    /reproduces/,
-  ],
   'docs/simulation/actors.md': [],
   'docs/simulation/scenarios.md': [/\nok detection: 100 seeds/],
   'docs/simulation/properties.md': [/\n {2}linearizable at step c1:\d+/],
@@ -40,8 +34,7 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
     /Without crash-\d+, the run does not fail/,
     /The failure does not depend on chance/,
   ],
-  'docs/simulation/checking.md': [/history\.jsonl\tillegal/],
-  'docs/simulation/transactions.md': [/skew\.jsonl\tillegal.*G-single/],
+  'docs/simulation/checking.md': [/history\.jsonl\tillegal/, /skew\.jsonl\tillegal.*G-single/],
 };
 
 describe.each(SIMULATION_PAGES)('%s', (path) => {

@@ -17,7 +17,6 @@ const PAGES = Object.freeze({
   'README.md': [SEATS],
   'docs/getting-started/express-race.md': [SEATS],
   'docs/getting-started/simulation.md': [COUNTER],
-  'docs/simulation/tutorial.md': [TRANSFERS],
   'docs/simulation/actors.md': [],
   'docs/simulation/scenarios.md': ['docs/simulation/actors.md'],
   'docs/simulation/properties.md': [],
@@ -26,7 +25,6 @@ const PAGES = Object.freeze({
   'docs/simulation/fault-plans.md': [TRANSFERS],
   'docs/simulation/debugging.md': [TRANSFERS],
   'docs/simulation/checking.md': [],
-  'docs/simulation/transactions.md': [],
 });
 export type SimulationPage = keyof typeof PAGES;
 export const SIMULATION_PAGES = Object.freeze(Object.keys(PAGES) as SimulationPage[]);

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { argumentsOf, DocumentNode, POLL } from './document-node.fixture.js';
 
-// Tests the commands in versions.md and services.md. The programs on those pages are tested in
+// Tests the commands in rollouts.md and services.md. The programs on those pages are tested in
 // cli/commands/rollout/rollout.node.test.ts.
 
 const MAIN = resolve('dist/cli/main.js');
@@ -16,8 +16,8 @@ afterAll(() => node.remove());
 it('a version is listed, rolled back and resumed', async () => {
   node.scheduler.handle('invoice', () => 'old');
   node.scheduler.handle('invoiceV2', () => 'new');
-  const invoice = async () => (await node.submitShown('versions', 'invoice')).result();
-  const [list = '', back = '', resume = ''] = node.commands('versions');
+  const invoice = async () => (await node.submitShown('rollouts', 'invoice')).result();
+  const [list = '', back = '', resume = ''] = node.commands('rollouts');
   expect(await invoice()).toBe('new');
   await expect.poll(() => node.orrery(list), POLL).toMatch(/invoice\s+v2\s+1\s+0/);
   await node.orrery(back);

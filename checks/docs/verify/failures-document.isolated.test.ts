@@ -14,7 +14,7 @@ it.each([
   [429, 'PENDING'],
 ])('status %i leaves the invoice %s after its first attempt', async (status, state) => {
   refuse('/invoices', status);
-  const run = await node.submitShown('failures', 'send-invoice');
+  const run = await node.submitShown('retries', 'send-invoice');
   await expect.poll(() => node.show(run), POLL).toMatch(new RegExp(`${state}[^]*answered ${status}`));
   expect(node.requestsOf(run)[0]).toMatchObject({ line: 'POST /invoices', body: '{"order":17}' });
   // Cancel the run, so that its retry cannot consume a response that is meant for the next test.
@@ -26,7 +26,7 @@ it('the invoice is retried immediately after a connection reset', async () => {
     node.responses.delete('/invoices');
     response.destroy();
   });
-  const run = await node.submitShown('failures', 'send-invoice');
+  const run = await node.submitShown('retries', 'send-invoice');
   await run.result();
   const { history, notBeforeMs } = JSON.parse(await node.orrery(`task show ${run.id} --json`));
   expect(history).toMatchObject([{ outcome: 'failed', endedMs: notBeforeMs }, { outcome: 'succeeded' }]);
@@ -34,9 +34,9 @@ it('the invoice is retried immediately after a connection reset', async () => {
 
 it('five failures open the breaker, and the next run waits', async () => {
   refuse('/sync', 503);
-  for (let count = 0; count < 5; count++) await node.submitShown('failures', 'sync-customers');
+  for (let count = 0; count < 5; count++) await node.submitShown('limits', 'sync-customers');
   await expect.poll(() => node.logged, POLL).toContainEqual(expect.objectContaining({ message: 'breaker-opened' }));
-  const next = await node.submitShown('failures', 'sync-customers');
+  const next = await node.submitShown('limits', 'sync-customers');
   await expect.poll(() => node.show(next), POLL).toContain('crm.example.org: its circuit breaker is open');
   expect((await runHere(node.folder, 'status')).stderr).toContain('open circuit breakers: crm.example.org');
 });
@@ -45,16 +45,16 @@ it('retries that exceed the budget wait, but a first attempt does not', async ()
   refuse('/update', 503);
   // The retry budget always lets a few retries through. Submit ten failing runs, so that some retries are still held
   // back when the test looks for them.
-  for (let count = 0; count < 10; count++) await node.submitShown('failures', 'update-index');
+  for (let count = 0; count < 10; count++) await node.submitShown('limits', 'update-index');
   await expect.poll(() => node.orrery('task list --task update-index'), POLL).toContain('waits for the retry budget');
   node.responses.delete('/update');
-  expect(await (await node.submitShown('failures', 'update-index')).result()).toMatchObject({ status: 200 });
+  expect(await (await node.submitShown('limits', 'update-index')).result()).toMatchObject({ status: 200 });
 });
 
 it('a duplicate submission returns the run that holds the key', async () => {
-  const first = await node.submitShown('failures', 'page-on-call');
+  const first = await node.submitShown('submitting', 'page-on-call');
   await first.result();
-  expect((await node.submitShown('failures', 'page-on-call')).id).toBe(first.id);
+  expect((await node.submitShown('submitting', 'page-on-call')).id).toBe(first.id);
   expect(node.requests.filter(({ line }) => line === 'GET /disk-full')).toHaveLength(1);
 });
 
@@ -72,7 +72,7 @@ it('a dead letter can be listed, and retried unchanged, with a new input or with
   node.write('tasks.yaml', shipping(19));
 
   const printed: string[] = [];
-  for (const line of node.commands('failures')) printed.push(await node.orrery(line.replace('ID', dead.id)));
+  for (const line of node.commands('runs').slice(0, 5)) printed.push(await node.orrery(line.replace('ID', dead.id)));
   const [listed, shown, ...retries] = printed;
   expect(listed).toContain(`${dead.id}\tFAILED`);
   expect(shown).toMatch(/FAILED[^]*out of stock/);

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-const [table = ''] = readFileSync('docs/internals/scheduler-tests.md', 'utf8').split('\n## ');
+const [table = ''] = readFileSync('docs/reference/scheduler-tests.md', 'utf8').split('\n## ');
 const rows = table.split('\n').filter((line) => line.startsWith('|'));
 const namedIn = (column: number): string[] =>
   rows.flatMap((row) => [...row.split('|')[column]!.matchAll(/`([^`]+)`/g)].map(([, name]) => name!));

@@ -9,7 +9,7 @@ import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { testExportName } from '../../../sim/loading/test-file.js';
 
 const TEST = 'each order is charged exactly once';
-const page = readFileSync('docs/tasks/testing-under-faults.md', 'utf8');
+const page = readFileSync('docs/scheduler/testing-under-faults.md', 'utf8');
 
 /** Runs the page's test. It loads the test file as the command line does. */
 async function runPage(text: string, seeds: number): Promise<void> {

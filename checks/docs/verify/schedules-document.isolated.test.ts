@@ -8,8 +8,8 @@ import { runHere } from '../../../cli/command-line.fixture.js';
 const ZONE_DATA = /^time zone data .*$/gm;
 
 it.each([
-  ['docs/scheduler/schedules.md', 5],
-  ['docs/scheduler/definitions.md', 2],
+  ['docs/scheduler/schedules.md', 2],
+  ['docs/scheduler/definitions.md', 1],
 ])('%s shows the actual output of its commands', async (path, commandCount) => {
   const folder = mkdtempSync(join(tmpdir(), 'orrery-schedules-'));
   const page = readFileSync(path, 'utf8');

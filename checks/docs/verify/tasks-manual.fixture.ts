@@ -1,4 +1,4 @@
-// Stand-ins for the application code that the examples in docs/tasks call.
+// Stand-ins for the application code that the examples in docs/scheduler call.
 export const sendMail = async (
   _mail: { to: string; subject: string },
   _options?: { signal: AbortSignal },

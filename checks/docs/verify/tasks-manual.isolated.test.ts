@@ -14,7 +14,10 @@ const GUIDE = 'docs/getting-started/job-queue.md';
 const PAGES = [
   GUIDE,
   'docs/getting-started/from-bullmq.md',
-  ...readdirSync('docs/tasks').map((name) => `docs/tasks/${name}`),
+  // simulating.md quotes examples/05-orders, which has its own tests.
+  ...readdirSync('docs/scheduler')
+    .filter((name) => name.endsWith('.md') && name !== 'simulating.md')
+    .map((name) => `docs/scheduler/${name}`),
 ];
 const FILE_NAME = /^\/\/ (\S+\.ts)\n/;
 /** Matches a `console.log` call followed by a comment that gives the expected output. */
@@ -67,7 +70,7 @@ test.concurrent.each(programs)('the examples of $page print what their comments 
   expect(printed).toEqual(expect.arrayContaining(outputs));
 });
 
-describe.each(['testing.md', 'testing-durable.md'])('the tests in docs/tasks/%s', async (page) => {
+describe.each(['testing.md', 'testing-durable.md'])('the tests in docs/scheduler/%s', async (page) => {
   vi.stubEnv('ORRERY_SEEDS', '1..1');
   const folder = folderOf(page);
   for (const name of readdirSync(folder)) if (name.endsWith('.test.ts')) await import(join(folder, name));

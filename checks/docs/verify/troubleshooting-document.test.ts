@@ -12,13 +12,15 @@ function quotedMessages(page: string): string[] {
   return spans.flatMap(([, message]) => message!.split('…').map((part) => part.trim()));
 }
 
-test('every message that docs/troubleshooting.md quotes is in the source', () => {
+test('every message that the reference quotes is in the source', () => {
   const source = ['runtime', 'scheduler', 'service', 'testing/clock']
     .flatMap((top) => readdirSync(top, { recursive: true, encoding: 'utf8' }).map((path) => join(top, path)))
     .filter((path) => /(?<!\.test|\.fixture)\.ts$/.test(path))
     .map((path) => readFileSync(path, 'utf8'))
     .join('\n');
-  const messages = quotedMessages(readFileSync('docs/troubleshooting.md', 'utf8'));
+  const messages = ['error-messages', 'log-events'].flatMap((page) =>
+    quotedMessages(readFileSync(`docs/reference/${page}.md`, 'utf8')),
+  );
   expect(messages.length).toBeGreaterThan(40);
   expect(messages.filter((message) => !source.includes(message))).toEqual([]);
 });

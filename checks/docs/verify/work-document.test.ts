@@ -15,11 +15,11 @@ const blocks = (page: string): readonly string[] =>
 const PAGES = [
   'docs/scheduler/work.md',
   'docs/scheduler/workers.md',
-  'docs/scheduler/failures.md',
+  'docs/scheduler/retries.md',
   'docs/scheduler/notifications.md',
-  'docs/operating.md',
+  'docs/scheduler/limits.md',
   'docs/operating/healing.md',
-  'docs/operating/cluster.md',
+  'docs/scheduler/submitting.md',
 ];
 const NODE = ['node: n1', 'cluster: shop', 'listen: 127.0.0.1:0', 'coordinator: raft', 'dataDirectory: n1'];
 
@@ -39,5 +39,5 @@ it('the definitions and configurations that the pages show are taken as they sta
     else expect(readConfig(file).node).toBe('n1');
     read.configurations += isDefinitions ? 0 : 1;
   }
-  expect(read).toEqual({ definitions: 15, configurations: 5 });
+  expect(read).toEqual({ definitions: 14, configurations: 4 });
 });

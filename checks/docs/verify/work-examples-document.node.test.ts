@@ -99,7 +99,7 @@ it.each([
 });
 
 it('the urgent task runs with its priority', async () => {
-  const run = await node.submitShown('work', 'reset-password');
+  const run = await node.submitShown('submitting', 'reset-password');
   await run.result();
   expect(node.requestsOf(run)).toMatchObject([{ line: 'GET /reset' }]);
   expect(await node.show(run)).toContain('priority 9');
@@ -108,10 +108,10 @@ it('the urgent task runs with its priority', async () => {
 it('a fourth import waits for a running one, and does not delay other tasks', async () => {
   const held: ServerResponse[] = [];
   node.responses.set('/import', (response) => held.push(response));
-  for (let count = 0; count < 3; count++) await node.submitShown('work', 'import-orders');
+  for (let count = 0; count < 3; count++) await node.submitShown('limits', 'import-orders');
   await expect.poll(() => held.length, POLL).toBe(3);
-  const fourth = await node.submitShown('work', 'import-orders');
-  expect(await (await node.submitShown('work', 'rebuild-index')).result()).toMatchObject({ output: 'rebuilt\n' });
+  const fourth = await node.submitShown('limits', 'import-orders');
+  expect(await (await node.submitShown('limits', 'rebuild-index')).result()).toMatchObject({ output: 'rebuilt\n' });
   await expect.poll(() => node.show(fourth), POLL).toContain('held back by limit customer-7: 3 of 3 running');
   node.responses.delete('/import');
   for (const response of held) response.end();

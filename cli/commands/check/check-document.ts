@@ -3,7 +3,7 @@ import { describeOperation } from '../../../props/checkers/linearizability/index
 import type { CheckedHistory } from './checked-history.js';
 import { transactionsDocument, type TransactionsDocument } from './transactions-document.js';
 
-/** The output of `--json`, described in docs/simulation/checking.md. */
+/** The output of `--json`, described in docs/reference/histories.md. */
 export interface CheckDocument {
   readonly version: 1;
   readonly verdict: 'legal' | 'illegal' | 'unknown';

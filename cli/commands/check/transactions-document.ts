@@ -1,6 +1,6 @@
 import type { TransactionCheckResult } from '../../../props/checkers/transactions/index.js';
 
-/** The extra `--json` fields for a history of transactions, described in docs/simulation/transactions.md. */
+/** The extra `--json` fields for a history of transactions, described in docs/reference/histories.md. */
 export interface TransactionsDocument {
   readonly consistency: string;
   readonly ruledOut: readonly string[];

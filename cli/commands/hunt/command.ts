@@ -16,7 +16,7 @@ Examples:
   orrery hunt raft --json - | jq .runs         print JSON instead of text
   orrery hunt raft --seeds 7..7 --placement threads:2
   orrery hunt raft --explore coverage --seeds 2000
-                                               coverage-guided search; see docs/simulation/exploration.md for all strategies
+                                               coverage-guided search; see docs/reference/strategies.md for all strategies
   orrery hunt raft --seeds 1..1000000 --time-budget 10m --resume raft.state --collect 5
                                                find five distinct failures; run it again to resume
   orrery hunt raft --seeds 1..10000 --shard 2/8 --json 2.json

@@ -58,7 +58,7 @@ function example(page: string, language: string): string {
 }
 
 function runExample(page: string, last: string, names: object = {}): Promise<unknown> {
-  const code = `return (async () => { ${example(page, 'ts')} return ${last}; })()`;
+  const code = `return (async () => { ${example(page, 'ts').replaceAll(': string', '')} return ${last}; })()`;
   return compileFunction(code, [], { contextExtensions: [{ scheduler, ...names }] })();
 }
 
@@ -72,7 +72,7 @@ const resultOf = async (definitions: string, flags = '') => (await submit(defini
 
 describe('versions', () => {
   it('are chosen by attribute, and a manual rollback survives a restart', async () => {
-    const tasks = example('versions', 'yaml');
+    const tasks = example('rollouts', 'yaml');
     expect(await resultOf(tasks)).toEqual({ by: 'v2', input: { order: 17 } });
     // This worker does not have v3.
     expect(await resultOf(tasks.replace('weight: 10', 'weight: 100'), ' --attribute region=us')).toMatchObject({
@@ -121,10 +121,7 @@ describe('versions', () => {
   });
 
   it('work in the library as the docs show', async () => {
-    const listed = await runExample('versions', 'resize.versions.list()', {
-      resizeFaster: () => 2,
-      resizeImage: () => 1,
-    });
+    const listed = await runExample('rollouts', 'resize.versions.list()', { console: { log: () => undefined } });
     expect(listed).toContainEqual(
       expect.objectContaining({ name: 'v2', rolledBack: expect.objectContaining({ reason: 'by hand' }) }),
     );
