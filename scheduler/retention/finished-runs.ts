@@ -34,11 +34,13 @@ export interface FinishedRuns extends Totals {
   newestRevision: number;
   /** The size of the runs that have ended since the last pass. */
   addedBytes: number;
+  /** The number of runs that have ended since the last selection. */
+  addedCount: number;
 }
 
 export function noFinishedRuns(): FinishedRuns {
   const totals = { count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
-  return { ...totals, keys: emptyKeys(), entries: new Map(), newestRevision: 0, addedBytes: 0 };
+  return { ...totals, keys: emptyKeys(), entries: new Map(), newestRevision: 0, addedBytes: 0, addedCount: 0 };
 }
 
 export function applyChange(runs: FinishedRuns, { key, after }: Change): void {
@@ -55,7 +57,9 @@ export function applyChange(runs: FinishedRuns, { key, after }: Change): void {
   runs.entries.set(key, listed);
   addKey(runs.keys, key);
   runs.newestRevision = Math.max(runs.newestRevision, after.createRevision);
-  if (before === undefined) runs.addedBytes += listed.bytes;
+  if (before !== undefined) return;
+  runs.addedBytes += listed.bytes;
+  runs.addedCount += listed.count;
 }
 
 export function addTotals(sum: Totals, part: Totals, sign: 1 | -1): void {

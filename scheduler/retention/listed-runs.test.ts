@@ -202,3 +202,15 @@ describe('with 20,000 expired runs, listed 20 to an entry', () => {
     expect(20_000 / ((deletedPerWrite(40).length * 40) / 1000)).toBeGreaterThan(15_000);
   });
 });
+
+it('the runs of a past peak are deleted a few at a time, down to the exact count', () => {
+  const history = new History({ retentionCount: 10 });
+  for (let n = 0; n < 1_000; n++) history.end(`a=${n}`, 0);
+  history.prune();
+  history.passMs(MINUTE_MS - 1_000, 100);
+  for (let steps = 0; steps < 1_000 && history.runsDeleted === 0; steps++) history.passMs(5, 5);
+  history.passMs(100, 5);
+  expect(history.runsDeleted).toBeLessThan(300);
+  history.passMs(2_000, 5);
+  expect(history.ids()).toHaveLength(10);
+});

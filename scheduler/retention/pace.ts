@@ -36,6 +36,14 @@ export function batchesAfter(waitedMs: number): number {
   return Math.min(BATCHES_MAX, Math.max(1, Math.ceil((waitedMs * DELETED_PER_MS) / BATCH_OPERATIONS)));
 }
 
+/**
+ * How many surplus runs one pass may delete. Runs become old enough a minute after they end. Without this limit, a node
+ * would repeat the deletions of its peak load for a minute after the peak, and delay the tasks that run then.
+ */
+export function deletionsAfter(finishedCount: number): number {
+  return BATCH_OPERATIONS / 2 + 2 * finishedCount;
+}
+
 export function fillsBatch(changes: readonly Operation[]): boolean {
   return indexThatFillsBatch(changes) >= 0;
 }

@@ -1,6 +1,7 @@
 import type { KeyValue, StoreUsage } from '../../protocols/coordinator/index.js';
 import type { SchedulerOptions } from '../options.js';
 import { addTotals, oldestFirst, type FinishedRuns, type Totals } from './finished-runs.js';
+import { deletionsAfter } from './pace.js';
 
 /**
  * What to do with the runs of one index entry.
@@ -37,13 +38,14 @@ export function selectRemovals(
   const { retentionCount, retentionLeastMs, dedupeKeyCount, isSole } = options;
   const removals: Removal[] = [];
   const left: Totals = { ...runs };
+  const pacedCount = runs.count - deletionsAfter(runs.addedCount);
   let neededBytes = bytesToFree(runs, usage);
   for (const listed of oldestFirst(runs)) {
     const { entry, finishedMs, count, keyedCount, shrinkableBytes, largeBytes } = listed;
-    const isExcess =
-      neededBytes > 0 ||
-      left.count - count >= retentionCount ||
-      (left.count > count && left.bytes > options.retentionBytes);
+    const isSurplus =
+      left.count - count >= retentionCount || (left.count > count && left.bytes > options.retentionBytes);
+    const isForNextPass = left.count <= pacedCount && left.count > retentionCount + COUNT_SLACK;
+    const isExcess = neededBytes > 0 || (isSurplus && !isForNextPass);
     if (finishedMs < expiredMs || (isExcess && finishedMs < nowMs - retentionLeastMs)) {
       // With enough later keys, these markers would be the first to exceed `dedupeKeyCount`.
       const needsMarkers = keyedCount > 0 && left.keyedCount - keyedCount < dedupeKeyCount + retentionCount;

@@ -123,6 +123,7 @@ function select(
   const expiredMs = pass.cleanup === null ? 0 : pass.cleanup.nowMs - options.retentionMs;
   pass.makesRoom = isSpaceWanted(state);
   pass.removals = selectRemovals(trim.runs, options, store.usage, { nowMs, expiredMs }).reverse();
+  trim.runs.addedCount = 0;
   const needsArchive =
     options.hasArchive === true && pass.removals.some(({ entry }) => entry.createRevision > trim.archivedRevision);
   if (!needsArchive) return proceed(context, state, pass);
