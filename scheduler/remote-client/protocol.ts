@@ -58,9 +58,15 @@ const requestFields = {
   /**
    * Moves the session to the member that receives this request, and replaces its settings. `epoch` must be higher than
    * in any earlier request. `attempts` lists every attempt that the worker has started and whose result has not been
-   * acknowledged. Response: `session`.
+   * acknowledged. With `heartbeat`, the request also renews the lease. Response: `session`.
    */
-  resume: { session: t.string, epoch: t.int, attempts: t.array(attemptIdType), ...settingsFields },
+  resume: {
+    session: t.string,
+    epoch: t.int,
+    attempts: t.array(attemptIdType),
+    heartbeat: t.optional(t.bool),
+    ...settingsFields,
+  },
   /** Renews the lease. Response: `renewed`. */
   heartbeat: handleFields,
   /** Waits up to `waitMs` for the commands after `cursor`, which starts at 0 in each epoch. Response: `commands`. */
@@ -110,7 +116,8 @@ const refusalCodeType = t.oneOf(
 export type RefusalCode = Infer<typeof refusalCodeType>;
 
 export const workerResponses = messages('worker-response', {
-  session: { ...handleFields, leaseMs: t.int },
+  /** `isRenewed` says whether the request renewed the lease. It is absent if members may reject `heartbeat` in `resume`. */
+  session: { ...handleFields, leaseMs: t.int, isRenewed: t.optional(t.bool) },
   /** `isPolling` is false if the member holds no poll. The worker's poll or its response may then have been lost. */
   renewed: { isPolling: t.bool },
   /** Pass `cursor` to the next poll. */

@@ -29,7 +29,10 @@ function connect(port: RemoteWorkerPort, worker: RemoteWorker): void {
   const timeoutMs = timeoutMsOf(worker) * (worker.confirmedMs === -Infinity ? Math.min(1 + failover.failures, 4) : 1);
   if (session === '') return send(port, worker, { type: 'open', name, leaseMs, ...settings }, timeoutMs);
   const attempts = [...worker.attempts.values()].map(({ id }) => id);
-  send(port, worker, { type: 'resume', session, epoch: ++worker.epoch, attempts, ...settings }, timeoutMs);
+  // A worker that receives no responses resumes for ever. Its lease must still end, so that its runs are reassigned.
+  const heartbeat = worker.resumesWithHeartbeat && worker.confirmedMs > -Infinity;
+  const fields = { session, epoch: ++worker.epoch, attempts, ...(heartbeat && { heartbeat }), ...settings };
+  send(port, worker, { type: 'resume', ...fields }, timeoutMs);
 }
 
 export function canReport(worker: RemoteWorker): boolean {

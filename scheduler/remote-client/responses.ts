@@ -50,14 +50,14 @@ function connected(
   port: RemoteWorkerPort,
   worker: RemoteWorker,
   request: PendingRequest,
-  { session, epoch, member }: Extract<WorkerResponse, { type: 'session' }>,
+  { session, epoch, member, isRenewed }: Extract<WorkerResponse, { type: 'session' }>,
 ): void {
   worker.handle = { session, epoch, member };
   worker.session = session;
   worker.epoch = epoch;
   worker.cursor = 0;
-  // Resuming does not renew the lease, so a heartbeat follows immediately.
-  if (request.type === 'open') confirm(worker, request);
+  worker.resumesWithHeartbeat = isRenewed !== undefined;
+  if (request.type === 'open' || isRenewed === true) confirm(worker, request);
   else worker.nextMs = -Infinity;
   // The previous member may have stopped before it stored what it had received.
   for (const { workId, result, progress } of worker.attempts.values()) {

@@ -33,6 +33,7 @@ export function noteResponse(worker: RemoteWorker, requestId: number, response: 
   worker.latencyMs = Math.max(nowMs - sentMs, worker.latencyMs / 2);
   for (const other of worker.pending.values())
     other.deadlineMs = Math.max(other.deadlineMs, other.sentMs + timeoutMsOf(worker));
-  if (response.type === 'renewed' && late?.session === worker.session && worker.confirmedMs > -Infinity)
+  const isRenewed = response.type === 'renewed' || (response.type === 'session' && response.isRenewed === true);
+  if (isRenewed && late?.session === worker.session && worker.confirmedMs > -Infinity)
     worker.confirmedMs = Math.max(worker.confirmedMs, sentMs);
 }

@@ -97,6 +97,8 @@ export interface RemoteWorker {
   handle: SessionHandle | null;
   /** When the last acknowledged heartbeat was sent. -Infinity if the lease has expired. */
   confirmedMs: number;
+  /** Whether the cluster accepts a heartbeat as part of `resume`. */
+  resumesWithHeartbeat: boolean;
   /** When to send the next heartbeat, or to connect. */
   nextMs: number;
   cursor: number;
@@ -135,6 +137,7 @@ export function newRemoteWorker(options: RemoteWorkerOptions, random: number): R
     epoch: 0,
     handle: null,
     confirmedMs: -Infinity,
+    resumesWithHeartbeat: false,
     nextMs: -Infinity,
     cursor: 0,
     attempts: new Map(),

@@ -9,6 +9,8 @@ import { dropSession } from './lifecycle.js';
 import { answerReports } from './reports.js';
 import { sessionContext } from './session-context.js';
 import { refOf, respond, type Session, type SessionsContext, type SessionsState } from './state.js';
+import { VERSION_13 } from '../model/cluster-versions.js';
+import { hasReached } from '../upgrade/cluster-version.js';
 
 /** Call after anything has happened to a session. Sends the writes and the responses that are now due. */
 export function advance(context: SessionsContext, state: SessionsState, session: Session): void {
@@ -22,7 +24,8 @@ export function advance(context: SessionsContext, state: SessionsState, session:
   if (session.outbox.commands.length > 0) answerPoll(context, session);
   if (session.connecting !== null && session.progressReads === 0 && (!session.runner.isDraining || isQuiet(session))) {
     const { member, leaseMs } = session.record;
-    respond(context, session.connecting, { type: 'session', ...refOf(session), member, leaseMs });
+    const renewal = hasReached(state.store, VERSION_13) && { isRenewed: session.isRenewed };
+    respond(context, session.connecting, { type: 'session', ...refOf(session), member, leaseMs, ...renewal });
     session.connecting = null;
     expectPoll(context, session);
   }

@@ -56,8 +56,8 @@ export function connect(
   state.connecting++;
   const settings = { slots: request.slots, offer: request.offer };
   if (request.type === 'resume') {
-    const { session, epoch, attempts } = request;
-    return readSession(context, state, { session, epoch, requester, settings, attempts });
+    const { session, epoch, attempts, heartbeat: hasHeartbeat = false } = request;
+    return readSession(context, state, { session, epoch, requester, settings, attempts, hasHeartbeat });
   }
   // The member chooses the id, so that a delayed duplicate of this request cannot revive a session that has ended.
   const { name, leaseMs = SESSION_LIMITS.leaseMsDefault } = request;
@@ -104,7 +104,22 @@ export function sessionRead(
     return fail(context, state, connecting, 'moved', message);
   }
   const lease = { leaseId: entry.leaseId, leaseMs: record.leaseMs };
+  if (connecting.hasHeartbeat === true) {
+    // A renewal is usually faster than the write. If it is not, the worker sends a separate heartbeat.
+    const resumeId = resumeIdOf(connecting);
+    state.renewals.set(resumeId, false);
+    const tag = askTag.make({ for: 'resume', resumeId });
+    askCoordinator(context, { type: 'lease-keep-alive', leaseId: lease.leaseId }, lease.leaseMs, tag);
+  }
   writeSession(context, state, connecting, lease, isUnchanged(entry.key, entry.modRevision));
+}
+
+function resumeIdOf({ session, epoch }: Connecting): string {
+  return `${session}/${epoch}`;
+}
+
+export function resumeRenewed({ renewals }: SessionsState, resumeId: string): void {
+  if (renewals.has(resumeId)) renewals.set(resumeId, true);
 }
 
 function recordIn(entry: KeyValue | undefined): SessionRecord | undefined {
@@ -156,8 +171,15 @@ export function sessionWritten(
   if (outcome.kind === 'lost' && connecting.epoch > 1) return readSession(context, state, connecting);
   if (outcome.kind === 'lost' || (state.sessions.get(connecting.session)?.revision ?? 0) > outcome.revision)
     return fail(context, state, connecting, 'moved', `session ${connecting.session} has changed; resume it again`);
-  state.connecting--;
-  addSession(context, state, connecting, { record, leaseId, revision: outcome.revision, offer: offerOf(connecting) });
+  const isRenewed = connecting.epoch === 1 || state.renewals.get(resumeIdOf(connecting)) === true;
+  endConnecting(state, connecting);
+  addSession(context, state, connecting, {
+    record,
+    leaseId,
+    isRenewed,
+    revision: outcome.revision,
+    offer: offerOf(connecting),
+  });
 }
 
 export function storeFailed(context: SessionsContext, state: SessionsState, connecting: Connecting): void {
@@ -167,12 +189,17 @@ export function storeFailed(context: SessionsContext, state: SessionsState, conn
 function fail(
   context: SessionsContext,
   state: SessionsState,
-  { requester }: Connecting,
+  connecting: Connecting,
   code: RefusalCode,
   message: string,
 ): void {
+  endConnecting(state, connecting);
+  refuse(context, connecting.requester.replyTo, code, message);
+}
+
+function endConnecting(state: SessionsState, connecting: Connecting): void {
   state.connecting--;
-  refuse(context, requester.replyTo, code, message);
+  state.renewals.delete(resumeIdOf(connecting));
 }
 
 /*

@@ -30,7 +30,7 @@ const WAIT_MS_MAX = 250;
 const REPEAT_FRACTION = 20;
 const GIVE_UP_FRACTION = 2;
 
-/** This is the only way in which a session's lease is renewed, so the lease ends when the worker does. */
+/** Only the worker's heartbeats renew a session's lease, so the lease ends when the worker does. */
 export function heartbeat(context: SessionsContext, state: SessionsState, session: Session, replyTo: ReplyTo): void {
   const { leaseId, record } = session;
   const earlier = state.heartbeats.get(session.session);

@@ -27,6 +27,7 @@ interface StoredSession {
   readonly leaseId: string;
   readonly revision: number;
   readonly offer: Offer;
+  readonly isRenewed: boolean;
 }
 
 /** Starts to hold a session whose record this member has just written. */
@@ -51,6 +52,7 @@ export function addSession(
     inherited: connecting.attempts,
     progressReads: 0,
     connecting: connecting.requester.replyTo,
+    isRenewed: stored.isRenewed,
     outbox: { commands: [], acknowledged: 0, sent: 0, poll: null },
     reports: [],
     stored: new Map(),

@@ -99,3 +99,17 @@ test('a resume succeeds although an abandoned one with a lower epoch is written 
   member.node.tell('n1/sessions', { type: 'worker-request', owner: 'a', request: { ...resume, epoch: 2 } } as Message);
   expect(member.request({ ...resume, epoch: 3 })).toMatchObject({ type: 'session', epoch: 3 });
 });
+
+test.each([true, false])('a resume renews the lease only with a heartbeat (%s)', (heartbeat) => {
+  const member = new Member(13);
+  const { session } = member.open();
+  const resume = { type: 'resume', session, attempts: [], slots: 1, offer: {}, heartbeat };
+  member.passMs(10_000, 100);
+  expect(member.request({ ...resume, epoch: 2 })).toMatchObject({ isRenewed: heartbeat });
+  member.passMs(10_000, 100);
+  expect(member.request({ ...resume, epoch: 3 }).type).toBe(heartbeat ? 'session' : 'refused');
+});
+
+test('a member does not invite heartbeats in resumes while older members may reject them', () => {
+  expect(new Member(12).request(OPEN)).not.toHaveProperty('isRenewed');
+});

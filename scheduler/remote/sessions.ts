@@ -22,7 +22,7 @@ import { WORK_MIRROR, type RunnerContext, type RunnerState } from '../worker/ass
 import { advance } from './advance.js';
 import { announcementSettled } from './announcement.js';
 import { answerPoll, markAbsent } from './commands.js';
-import { leaseGranted, sessionRead, sessionWritten, storeFailed } from './connect.js';
+import { leaseGranted, resumeRenewed, sessionRead, sessionWritten, storeFailed } from './connect.js';
 import { renewalSettled, renewLeases } from './heartbeats.js';
 import { progressRead } from './inherit.js';
 import { dropIfReplaced, dropReplacedSessions, release } from './lifecycle.js';
@@ -106,6 +106,7 @@ export const sessions: Actor<SessionsState, SessionsMessage, SchedulerOptions & 
     'lease-kept'(context, state) {
       const tag = askTag.read(context.answerTag);
       if (tag?.for === 'heartbeat') renewalSettled(context, state, tag.heartbeat, true);
+      else if (tag?.for === 'resume') resumeRenewed(state, tag.resumeId);
     },
     'lease-revoked': () => undefined,
 
@@ -175,7 +176,7 @@ function askFailed(
   if (tag.for === 'grant') return storeFailed(context, state, tag.connecting);
   if (tag.for === 'forward')
     return refuse(context, tag.replyTo, 'unavailable', `${tag.member} did not respond to ${context.node}`);
-  if (error === 'lease-not-found') renewalSettled(context, state, tag.heartbeat, false);
+  if (tag.for === 'heartbeat' && error === 'lease-not-found') renewalSettled(context, state, tag.heartbeat, false);
 }
 
 function onStore(context: SessionsContext, state: SessionsState, event: StoreEvent<SessionsContinuation>): void {

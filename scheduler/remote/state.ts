@@ -64,6 +64,7 @@ export type Connecting = SessionRef & {
   readonly settings: WorkerSettings;
   /** The attempts that the worker holds. */
   readonly attempts: readonly RemoteAttemptId[];
+  readonly hasHeartbeat?: boolean;
 };
 
 export type SessionsContinuation =
@@ -82,6 +83,7 @@ export type AskTag =
   | (SessionRef & { readonly for: 'worker'; readonly tag: Plain })
   | { readonly for: 'grant'; readonly connecting: Connecting; readonly leaseMs: number }
   | { readonly for: 'heartbeat'; readonly heartbeat: Heartbeat }
+  | { readonly for: 'resume'; readonly resumeId: string }
   | { readonly for: 'forward'; readonly replyTo: ReplyTo; readonly member: string };
 export const askTag = tagOf<AskTag>('for');
 
@@ -128,6 +130,8 @@ export interface Session extends SessionRef {
   progressReads: number;
   /** The `open` or `resume` request, until it is answered. */
   connecting: ReplyTo | null;
+  /** Whether that request has renewed the lease. */
+  readonly isRenewed: boolean;
   readonly outbox: Outbox;
   readonly reports: PendingReport[];
   /** The outcomes of the results in `reports`, by fencing token. Null until the result is stored. */
@@ -156,6 +160,8 @@ export interface SessionsState extends KnowsTime {
   readonly inheriting: Set<string>;
   /** The number of `open` and `resume` requests that wait for the store. */
   connecting: number;
+  /** For each such `resume` with a heartbeat: whether the store has renewed the lease yet. See `resumeIdOf`. */
+  readonly renewals: Map<string, boolean>;
   /** The heartbeats that have no response yet, by session id. */
   readonly heartbeats: Map<string, Heartbeat>;
   /** When their leases will next be renewed, together (monotonic). */
@@ -174,6 +180,7 @@ export function newSessionsState(given: SchedulerOptions): SessionsState {
     sessions: new Map(),
     inheriting: new Set(),
     connecting: 0,
+    renewals: new Map(),
     heartbeats: new Map(),
     renewMs: Infinity,
   };

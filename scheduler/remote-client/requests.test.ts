@@ -1,0 +1,39 @@
+import { expect, it } from 'vitest';
+import type { WorkerRequest } from './protocol.js';
+import { newRemoteWorker, type RemoteWorkerPort } from './state.js';
+import { receiveResponse, wakeWorker } from './worker.js';
+
+/** For a minute, only `open` gets a response, and `resume` after `resumeMs`. Returns when the resumes had a heartbeat. */
+function heartbeatTimesMs(fields: { isRenewed?: boolean }, resumeMs: number): number[] {
+  const sent: { atMs: number; id: number; request: WorkerRequest }[] = [];
+  let nowMs = 0;
+  const ignore = (): void => undefined;
+  const port: RemoteWorkerPort = {
+    nowMs: () => nowMs,
+    random: () => 0,
+    send: (id, _address, request) => void sent.push({ atMs: nowMs, id, request }),
+    ...{ abandon: ignore, setTimer: ignore, startWork: ignore, abortWork: ignore, cancelWork: ignore, emit: ignore },
+  };
+  const worker = newRemoteWorker({ name: 'w', addresses: 3, slots: 1, offer: {} }, 0);
+  const session = { type: 'session', session: '@w', member: 'n1', leaseMs: 15_000, ...fields } as const;
+  for (; nowMs < 60_000; nowMs += 100) {
+    wakeWorker(port, worker);
+    for (const { atMs, id, request } of sent) {
+      if (request.type === 'open' ? atMs === nowMs : request.type === 'resume' && atMs + resumeMs === nowMs)
+        receiveResponse(port, worker, id, { ...session, epoch: Math.max(1, worker.epoch) });
+    }
+  }
+  return sent.filter(({ request }) => 'heartbeat' in request).map(({ atMs }) => atMs);
+}
+
+it.each([1_000, 6_500])('resumes that take %i ms keep a lease whose other heartbeats are all lost', (resumeMs) => {
+  expect(heartbeatTimesMs({ isRenewed: true }, resumeMs).at(-1)).toBeGreaterThan(50_000);
+});
+
+it('a worker that receives no responses stops renewing its lease when the lease has expired', () => {
+  expect(heartbeatTimesMs({ isRenewed: true }, Infinity)).toEqual([8_000, 11_000, 14_100]);
+});
+
+it('an older cluster gets no heartbeat in a resume', () => {
+  expect(heartbeatTimesMs({}, 1_000)).toEqual([]);
+});
