@@ -87,7 +87,7 @@ function sectionsAsked(positionals: readonly string[]): readonly string[] {
   const known = [...Object.keys(SECTIONS), PLACEMENTS];
   const unknown = positionals.find((name) => !known.includes(name));
   if (unknown === undefined) return positionals.length === 0 ? known : positionals;
-  console.error(`bench: unknown section ${JSON.stringify(unknown)}; use one of ${known.join(', ')}`);
+  console.error(`bench: unknown section ${JSON.stringify(unknown)}; use one of ${known.join(', ')}, or see --help`);
   process.exit(2);
 }
 

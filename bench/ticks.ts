@@ -1,4 +1,4 @@
-// `npm run bench:ticks` compares how fast Orrery's calendar and the croner library compute a schedule's next firing
+// `npm run bench -- ticks` compares how fast Orrery's calendar and the croner library compute a schedule's next firing
 // time. The two implementations alternate in one process, so their ratio is valid even on a busy machine.
 import { Cron } from 'croner';
 import { processOutput, renderTable } from '../terminal/output.js';

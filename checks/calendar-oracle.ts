@@ -1,4 +1,4 @@
-// `npm run calendar` compares the cron calendar with a brute-force scan of every minute. It covers the time around each
+// `npm run tool -- calendar` compares the cron calendar with a brute-force scan of every minute. It covers the time around each
 // UTC offset change from 2024 to 2030, in every time zone. The test in this folder checks a random sample of those
 // changes.
 import fc from 'fast-check';

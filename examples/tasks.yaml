@@ -1,4 +1,4 @@
-# Example tasks. `npm start` simulates them on each coordinator, and `npm run demo:cluster` runs them on real processes.
+# Example tasks. `npm start` simulates them on each coordinator, and `npm run demo -- cluster` runs them on real processes.
 # `npm start` runs six seeds per coordinator. For more, run `npm start -- --seeds 1..60`.
 #
 # Each command calls $EFFECT to record its side effect (see examples/cluster/n1.yaml). A run may have several attempts on

@@ -1,4 +1,4 @@
-// `npm run bench:bugs` counts the seeds that a hunt needs to find 25 bugs in ordinary code.
+// `npm run bench -- bugs` counts the seeds that a hunt needs to find 25 bugs in ordinary code.
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { createCalendar } from '../../runtime/node/calendar.js';

@@ -1,4 +1,4 @@
-// `npm run bench:debugger` measures the debugger in Chromium without a GPU. With `-- --built-in`, it checks each
+// `npm run bench -- debugger` measures the debugger in Chromium without a GPU. With `-- --built-in`, it checks each
 // built-in scenario instead. It then checks the size of the debugger file, and the run's fingerprint in the browser.
 // Exits with 1 if a target is missed.
 import { execFileSync } from 'node:child_process';

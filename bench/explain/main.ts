@@ -22,7 +22,7 @@ interface Flags extends TrialFlags {
   readonly html?: true;
 }
 
-const flags = new Command('bench:explain')
+const flags = new Command('npm run bench -- explain')
   .option('--lot <seed>', 'the seed for shuffling the planted bugs', wholeNumber(0, 1e9), 1)
   .option('--first <number>', 'the first bug to use, in shuffled order', wholeNumber(1, 10_000), 1)
   .option('--count <n>', 'the number of bugs to use', wholeNumber(1, 10_000), 30)

@@ -6,7 +6,7 @@ import { findGrowth, isGrowing, seriesOf } from './trend.js';
 
 /**
  * Matches fields that are bounded but take hours of simulated time to reach their bound, so they would look like leaks
- * in this short test. Only `npm run bench:growth` checks them. For example, the store keeps its last 10,000 events and
+ * in this short test. Only `npm run bench -- growth` checks them. For example, the store keeps its last 10,000 events and
  * requests.
  */
 const STILL_FILLING =

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:history -- [--hours 24]` simulates one Raft member that runs 100 tasks per second with the default
+ * `npm run bench -- history [--hours 24]` simulates one Raft member that runs 100 tasks per second with the default
  * history limits. Exits with 1 if the member falls behind or keeps more history than the limits allow.
  */
 import { parseArgs } from 'node:util';

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:growth -- [--hours 168] [--json FILE]` simulates the scheduler on Raft under a steady load and faults.
+ * `npm run bench -- growth [--hours 168] [--json FILE]` simulates the scheduler on Raft under a steady load and faults.
  * Exits with 1 if any part of the members' state keeps growing.
  */
 import { writeFileSync } from 'node:fs';

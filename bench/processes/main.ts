@@ -1,4 +1,4 @@
-// `npm run bench:processes` measures how fast the simulator runs Express servers, and whether its memory grows.
+// `npm run bench -- processes` measures how fast the simulator runs Express servers, and whether its memory grows.
 import { parseArgs } from 'node:util';
 import { BroadcastChannel } from 'node:worker_threads';
 import { hunt } from '../../sim/hunt/index.js';
@@ -106,7 +106,8 @@ const { values } = parseArgs({
     json: { type: 'boolean', default: false },
   },
 });
-if (globalThis.gc === undefined) throw new Error('the benchmark needs node --expose-gc; use npm run bench:processes');
+if (globalThis.gc === undefined)
+  throw new Error('the benchmark needs node --expose-gc; use npm run bench -- processes');
 const sizes = wholeNumbers('requests', values.requests, 10, 100_000);
 const seeds = wholeNumbers('seeds', values.seeds, 1, 1_000_000)[0]!;
 const clients = CLIENT_KINDS.filter((kind) => values.client === undefined || kind === values.client);

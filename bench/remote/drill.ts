@@ -1,4 +1,4 @@
-// Kills members and workers under load, and checks every run: npm run drill:remote -- [--runs-per-second N] [--lease-ms N]
+// Kills members and workers under load, and checks every run: npm run bench -- remote-drill [--runs-per-second N] [--lease-ms N]
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';

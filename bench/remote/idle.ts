@@ -1,4 +1,4 @@
-// Measures what idle sessions cost the member that holds them all: npm run bench:sessions -- [--sessions N] [--seconds N]
+// Measures what idle sessions cost the member that holds them all: npm run bench -- sessions [--sessions N] [--seconds N]
 import { readFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { parseArgs } from 'node:util';

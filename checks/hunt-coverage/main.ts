@@ -1,5 +1,5 @@
 // Measures how many branches in scheduler/ are covered by simulation alone (`orrery hunt`), without any tests. See `npm
-// run coverage:hunts -- --help`.
+// run npm run tool -- hunt-coverage --help`.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { resolve } from 'node:path';
@@ -54,7 +54,7 @@ async function takeCoverage(session: Session, earlier: Measurement['files']): Pr
   return files;
 }
 
-const command = new Command('npm run coverage:hunts --')
+const command = new Command('npm run tool -- hunt-coverage')
   .description('Hunt the built-in scheduler scenarios and report the branch coverage of scheduler/.')
   .argument('[scenarios...]', 'default: all whose names start with "scheduler-"')
   .option('--seeds <range>', 'seeds of each scenario', '1..100')

@@ -1,5 +1,5 @@
 /**
- * `npm run demo:cluster` starts three nodes and a mock external service (the sink) as processes, and kills the leader
+ * `npm run demo -- cluster` starts three nodes and a mock external service (the sink) as processes, and kills the leader
  * while it runs commands. Every task must still end, and every side effect must be applied once. The demo then checks
  * the recorded observations against the simulator's properties. With `-- --coordinator etcd` the nodes use a
  * three-member etcd, whose leader is also killed. `-- --help` lists more options.

@@ -1,4 +1,4 @@
-# The workload of `npm run demo:recording`. All tasks are functions, so they spawn no processes.
+# The workload of `npm run demo -- recording`. All tasks are functions, so they spawn no processes.
 # The demo submits the cron schedule once, and the other tasks round-robin.
 version: 1
 tasks:

@@ -10,9 +10,9 @@ export interface DemoOptions {
   readonly outage?: number;
 }
 
-/** Parses the arguments of `npm run demo:cluster`. Exits the process on invalid arguments or `--help`. */
+/** Parses the arguments of `npm run demo -- cluster`. Exits the process on invalid arguments or `--help`. */
 export function readOptions(args: readonly string[]): DemoOptions {
-  const command = new Command('npm run demo:cluster --')
+  const command = new Command('npm run demo -- cluster')
     .description('Starts three nodes as processes, kills the leader under load, and checks the recorded observations.')
     .addOption(
       new Option('--coordinator <name>', 'the coordinator that the nodes use')

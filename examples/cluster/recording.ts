@@ -1,5 +1,5 @@
 /**
- * `npm run demo:recording -- --runs 20 --for 10m --at-once 4` records three-node clusters under load while nodes are
+ * `npm run demo -- recording --runs 20 --for 10m --at-once 4` records three-node clusters under load while nodes are
  * killed. It then checks and replays each run with `orrery recording check`.
  */
 import { execFile } from 'node:child_process';
@@ -20,7 +20,7 @@ const CHECK_LIMIT_MS = 1_800_000;
 const SHARING = Object.freeze({ heartbeatMs: 500, electionTimeoutMs: { min: 3000, max: 6000 } });
 const APART_MS = 35_000;
 
-const options = new Command('npm run demo:recording --')
+const options = new Command('npm run demo -- recording')
   .option('--runs <n>', 'number of clusters to run', wholeNumber(1, 1000), 1)
   .option('--for <time>', 'duration of the load on each cluster, such as 10m (default: 20s)', durationMs)
   .option('--at-once <n>', 'number of clusters to run concurrently', wholeNumber(1, 32), 1)

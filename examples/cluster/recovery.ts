@@ -1,7 +1,7 @@
 /**
- * `npm run demo:recovery` runs three node processes under load, and repeatedly kills one (`SIGKILL`) while it is
+ * `npm run demo -- recovery` runs three node processes under load, and repeatedly kills one (`SIGKILL`) while it is
  * running tasks. The demo alternates between killing the leader and a follower, prints how long recovery took, and runs
- * the same checks as `demo:cluster`.
+ * the same checks as `npm run demo -- cluster`.
  */
 import { Command } from 'commander';
 import { EXIT } from '../../terminal/exit-code.js';
@@ -62,7 +62,7 @@ const brief: TaskDefinition = {
   executor: { kind: 'function', name: 'summariseSlowly', input: { numbers: [1, 2], waitMs: 25 } },
 };
 
-const { runs, queued, prefetch } = new Command('npm run demo:recovery --')
+const { runs, queued, prefetch } = new Command('npm run demo -- recovery')
   .description('Repeatedly kills one of three node processes under load, and measures how soon work resumes.')
   .option('--runs <n>', 'number of kills', wholeNumber(1, 1_000), 20)
   .option('--queued', 'give the tasks priorities and concurrency limits', false)

@@ -1,5 +1,5 @@
 /**
- * `npm run demo:upgrade -- ../other-clone` upgrades three nodes from another build to this one, node by node and under
+ * `npm run demo -- upgrade ../other-clone` upgrades three nodes from another build to this one, node by node and under
  * load. One node is rolled back on the way. The cluster then raises its version, and rejects the other build if that
  * build does not support the new version. No task may be lost, and no side effect may be applied twice.
  */
@@ -23,7 +23,7 @@ const REFUSED = /outdated-version/;
 
 const other = resolve(process.argv[2] ?? '', 'dist');
 if (process.argv[2] === undefined || !existsSync(join(other, 'cli/main.js'))) {
-  console.error('usage: npm run demo:upgrade -- CLONE, where CLONE is a built clone of Orrery at another commit');
+  console.error('usage: npm run demo -- upgrade CLONE, where CLONE is a built clone of Orrery at another commit');
   process.exit(2);
 }
 

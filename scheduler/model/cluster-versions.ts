@@ -2,21 +2,21 @@
  * The nodes of a cluster share one version, which decides the formats that they may store and send. Each release has one
  * version, and a node uses its formats only after the whole cluster has reached it. docs/formats.md lists the formats.
  *
- * Version 1 is the first release: workers claim tasks, and definitions have only the basic fields.
+ * Version 1 is release 0.1.0: workers claim tasks, and definitions have only the basic fields.
  */
 
-/** The second release: a dispatcher assigns tasks, and there are workflows, limits, routes and rollouts. */
+/** Release 0.2.0: a dispatcher assigns tasks, and there are workflows, limits, routes and rollouts. */
 export const VERSION_11 = 11;
-/** The third release: typed values, remote workers, durable functions, flow control and the archive. */
+/** Release 0.3.0: typed values, remote workers, durable functions, flow control and the archive. */
 export const VERSION_12 = 12;
 export const VERSION_13 = 13;
 export const NEWEST_VERSION = 13;
 
-/** Nodes of the second release stop claiming runs at this cluster version, so newer nodes must do the same. */
+/** Nodes of release 0.2.0 stop claiming runs at this cluster version, so newer nodes must do the same. */
 const FIRST_ASSIGNING_VERSION = 3;
 
 /**
- * Maps a stored cluster version to a release's version: 1, 11 or later. The second release raises the version one
+ * Maps a stored cluster version to a release's version: 1, 11 or later. Release 0.2.0 raises the version one
  * number at a time, so the store can also hold 2 to 10. Versions 3 to 10 count as 11, because every node of such a
  * cluster can read version 11.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run demo:drill` takes a three-node cluster with TLS through the procedures in docs/operating/, while tasks
+ * `npm run demo -- drill` takes a three-node cluster with TLS through the procedures in docs/operating/, while tasks
  * arrive at a fixed rate. No task may be lost, and no task may run again once its end has been recorded.
  */
 import { existsSync } from 'node:fs';
@@ -27,7 +27,7 @@ const tasks = [trialTask('later', 20, { delay: '2s' }), ...Array.from({ length: 
 const BACKUP = 'drill.backup';
 const output = processOutput();
 
-const flags = new Command('npm run demo:drill --')
+const flags = new Command('npm run demo -- drill')
   .description('Tests an upgrade, certificate rotation, disk loss, membership changes and a restore, all under load.')
   .option('--from <clone>', 'a built clone of the release to upgrade from (default: skip the upgrade)', mainOf)
   .option('--rate <n>', 'tasks per second', wholeNumber(1, 1000), 100)
