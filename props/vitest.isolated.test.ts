@@ -163,8 +163,11 @@ describe('simulate', () => {
       { properties: { allways: {} } },
       'properties.allways: unknown section; expected one of always, eventually, sometimes',
     );
-    await refused({ fautMs: 1 }, 'fautMs: unknown field; expected one of name, programs, setup, faultMs');
-    await refused({ faults: { maxDwn: 1 } }, 'faults.maxDwn: unknown field; expected one of faults, alsoFaults');
+    await refused({ fautMs: 1 }, 'fautMs: there is no such option; the options are name, programs, setup, faultMs');
+    await refused(
+      { faults: { maxDwn: 1 } },
+      'faults.maxDwn: there is no such option; the options are faults, alsoFaults',
+    );
   });
 
   it('runs a scenario with some or all property sections missing', async () => {

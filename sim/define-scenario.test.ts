@@ -50,7 +50,7 @@ describe('scenario', () => {
     const setup = (() => [{ id: 'app' }]) as never;
     expect(validateScenario(scenario({ name: 'a', programs } as never))).toMatch(/^setup: /);
     expect(validateScenario(scenario({ name: 'a', programs, setup, fault: {} } as never))).toMatch(
-      /^fault: unknown field/,
+      /^fault: there is no such option/,
     );
     const bare = { app: nodeProcess('/server.js') } as never;
     expect(validateScenario(scenario({ name: 'a', programs: bare, setup }))).toMatch(

@@ -72,7 +72,7 @@ it('nodes recover from checkpoints and several segments only when logs are small
 it.each<[object, string]>([
   [{ segmentBytes: 0 }, 'setup.storage.segmentBytes must be a whole number of bytes'],
   [{ checkpointBytes: 1.5 }, 'setup.storage.checkpointBytes must be a whole number of bytes'],
-  [{ segmentByts: 100 }, 'setup.storage.segmentByts: no such option; there are segmentBytes'],
+  [{ segmentByts: 100 }, 'setup.storage.segmentByts: there is no such option; the options are segmentBytes'],
 ])('rejects %j and names the option', (storage, message) => {
   const setup = { ...drawSetup(probing(), 1), storage: storage as WriteAheadLogOptions };
   expect(() => runInline(probing(), { seed: 1, setup }, { calendar })).toThrow(message);

@@ -8,7 +8,10 @@ describe('gossip options', () => {
   });
 
   it.each([
-    [{ probeInterval: 1 }, /probeInterval: unknown; valid options are probeIntervalMs/],
+    [
+      { probeInterval: 1 },
+      /probeInterval: there is no such option; the options are probeIntervalMs.*did you mean "probeIntervalMs"/,
+    ],
     [{ gossipFanout: 0 }, /gossipFanout: expected a whole number from 1/],
     [{ gossipFanout: 1.5 }, /gossipFanout: expected a whole number/],
     [{ gossipFanout: '3' }, /gossipFanout: expected a whole number/],

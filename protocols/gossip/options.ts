@@ -1,5 +1,6 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import { validateEraLength } from './registers/freshness.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /**
  * Gossip options, as plain data. `gossipOptions` fills in the defaults, which are a faster version of memberlist's LAN
@@ -136,12 +137,9 @@ export function gossipOptions(given: Plain): GossipOptions {
   if (typeof given !== 'object' || Array.isArray(given) || given instanceof Uint8Array) {
     throw new Error('gossip options: expected an object, for example { probeIntervalMs: 500 }');
   }
+  const unknown = validateOptionNames(given, Object.keys(DEFAULT_GOSSIP_OPTIONS));
+  if (unknown !== undefined) throw new Error(`gossip option ${unknown}`);
   for (const [name, value] of Object.entries(given)) {
-    if (!Object.hasOwn(DEFAULT_GOSSIP_OPTIONS, name)) {
-      throw new Error(
-        `gossip option ${name}: unknown; valid options are ${Object.keys(DEFAULT_GOSSIP_OPTIONS).join(', ')}`,
-      );
-    }
     const problem = validateOption(name as keyof GossipOptions, value);
     if (problem !== undefined) throw new Error(`gossip option ${name}: expected ${problem}`);
   }

@@ -34,3 +34,14 @@ function editDistance(from: string, to: string): number {
   }
   return previous[to.length] ?? 0;
 }
+
+/** Returns an error message that starts with the first unknown option's name, or undefined. Undefined values are ignored. */
+export function validateOptionNames(options: object, known: readonly string[]): string | undefined {
+  const unknown = Object.keys(options).find(
+    (name) => !known.includes(name) && Reflect.get(options, name) !== undefined,
+  );
+  if (unknown === undefined) return undefined;
+  const meant = nearest(unknown, known);
+  const suggestion = meant === undefined ? '' : `; did you mean "${meant}"?`;
+  return `${unknown}: there is no such option; the options are ${known.join(', ')}${suggestion}`;
+}

@@ -1,3 +1,5 @@
+import { validateOptionNames } from '../parsing/did-you-mean.js';
+
 /**
  * Size settings of the write-ahead log, in bytes. They can change between restarts, as long as existing data stays
  * within the limits.
@@ -29,8 +31,9 @@ const DEFAULTS: Limits = Object.freeze({
 
 /** Validates the options. Returns an error message that names the option, or undefined. */
 export function validateLogOptions(options: WriteAheadLogOptions): string | undefined {
+  const unknown = validateOptionNames(options, Object.keys(DEFAULTS));
+  if (unknown !== undefined) return unknown;
   for (const [name, value] of Object.entries(options) as [string, unknown][]) {
-    if (!Object.hasOwn(DEFAULTS, name)) return `${name}: no such option; there are ${Object.keys(DEFAULTS).join(', ')}`;
     if (!Number.isSafeInteger(value) || Number(value) < 1 || Number(value) > 0x7fff_ffff) {
       return `${name} must be a whole number of bytes from 1 to 2^31-1, not ${String(value)}`;
     }

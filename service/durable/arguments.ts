@@ -5,6 +5,7 @@ import type { FieldGroup } from '../../scheduler/model/index.js';
 import { withoutUndefined } from '../client/without-undefined.js';
 import { isDate } from '../values/kinds.js';
 import type { AttemptOptions } from './context.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /*
  * Validates the arguments of the methods of `run`. Each function throws a TypeError that starts with `place`, such as
@@ -41,10 +42,8 @@ export function requireFunction(place: string, name: string, value: unknown): vo
 export function requireOptions(place: string, given: unknown, known: readonly string[]): void {
   if (typeof given !== 'object' || given === null)
     throw new TypeError(`${place}: expected an object with ${known.join(' or ')}, got ${shown(given)}`);
-  for (const [name, value] of Object.entries(given)) {
-    if (value !== undefined && !known.includes(name))
-      throw new TypeError(`${place}: there is no option ${shown(name)}; the options are ${known.join(', ')}`);
-  }
+  const unknown = validateOptionNames(given, known);
+  if (unknown !== undefined) throw new TypeError(`${place}: ${unknown}`);
 }
 
 /** Applies a step's options to the policy that it inherits. */

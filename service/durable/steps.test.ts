@@ -213,7 +213,10 @@ type Method = 'step' | 'sleep' | 'waitFor' | 'call' | 'continueAsNew';
 test.each<[(run: Record<Method, (...args: unknown[]) => unknown>) => unknown, string]>([
   [(run) => run.step(() => 1), 'run.step: the first argument must be a name of 1 to 120 characters'],
   [(run) => run.step('a', Promise.resolve()), 'run.step("a"): the second argument must be a function, got an object'],
-  [(run) => run.step('a', () => 1, { retries: 3 }), 'there is no option "retries"; the options are retry, timeoutMs'],
+  [
+    (run) => run.step('a', () => 1, { retries: 3 }),
+    'retries: there is no such option; the options are retry, timeoutMs',
+  ],
   [(run) => run.step('a', () => 1, { retry: { maxAttempts: 0 } }), 'run.step("a"): retry.maxAttempts'],
   [(run) => run.step('a', () => 1, { timeoutMs: '5s' }), 'run.step("a"): timeoutMs'],
   [(run) => run.step('a', () => 1, { retry: { never: 'TypeError' } }), 'run.step("a"): retry.never'],

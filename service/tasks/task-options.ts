@@ -31,6 +31,7 @@ import type { TickRules } from '../../runtime/ports.js';
 import { requireConditions, rolloutOf, type RolloutOptions } from './versions.js';
 import { isDate } from '../values/kinds.js';
 import type { DatabaseClient } from '../outbox/drivers.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /** A cluster-wide concurrency limit or rate limit for runs. */
 export type LimitOptions = Omit<StartLimit, 'key'> & {
@@ -232,11 +233,8 @@ export function requireKnown(options: object, known: object, name = 'options'): 
       `${name}: expected an object, got ${String(options)}; the options are ${Object.keys(known).join(', ')}`,
     );
   }
-  const unknown = Object.keys(options).find(
-    (option) => !Object.hasOwn(known, option) && Reflect.get(options, option) !== undefined,
-  );
-  if (unknown === undefined) return;
-  throw new TaskRejected(`${unknown}: there is no such option; the options are ${Object.keys(known).join(', ')}`);
+  const unknown = validateOptionNames(options, Object.keys(known));
+  if (unknown !== undefined) throw new TaskRejected(unknown);
 }
 
 /** Removes undefined fields and resolves `retry.immediately`. Throws `TaskRejected` for an unknown option. */

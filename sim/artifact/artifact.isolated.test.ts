@@ -137,7 +137,11 @@ describe('an artifact', () => {
       '$.minimised.original.plan.faults[0].fault: unknown',
     ],
     ['log size', (a: Artifact) => storageOf(a, { segmentBytes: 0 }), '$.setup.storage.segmentBytes must be a whole'],
-    ['log option', (a: Artifact) => storageOf(a, { bytes: 1 }), '$.setup.storage.bytes: no such option; there are'],
+    [
+      'log option',
+      (a: Artifact) => storageOf(a, { bytes: 1 }),
+      '$.setup.storage.bytes: there is no such option; the options are',
+    ],
     ['log sizes', (a: Artifact) => storageOf(a, [1]), '$.setup.storage: expected an object'],
     ['extra', (a: Artifact) => ({ ...a, more: 1 }), '$.more: unknown field'],
   ])('is rejected with the name of the invalid field: %s', (_what, change, message) => {

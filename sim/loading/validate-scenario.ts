@@ -1,4 +1,5 @@
 import type { Scenario, SwarmOptions } from '../scenario.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /** All valid scenario fields, used to detect misspelt ones. */
 const FIELDS = namesOf<Scenario>({
@@ -72,8 +73,8 @@ export function validateScenario(value: unknown): string | undefined {
 }
 
 function findUnknown(place: string, given: object, known: readonly string[]): string | undefined {
-  const odd = Object.keys(given).find((name) => !known.includes(name));
-  return odd === undefined ? undefined : `${place}${odd}: unknown field; expected one of ${known.join(', ')}`;
+  const unknown = validateOptionNames(given, known);
+  return unknown === undefined ? undefined : place + unknown;
 }
 
 const SECTIONS = ['always', 'eventually', 'sometimes'];

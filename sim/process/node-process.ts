@@ -1,7 +1,7 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
-import { nearest } from '../../runtime/parsing/did-you-mean.js';
 import type { MachineActorDefinition } from '../world/host/machine.js';
 import { PROCESS_ACTOR, ProcessMessages, type ProcessParams } from './messages.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /** The options of `nodeProcess`. */
 export interface NodeProcessOptions {
@@ -63,12 +63,8 @@ export function nodeProcess(module: URL | string, options: NodeProcessOptions = 
       `nodeProcess needs a file URL or an absolute path, got ${JSON.stringify(module)}; use new URL('./server.js', import.meta.url)`,
     );
   }
-  const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
-  if (unknown !== undefined) {
-    const meant = nearest(unknown, OPTION_NAMES);
-    const remedy = meant === undefined ? `the options are ${OPTION_NAMES.join(', ')}` : `did you mean "${meant}"?`;
-    throw new TypeError(`nodeProcess has no option ${JSON.stringify(unknown)}; ${remedy}`);
-  }
+  const unknown = validateOptionNames(options, OPTION_NAMES);
+  if (unknown !== undefined) throw new TypeError(`nodeProcess: ${unknown}`);
   const { env = {}, args = [], restart = false, hiddenFiles = [], extraFiles = [] } = options;
   const variables = Object.entries(env).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, String(value)]],

@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import type { StepSummary } from '../../service/durable/describe-journal.js';
 import type { Callable } from '../../service/durable/context.js';
 import type { Scheduler } from '../../service/tasks/scheduler.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /**
  * Records a side effect of a fake service, such as `effect('charged order 7', idempotencyKey)`. Like a real service,
@@ -70,9 +71,8 @@ export function requireTest(tool: string, test: object, functions: readonly stri
   };
   if (typeof test !== 'object' || (test as unknown) === null) refuse('the argument', 'an object of options', test);
   const known = [...functions, ...TEST_OPTIONS, ...others];
-  const unknown = Object.keys(test).find((name) => !known.includes(name));
-  if (unknown !== undefined)
-    throw new TypeError(`${tool}: there is no option "${unknown}"; the options are ${known.join(', ')}`);
+  const unknown = validateOptionNames(test, known);
+  if (unknown !== undefined) throw new TypeError(`${tool}: ${unknown}`);
   const given = test as Readonly<Record<string, unknown>> & DurableTest<unknown, unknown>;
   for (const name of [...functions, ...['check', 'compare'].filter((one) => given[one] !== undefined)]) {
     if (typeof given[name] !== 'function') refuse(name, 'a function', given[name]);

@@ -235,7 +235,7 @@ describe('checkDeploy', () => {
 test.each<[object, string]>([
   [{ define: undefined }, 'checkCrashes: define must be a function, got undefined'],
   [{ define: () => undefined }, 'must return the result of scheduler.durable()'],
-  [{ signal: [] }, 'there is no option "signal"; the options are define, input, signals'],
+  [{ signal: [] }, 'signal: there is no such option; the options are define, input, signals'],
   [{ signals: [{ name: 'a', atMs: -1 }] }, 'signals[0].atMs must be a whole number of at least 0, got -1'],
   [{ point: 'after write 2' }, "with N from 1 to 1, got 'after write 2'"],
   [

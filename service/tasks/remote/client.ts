@@ -19,6 +19,7 @@ import { clusterOf, type ConnectionSettings } from './settings.js';
 import type { OutboxRelay } from '../../outbox/relay.js';
 import type { DatabaseClient } from '../../outbox/drivers.js';
 import { startRelay, type RelayOptions } from '../transactions.js';
+import { validateOptionNames } from '../../../runtime/parsing/did-you-mean.js';
 
 export interface ClientSettings extends ConnectionSettings {
   /** Replaces the global `fetch`, for example to trust a private certificate authority or to use a proxy. */
@@ -47,9 +48,8 @@ export class Client {
 
   /** @throws TypeError if a setting is invalid, or if the token would be sent to another machine unencrypted. */
   constructor(settings: ClientSettings) {
-    const unknown = Object.keys(settings).find((setting) => !SETTINGS.includes(setting));
-    if (unknown !== undefined)
-      throw new TypeError(`${unknown}: a Client has no such setting; its settings are ${SETTINGS.join(', ')}`);
+    const unknown = validateOptionNames(settings, SETTINGS);
+    if (unknown !== undefined) throw new TypeError(unknown);
     const transport = fetchTransport(settings.fetch ?? ((...request) => fetch(...request)));
     this.#queue = new RequestQueue(clusterOf(settings), transport, WEB_CLOCK);
     const connection = new RemoteConnection(this.#queue);
