@@ -9,12 +9,15 @@ import type { NodeConfig } from '../config/config.js';
 import { describeDiskProblem, type DiskProblem, type DiskProblems } from '../membership/disk-problems.js';
 import type { Membership } from '../membership/membership.js';
 import type { NodePart } from '../lifecycle/node-part.js';
+import { RELEASE } from '../../runtime/node/transport/handshake.js';
 
 export interface NodeStatus {
   readonly node: string;
   readonly incarnation: number;
   /** The cluster version, as known to this node. Absent in old builds. */
   readonly version?: number;
+  /** The releases of this node and its connected peers; null for a release before 0.4.0. Absent in those releases. */
+  readonly releases?: readonly { readonly node: string; readonly release: string | null }[];
   readonly coordinator: string;
   /** If this node is the planner (which starts scheduled runs), its fencing token. Otherwise null. */
   readonly plannerToken: number | null;
@@ -81,6 +84,7 @@ export class StatusPart implements NodePart {
       node: this.config.node,
       incarnation: node.incarnation,
       version: node.version,
+      releases: releasesOf(this.config.node, node),
       coordinator,
       plannerToken: this.#plannerToken,
       role: this.#role,
@@ -93,6 +97,13 @@ export class StatusPart implements NodePart {
       ...(outage === undefined ? {} : { outage }),
     };
   }
+}
+
+function releasesOf(self: string, running: RunningNode): NonNullable<NodeStatus['releases']> {
+  return [...new Set([self, ...Object.keys(running.peers)])].sort().flatMap((node) => {
+    const release = node === self ? RELEASE : running.releaseOf?.(node);
+    return release === undefined ? [] : { node, release };
+  });
 }
 
 export type ClusterNode = {

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { runHere } from '../../command-line.fixture.js';
 import { taskOf } from '../../../scheduler/single-node.fixture.js';
@@ -18,6 +19,9 @@ it('status shows missing members, the leader, lagging members, open breakers and
   await expect.poll(() => nodes.ask('n1', { verb: 'status' }), WAIT).toMatchObject({ outage });
   nodes.start('n3');
   await expect.poll(() => nodes.ask('n1', { verb: 'status' }), WAIT).toMatchObject({ version: NEWEST_VERSION });
+  const { version: release } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
+  const releases = ['n1', 'n2', 'n3'].map((node) => ({ node, release }));
+  await expect.poll(() => nodes.ask('n1', { verb: 'status' }), WAIT).toMatchObject({ releases });
   const limit = { key: 'crm', breaker: { failures: 1, pauseMs: 3_600_000 } };
   const task = { ...taskOf('fails'), executor: { kind: 'shell', command: 'exit 1' }, leaseMs: 60_000, limit } as const;
   await nodes.ask('n1', { verb: 'submit', submissionId: '1', task });
@@ -30,7 +34,9 @@ it('status shows missing members, the leader, lagging members, open breakers and
   };
   await expect
     .poll(atLeader, WAIT)
-    .toMatch(/this node, leader[^]*unreachable, \d+ entries behind[^]*was lost\treconnect[^]*breakers: crm/);
+    .toMatch(
+      /this node, leader\t\d+\.\d+[^]*unreachable, \d+ entries behind\t?\n[^]*was lost\treconnect[^]*breakers: crm/,
+    );
   const shown = async (): Promise<string> =>
     (await runHere(nodes.folder, 'task', 'show', 'fails=1', '-c', 'n1.json')).stdout;
   await expect.poll(shown, WAIT).toContain('its circuit breaker is open');

@@ -37,8 +37,10 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       node,
       address,
       NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
+      releaseOf(node, status),
     ]);
-    if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
+    if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE', 'RELEASE'], rows));
+    else if (status.releases !== undefined) output.print(`release: ${releaseOf(status.node, status)}`);
     for (const line of describeLoad(diagnosis)) output.print(line);
     if (diagnosis.remoteWorkers !== undefined) printRemoteWorkers(output, diagnosis.remoteWorkers);
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
@@ -76,6 +78,11 @@ async function readView(client: NodeClient, { config, json }: TaskFlags): Promis
     diagnosis: overview,
     nodes,
   };
+}
+
+function releaseOf(node: string, { releases }: NodeStatus): string {
+  const found = releases?.find((one) => one.node === node);
+  return found === undefined ? '' : (found.release ?? 'before 0.4.0');
 }
 
 function statusSuffixOf(node: string, { diskProblems }: NodeStatus, { leader, behind }: Diagnosis): string {

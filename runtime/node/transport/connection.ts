@@ -4,7 +4,7 @@ import type { NodeId } from '../../actor/address.js';
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '../real-time.js';
 import type { PlainCodec } from './codec.js';
 import { encodeFrame, FRAME, FrameReader, MAGIC, type FrameKind } from './frame.js';
-import { MAX_HANDSHAKE_FRAME_BYTES, refusal, type Introduction, type Refusal } from './handshake.js';
+import { MAX_HANDSHAKE_FRAME_BYTES, refusal, RELEASE, type Introduction, type Refusal } from './handshake.js';
 import type { TransportLimits } from './limits.js';
 import { provenNames, provesName } from './security.js';
 
@@ -75,7 +75,7 @@ export class Connection {
         const silentMs = this.limits.keepAliveMs * this.limits.maxSilentKeepAlives;
         return this.fail({ code: 'silent', reason: `nothing received for ${silentMs} ms` });
       }
-      if (sendsPings) this.write(FRAME.ping);
+      if (sendsPings) this.write(FRAME.ping, Buffer.from(RELEASE, 'latin1'));
     }, this.limits.keepAliveMs);
   }
 

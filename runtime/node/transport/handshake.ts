@@ -170,3 +170,12 @@ export function decodeCondition(body: Uint8Array): string {
   const text = Buffer.from(body.subarray(0, LONGEST_TEXT)).toString('latin1');
   return CONDITION.test(text) ? text : '';
 }
+
+/** The version in package.json, which a bundle cannot read. Every ping carries it. */
+export const RELEASE = '0.4.0';
+
+/** Returns the peer's release from the body of a ping, or null if there is none, as before 0.4.0. */
+export function decodeRelease(body: Uint8Array): string | null {
+  const text = Buffer.from(body.subarray(0, LONGEST_TEXT)).toString('latin1');
+  return /^\d[\w.+-]{0,63}$/.test(text) ? text : null;
+}

@@ -6,6 +6,7 @@ import { FRAME, type FrameKind } from './frame.js';
 import {
   decodeIntroduction,
   decodeRefusal,
+  decodeRelease,
   findOutdated,
   introductionOf,
   validateIntroduction,
@@ -34,6 +35,8 @@ export interface AcceptorRules {
 /** A connection that a peer opened to send messages to this node. Everything received on it is validated. */
 export class IncomingConnection {
   peer: NodeId | undefined;
+  /** Undefined until the first ping. */
+  peerRelease: string | null | undefined;
   #peerIncarnation = 0;
   #peerSchema = 0;
   #isRenewed = false;
@@ -82,6 +85,7 @@ export class IncomingConnection {
     } else {
       if (kind === FRAME.envelope) return this.#envelope(this.peer, body);
       if (kind === FRAME.ping) {
+        this.peerRelease = decodeRelease(body);
         return this.#connection.write(FRAME.pong, Buffer.from(this.setting.identity.condition?.() ?? '', 'latin1'));
       }
     }

@@ -117,6 +117,10 @@ export class TcpTransport implements Network, AcceptorRules {
     return (this.#server?.address() as AddressInfo | null)?.port ?? 0;
   }
 
+  releaseOf(peer: NodeId): string | null | undefined {
+    return this.isConnectedTo(peer) ? this.#admitted.get(peer)?.connection.peerRelease : undefined;
+  }
+
   isConnectedTo(peer: NodeId): boolean {
     return this.#links.get(peer)?.isConnected ?? false;
   }

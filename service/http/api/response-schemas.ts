@@ -121,6 +121,10 @@ export const overviewResponse = z.strictObject({
   node: z.string(),
   incarnation: count,
   version: count.exactOptional(),
+  releases: z
+    .array(z.strictObject({ node: z.string(), release: z.string().nullable() }))
+    .exactOptional()
+    .describe('The releases of this node and its connected peers. Null for a release before 0.4.0.'),
   coordinator: z.string(),
   plannerToken: z.int().nullable(),
   role: z.string(),
