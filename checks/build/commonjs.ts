@@ -1,10 +1,11 @@
 /*
- * Writes dist/commonjs, a CommonJS copy of every module that is reachable from the package's `require` exports. The
- * copy is for loaders that cannot require an ES module, such as jest in its default mode. Node and bundlers use the ES
- * modules even for `require`.
+ * Writes dist/commonjs, a CommonJS copy of the package's `require` exports. The copy is for loaders that cannot require
+ * an ES module, such as jest in its default mode. Node and bundlers use the ES modules even for `require`.
+ *
+ * All exports share one file, in which each module is evaluated when it is first needed.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, posix } from 'node:path';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, posix, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
 
@@ -23,50 +24,27 @@ const IMPORT_URL = `const importUrl$ = (url) => {
   return vm.runInThisContext("(url) => import(url)", { importModuleDynamically: vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER })(url);
 };`;
 
-async function reachableModules(): Promise<readonly string[]> {
+function entryPoints(): readonly string[] {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     exports: Record<string, Export>;
   };
-  const entryPoints = Object.values(exports).flatMap((entry) =>
-    typeof entry === 'string' || entry.require === undefined ? [] : entry.default,
+  return Object.values(exports).flatMap((entry) =>
+    typeof entry === 'string' || entry.require === undefined ? [] : posix.relative('dist', entry.default),
   );
-  const { metafile } = await build({
-    absWorkingDir: root,
-    entryPoints,
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    platform: 'node',
-    packages: 'external',
-    metafile: true,
-    write: false,
-    outdir: output,
-  });
-  return Object.keys(metafile.inputs);
 }
 
-async function convert(module: string): Promise<void> {
-  const source = readFileSync(join(root, module), 'utf8');
-  const copy = module.replace(/^dist/, 'dist/commonjs');
+async function convert(file: string): Promise<string> {
+  const source = readFileSync(file, 'utf8');
+  if (!source.includes('import.meta.url') && !source.match(IMPORT_OF_URL)) return source;
   // Worker thread scripts and data files are found relative to `import.meta.url`, and are not copied to dist/commonjs.
   // In the copy, `import.meta.url` is therefore replaced with the URL of the original ES module.
-  const original = JSON.stringify(posix.relative(posix.dirname(copy), module));
+  const original = JSON.stringify(relative(output, file));
   const moduleUrl = `const moduleUrl$ = require("node:url").pathToFileURL(require("node:path").join(__dirname, ${original})).href;`;
   const { code } = await transform(source.replace(IMPORT_OF_URL, 'importUrl$('), {
-    format: 'cjs',
-    supported: { 'dynamic-import': false },
     define: { 'import.meta.url': 'moduleUrl$' },
-    banner: `"use strict";${source.includes('import.meta.url') ? moduleUrl : ''}${source.match(IMPORT_OF_URL) ? IMPORT_URL : ''}`,
+    banner: `${source.includes('import.meta.url') ? moduleUrl : ''}${source.match(IMPORT_OF_URL) ? IMPORT_URL : ''}`,
   });
-  write(join(root, copy), code);
-}
-
-/** TypeScript takes a declaration file's module format from the nearest package.json, so the declarations are copied too. */
-function copyDeclarations(folder: string): void {
-  for (const name of readdirSync(join(root, 'dist', folder), { recursive: true, encoding: 'utf8' })) {
-    if (!/(?<!\.fixture)\.d\.ts$/.test(name)) continue;
-    write(join(output, folder, name), readFileSync(join(root, 'dist', folder, name), 'utf8'));
-  }
+  return code;
 }
 
 function write(file: string, content: string): void {
@@ -75,7 +53,37 @@ function write(file: string, content: string): void {
 }
 
 rmSync(output, { recursive: true, force: true });
-const modules = await reachableModules();
-await Promise.all(modules.map(convert));
-for (const folder of new Set(modules.map((module) => module.split('/')[1] ?? ''))) copyDeclarations(folder);
+const entries = entryPoints();
+await build({
+  absWorkingDir: root,
+  stdin: {
+    contents: entries.map((entry) => `exports["${entry}"] = () => require("./${entry}");`).join(''),
+    resolveDir: join(root, 'dist'),
+  },
+  outfile: join(output, 'modules.js'),
+  bundle: true,
+  format: 'cjs',
+  platform: 'node',
+  packages: 'external',
+  supported: { 'dynamic-import': false },
+  banner: { js: '"use strict";' },
+  minify: true,
+  // Stack traces and the names of errors need the original names.
+  keepNames: true,
+  lineLimit: 120,
+  plugins: [
+    {
+      name: 'commonjs',
+      setup(bundler) {
+        bundler.onLoad({ filter: /\.js$/ }, async ({ path }) => ({ contents: await convert(path) }));
+      },
+    },
+  ],
+});
+for (const entry of entries) {
+  write(
+    join(output, entry),
+    `module.exports = require("${posix.relative(posix.dirname(entry), 'modules.js')}")["${entry}"]();\n`,
+  );
+}
 writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }\n');

@@ -1,0 +1,43 @@
+/*
+ * Selects the type declarations that the package's exports can reach, which are a minority. It copies them to
+ * dist/commonjs, because TypeScript takes their module format from the nearest package.json. The others are listed in
+ * .npmignore files, because an incremental build needs them.
+ */
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const dist = join(root, 'dist');
+const RELATIVE_IMPORT = /(?:from |import[ (])['"](\.[^'"]*)\.js['"]/g;
+const DOC_COMMENT = /^\s*\/\*\*[^]*?\*\//gm;
+
+function reachableDeclarations(): ReadonlySet<string> {
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
+    exports: Record<string, string | { types: string }>;
+  };
+  const files = new Set(
+    Object.values(exports).flatMap((entry) => (typeof entry === 'string' ? [] : join(root, entry.types))),
+  );
+  for (const file of files) {
+    const code = readFileSync(file, 'utf8').replace(DOC_COMMENT, '');
+    for (const [, module] of code.matchAll(RELATIVE_IMPORT)) files.add(join(dirname(file), `${module}.d.ts`));
+  }
+  return files;
+}
+
+/** Writes one list for each folder, because npm compares every file with every pattern above it. */
+function ignoreOthers(folder: string, shipped: ReadonlySet<string>): void {
+  let ignored = '';
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) {
+      if (!['commonjs', 'reference'].includes(relative(dist, path))) ignoreOthers(path, shipped);
+    } else if (path.endsWith('.d.ts') && !shipped.has(path)) ignored += `/${entry.name}\n`;
+  }
+  writeFileSync(join(folder, '.npmignore'), ignored);
+}
+
+const reachable = reachableDeclarations();
+for (const file of reachable) cpSync(file, join(dist, 'commonjs', relative(dist, file)));
+ignoreOthers(dist, reachable);
