@@ -23,6 +23,7 @@ const POLL_OPTIONS = { timeout: 30_000 };
 const task = trialTask('work', 0);
 const hasNamespaces =
   spawnSync('unshare', ['--map-root-user', '--net', 'ip', 'link', 'add', 'type', 'veth']).status === 0;
+if (!hasNamespaces) console.warn('skipped: real partitions, which need unshare, ip and user namespaces');
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'orrery-trials-'));

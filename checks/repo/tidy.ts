@@ -9,6 +9,7 @@ const MAX_FOLDER_SOURCES = 24;
 
 const TOP_LEVEL_FOLDERS: ReadonlySet<string> = new Set([
   '.ci',
+  '.github',
   'bench',
   'checks',
   'cli',

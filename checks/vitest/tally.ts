@@ -1,4 +1,5 @@
-// A vitest reporter that prints `N passed, N failed` as the last line of a test run.
+// A vitest reporter that prints `N passed, N failed` as the last line of a test run. Above it, it repeats what the
+// tests reported with `console.warn('skipped: …')`.
 import { writeSync } from 'node:fs';
 import type { Reporter, SerializedError, TestModule } from 'vitest/node';
 
@@ -27,8 +28,14 @@ function unfinishedLines(modules: readonly TestModule[]): string {
 }
 
 export default class TallyReporter implements Reporter {
+  readonly #skips = new Set<string>();
+
+  onUserConsoleLog({ content }: { readonly content: string }): void {
+    for (const [, reason] of content.matchAll(/^skipped: (.*)/gim)) this.#skips.add(`skipped: ${reason}\n`);
+  }
+
   onTestRunEnd(modules: readonly TestModule[], errors: readonly SerializedError[]): void {
-    const lines = unfinishedLines(modules) + tallyLine(modules, errors);
+    const lines = [...this.#skips].sort().join('') + unfinishedLines(modules) + tallyLine(modules, errors);
     // Print the totals at exit, because vitest and other reporters keep printing until then.
     process.once('exit', () => writeSync(1, `\n${lines}\n`));
   }

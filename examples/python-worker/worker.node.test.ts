@@ -17,7 +17,7 @@ vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
 function isInstalled(program: string): boolean {
   const isThere = spawnSync('which', [program]).status === 0;
-  if (!isThere) process.stderr.write(`skipped: a test of the Python worker; on Debian: apt-get install ${program}\n`);
+  if (!isThere) console.warn(`skipped: a test of the Python worker; on Debian: apt-get install ${program}`);
   return isThere;
 }
 const hasPython = isInstalled('python3');

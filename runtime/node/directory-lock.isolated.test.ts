@@ -16,7 +16,7 @@ try { lockDirectory(process.argv[1]); console.log('taken'); } catch (error) { co
 const CONTAINER = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--mount-proc', '--kill-child'];
 const hasNamespaces = spawnSync(CONTAINER[0] as string, [...CONTAINER.slice(1), 'true']).status === 0;
 if (!hasNamespaces)
-  process.stderr.write('skipped: locks across PID namespaces, because this machine does not allow creating them\n');
+  console.warn('skipped: locks across PID namespaces, because this machine does not allow creating them');
 
 let directory: string;
 const children: ChildProcess[] = [];

@@ -5,6 +5,6 @@ export { startEtcd, type EtcdCluster, type EtcdMember } from '../../testing/clus
 /** Whether the programs that some tests need are installed. If not, prints to stderr which tests are skipped. */
 export function hasPrograms(testsOf: string, ...names: readonly ProgramName[]): boolean {
   const missing = findMissingPrograms(...names);
-  for (const remedy of missing) process.stderr.write(`skipped: ${testsOf}, since ${remedy}\n`);
+  for (const remedy of missing) console.warn(`skipped: ${testsOf}, since ${remedy}`);
   return missing.length === 0;
 }

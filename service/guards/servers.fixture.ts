@@ -27,7 +27,7 @@ export function findPostgresql(): string | undefined {
 /** Whether the server is installed. If not, prints to stderr which tests are skipped. */
 export function hasServer(name: 'postgresql' | 'redis-server'): boolean {
   const isThere = name === 'postgresql' ? findPostgresql() !== undefined : spawnSync('which', [name]).status === 0;
-  if (!isThere) process.stderr.write(`skipped: tests on a real server; on Debian: apt-get install ${name}\n`);
+  if (!isThere) console.warn(`skipped: tests on a real server; on Debian: apt-get install ${name}`);
   return isThere;
 }
 

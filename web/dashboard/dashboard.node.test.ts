@@ -8,7 +8,7 @@ import { gate, HOSTILE, LATER, SHOWN, startWithSamples } from './samples.fixture
 
 const hasBrowser = findBrowser() !== undefined;
 if (!hasBrowser)
-  console.warn('skipping the dashboard tests: chromium is not installed; set CHROMIUM to use another browser');
+  console.warn('skipped: the dashboard tests, because chromium is not installed; set CHROMIUM to use another browser');
 
 const DESKTOP = { width: 1000, height: 600 };
 const POLL = { interval: 120 };

@@ -10,7 +10,7 @@ import { writeTransfersPage } from './transfers-page.fixture.js';
 
 const program = findBrowser();
 if (program === undefined)
-  console.warn('skipping the debugger tests: chromium is not installed; set CHROMIUM to use another browser');
+  console.warn('skipped: the debugger tests, because chromium is not installed; set CHROMIUM to use another browser');
 
 describe.skipIf(program === undefined)('the debugger, opened from disk', () => {
   const project = new UserProject();

@@ -10,9 +10,7 @@ import { ServedNode, tokenOf } from '../served-node.fixture.js';
 const PROGRAMS = join(homedir(), '.cache/orrery/python/bin');
 const isInstalled = existsSync(join(PROGRAMS, 'openapi-python-client'));
 if (!isInstalled)
-  process.stderr.write(
-    'skipped: the Python client, because its generator is missing; .ci/install-programs installs it\n',
-  );
+  console.warn('skipped: the Python client, because its generator is missing; .ci/install-programs installs it');
 
 it.skipIf(!isInstalled)(
   'a client in Python, generated from the OpenAPI document, submits a task and reads its result',
