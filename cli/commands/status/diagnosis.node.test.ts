@@ -35,7 +35,7 @@ it('status shows missing members, the leader, lagging members, open breakers and
   await expect
     .poll(atLeader, WAIT)
     .toMatch(
-      /this node, leader\t\d+\.\d+[^]*unreachable, \d+ entries behind\t?\n[^]*was lost\treconnect[^]*breakers: crm/,
+      /this node, leader[^]*unreachable, \d+ entries behind\nreleases: n1 \S+, n2 \S+\n[^]*was lost\treconnect[^]*breakers: crm/,
     );
   const shown = async (): Promise<string> =>
     (await runHere(nodes.folder, 'task', 'show', 'fails=1', '-c', 'n1.json')).stdout;

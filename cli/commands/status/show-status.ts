@@ -37,10 +37,10 @@ export async function showStatus(flags: TaskFlags): Promise<number> {
       node,
       address,
       NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
-      releaseOf(node, status),
     ]);
-    if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE', 'RELEASE'], rows));
-    else if (status.releases !== undefined) output.print(`release: ${releaseOf(status.node, status)}`);
+    if (rows.length > 1) output.print(renderTable(output, ['NODE', 'ADDRESS', 'STATE'], rows));
+    const releases = status.releases?.map(({ node, release }) => `${node} ${release ?? 'before 0.4.0'}`);
+    if (releases !== undefined) output.print(`releases: ${releases.join(', ')}`);
     for (const line of describeLoad(diagnosis)) output.print(line);
     if (diagnosis.remoteWorkers !== undefined) printRemoteWorkers(output, diagnosis.remoteWorkers);
     if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
@@ -78,11 +78,6 @@ async function readView(client: NodeClient, { config, json }: TaskFlags): Promis
     diagnosis: overview,
     nodes,
   };
-}
-
-function releaseOf(node: string, { releases }: NodeStatus): string {
-  const found = releases?.find((one) => one.node === node);
-  return found === undefined ? '' : (found.release ?? 'before 0.4.0');
 }
 
 function statusSuffixOf(node: string, { diskProblems }: NodeStatus, { leader, behind }: Diagnosis): string {
