@@ -4,6 +4,7 @@ import { clientsFinish } from './properties/clients-finish.js';
 import type { Properties } from './properties/property.js';
 import type { Scenario, SwarmOptions } from './scenario.js';
 import type { NodePlan, Setup, WorkItem } from './setup.js';
+import { databaseOf } from './world/host/process-nodes.js';
 
 /** A `NodePlan` in which only the id is required. */
 export interface NodeDefinition extends Pick<NodePlan, 'id' | 'hostName'> {
@@ -11,7 +12,7 @@ export interface NodeDefinition extends Pick<NodePlan, 'id' | 'hostName'> {
   readonly program?: string;
   /** The program's parameters. Default null. */
   readonly params?: Plain;
-  /** Determines which faults can hit the node. See `NodePlan`. Default `server`. */
+  /** Determines which faults can hit the node. See `NodePlan`. Default `store` for a database, and otherwise `server`. */
   readonly role?: NodePlan['role'];
 }
 
@@ -74,7 +75,7 @@ export function scenario(definition: ScenarioDefinition): Scenario {
     healMs = DEFAULT_DURATIONS.healMs,
     properties = { eventually: { clientsFinish } },
   } = definition;
-  const setup: Scenario['setup'] = (random, params) => completeSetup(definition.setup(random, params));
+  const setup: Scenario['setup'] = (random, params) => completeSetup(definition, definition.setup(random, params));
   // The definition can be an instance of a class, whose methods a spread would lose.
   const copy = Object.create(Object.getPrototypeOf(definition) as object | null) as object;
   const omitted = (['faultMs', 'healMs'] as const).filter((name) => omitsDuration(definition, name));
@@ -90,12 +91,13 @@ export function scenario(definition: ScenarioDefinition): Scenario {
   return Object.defineProperties(copy, Object.getOwnPropertyDescriptors(fields)) as Scenario;
 }
 
-function completeSetup(setup: SetupDefinition): Setup {
+function completeSetup(definition: ScenarioDefinition, setup: SetupDefinition): Setup {
   if (!Array.isArray(setup?.nodes)) {
     throw new TypeError("setup must return an object with a list of nodes, such as { nodes: [{ id: 'n1' }] }");
   }
   const nodes = setup.nodes.map((node: NodeDefinition) => {
-    const { program = node.id, params = null, role = 'server' } = node;
+    const { program = node.id, params = null } = node;
+    const { role = databaseOf(definition, { id: node.id, program, params }) ? 'store' : 'server' } = node;
     return { ...node, program, params, role };
   });
   return { ...setup, nodes, workload: setup.workload ?? [] };

@@ -4,7 +4,7 @@ import type { ObservedRecord } from '../runtime/actor/observation.js';
 import type { FaultPlan } from './faults/plan.js';
 import type { ArrivalPlan } from './network/arrival-plan.js';
 import type { Violation } from './properties/property.js';
-import type { Setup } from './scenario.js';
+import type { Setup } from './setup.js';
 
 /** How a run's nodes are distributed over threads. This affects speed and isolation, but never the trace. */
 export type Placement =
@@ -67,6 +67,8 @@ export interface RunResult {
   /** For a scenario with processes: how many of the faults hit a request, a write or a timer in progress. */
   readonly faultHits?: number;
   readonly trace?: readonly TraceRecord[];
+  /** With `keepTrace`: the replies of each database, by node id. */
+  readonly recordings?: Readonly<Record<string, DatabaseRecording>>;
   /** With `narrate`: the records that actors passed to `Context.narrate`, in trace order. */
   readonly narration?: readonly ObservedRecord[];
   /** Undeliverable messages, in node order. Absent if there were none. They do not affect the fingerprint. */
@@ -89,6 +91,14 @@ export interface RunResult {
   readonly figures?: Readonly<Record<string, readonly number[]>>;
   /** The id of the thread that ran each node, as reported by that thread. */
   readonly threadsOfNodes?: Readonly<Record<string, number>>;
+}
+
+/** The replies of a database server in one run. */
+export interface DatabaseRecording {
+  /** For example `PostgreSQL 15.18`. */
+  readonly server: string;
+  /** Compressed and opaque. */
+  readonly replies: string;
 }
 
 /** Why the runtime or the transport dropped a message. Messages dropped by an injected fault are not counted. */

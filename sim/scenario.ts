@@ -7,6 +7,7 @@ import type { StateAbstraction } from './exploration/state-abstraction.js';
 import type { ArrivalPlan } from './network/arrival-plan.js';
 import type { LatencyModel } from './network/latency.js';
 import type { Gauge, Properties } from './properties/property.js';
+import type { DatabaseRecording } from './run.js';
 import type { NodePlan, Setup } from './setup.js';
 
 export type { NodePlan, Setup, WorkItem } from './setup.js';
@@ -210,4 +211,6 @@ export interface RunSpec {
   readonly phases?: { readonly faultMs: number; readonly healMs: number };
   /** Stops the run early at this time and skips the end-of-run checks. By default the run goes to its end. */
   readonly cutAtMs?: number;
+  /** `RunResult.recordings` of the same run. They stand in for database servers that this machine cannot run. */
+  readonly recordings?: Readonly<Record<string, DatabaseRecording>>;
 }

@@ -5,6 +5,9 @@
  * @module orrery/sim
  */
 export * from './index.js';
+export { postgres, redis, type PostgresOptions, type RedisOptions } from './database/databases.js';
+export type { DatabaseQuery } from './properties/property.js';
+export type { DatabaseRecording } from './run.js';
 export { nodeProcess, type NodeProcessOptions } from './process/node-process.js';
 export type { ProcessMessage } from './process/messages.js';
 export { fromEventLoop, runInlineAsync } from './process/microtasks.js';

@@ -8,6 +8,7 @@ import { findPlanFault } from '../faults/validate-plan.js';
 import { validateArrivalPlan, type ArrivalPlan } from '../network/arrival-plan.js';
 import { withPropertyError } from '../properties/broken-property.js';
 import type { Violation } from '../properties/property.js';
+import type { DatabaseRecording } from '../run.js';
 import type { Setup } from '../setup.js';
 import type { RunDigest } from '../trace/run-digest.js';
 import { BadInputError } from './bad-input.js';
@@ -18,10 +19,12 @@ import { writeAtomically } from './atomic-write.js';
 
 const FORMAT = 'orrery-artifact';
 /**
- * The newest version of the artifact format. Version 3 added `limits`, `isGuarded` and `setup.storage`, and version 4
- * added `plan.processes`. An artifact gets the lowest version that has its fields, so that older releases can read it.
+ * The newest version of the artifact format. Version 3 added `limits`, `isGuarded` and `setup.storage`, version 4 added
+ * `plan.processes`, and version 5 `recordings`. An artifact gets the lowest version that has its fields, so that older
+ * releases can read it.
  */
-const VERSION = 4;
+const VERSION = 5;
+const VERSION_WITHOUT_RECORDINGS = 4;
 const VERSION_WITHOUT_PROCESS_PLAN = 3;
 const VERSION_WITHOUT_SIZES_AND_LIMITS = 2;
 /** Older versions can still be read, because every field added since is optional. */
@@ -63,6 +66,8 @@ export interface Artifact {
    * Hashes of the run's trace, taken at regular intervals. If a replay behaves differently, they show at which step.
    */
   readonly digest?: RunDigest;
+  /** The replies of each database, by node id. With them, the run replays without a server. */
+  readonly recordings?: Readonly<Record<string, DatabaseRecording>>;
   /** If this run is the result of minimising a failure, describes the original failing run. */
   readonly minimised?: MinimisedFrom;
   /** Set if the artifact is kept as a regression test. */
@@ -103,6 +108,7 @@ export type OriginalRun = Pick<
   | 'arrivals'
   | 'cutAtMs'
   | 'digest'
+  | 'recordings'
 >;
 
 export interface Regression {
@@ -138,6 +144,7 @@ const runFields = {
   arrivals: t.optional(t.plain as unknown as Type<ArrivalPlan>),
   cutAtMs: t.optional(durationMs),
   digest: t.optional(runDigest),
+  recordings: t.optional(t.record(t.object({ server: t.string, replies: t.string }))),
 };
 
 const limit = t.optional(count);
@@ -169,7 +176,8 @@ export function formatArtifact(artifact: Artifact): string {
   const { limits, isGuarded, setup } = artifact;
   const isPlain = limits === undefined && isGuarded === undefined && setup.storage === undefined;
   const older = isPlain ? VERSION_WITHOUT_SIZES_AND_LIMITS : VERSION_WITHOUT_PROCESS_PLAN;
-  const version = artifact.plan.processes === undefined ? older : VERSION;
+  const unrecorded = artifact.plan.processes === undefined ? older : VERSION_WITHOUT_RECORDINGS;
+  const version = (artifact.recordings ?? artifact.minimised?.original.recordings) ? VERSION : unrecorded;
   const unsigned = { format: FORMAT, version, checksum: NO_CHECKSUM, ...withStoredViolations(artifact) };
   const text = `${JSON.stringify(toJson(asPlain(unsigned)), null, 2)}\n`;
   return text.replace(NO_CHECKSUM, checksumOf(text));

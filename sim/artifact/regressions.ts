@@ -36,6 +36,7 @@ export function runSpecOf(artifact: Artifact): RunSpec & Pick<Artifact, 'setup' 
     params: scenario.params,
     ...(arrivals === undefined ? {} : { arrivals }),
     ...(cutAtMs === undefined ? {} : { cutAtMs }),
+    ...(artifact.recordings && { recordings: artifact.recordings }),
   };
 }
 

@@ -18,6 +18,7 @@ export function recordedRun(result: OriginalRun & Pick<RunResult, 'trace'>, cutA
     ...(arrivals === undefined ? {} : { arrivals }),
     ...(cutAtMs === undefined ? {} : { cutAtMs }),
     ...(digest === undefined ? {} : { digest }),
+    ...(result.recordings && { recordings: result.recordings }),
   };
 }
 

@@ -13,6 +13,8 @@ export interface DrawContext {
   readonly faultMs: number;
   /** For each program, the other versions that a node can switch to. */
   readonly builds?: Readonly<Record<string, readonly string[]>>;
+  /** The ids of the nodes that database faults can hit. Default: all. */
+  readonly databases?: readonly string[];
   /** The fault points that can fire. */
   readonly faultPoints?: readonly string[];
   /** The message types that a fault can target. */

@@ -10,7 +10,7 @@ import { isAimed } from './aiming/activity.js';
 import { FaultSchedule, type DueFault } from './fault-schedule.js';
 import { NodeHolds } from './node-holds.js';
 import type { FaultPlan, PlannedFault } from './plan.js';
-import type { DirectedLinks, WorldControl } from './world-control.js';
+import type { DatabaseFault, DirectedLinks, WorldControl } from './world-control.js';
 
 /**
  * Executes a fault plan. It converts faults that are due into commands for the threads that host the nodes, and
@@ -231,6 +231,10 @@ export class FaultLedger implements WorldControl {
 
   removeDiskFault(node: number, name: string): void {
     this.commands.push({ kind: 'remove-disk-fault', node, name });
+  }
+
+  injectIntoDatabase(node: number, fault: DatabaseFault): void {
+    this.commands.push({ kind: 'database-fault', node, fault });
   }
 
   private begin(due: DueFault, nowUs: number): void {

@@ -2,9 +2,11 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { Random } from '../../runtime/ports.js';
 import type { Scenario, SwarmOptions } from '../scenario.js';
 import type { Setup } from '../setup.js';
+import { databaseOf } from '../world/host/process-nodes.js';
 import { runsProcess } from './aiming/process-plan.js';
 import { pickOne } from './draws.js';
 import type { DrawContext, FaultEntry } from './fault-entry.js';
+import { slowStatement } from './kinds/database.js';
 import type { FaultPlan, FaultTarget, PlannedFault } from './plan.js';
 import { faultEntry, faultRegistry } from './registry.js';
 
@@ -45,11 +47,15 @@ export function paletteOf(scenario: Scenario, setup: Setup): FaultPalette | unde
   const swarm = scenario.faults;
   if (swarm === 'none') return undefined;
   const servers = new Set(setup.nodes.filter(({ role }) => role === 'server').map(({ id }) => id));
+  const databases = setup.nodes.filter((node) => databaseOf(scenario, node) !== undefined).map(({ id }) => id);
+  const entries = entriesFor(scenario.name, swarm);
+  // A link that holds messages back stops all sessions of a pool together, which interleaves nothing.
+  const delaysStatements = databases.length > 0 && entries.some(({ name }) => name === 'hold');
   return {
-    entries: entriesFor(scenario.name, swarm),
+    entries: delaysStatements ? [...new Set([...entries, slowStatement])] : entries,
     oftenOnly: entriesFor(scenario.name, { faults: swarm.oftenOnly ?? [] }),
     areNamed: swarm.faults !== undefined,
-    context: contextOf(scenario, swarm, setup),
+    context: { ...contextOf(scenario, swarm, setup), databases },
     reactTo: swarm.reactTo ?? [],
     reactToMessages: swarm.reactToMessages ?? [],
     reactAgain: swarm.reactAgain === true,

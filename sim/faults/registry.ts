@@ -1,6 +1,7 @@
 import { assert } from '../../runtime/assert.js';
 import type { FaultEntry } from './fault-entry.js';
 import { clockFaults } from './kinds/clock.js';
+import { databaseFaults } from './kinds/database.js';
 import { diskCrashFaults } from './kinds/disk-crash.js';
 import { diskDamageFaults } from './kinds/disk-damage.js';
 import { diskFaults } from './kinds/disk.js';
@@ -28,6 +29,7 @@ export const faultFamilies: readonly FaultFamily[] = [
   { name: 'clock', entries: clockFaults },
   { name: 'disk', entries: [...diskFaults, ...diskCrashFaults, ...diskDamageFaults] },
   { name: 'code', entries: faultPointFaults },
+  { name: 'database', entries: databaseFaults },
 ];
 
 /** All kinds of faults, by name. */

@@ -46,7 +46,22 @@ export interface WorldControl {
   drawFor(name: string, occurrence: number, span: number): number;
   addDiskFault(node: number, name: string, faults: DiskFaultStart): void;
   removeDiskFault(node: number, name: string): void;
+  /** It has no effect on a node that is not a database. */
+  injectIntoDatabase(node: number, fault: DatabaseFault): void;
 }
+
+/** The parameters of a `slow-statement` fault. */
+export interface StatementDelay {
+  readonly statement?: string;
+  readonly client?: string;
+  readonly untilRepeated?: boolean;
+}
+
+export type DatabaseFault =
+  | { readonly kind: 'delay'; readonly name: string; readonly delay: StatementDelay }
+  | { readonly kind: 'end-delay'; readonly name: string }
+  /** The node must be down. */
+  | { readonly kind: 'failover'; readonly lagUs: number };
 
 /** A target with its names resolved to indexes. */
 export interface ResolvedTarget {

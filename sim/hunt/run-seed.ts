@@ -114,7 +114,8 @@ async function withDigest(
   if (details === undefined || run.steps > TRACED_STEPS_MAX) return outcome;
   const { result } = await placed.run(spec, { ...options, keepTrace: true });
   if (result.fingerprint !== run.fingerprint || result.trace === undefined) return outcome;
-  return { run, details: { ...details, digest: digestOf(result.trace) } };
+  const { trace, recordings } = result;
+  return { run, details: { ...details, digest: digestOf(trace), ...(recordings && { recordings }) } };
 }
 
 /** Both fields are absent if the requested checks found the seed deterministic. */

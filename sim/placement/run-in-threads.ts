@@ -6,6 +6,7 @@ import type { Arrival, WindowPlan, WindowReport } from '../world/report.js';
 import { splitOptions } from '../world/run-hooks.js';
 import { World, type FinalState } from '../world/world.js';
 import { loadScenario } from '../loading/load-scenario.js';
+import { remoteDatabase, type DatabaseLine } from './database-calls.js';
 import { ThreadFailure, type SimulationThread } from './simulation-thread.js';
 import type { Escape, StateCopy, ThreadResponse, ThreadRequest } from './thread-messages.js';
 import { ThreadPool } from './thread-pool.js';
@@ -90,6 +91,7 @@ class ThreadedRun {
   private readonly views: readonly GroupView[];
   /** The group that hosts each node, by node index. */
   private readonly viewOf: readonly GroupView[];
+  private databaseLines: readonly DatabaseLine[] = [];
 
   constructor(
     private readonly prepared: PreparedRun,
@@ -128,6 +130,7 @@ class ThreadedRun {
       throw error instanceof ThreadFailure ? this.explain(watchdog.verdict ?? error) : error;
     } finally {
       watchdog.stop();
+      for (const { port } of this.databaseLines) port.close();
     }
   }
 
@@ -200,7 +203,9 @@ class ThreadedRun {
     const states = new Map<string, StateCopy>();
     for (const copy of responses.flatMap((response) => response.states))
       states.set(`${copy.nodeIndex}/${copy.actorPath}`, copy);
+    this.databaseLines = responses.flatMap(({ databases }) => databases ?? []);
     const final: FinalState = {
+      database: (nodeIndex) => remoteDatabase(this.databaseLines, nodeIndex),
       lanes: byNode.map(({ lanes }) => lanes),
       waits: (nodeIndex) => waits.get(nodeIndex) ?? [],
       deadLetters: (nodeIndex) => deadLetters.get(nodeIndex) ?? [],

@@ -2,6 +2,7 @@ import type { DeadLetterCount, RunSettings } from '../run.js';
 import type { ScenarioReference } from '../scenario.js';
 import type { PreparedRun } from '../world/inputs/prepared-run.js';
 import type { Arrival, UsedNames, WindowPlan, WindowReport } from '../world/report.js';
+import type { DatabaseLine } from './database-calls.js';
 
 /** A nondeterministic call, such as `Date.now()`, and the guard's message about it. */
 export interface Escape {
@@ -44,6 +45,7 @@ export type ThreadResponse =
       readonly waits: readonly (readonly [nodeIndex: number, waits: readonly string[]])[];
       readonly deadLetters: readonly (readonly [nodeIndex: number, counts: readonly DeadLetterCount[]])[];
       readonly usedNames: UsedNames;
+      readonly databases: DatabaseLine | undefined;
       /** The nondeterministic calls that were detected in this thread during the run. */
       readonly escapes: readonly Escape[];
     }

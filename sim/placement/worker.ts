@@ -4,6 +4,7 @@ import { threadGuard, type ThreadGuard } from '../guard/guard.js';
 import { copyState } from '../properties/copy-state.js';
 import { Group } from '../world/group.js';
 import { loadScenario } from '../loading/load-scenario.js';
+import { disposeExceptDatabases } from './database-calls.js';
 import { NO_NODE, positionedTurns, RunPosition } from './run-position.js';
 import type { GroupOrder, StateCopy, ThreadResponse, ThreadRequest } from './thread-messages.js';
 import { onCompile } from '../process/tracing/thread-control.js';
@@ -30,6 +31,7 @@ async function build(wanted: GroupOrder): Promise<ThreadResponse> {
   guard = wanted.isGuarded ? threadGuard() : undefined;
   guard?.takeEscapes();
   const calendar = createCalendar();
+  group?.dispose();
   order = wanted;
   group = new Group({
     prepared: { ...wanted.prepared, scenario },
@@ -80,14 +82,14 @@ async function respond(request: ThreadRequest): Promise<ThreadResponse> {
     usedNames: group.usedNames(),
     escapes: (guard?.takeEscapes() ?? []).map(({ call, message }) => ({ call, message })),
   } as const;
-  group.dispose();
+  const databases = disposeExceptDatabases(group, order.hosted);
   group = undefined;
-  return ended;
+  return { ...ended, databases };
 }
 
 port.on('message', (request: ThreadRequest) => {
   respond(request)
-    .then((done) => port.postMessage(done))
+    .then((done) => port.postMessage(done, done.kind === 'ended' && done.databases ? [done.databases.port] : []))
     // This also catches a failure to post the response, which must be reported to the main thread.
     .catch((error: unknown) => {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);

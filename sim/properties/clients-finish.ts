@@ -28,7 +28,16 @@ export function clientsFinish({ nodes }: Setup): Monitor {
       if (late === undefined) return undefined;
       const signal = exits.get(late.id)?.['signal'];
       if (typeof signal === 'string') return `${late.id} was killed by ${signal}`;
-      return `${late.id} did not finish: ${end.waits?.(late.id).join(', ') ?? 'it is still running'}`;
+      // A database names the sessions that hold the locks for which others wait.
+      const stores = nodes.filter(({ role }) => role === 'store');
+      const locks = stores.flatMap(
+        ({ id }) =>
+          end
+            .waits?.(id)
+            .slice(0, 3)
+            .map((wait) => `; ${id}: ${wait}`) ?? [],
+      );
+      return `${late.id} did not finish: ${end.waits?.(late.id).join(', ') ?? 'it is still running'}${locks.join('')}`;
     },
     checkedCount: () => checked,
   };

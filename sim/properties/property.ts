@@ -69,6 +69,13 @@ export interface Gauge {
   end(end: EndOfRun): Readonly<Record<string, readonly number[]>>;
 }
 
+/**
+ * Runs a statement synchronously on a `postgres` or `redis` node after the run. It returns PostgreSQL's rows as objects, or
+ * Redis's reply, and throws if the statement fails.
+ */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the statement decides the type
+export type DatabaseQuery = (node: NodeId, statement: string, parameters?: readonly unknown[]) => any;
+
 /** The final state of a run. Actor states are copies that all properties share, so do not modify them. */
 export interface EndOfRun {
   readonly setup: Setup;
@@ -84,6 +91,8 @@ export interface EndOfRun {
   states(actorPath: string): readonly unknown[];
   /** Describes what a node's process and actors are waiting for. Absent if the run was not simulated. */
   waits?(node: NodeId): readonly string[];
+  /** Reads the final state of a database. Absent if the run was not simulated. */
+  readonly query?: DatabaseQuery;
   /** How often each kind of fault was injected. */
   readonly faults: Readonly<Record<string, number>>;
 }

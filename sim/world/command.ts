@@ -1,6 +1,7 @@
 import type { CrashKind } from '../disk/index.js';
 import type { DiskFaultStart } from '../faults/active-disk-faults.js';
 import type { FaultPointRule } from '../faults/active-fault-points.js';
+import type { DatabaseFault } from '../faults/world-control.js';
 import type { LinkRule } from '../network/link-rule.js';
 import type { MessageWatch } from './message-watches.js';
 
@@ -41,5 +42,6 @@ export type Command =
   | { readonly kind: 'list-timers' }
   /** Sent once, before all other commands. Lists the messages that trigger faults. */
   | { readonly kind: 'watch-messages'; readonly watches: readonly MessageWatch[] }
+  | { readonly kind: 'database-fault'; readonly node: number; readonly fault: DatabaseFault }
   | { readonly kind: 'add-disk-fault'; readonly node: number; readonly name: string; readonly faults: DiskFaultStart }
   | { readonly kind: 'remove-disk-fault'; readonly node: number; readonly name: string };

@@ -13,7 +13,7 @@ import { FrameLimit } from '../network/frame-limit.js';
 import { Links } from '../network/links.js';
 import { arrivalsOf } from '../network/scenario-latency.js';
 import type { RunSettings, TurnFailure } from '../run.js';
-import type { NodePlan, Scenario } from '../scenario.js';
+import type { NodePlan, RunSpec, Scenario } from '../scenario.js';
 import { FingerprintChains } from '../trace/fingerprint.js';
 import { lostRecord } from '../trace/lost-record.js';
 import { TraceRecorder } from '../trace/trace-recorder.js';
@@ -21,8 +21,10 @@ import { Agenda } from './agenda.js';
 import type { Command } from './command.js';
 import { MessageWatches } from './message-watches.js';
 import { NameTable } from './name-table.js';
+import type { Database, DatabaseKind } from './host/machine.js';
 import { NodeHost } from './host/node-host.js';
 import type { NodeWorld } from './host/node-world.js';
+import { databaseOf } from './host/process-nodes.js';
 import { OutsideWork } from './outside-work.js';
 import type { PreparedRun } from './inputs/prepared-run.js';
 import type { Arrival, Halt, LastStep, PlacedObservation, UsedNames, WindowPlan, WindowReport } from './report.js';
@@ -55,6 +57,7 @@ export class Group implements NodeWorld {
   readonly scenario: Scenario;
   readonly nodes: readonly NodePlan[];
   readonly processPlan: ProcessPlan | undefined;
+  readonly recordings: RunSpec['recordings'];
   readonly storage: WriteAheadLogOptions;
   readonly names: NameTable;
   readonly links: Links;
@@ -74,6 +77,7 @@ export class Group implements NodeWorld {
   private readonly agenda: Agenda;
   private readonly outside: OutsideWork;
   watches: MessageWatches | undefined;
+  private databaseKinds: ReadonlyMap<NodeId, DatabaseKind | undefined> | undefined;
   private running: NodeHost | undefined;
   private steps = 0;
   private lastStep: LastStep | undefined;
@@ -92,6 +96,7 @@ export class Group implements NodeWorld {
     this.scenario = scenario;
     this.nodes = setup.nodes;
     this.processPlan = prepared.plan.processes;
+    this.recordings = prepared.recordings;
     this.storage = setup.storage ?? {};
     this.settings = settings;
     this.hooks = hooks;
@@ -160,6 +165,15 @@ export class Group implements NodeWorld {
   /** Ends the nodes' processes. Call it when the run is over. */
   dispose(): void {
     for (const host of this.hosts) host?.dispose();
+  }
+
+  readonly databaseAt = (node: NodeId): DatabaseKind | undefined => {
+    this.databaseKinds ??= new Map(this.nodes.map((plan) => [plan.id, databaseOf(this.scenario, plan)]));
+    return this.databaseKinds.get(node);
+  };
+
+  databaseOf(nodeIndex: number): Database | undefined {
+    return this.hosts[nodeIndex]?.machineHost?.machine?.database;
   }
 
   hostOf(nodeIndex: number): NodeHost | undefined {
@@ -339,6 +353,8 @@ export class Group implements NodeWorld {
         return host.faultPoints.add(command.name, command.rule);
       case 'remove-fault-point':
         return host.faultPoints.remove(command.name);
+      case 'database-fault':
+        return this.databaseOf(host.index)?.inject(command.fault);
       case 'add-disk-fault':
         return host.diskFaults.add(command.name, command.faults);
       case 'remove-disk-fault':

@@ -117,17 +117,21 @@ export class RunInProgress {
 
   private finish(): RunResult {
     const { group, prepared, hooks } = this;
-    return this.world.result(
+    const result = this.world.result(
       {
         lanes: prepared.setup.nodes.map((_, index) => group.chains.lanesOf(index)),
         waits: (index) => group.hostOf(index)?.waits() ?? [],
         deadLetters: (index) => group.hostOf(index)?.deadLetters.all() ?? [],
         state: (index, path) => this.copyOf(index, path),
+        database: (index) => group.databaseOf(index),
         usedNames: () => [group.usedNames()],
       },
       (hooks.stopwatchMs?.() ?? 0) - this.startMs,
       hooks.onEnd,
     );
+    const refusal = prepared.setup.nodes.map((_, index) => group.databaseOf(index)?.refusal).find(Boolean);
+    if (refusal !== undefined) throw refusal;
+    return result;
   }
 
   private runWindow(plan: WindowPlan): void {

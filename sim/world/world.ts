@@ -9,6 +9,8 @@ import { foldFingerprint } from '../trace/fingerprint.js';
 import { failureGroup } from '../trace/failure-group.js';
 import { mergeInTraceOrder } from '../trace/trace-recorder.js';
 import { Usage } from '../usage/usage.js';
+import { queryOf, recordingsOf } from './final-databases.js';
+import type { FinalDatabase } from './host/machine.js';
 import type { PreparedRun } from './inputs/prepared-run.js';
 import type { LastStep, UsedNames, WindowPlan, WindowReport } from './report.js';
 import { describeStall } from './stall.js';
@@ -27,6 +29,7 @@ export interface FinalState {
   waits(nodeIndex: number): readonly string[];
   /** The messages that a node could not deliver. */
   deadLetters(nodeIndex: number): readonly DeadLetterCount[];
+  readonly database: (nodeIndex: number) => FinalDatabase | undefined;
   /** One entry for each thread that hosts nodes. */
   usedNames(): readonly UsedNames[];
 }
@@ -189,7 +192,7 @@ export class World {
       ...(this.usage === undefined ? {} : { usage: this.finishUsage(this.usage, final) }),
       ...(deadLetters.length > 0 ? { deadLetters } : {}),
       ...(this.failures.length > 0 ? { failures: this.failures } : {}),
-      ...(settings.keepTrace === true ? { trace: this.wholeTrace() } : {}),
+      ...(settings.keepTrace === true ? { trace: this.wholeTrace(), ...recordingsOf(setup, final.database) } : {}),
       ...(settings.narrate === true ? { narration: this.narration } : {}),
       ...(checker.figures === undefined ? {} : { figures: checker.figures }),
       ...(violations.length === 0
@@ -414,6 +417,7 @@ export class World {
       healedAtMs: this.phases.healedUs / 1000,
       state: (node, actorPath) => state(ids.indexOf(node), actorPath),
       states: (actorPath) => [...up].map((index) => state(index, actorPath)).filter((found) => found !== undefined),
+      query: queryOf(setup, final.database),
       waits: (node) => (up.has(ids.indexOf(node)) ? final.waits(ids.indexOf(node)) : []),
       faults: { ...this.ledger.counts },
     };

@@ -5,7 +5,7 @@ import { reasonOf, runIdOf, type StoredValue } from '../../scheduler/model/index
 import { isError } from '../../service/process/user-code.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { PROCESS_ACTOR } from '../../sim/process/messages.js';
-import type { Monitor } from '../../sim/properties/property.js';
+import type { DatabaseQuery, Monitor } from '../../sim/properties/property.js';
 import { handlerObservation, type RunEnded } from './observations.js';
 
 /* eslint-disable @typescript-eslint/no-explicit-any -- the values come from other programs, and a check only reads them */
@@ -38,6 +38,8 @@ export interface HandlerOutcome {
    * @param fields Selects the values whose fields equal these.
    */
   observed(this: void, type: string, fields?: Readonly<Record<string, unknown>>): readonly Record<string, any>[];
+  /** Reads the final state of a database in `services`, as in `query('db', 'select * from orders')`. */
+  readonly query: DatabaseQuery;
 }
 
 /* eslint-enable @typescript-eslint/no-explicit-any */
@@ -66,8 +68,8 @@ export function checking(check: HandlerCheck): Monitor {
       else if (record.actor === PROCESS_ACTOR) records.push(record);
       return undefined;
     },
-    end() {
-      const failure = failureOf(() => check({ runs: finishedRuns([...ended.values()]), observed }));
+    end({ query }) {
+      const failure = failureOf(() => check({ runs: finishedRuns([...ended.values()]), observed, query: query! }));
       if (failure === undefined || lastRead === undefined) return failure;
       const call = lastRead.call.map((argument) => inspect(argument, { breakLength: Infinity })).join(', ');
       return `${failure}; before that, observed(${call}) found ${lastRead.found.length}`;

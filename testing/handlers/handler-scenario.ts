@@ -11,11 +11,12 @@ import { encodeValue } from '../../service/values/encode.js';
 import { pickOne } from '../../sim/faults/draws.js';
 import { nodeProcess, type NodeProcessOptions } from '../../sim/process/node-process.js';
 import type { NodePlan, Scenario, SwarmOptions, WorkItem } from '../../sim/scenario.js';
+import { isDatabase } from '../../sim/world/host/machine.js';
 import { UsageError } from '../../terminal/usage-error.js';
 import { timeMsOf } from '../clock/settings.js';
 import { applicationProcess } from './application.js';
 import { runEnded } from './ended-runs.js';
-import { drawHandlerFaults, HANDLER_FAULTS } from './faults.js';
+import { drawHandlerFaults, drawSlowStatements, HANDLER_FAULTS } from './faults.js';
 import { READY_MS, SUBMITTER, SUBMITTER_ACTOR, SUBMITTER_NODE, type SubmitRun } from './messages.js';
 import { moduleFile, programFiles, requireSimulation, type HandlerSimulation, type Submission } from './options.js';
 import { handlerProperties, WORK_FINISHED } from './properties.js';
@@ -58,14 +59,16 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
   const epochMs = timeMsOf('now', options.now ?? START_OF_2026_MS);
   const workers = Array.from({ length: options.workers ?? 3 }, (_, index) => `n${index + 1}`);
   const services = programFiles('services', options, workers);
-  const clients = programFiles('clients', options, [...workers, ...services.keys()]);
+  const databases = Object.keys(options.services ?? {}).filter((host) => !services.has(host));
+  const clients = programFiles('clients', options, [...workers, ...services.keys(), ...databases]);
   const submissions = (options.submit ?? []).map(requestOf);
-  const faults = faultsOf(options, workers.length);
+  const faults = faultsOf(options, workers.length, databases);
   const plans = (ids: Iterable<string>, program: string, role: NodePlan['role']): NodePlan[] =>
     [...ids].map((id) => ({ id, program, params: null, role }));
   const nodes = [
     ...plans(workers, 'worker', 'server'),
     ...plans(services.keys(), 'service', 'sink'),
+    ...plans(databases, 'database', 'store'),
     ...plans(clients.keys(), 'client', 'client'),
     ...plans([SUBMITTER_NODE], 'submitter', 'sink'),
   ];
@@ -85,6 +88,7 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
       ),
     ],
     service: (node) => [nodeProcess(services.get(node)!, optionsOf(node))],
+    database: (node) => [options.services?.[node]].filter(isDatabase),
     client: (node) => [
       { name: RELAY_ACTOR, definition: relay, params: workers },
       applicationProcess(clients.get(node)!, optionsOf(node), { workers, isWorker: false }),
@@ -111,13 +115,20 @@ function memberParams(members: readonly string[]): NodePlan['params'] {
   return { members, options: { scheduler, coordinator: null }, newestVersion: NEWEST_VERSION };
 }
 
-function faultsOf(options: HandlerSimulation, workerCount: number): SwarmOptions | 'none' {
+function faultsOf(
+  options: HandlerSimulation,
+  workerCount: number,
+  databases: readonly string[],
+): SwarmOptions | 'none' {
   const { faults = HANDLER_FAULTS, maxFaults = 3 } = options;
   if (maxFaults === 0) return 'none';
   return {
     faults: [],
     maxDown: Math.max(1, Math.floor((workerCount - 1) / 2)),
-    scripted: (_setup, random) => drawHandlerFaults(random, faults, maxFaults),
+    scripted: (_setup, random) => [
+      ...drawHandlerFaults(random, faults, maxFaults, databases),
+      ...drawSlowStatements(random, databases),
+    ],
   };
 }
 

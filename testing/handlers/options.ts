@@ -2,15 +2,17 @@ import { statSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
+import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { isHostableNodeId } from '../../runtime/node/local-clients.js';
 import type { SubmitOptions } from '../../service/tasks/task-options.js';
 import type { NodeProcessOptions } from '../../sim/process/node-process.js';
 import type { Properties } from '../../sim/properties/property.js';
+import { isDatabase } from '../../sim/world/host/machine.js';
 import { UsageError } from '../../terminal/usage-error.js';
 import type { TestSignal } from '../durable/options.js';
 import { requireOptions } from '../simulate/definitions.js';
 import type { HandlerCheck } from './check.js';
-import { HANDLER_FAULTS, type HandlerFault } from './faults.js';
+import { DATABASE_FAULTS, HANDLER_FAULTS, type HandlerFault } from './faults.js';
 import { SUBMITTER_NODE } from './messages.js';
 
 /** A run that the simulation submits with `task.submit(input, options)`. */
@@ -32,8 +34,8 @@ export interface HandlerSimulation {
   readonly name?: string;
   /** Runs to submit, at random times. At most 1,000. Default: none. */
   readonly submit?: readonly Submission[];
-  /** Programs that never crash, such as fake servers, by host name. At most 20. Default: none. */
-  readonly services?: Readonly<Record<string, URL | string>>;
+  /** Programs that never crash, such as fake servers, and `postgres()` or `redis()`, by host name. At most 20. Default: none. */
+  readonly services?: Readonly<Record<string, URL | string | ActorSpec>>;
   /**
    * Programs that start when the workers are ready, and must exit when they are done. A `Scheduler` in a client submits
    * to the cluster and runs no handlers. At most 20. Default: none.
@@ -52,7 +54,7 @@ export interface HandlerSimulation {
   /** Restarts a worker after an uncaught error or a non-zero exit code, instead of failing the seed. Default: false. */
   readonly restart?: boolean;
   /** The kinds of faults to inject. Default: `crash`, `pause`, `partition` and `reset`. */
-  readonly faults?: readonly HandlerFault[];
+  readonly faults?: readonly (HandlerFault | 'database-crash' | 'failover')[];
   /** The maximum number of faults per seed, 0 to 100. Keep it below the tasks' `maxAttempts`. Default: 3. */
   readonly maxFaults?: number;
   /** The time at which each seed starts. Default: the start of 2026. */
@@ -102,7 +104,9 @@ const schema = z
     env: z.union([variables, z.custom(isFunction)], 'expected an object of strings, or a function that returns one'),
     replaceModules: z.record(z.string(), z.union([z.string(), z.instanceof(URL)], 'expected a package name or a path')),
     restart: z.boolean(),
-    faults: z.array(z.enum(HANDLER_FAULTS)).min(1, 'list at least one kind, or set maxFaults to 0'),
+    faults: z
+      .array(z.enum([...HANDLER_FAULTS, ...DATABASE_FAULTS]))
+      .min(1, 'list at least one kind, or set maxFaults to 0'),
     maxFaults: z.int().min(0).max(100),
     now: z.unknown(),
     durationMs: phaseMs,
@@ -115,23 +119,26 @@ const schema = z
 /** Throws `UsageError` for the first invalid option. */
 export function requireSimulation(options: HandlerSimulation): void {
   requireOptions(schema, options);
+  const ofDatabase = DATABASE_FAULTS.find((kind) => options.faults?.includes(kind));
+  if (ofDatabase !== undefined && !Object.values(options.services ?? {}).some(isDatabase))
+    throw new UsageError(`faults: ${ofDatabase} needs postgres() or redis() in services`);
   const { durationMs = 0, faultMs = durationMs } = options;
   if (faultMs < durationMs)
     throw new UsageError(`faultMs: must be at least durationMs (${durationMs}), got ${faultMs}`);
 }
 
-/** Returns the files of the programs by host name. Throws `UsageError` if a name is invalid or already in `taken`. */
+/** Returns the programs' files by host name, without databases. Throws `UsageError` if a name is invalid or already in `taken`. */
 export function programFiles(
   option: 'services' | 'clients',
   options: HandlerSimulation,
   taken: readonly string[],
 ): ReadonlyMap<string, string> {
-  const entries = Object.entries(options[option] ?? {}).map(([host, module]) => {
+  const entries = Object.entries(options[option] ?? {}).flatMap(([host, module]) => {
     const place = `${option}.${host}`;
     if (!isHostableNodeId(host)) throw new UsageError(`${place}: not a host name; use letters, digits, "." and "-"`);
     if ([...taken, SUBMITTER_NODE].includes(host))
       throw new UsageError(`${place}: another node of the simulation has this name; choose a different one`);
-    return [host, moduleFile(place, module)] as const;
+    return option === 'services' && isDatabase(module) ? [] : [[host, moduleFile(place, module)] as const];
   });
   return new Map(entries);
 }

@@ -27,7 +27,7 @@ export function writeFailure(
   // In this case, `run.seed` is only a sequence number within the search.
   const seed = run.basedOn ?? run.seed;
   const { fingerprint, steps, simulatedMs, violations, reached, nondeterminism } = run;
-  const { setup, plan, arrivals, faults, digest } = details;
+  const { setup, plan, arrivals, faults, digest, recordings } = details;
   const artifact: Artifact = {
     scenario: {
       name: scenario.name,
@@ -47,6 +47,7 @@ export function writeFailure(
     madeBy,
     ...(arrivals === undefined ? {} : { arrivals }),
     ...(digest === undefined ? {} : { digest }),
+    ...(recordings && { recordings }),
     ...(nondeterminism === undefined ? {} : { nondeterminism }),
   };
   return keepArtifact(folder, run.seed, artifact);

@@ -24,6 +24,8 @@ export interface Activity {
   readonly resource?: string;
   /** The node at the other end of the socket. */
   readonly peer?: NodeId;
+  /** The name of the statement, if this is a request to a database. */
+  readonly statement?: string | undefined;
   /** Set when a client reads. The connection then counts as idle until its next activity. */
   readonly isLast?: boolean;
 }

@@ -3,10 +3,12 @@ import { randomStream } from '../../../runtime/random.js';
 import type { NodePlan } from '../../setup.js';
 import { freeName, mayCrash, pickOne } from '../draws.js';
 import type { FaultEntry, FaultParams } from '../fault-entry.js';
+import { slowStatement } from '../kinds/database.js';
 import type { FaultPalette } from '../palette.js';
 import type { FaultTarget, PlannedFault } from '../plan.js';
 import type { ActivityType, PlacedActivity } from './activity.js';
 import { familyOf, isInstant, movesAfter, type Move } from './moves.js';
+import { StatementAimer } from './statement-aimer.js';
 
 /** Each seed picks the share of the activity types at which it aims. */
 const TYPE_PERCENTS = Object.freeze([25, 50, 50, 80]);
@@ -38,7 +40,7 @@ const SCALES_MS = Object.freeze([20, 200, 1_000, 3_000, 12_000, 40_000]);
 const CRASH_SCALES_MS = Object.freeze([20, 20, 100, 200, 1_000, 12_000]);
 const DELAY_SCALES_MS = Object.freeze([20, 100, 300, 1_500]);
 const OFFSETS_MS = Object.freeze([2_000, 90_000, 3_600_000, 172_800_000]);
-const FAILURE_KINDS = Object.freeze(['crash', 'reset', 'partition']);
+const FAILURE_KINDS = Object.freeze(['crash', 'reset', 'partition', 'failover']);
 /** Once no client is running, work that has been repeated this often and for all of `faultMs` is left alone. */
 const ROUTINE_COUNT = 8;
 
@@ -55,6 +57,7 @@ export class Aimer {
   /** A plan with these faults repeats the run without an `Aimer`. */
   readonly faults: PlannedFault[] = [];
   private readonly random: Random;
+  private readonly statements: StatementAimer | undefined;
   private readonly typePercent: number;
   private readonly limit: number;
   /** Jumps in both directions would cancel each other out. */
@@ -75,7 +78,9 @@ export class Aimer {
   ) {
     this.random = randomStream(`${seed}/aim`);
     this.typePercent = pickOne(this.random, TYPE_PERCENTS);
-    const kind = pickOne(this.random, ONLY_KINDS);
+    this.statements = palette.entries.includes(slowStatement) ? new StatementAimer(palette.context, seed) : undefined;
+    const hasFailover = palette.entries.some(({ name }) => name === 'failover');
+    const kind = hasFailover && this.random.between(0, 2) === 0 ? 'failover' : pickOne(this.random, ONLY_KINDS);
     const { nodes } = palette.context;
     const hasTarget = kind === 'reset' ? nodes.length > 1 : nodes.some(mayCrash);
     this.onlyKind = palette.entries.find(({ name }) => name === kind && hasTarget);
@@ -89,6 +94,17 @@ export class Aimer {
    * @param phaseLeftMs The rest of the fault phase, or Infinity if it follows the work.
    */
   aimAt(activity: PlacedActivity, isClientRunning: boolean, phaseLeftMs: number): PlannedFault | undefined {
+    const { planned, faults } = this;
+    const fault = this.aimMove(activity, isClientRunning, phaseLeftMs);
+    const hasRoom = fault === undefined && planned.length + faults.length < this.palette.maxFaults;
+    const delay = this.statements?.aimAt(activity, hasRoom ? Math.min(this.leftMs, phaseLeftMs) : 0);
+    if (delay === undefined) return fault;
+    this.leftMs -= delay.forMs;
+    faults.push({ name: freeName(slowStatement.name, [...planned, ...faults]), fault: slowStatement.name, ...delay });
+    return faults.at(-1);
+  }
+
+  private aimMove(activity: PlacedActivity, isClientRunning: boolean, phaseLeftMs: number): PlannedFault | undefined {
     const { type, subject, nodeIndex, atUs } = activity;
     const { maxFaults, context } = this.palette;
     if (type === 'socket:response') this.callers.delete(nodeIndex);
@@ -102,7 +118,7 @@ export class Aimer {
     const isRoutine = seen.count > ROUTINE_COUNT && seen.firstUs < recentUs;
     if (phaseLeftMs < 1) return undefined;
     if (isRoutine && (!isClientRunning || activity.resource === undefined)) return undefined;
-    if (this.faults.length >= this.limit && seen.firstUs < this.startsUs.at(-1)! + context.faultMs * 1000)
+    if (this.startsUs.length >= this.limit && seen.firstUs < this.startsUs.at(-1)! + context.faultMs * 1000)
       return undefined;
     // A burst of work must not use up the budget before later work has started.
     const crowding = 1 + this.startsUs.filter((startUs) => startUs > recentUs).length / 2;
@@ -143,6 +159,7 @@ export class Aimer {
     }
     const node = side === 'self' ? self : peer;
     if (node === undefined || !mayCrash(node)) return false;
+    if (familyOf(entry) === 'database' && this.palette.context.databases?.includes(node.id) !== true) return false;
     return entry.costPerNode === 0 || node.role !== 'server' || this.palette.maxDown > 0;
   }
 
@@ -162,7 +179,8 @@ export class Aimer {
     const { random } = this;
     const drawn = entry.draw(random, this.palette.context);
     if (drawn === undefined) return undefined;
-    const scalesMs = entry.name === 'crash' ? CRASH_SCALES_MS : this.leftMs === Infinity ? SCALES_MS : DELAY_SCALES_MS;
+    const isCrash = entry.name === 'crash' || entry.name === 'failover';
+    const scalesMs = isCrash ? CRASH_SCALES_MS : this.leftMs === Infinity ? SCALES_MS : DELAY_SCALES_MS;
     // A fault that fills the rest of the phase keeps all later work from being tested.
     const scaleMs = pickOne(
       random,

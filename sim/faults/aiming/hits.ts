@@ -8,6 +8,7 @@ import { familyOf, isCrashBias } from './moves.js';
 const INTERRUPTING = Object.freeze([
   'crash',
   'crash-loop',
+  'failover',
   'wipe',
   'replace',
   'pause',

@@ -24,7 +24,7 @@ const LINK: Weights = Object.freeze({
   drop: 1,
   delays: 2,
 });
-const NODE: Weights = Object.freeze({ crash: 8, pause: 4, 'clock-jump': 4, 'slow-node': 1, disk: 1 });
+const NODE: Weights = Object.freeze({ crash: 8, pause: 4, 'clock-jump': 4, 'slow-node': 1, disk: 1, failover: 8 });
 const CALLER: Weights = Object.freeze({ reset: 16 });
 const FILE: Weights = Object.freeze({ crash: 16, pause: 1, disk: 4 });
 const TIMER: Weights = Object.freeze({ crash: 4, pause: 4, 'clock-jump': 4, 'clock-skew': 1 });
@@ -32,7 +32,7 @@ const TIMER: Weights = Object.freeze({ crash: 4, pause: 4, 'clock-jump': 4, 'clo
 /** A fault starts just after its activity, while the message is in flight. So a fault on the peer comes before the read. */
 const WEIGHTS: Readonly<Record<ActivityType, Partial<Record<Move['side'], Weights>>>> = Object.freeze({
   'socket:connect': { caller: CALLER, link: { ...LINK, reset: 0 }, peer: { ...NODE, pause: 8 } },
-  'socket:request': { caller: CALLER, link: LINK, peer: NODE, self: NODE },
+  'socket:request': { caller: CALLER, link: LINK, peer: { ...NODE, 'slow-statement': 2 }, self: NODE },
   'socket:response': { link: { ...LINK, reset: 30 }, self: { ...NODE, crash: 24 }, peer: { pause: 4, crash: 4 } },
   'socket:read': { link: LINK, self: NODE },
   'file:write': { caller: { reset: 4 }, self: FILE },

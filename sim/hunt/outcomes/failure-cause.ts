@@ -21,6 +21,7 @@ const HARMS: Readonly<Record<string, string | undefined>> = Object.freeze({
   code: 'a fault point',
   duplicate: 'a repeated message',
   replay: 'a repeated message',
+  failover: 'a failover',
   wipe: 'a lost disk',
   replace: 'a lost disk',
   'switch-program': 'another build',

@@ -1,7 +1,7 @@
 import type { FaultPlan } from '../../faults/plan.js';
 import type { ArrivalPlan, SentMessage } from '../../network/arrival-plan.js';
 import type { Violation } from '../../properties/property.js';
-import type { DeadLetterCount } from '../../run.js';
+import type { DatabaseRecording, DeadLetterCount } from '../../run.js';
 import type { Setup } from '../../setup.js';
 import type { RunDigest } from '../../trace/run-digest.js';
 
@@ -57,6 +57,7 @@ export interface FailureDetails {
   readonly faults: Readonly<Record<string, number>>;
   /** Absent if the run was too long to trace. */
   readonly digest?: RunDigest;
+  readonly recordings?: Readonly<Record<string, DatabaseRecording>>;
 }
 
 export interface SeedOutcome {

@@ -14,6 +14,17 @@ const NEVER_VISIBLE = new Set(['.git', 'orrery-out']);
 const results = new Map<string, unknown>();
 const contents = new Map<string, Buffer>();
 let cachedBytes = 0;
+let watchedPaths: Set<string> | undefined;
+
+/** Adds the files and folders that processes read during `run` to `paths`. */
+export function watchRealReads<T>(paths: Set<string>, run: () => T): T {
+  watchedPaths = paths;
+  try {
+    return run();
+  } finally {
+    watchedPaths = undefined;
+  }
+}
 
 /** Returns undefined if the file is missing or unreadable. */
 function cachedRead<T>(operation: string, path: string, read: () => T): T | undefined {
@@ -38,6 +49,7 @@ export function realEntries(folder: string): readonly (readonly [name: string, k
       .filter((each) => !NEVER_VISIBLE.has(each.name) && (each.isFile() || each.isDirectory() || each.isSymbolicLink()))
       .filter(({ name }) => name !== '.cache' || !folder.endsWith('/node_modules'))
       .map((each) => [each.name, each.isFile() ? 'file' : each.isDirectory() ? 'directory' : 'symlink']);
+  watchedPaths?.add(folder);
   return cachedRead('entries', folder, list) ?? [];
 }
 
@@ -56,6 +68,7 @@ export function realLinkTarget(path: string): string {
 
 /** The result must not be modified. */
 export function realContents(path: string): Buffer {
+  watchedPaths?.add(path);
   let bytes = contents.get(path);
   if (bytes === undefined) {
     if ((realFile(path)?.size ?? 0) > CACHED_BYTES_MAX) fail('EFBIG');

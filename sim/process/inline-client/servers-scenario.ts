@@ -6,6 +6,7 @@ import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import { scenario, type NodeDefinition, type ScenarioDefinition } from '../../define-scenario.js';
 import { clientsFinish } from '../../properties/clients-finish.js';
 import type { Scenario } from '../../scenario.js';
+import { isDatabase } from '../../world/host/machine.js';
 import { nodeProcess, type NodeProcessOptions } from '../node-process.js';
 
 /** A server of `simulateServers`. */
@@ -23,8 +24,8 @@ export interface ServersDefinition extends Pick<
   ScenarioDefinition,
   'faults' | 'faultMs' | 'healMs' | 'latencyMs' | 'properties'
 > {
-  /** The servers by host name. A path or URL stands for `{ module }`. */
-  readonly servers: Readonly<Record<string, string | URL | ServerOptions>>;
+  /** The servers by host name. A path or URL stands for `{ module }`. A database is `postgres()` or `redis()`. */
+  readonly servers: Readonly<Record<string, string | URL | ServerOptions | ActorSpec>>;
   /** Runs as a simulated process in every seed. The seed fails if it throws or does not finish. */
   readonly client: () => unknown;
 }
@@ -50,9 +51,13 @@ export function serversScenario(place: TestPlace, definition: ServersDefinition)
     throw new TypeError("servers: expected modules by host name, such as { api: './server.js' }");
   const programs: Record<string, () => ActorSpec[]> = { [CLIENT]: () => [clientProcess(place)] };
   const nodes = Object.entries(servers).flatMap(([name, given]): NodeDefinition[] => {
+    if (name === CLIENT) throw new TypeError(`servers.${CLIENT}: the client has this host name; choose another`);
+    if (isDatabase(given)) {
+      programs[name] = () => [given];
+      return [{ id: name }];
+    }
     const server: ServerOptions = typeof given === 'string' || given instanceof URL ? { module: given } : { ...given };
     const { module, replicas = 1, role = 'server', ...options } = server;
-    if (name === CLIENT) throw new TypeError(`servers.${CLIENT}: the client has this host name; choose another`);
     if (!Number.isInteger(replicas) || replicas < 1 || replicas > REPLICAS_MAX)
       throw new TypeError(`servers.${name}.replicas: expected an integer from 1 to ${REPLICAS_MAX}, got ${replicas}`);
     const spec = nodeProcess(mainFileOf(name, module, place.file), options);

@@ -30,6 +30,8 @@ export class Connection {
   error: 'ECONNREFUSED' | 'ECONNRESET' | 'EPIPE' | 'ETIMEDOUT' | undefined;
   /** The silence after which the peer is probed. */
   keepAliveUs = Infinity;
+  /** How long sent bytes may go unacknowledged, like `TCP_USER_TIMEOUT`. */
+  transferTimeoutUs = TRANSFER.timeoutUs;
   /** The id of the peer's socket, or 0 while it is unknown. */
   private peerId: number;
 
@@ -262,7 +264,7 @@ export class Connection {
     this.retryAtUs = Infinity;
     this.sent = this.acknowledged;
     this.waitedUs += this.retryDelayUs;
-    if (this.waitedUs >= (this.isEstablished ? TRANSFER : HANDSHAKE).timeoutUs) this.fail('ETIMEDOUT');
+    if (this.waitedUs >= (this.isEstablished ? this.transferTimeoutUs : HANDSHAKE.timeoutUs)) this.fail('ETIMEDOUT');
   }
 
   private countProbe(nowUs: number): void {

@@ -21,7 +21,8 @@ export interface Endpoint {
 }
 
 export interface EndpointOwner {
-  readonly process: Process;
+  /** Absent on a database node. */
+  readonly process?: Process;
   /** Called from outside the process when a segment has arrived. It may enter the process. */
   runEvents(): void;
   /** Called when the connection has changed at a time when the process cannot be entered. */
@@ -30,7 +31,7 @@ export interface EndpointOwner {
 
 /** A Unix socket has its path as `address`, and the port 0. */
 export interface Listener {
-  readonly process: Process;
+  readonly process?: Process;
   readonly address: string;
   readonly port: number;
   readonly isV6Only: boolean;

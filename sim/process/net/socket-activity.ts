@@ -1,4 +1,5 @@
 import { Buffer } from 'node:buffer';
+import { statementNames, type StatementNames } from '../../database/statement-names.js';
 import { withoutIds, type ActivityType } from '../../faults/aiming/activity.js';
 import type { OperatingSystem } from '../process.js';
 import type { Endpoint } from './network.js';
@@ -14,6 +15,8 @@ const COMMAND = /^\*\d+\r\n\$\d+\r\n([a-zA-Z]+)|^[^]{0,8}?([A-Z]{3,12})\b|^\{"(?
 export class SocketActivity {
   private readonly resource: string;
   private readonly isClient: boolean;
+  /** Set if the peer is a database. */
+  private readonly statements: StatementNames | undefined;
   private subject: string;
   private isHttp = false;
   private isMidRead = false;
@@ -31,15 +34,19 @@ export class SocketActivity {
     this.isClient = side === 'client';
     this.resource = `${this.isClient ? `${node} -> ${peer}` : `${peer} -> ${node}`}:${syn.port}`;
     this.subject = peer;
+    const database = system.host.databaseAt(peer);
+    this.statements = database && statementNames(database);
     if (this.isClient) this.report('socket:connect');
   }
 
   write(bytes: Uint8Array): void {
     const step = this.system.host.step();
+    const statement = this.statements?.read(Buffer.from(bytes).toString('latin1'))[0];
     if (step === this.lastWriteStep) return;
     this.lastWriteStep = step;
-    if (this.isClient) this.nameAfter(bytes);
-    this.report(this.isClient ? 'socket:request' : 'socket:response');
+    if (statement !== undefined) this.subject = `${this.endpoint.peer} (${statement})`;
+    else if (this.isClient && this.statements === undefined) this.nameAfter(bytes);
+    this.report(this.isClient ? 'socket:request' : 'socket:response', statement);
   }
 
   /** Call this before the bytes are read. A message that is read in pieces counts once. */
@@ -59,8 +66,15 @@ export class SocketActivity {
     this.subject = name === undefined ? this.endpoint.peer : `${this.endpoint.peer} (${name})`;
   }
 
-  private report(type: ActivityType): void {
+  private report(type: ActivityType, statement?: string): void {
     const { subject, resource, isClient, endpoint } = this;
-    this.system.report({ type, subject, resource, peer: endpoint.peer, isLast: isClient && type === 'socket:read' });
+    this.system.report({
+      type,
+      subject,
+      resource,
+      statement,
+      peer: endpoint.peer,
+      isLast: isClient && type === 'socket:read',
+    });
   }
 }

@@ -11,6 +11,7 @@ interface Tracked {
 }
 
 const alive = new Map<Process, Tracked>();
+const abandonListeners: (() => void)[] = [];
 let compileListener: ((durationMs: number) => void) | undefined;
 let nodeToPause: string | undefined;
 
@@ -41,6 +42,11 @@ export function trackProcess(process: Process, tracked: Tracked): void {
   process.onDispose(() => alive.delete(process));
 }
 
+/** Registers a function that releases what a terminated run has left. */
+export function onAbandon(listener: () => void): void {
+  abandonListeners.push(listener);
+}
+
 /** If a process is running, the last of the user's lines that it ran. */
 export function runningPlace(): string | undefined {
   const running = runningProcess();
@@ -52,9 +58,10 @@ export function runningPlace(): string | undefined {
  * of the user's lines that it ran.
  */
 export function abandonProcesses(): string | undefined {
-  if (alive.size === 0) return undefined;
   const place = runningPlace();
-  restoreHostGlobals();
+  if (alive.size > 0) restoreHostGlobals();
+  for (const listener of abandonListeners) listener();
+  if (alive.size === 0) return undefined;
   for (const tracked of alive.values()) tracked.abandon();
   clearAsyncStack();
   return place;

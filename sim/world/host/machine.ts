@@ -1,4 +1,4 @@
-import type { AnyActorDefinition } from '../../../runtime/actor/actor.js';
+import type { ActorSpec, AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import type { NodePorts, Random } from '../../../runtime/ports.js';
@@ -6,6 +6,8 @@ import type { Message } from '../../../runtime/schema/data.js';
 import type { CrashKind, DiskFaults } from '../../disk/index.js';
 import type { Activity } from '../../faults/aiming/activity.js';
 import type { ProcessPlan } from '../../faults/plan.js';
+import type { DatabaseFault } from '../../faults/world-control.js';
+import type { DatabaseRecording } from '../../run.js';
 import type { NodePlan } from '../../setup.js';
 
 /**
@@ -13,6 +15,8 @@ import type { NodePlan } from '../../setup.js';
  * cannot: the process's heap, and the files that survive a crash. One machine lasts for the whole run.
  */
 export interface Machine {
+  /** Set if the node runs a database server instead of a process. */
+  readonly database?: Database;
   /** Called when the node goes down. */
   crash(kind: CrashKind): void;
   /** Called when the node's disk is erased. The node is down. */
@@ -27,6 +31,23 @@ export interface Machine {
   resetConnections(peers: readonly NodeId[]): void;
   /** Called when the run has ended. Releases everything that would keep the heap reachable. */
   dispose(): void;
+}
+
+export type DatabaseKind = 'postgres' | 'redis';
+
+/** A database (see `sim/database`) at the end of a run. */
+export interface FinalDatabase {
+  query(statement: string, parameters: readonly unknown[]): unknown;
+  /** Only a traced run has one. */
+  recording(): DatabaseRecording | undefined;
+}
+
+export interface Database extends FinalDatabase {
+  /** Set if the run has no result, because it left its recording and there is no server. */
+  readonly refusal: Error | undefined;
+  inject(fault: DatabaseFault): void;
+  /** Stops the server when the run has ended. */
+  release(): void;
 }
 
 export interface PendingTimer {
@@ -49,6 +70,10 @@ export interface MachineHost {
   readonly nodePlans: readonly NodePlan[];
   /** Undefined in a plan that an older release saved. Such a run must keep its fingerprint. */
   readonly processPlan: ProcessPlan | undefined;
+  readonly isTraced: boolean;
+  /** This node's entry in `RunSpec.recordings`. */
+  readonly recording: DatabaseRecording | undefined;
+  databaseAt(node: NodeId): DatabaseKind | undefined;
   /** The time of the run after a delay on the node's clock. */
   timeAfterUs(delayUs: number): number;
   /** Reports something at which a fault can be aimed. */
@@ -90,11 +115,17 @@ export interface Embedding {
 
 /** The definition of an actor that needs a machine. The simulator runs the definition that `bindTo` returns. */
 export interface MachineActorDefinition extends AnyActorDefinition {
+  readonly database?: DatabaseKind;
   bindTo(host: MachineHost): AnyActorDefinition;
 }
 
 export function needsMachine(definition: AnyActorDefinition): definition is MachineActorDefinition {
   return 'bindTo' in definition;
+}
+
+/** Whether a value came from `postgres` or `redis`. */
+export function isDatabase(value: unknown): value is ActorSpec {
+  return (value as { readonly definition?: MachineActorDefinition } | undefined)?.definition?.database !== undefined;
 }
 
 /** One of the user's lines that a process ran. A `process-callback` narration record lists them in order. */

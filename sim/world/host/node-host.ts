@@ -22,7 +22,7 @@ import * as event from './event-queue.js';
 import { EventQueue, orderOf } from './event-queue.js';
 import { needsMachine, type MachineHost } from './machine.js';
 import { NodeRecorder, type LifecycleObservation } from './node-recorder.js';
-import type { NodeWorld } from './node-world.js';
+import { machineFacts, type NodeWorld } from './node-world.js';
 import { Outgoing } from './outgoing.js';
 import { Pace } from './pace.js';
 import { changeClockRate } from './retime-timers.js';
@@ -201,6 +201,7 @@ export class NodeHost {
   /** Ends the node's process, if it has one, because the run is over. */
   dispose(): void {
     this.machineHost?.machine?.dispose();
+    this.machineHost?.machine?.database?.release();
   }
 
   pause(): void {
@@ -361,13 +362,8 @@ export class NodeHost {
     if (!needsMachine(spec.definition)) return spec;
     const { world } = this;
     this.machineHost ??= {
-      seed: world.seed,
-      node: this.id,
-      isClient: this.plan.role === 'client',
-      nodes: world.names.nodes,
+      ...machineFacts(world, this.plan),
       machine: undefined,
-      nodePlans: world.nodes,
-      processPlan: world.processPlan,
       timeAfterUs: (delayUs) => this.clock.nowUs + this.clock.untilUs(delayUs),
       report: (activity, atUs) => world.activities.push({ ...activity, nodeIndex: this.index, atUs }),
       step: () => this.place().step,

@@ -7,12 +7,13 @@ import type { ProcessPlan } from '../../faults/plan.js';
 import type { FrameLimit } from '../../network/frame-limit.js';
 import type { Links } from '../../network/links.js';
 import type { RunSettings, TurnFailure } from '../../run.js';
-import type { NodePlan, Scenario } from '../../scenario.js';
+import type { NodePlan, RunSpec, Scenario } from '../../scenario.js';
 import type { FingerprintChains } from '../../trace/fingerprint.js';
 import type { TraceRecorder } from '../../trace/trace-recorder.js';
 import type { MessageWatches } from '../message-watches.js';
 import type { NameTable } from '../name-table.js';
 import type { RunHooks } from '../run-hooks.js';
+import type { DatabaseKind, MachineHost } from './machine.js';
 
 /** The services that a simulated node needs from the `Group` that hosts it. */
 export interface NodeWorld {
@@ -22,6 +23,8 @@ export interface NodeWorld {
   readonly scenario: Scenario;
   readonly nodes: readonly NodePlan[];
   readonly processPlan: ProcessPlan | undefined;
+  readonly recordings: RunSpec['recordings'];
+  readonly databaseAt: (node: NodeId) => DatabaseKind | undefined;
   /** What the processes have done since the last report. */
   readonly activities: PlacedActivity[];
   /** The log options of every node. */
@@ -51,4 +54,30 @@ export interface NodeWorld {
   halted(nodeIndex: number, reason: string): void;
   /** Reports an error thrown by an actor's handler. */
   diagnose(failure: TurnFailure): void;
+}
+
+type MachineFact =
+  | 'seed'
+  | 'node'
+  | 'isClient'
+  | 'nodes'
+  | 'nodePlans'
+  | 'processPlan'
+  | 'isTraced'
+  | 'recording'
+  | 'databaseAt';
+
+/** The parts of a `MachineHost` that are fixed when the run starts. */
+export function machineFacts(world: NodeWorld, { id, role }: NodePlan): Pick<MachineHost, MachineFact> {
+  return {
+    seed: world.seed,
+    node: id,
+    isClient: role === 'client',
+    nodes: world.names.nodes,
+    nodePlans: world.nodes,
+    processPlan: world.processPlan,
+    isTraced: world.trace !== undefined,
+    recording: world.recordings?.[id],
+    databaseAt: world.databaseAt,
+  };
 }

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { copyPlain } from '../../../runtime/schema/data.js';
 import type { Scenario } from '../../scenario.js';
-import type { Setup } from '../../setup.js';
-import { needsMachine } from './machine.js';
+import type { NodePlan, Setup } from '../../setup.js';
+import { needsMachine, type DatabaseKind } from './machine.js';
 
 /** The nodes of a cluster whose program is a Node.js process. */
 export function processNodes({ programs }: Scenario, { nodes }: Setup): ReadonlySet<NodeId> {
@@ -10,4 +10,19 @@ export function processNodes({ programs }: Scenario, { nodes }: Setup): Readonly
     programs[program]?.(id, copyPlain(params)).some(({ definition }) => needsMachine(definition)),
   );
   return new Set(withProcess.map(({ id }) => id));
+}
+
+/** The kind of database that a node runs, if any. */
+export function databaseOf(
+  { programs }: Pick<Scenario, 'programs'>,
+  { id, program, params }: Omit<NodePlan, 'role'>,
+): DatabaseKind | undefined {
+  try {
+    return programs[program]!(id, copyPlain(params))
+      .map(({ definition }) => definition)
+      .find(needsMachine)?.database;
+  } catch {
+    // The run reports the error when it starts the node.
+    return undefined;
+  }
 }

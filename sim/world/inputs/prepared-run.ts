@@ -19,6 +19,7 @@ export interface PreparedRun {
   readonly setup: Setup;
   readonly plan: FaultPlan;
   readonly arrivalPlan: ArrivalPlan | undefined;
+  readonly recordings?: RunSpec['recordings'];
   readonly timing: Timing;
   /** Whether the records from `Context.narrate` are collected and checked for this seed. */
   readonly isFollowed: boolean;
@@ -74,7 +75,18 @@ export function prepareRun(given: Scenario, spec: RunSpec): PreparedRun {
   const { followEvery } = scenario;
   const isFollowed = followEvery !== undefined && seed % followEvery === 0;
   const isCut = timing.endUs < whole.endUs;
-  return { scenario, seed, setup, plan, arrivalPlan, timing, isFollowed, isCut, ...healed };
+  return {
+    scenario,
+    seed,
+    setup,
+    plan,
+    arrivalPlan,
+    timing,
+    isFollowed,
+    isCut,
+    recordings: spec.recordings,
+    ...healed,
+  };
 }
 
 /** Whether the run uses the scenario's own setup and no fault changes a node's program. */

@@ -1,0 +1,69 @@
+// Runs small programs against real servers, for tests.
+import { join } from 'node:path';
+import type { ActorSpec } from '../../runtime/actor/actor.js';
+import { scenario, type ScenarioDefinition } from '../define-scenario.js';
+import { nodeProcess } from '../process/node-process.js';
+import { simulate, writeProject } from '../process/simulate.fixture.js';
+import type { DatabaseQuery } from '../properties/property.js';
+import type { Scenario } from '../scenario.js';
+import { installationOf } from './engines/installation.js';
+import { ServerUnavailable } from './server/server.js';
+
+export const hasDatabases = (['postgres', 'redis'] as const).every((kind) => {
+  try {
+    return Boolean(installationOf({ kind, binary: '', settings: {} }));
+  } catch (error) {
+    if (error instanceof ServerUnavailable && error.cause === undefined) return false;
+    throw error;
+  }
+});
+
+/** What each test program can use. */
+export const PRELUDE = `
+  import assert from 'node:assert/strict';
+  import { createRequire } from 'node:module';
+  import { setTimeout as sleep } from 'node:timers/promises';
+  import { observe } from 'orrery/process';
+  const load = createRequire(import.meta.url);
+  async function connect(options) {
+    const client = new (load('pg').Client)({ host: 'db', user: 'postgres', ...options }).on('error', () => {});
+    await client.connect();
+    client.value = async (sql, values) => Object.values([await client.query(sql, values)].flat().at(-1).rows[0])[0];
+    client.outcome = (sql) => client.query(sql).then(() => 'ok', (error) => error.code ?? 'lost');
+    return client;
+  }
+  const connectRedis = (options) => new (load('ioredis'))({ host: 'db', ...options }).on('error', () => {});
+  async function seconds(work) {
+    const start = performance.now();
+    await work();
+    return Math.round((performance.now() - start) / 1000);
+  }
+`;
+
+/** A database called `db`, and clients that each run a source and exit. By default there are no faults. */
+export function databaseScenario(
+  database: ActorSpec,
+  clients: Readonly<Record<string, string>>,
+  options: Partial<ScenarioDefinition> = {},
+): Scenario {
+  const ids = Object.keys(clients);
+  const folder = writeProject(
+    Object.fromEntries(ids.map((id) => [`${id}.mjs`, `${PRELUDE}${clients[id]}\nprocess.exit(0);`])),
+  );
+  const programs = Object.fromEntries(ids.map((id) => [id, () => [nodeProcess(join(folder, `${id}.mjs`))]]));
+  return scenario({
+    name: 'database',
+    programs: { db: () => [database], ...programs },
+    setup: () => ({ nodes: [{ id: 'db' }, ...ids.map((id) => ({ id, role: 'client' as const }))] }),
+    faults: 'none',
+    ...options,
+  });
+}
+
+/** Queries a database that has no clients. */
+export async function queryFresh<T>(database: ActorSpec, read: (query: DatabaseQuery) => T): Promise<T> {
+  let result: T | undefined;
+  const idle = databaseScenario(database, {}, { faultMs: 1, healMs: 1 });
+  await simulate(idle, { seed: 1 }, { onEnd: ({ query }) => void (result = read(query!)) });
+  return result!;
+}

@@ -1,0 +1,118 @@
+import type { ActorSpec } from '../../runtime/actor/actor.js';
+import { nearest } from '../../runtime/parsing/did-you-mean.js';
+import { PROCESS_ACTOR, ProcessMessages, type ProcessParams } from '../process/messages.js';
+import type { DatabaseKind, MachineActorDefinition, MachineHost } from '../world/host/machine.js';
+import type { DatabaseParams, InitStep } from './params.js';
+
+/** The options of `redis`. */
+export interface RedisOptions {
+  /** The server's settings, by the names in its configuration file. Default: none. */
+  readonly settings?: Readonly<Record<string, string | number | boolean>> | undefined;
+  /** The port on the simulated network. Default: 5432 for PostgreSQL and 6379 for Redis. */
+  readonly port?: number | undefined;
+  /** The path of the server program. Default: `$ORRERY_POSTGRES` or `$ORRERY_REDIS`, or else the installed one. */
+  readonly binary?: string | undefined;
+  /** The run fails if a statement computes for longer than this, in real milliseconds of CPU time. Default 5,000. */
+  readonly cpuLimitMs?: number | undefined;
+}
+
+/** The options of `postgres`. */
+export interface PostgresOptions extends RedisOptions {
+  /** A superuser to create. Any password is accepted. Default `postgres`. */
+  readonly user?: string | undefined;
+  /** A database to create. Default `postgres`. */
+  readonly database?: string | undefined;
+  /**
+   * Creates the state from which every seed starts: SQL, the URL of an SQL file or of a folder of them, a `nodeProcess`
+   * that migrates and exits, or a list of these. The result is cached. Default: none.
+   */
+  readonly init?: string | URL | ActorSpec | readonly (string | URL | ActorSpec)[] | undefined;
+}
+
+const COMMON_OPTIONS = ['settings', 'port', 'binary', 'cpuLimitMs'];
+
+/**
+ * Runs a real PostgreSQL server as a simulated node. Return it from one of a scenario's `programs`. The node's id is its
+ * host name. It needs Linux and an installed server, and never touches that server's own data.
+ *
+ * @throws TypeError if an option is invalid.
+ */
+export function postgres(options: PostgresOptions = {}): ActorSpec {
+  return databaseSpec('postgres', options, ['user', 'database', 'init', ...COMMON_OPTIONS], 5432);
+}
+
+/**
+ * Runs a real Redis or Valkey server as a simulated node, like `postgres`. By default it syncs each write to disk.
+ *
+ * @throws TypeError if an option is invalid.
+ */
+export function redis(options: RedisOptions = {}): ActorSpec {
+  return databaseSpec('redis', options, COMMON_OPTIONS, 6379);
+}
+
+function databaseSpec(kind: DatabaseKind, options: PostgresOptions, names: string[], usualPort: number): ActorSpec {
+  const expect = (isValid: boolean, option: string, expected: string, value: unknown): void => {
+    if (!isValid) throw new TypeError(`${kind}() needs ${expected} for ${option}, got ${JSON.stringify(value)}`);
+  };
+  expect(isRecord(options), 'its options', 'an object', typeof options);
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown !== undefined) {
+    const meant = nearest(unknown, names);
+    const remedy = meant === undefined ? `the options are ${names.join(', ')}` : `did you mean "${meant}"?`;
+    throw new TypeError(`${kind}() has no option ${JSON.stringify(unknown)}; ${remedy}`);
+  }
+  const { user = 'postgres', database = 'postgres', init = [], settings = {} } = options;
+  const { port = usualPort, binary = '', cpuLimitMs = 5_000 } = options;
+  for (const [option, name] of Object.entries({ user, database }))
+    expect(typeof name === 'string' && /^\P{Cc}{1,63}$/u.test(name), option, 'a name of 1 to 63 characters', name);
+  expect(Number.isInteger(port) && port > 0 && port < 65_536, 'port', 'an integer from 1 to 65535', port);
+  expect(typeof binary === 'string', 'binary', 'a path', binary);
+  expect(Number.isFinite(cpuLimitMs) && cpuLimitMs > 0, 'cpuLimitMs', 'a positive number', cpuLimitMs);
+  expect(isRecord(settings), 'settings', 'an object', settings);
+  const entries = Object.entries(settings).map(([name, value]) => {
+    const isScalar = ['string', 'number', 'boolean'].includes(typeof value);
+    expect(/^[a-z][\w.-]*$/i.test(name), 'settings', "the server's own names", name);
+    // Redis would take a value that starts with two dashes for another setting.
+    expect(isScalar && /^(?!--)\P{Cc}*$/u.test(String(value)), `settings.${name}`, 'a single value', value);
+    const canonical = kind === 'postgres' ? name.replaceAll('-', '_') : name;
+    return [canonical.toLowerCase(), typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value)] as const;
+  });
+  const params: DatabaseParams = {
+    ...{ kind, user, database, port, binary, cpuLimitMs },
+    settings: Object.fromEntries(entries),
+    init: [init].flat().map(initStep),
+  };
+  return { name: PROCESS_ACTOR, definition: definitionOf(params), params: null };
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function initStep(given: string | URL | ActorSpec): InitStep {
+  const text = typeof given === 'string' ? given : (given as Partial<URL> | null)?.href;
+  if (text !== undefined && /^(file:|\/(?!\*))/.test(text)) return { path: text };
+  if (typeof given === 'string' && !/^(\.|\S*(\/\S*|\.sql)$)/.test(given)) return { sql: given };
+  const program = (given as Partial<ActorSpec> | null)?.params as ProcessParams | null | undefined;
+  if (program?.module !== undefined) return { program };
+  throw new TypeError(
+    `postgres() needs SQL, a file URL or a nodeProcess for init, got ${JSON.stringify(text) ?? typeof given}; for a file or folder, use new URL('./schema.sql', import.meta.url)`,
+  );
+}
+
+function definitionOf(params: DatabaseParams): MachineActorDefinition {
+  return {
+    database: params.kind,
+    messages: ProcessMessages,
+    init: () => null,
+    on: {},
+    start() {
+      throw new Error(`${params.kind}() runs only in the simulator`);
+    },
+    bindTo(host) {
+      const load = process.getBuiltinModule('node:module').createRequire(import.meta.url);
+      type Entry = { bindDatabase(host: MachineHost, params: DatabaseParams): ActorSpec['definition'] };
+      return (load('./machine.js') as Entry).bindDatabase(host, params);
+    },
+  };
+}

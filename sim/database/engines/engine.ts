@@ -1,0 +1,58 @@
+import type { Buffer } from 'node:buffer';
+import type { DatabaseParams, Settings } from '../params.js';
+
+/** The data folder as a server sees it. See `DATA_FD` in `native/lockstep.h`. */
+export const DATA_PATH = '/proc/self/fd/20';
+
+/** Sends bytes, and waits until `parse` makes a result of all that the server has sent since. */
+export type Channel = <T extends object>(request: Buffer, parse: (received: Buffer) => T | undefined) => T;
+
+/** A synchronous client, for `init` and for queries of the final state. It throws `ServerError`. */
+export interface Client {
+  query(statement: string, values: readonly (string | null)[]): unknown;
+}
+
+/** What differs between PostgreSQL and Redis. */
+export interface Engine {
+  readonly name: string;
+  /** The environment variable that can name the server program. */
+  readonly variable: string;
+  /** The name of the package in Debian and conda-forge. */
+  readonly packageName: string;
+  readonly programNames: readonly string[];
+  readonly oldestMajor: number;
+  /** Where to look for the program besides `PATH`. */
+  usualFolders(): readonly string[];
+  /** Matches the settings that would let the server out of its folder, or out of lockstep. */
+  readonly reservedSettings: RegExp;
+  readonly keepAliveSetting: string;
+  /** The path of the server's socket in its data folder. */
+  readonly socket: string;
+  /** A glob that matches the files of the write-ahead log. */
+  readonly logPattern: string;
+  /** Writes to disk what a replica would have in memory. */
+  readonly saveCommand?: string;
+  readonly exampleQuery: string;
+  /** Fills an empty data folder. */
+  createData(binary: string, folder: string): void;
+  commandLine(settings: Settings, major: number): readonly string[];
+  connect(channel: Channel, params: DatabaseParams): Client;
+  encodeParameter(value: unknown): string | null;
+  /** For the self-test: waits 10 s, then returns the server's clock and a value from each source of randomness. */
+  probe(client: Client): { readonly wallSeconds: number; readonly randoms: readonly unknown[] };
+  /** Removes the real machine's figures from the server's output. */
+  filterOutput(bytes: string): string;
+  /** Whether the timers of an idle server may be skipped, provided that no session waits for them. */
+  maySkipTimers(settings: Settings): boolean;
+  /** Whether a session may get output from a timer after it has sent the statement with this name. */
+  waitsForTimers(statement: string): boolean;
+}
+
+/** A server program on this machine. */
+export interface Installation {
+  readonly engine: Engine;
+  readonly binary: string;
+  /** For example `PostgreSQL 15.18`. */
+  readonly version: string;
+  readonly major: number;
+}

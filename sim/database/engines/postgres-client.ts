@@ -1,0 +1,122 @@
+// The client libraries are asynchronous, and a property is not. This client speaks just enough of protocol version 3.
+import { Buffer } from 'node:buffer';
+import { ServerError } from '../server/server.js';
+import type { Channel, Client } from './engine.js';
+
+const PROTOCOL_VERSION = 0x3_0000;
+const TYPES = { bool: 16, json: [114, 3802], float: [700, 701], exact: [20, 21, 23, 26, 1700] };
+
+interface Message {
+  readonly type: string;
+  readonly body: Buffer;
+}
+
+export class PostgresClient implements Client {
+  isInTransaction = false;
+
+  constructor(
+    private readonly channel: Channel,
+    user: string,
+    database: string,
+  ) {
+    const options = { user, database, client_encoding: 'UTF8', default_transaction_read_only: 'off' };
+    this.exchange(message('', int(PROTOCOL_VERSION, 4), ...Object.entries(options).flat(), ''));
+  }
+
+  /** Returns the rows of the last statement that has any columns. */
+  query(sql: string, values: readonly (string | null)[]): Record<string, unknown>[] {
+    if (values.length === 0) return rowsOf(this.exchange(message('Q', sql)));
+    const none = int(0, 2);
+    const encoded = values.flatMap((value) =>
+      value === null ? [int(-1, 4)] : [int(Buffer.byteLength(value), 4), Buffer.from(value)],
+    );
+    const bind = message('B', '', '', none, int(values.length, 2), ...encoded, none);
+    const execute = message('E', '', int(0, 4));
+    return rowsOf(this.exchange(message('P', '', sql, none), bind, message('D', 'P'), execute, message('S')));
+  }
+
+  /** Runs `COPY … FROM stdin`. */
+  copy(sql: string, data: string): void {
+    this.exchange(message('Q', sql), message('d', Buffer.from(data)), message('c'));
+  }
+
+  private exchange(...requests: Buffer[]): readonly Message[] {
+    const replies = this.channel(Buffer.concat(requests), (received) => {
+      const messages = split(received);
+      const isLast = ({ type, body }: Message): boolean => type === 'Z' || (type === 'E' && body.includes('\0VFATAL'));
+      return messages.some(isLast) ? messages : undefined;
+    });
+    this.isInTransaction = replies.some(({ type, body }) => type === 'Z' && body.toString() !== 'I');
+    const error = replies.find(({ type }) => type === 'E');
+    if (error === undefined) return replies;
+    // The message, the detail and the hint.
+    const fields = error.body
+      .toString()
+      .split('\0')
+      .filter((field) => /^[MDH]/.test(field));
+    throw new ServerError(fields.map((field) => field.slice(1)).join('; '));
+  }
+}
+
+/** The backend's process id, if these bytes are PostgreSQL's reply to the start of a session. */
+export function backendPidIn(bytes: string): number | undefined {
+  const messages = bytes.startsWith('R') ? split(Buffer.from(bytes, 'latin1')) : [];
+  return messages.find(({ type }) => type === 'K')?.body.readInt32BE();
+}
+
+function int(value: number, byteCount: number): Buffer {
+  const bytes = Buffer.alloc(byteCount);
+  bytes.writeIntBE(value, 0, byteCount);
+  return bytes;
+}
+
+function message(type: string, ...parts: (string | Buffer)[]): Buffer {
+  const body = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(`${part}\0`) : part)));
+  return Buffer.concat([Buffer.from(type), int(body.length + 4, 4), body]);
+}
+
+function split(bytes: Buffer): Message[] {
+  const messages: Message[] = [];
+  for (let start = 0; start + 5 <= bytes.length;) {
+    const end = start + 1 + bytes.readUInt32BE(start + 1);
+    if (end <= bytes.length)
+      messages.push({ type: String.fromCharCode(bytes[start]!), body: bytes.subarray(start + 5, end) });
+    start = end;
+  }
+  return messages;
+}
+
+function rowsOf(messages: readonly Message[]): Record<string, unknown>[] {
+  const start = messages.findLastIndex(({ type }) => type === 'T');
+  if (start < 0) return [];
+  const columns = columnsOf(messages[start]!.body);
+  const rows = messages.slice(start).filter(({ type }) => type === 'D');
+  return rows.map(({ body }) => {
+    let offset = 2;
+    const entries = columns.map(({ name, type }) => {
+      const length = body.readInt32BE(offset);
+      offset += 4 + Math.max(0, length);
+      return [name, length < 0 ? null : decode(type, body.toString('utf8', offset - length, offset))] as const;
+    });
+    return Object.fromEntries(entries);
+  });
+}
+
+function columnsOf(description: Buffer): readonly { readonly name: string; readonly type: number }[] {
+  let offset = 2;
+  return Array.from({ length: description.readInt16BE() }, () => {
+    const end = description.indexOf(0, offset);
+    const name = description.toString('utf8', offset, end);
+    offset = end + 19;
+    return { name, type: description.readInt32BE(end + 7) };
+  });
+}
+
+/** A number that JavaScript would round stays a string. */
+function decode(type: number, text: string): unknown {
+  if (type === TYPES.bool) return text === 't';
+  if (TYPES.json.includes(type)) return JSON.parse(text);
+  const number = Number(text);
+  const isExact = TYPES.exact.includes(type) && String(number) === text.replace(/\.0*$|(\.\d*[1-9])0+$/, '$1');
+  return Number.isFinite(number) && (isExact || TYPES.float.includes(type)) ? number : text;
+}

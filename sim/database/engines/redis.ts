@@ -1,0 +1,66 @@
+import { DATA_PATH, type Engine } from './engine.js';
+import { RedisClient } from './redis-client.js';
+
+/** With Redis's own defaults, a crash would lose everything. */
+const DEFAULTS = { appendonly: 'yes', appendfsync: 'always', save: '', maxclients: 900, loglevel: 'warning' };
+const FIXED = { dir: DATA_PATH, port: 0, unixsocket: 'socket', 'jemalloc-bg-thread': 'no' };
+const RESERVED =
+  'bind|include|daemonize|supervised|sentinel|replicaof|slaveof|io-threads|(tls|cluster|syslog)-.*|\\w+file|append(file|dir)name|enable-protected-configs';
+
+const WAITING_COMMAND = /^(B[LRZ]|XREAD|WAIT|[PS]?SUBSCRIBE|MONITOR|DEBUG|CONFIG SET|CLIENT (PAUSE|TRACKING))/i;
+const INFO_START =
+  /([$=])(\d+)\r\n(?=(?:txt:)?# (?:Server|Clients|Memory|Persistence|Stats|Replication|CPU|Threads)\r\n)/g;
+const STABLE_INFO =
+  /^((redis|valkey|server)_(version|mode|name)|run_id|role|uptime_\w+|\w+_clients|maxclients|maxmemory(_policy)?|loading|aof_enabled|\w+_(status|in_progress|keys)|keyspace_\w+|total_(commands|connections)\w+|db\d+|txt|module)$/;
+
+export const redisEngine: Engine = {
+  name: 'Redis',
+  variable: 'ORRERY_REDIS',
+  packageName: 'redis-server',
+  programNames: ['redis-server', 'valkey-server'],
+  oldestMajor: 6,
+  usualFolders: () => [],
+  reservedSettings: new RegExp(`^(${Object.keys(FIXED).join('|')}|${RESERVED})$`),
+  keepAliveSetting: 'tcp-keepalive',
+  socket: FIXED.unixsocket,
+  logPattern: '*/data/appendonly*.aof',
+  saveCommand: 'SAVE',
+  exampleQuery: "query('cache', 'GET', ['key'])",
+  createData: () => undefined,
+  commandLine: (settings) =>
+    Object.entries({ ...DEFAULTS, ...settings, ...FIXED }).flatMap(([name, value]) => [`--${name}`, String(value)]),
+  connect(channel, { settings: { requirepass } }) {
+    const client = new RedisClient(channel);
+    client.query(requirepass ? 'AUTH' : 'PING', requirepass ? [requirepass] : []);
+    return client;
+  },
+  encodeParameter: String,
+  probe(client) {
+    client.query('BLPOP nothing 10', []);
+    client.query(
+      'SADD set',
+      Array.from({ length: 600 }, (_, index) => `m${index}`),
+    );
+    const [seconds, microseconds] = (client.query('TIME', []) as string[]).map(Number);
+    const randoms = ['SMEMBERS set', 'SPOP set 20', 'ACL GENPASS'].map((command) => client.query(command, []));
+    return { wallSeconds: seconds! + microseconds! / 1e6, randoms };
+  },
+  filterOutput: withStableInfo,
+  maySkipTimers: ({ timeout, save }) => timeout === undefined && !save,
+  waitsForTimers: (statement) => WAITING_COMMAND.test(statement),
+};
+
+/** Clients send `INFO` when they connect. Its figures about the real machine, such as memory use, become 0. */
+function withStableInfo(bytes: string): string {
+  let [result, copied] = ['', 0];
+  for (const { 0: header, 1: type, 2: length, index } of bytes.matchAll(INFO_START)) {
+    const end = index + header.length + Number(length);
+    if (index < copied || !bytes.startsWith('\r\n\r\n', end - 2)) continue;
+    const info = bytes
+      .slice(index + header.length, end)
+      .replace(/^([^:#\r\n]+):.*/gm, (line, name: string) => (STABLE_INFO.test(name) ? line : `${name}:0`));
+    result += `${bytes.slice(copied, index)}${type}${info.length}\r\n${info}`;
+    copied = end;
+  }
+  return result + bytes.slice(copied);
+}

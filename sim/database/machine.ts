@@ -1,0 +1,31 @@
+// The entry point, which `postgres` and `redis` load when a run first starts a database.
+import type { AnyActorDefinition } from '../../runtime/actor/actor.js';
+import { bindTo } from '../process/machine.js';
+import type { MachineHost } from '../world/host/machine.js';
+import { InvalidRun } from '../world/inputs/prepared-run.js';
+import { DatabaseMachine } from './database-machine.js';
+import { installationOf } from './engines/installation.js';
+import type { DatabaseParams } from './params.js';
+import { RecordedServer } from './recording.js';
+import { Lockstep } from './server/lockstep.js';
+import { RealServer } from './server/real-server.js';
+import { ServerError, ServerUnavailable, type Server } from './server/server.js';
+import { templateOf } from './template/template.js';
+
+export function bindDatabase(host: MachineHost, params: DatabaseParams): AnyActorDefinition {
+  host.machine ??= new DatabaseMachine(host, params, serverFor(host, params));
+  if (host.machine instanceof DatabaseMachine) return bindTo(host);
+  throw new InvalidRun(`${host.node}: a database needs a node of its own; move ${params.kind}() to another program`);
+}
+
+function serverFor({ node, nodePlans, recording }: MachineHost, params: DatabaseParams): Server {
+  try {
+    const installation = installationOf(params);
+    const plan = nodePlans.find(({ id }) => id === node)!;
+    const template = templateOf(installation, params, plan);
+    return new RealServer(new Lockstep(installation, params), template);
+  } catch (error) {
+    if (error instanceof ServerUnavailable && recording) return new RecordedServer(recording, error.message);
+    throw error instanceof ServerError ? new InvalidRun(`${node}: ${error.message}`) : error;
+  }
+}

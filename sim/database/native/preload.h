@@ -1,0 +1,34 @@
+// Shared by the parts of the preloaded library. Each part replaces a group of the C library's functions.
+#pragma once
+#include "lockstep.h"
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+// The function that this library replaces.
+#define REAL(name)                             \
+  ({                                           \
+    static __typeof__(name) *real;             \
+    if (!real) real = dlsym(RTLD_NEXT, #name); \
+    real;                                      \
+  })
+
+// Other models may allocate, and the allocator calls this library.
+#define THREAD_LOCAL __thread __attribute__((tls_model("initial-exec")))
+
+#pragma GCC visibility push(hidden)
+extern struct shared *shared;
+// The calling task. It is null until the library has started, and in a thread that was created before that.
+extern THREAD_LOCAL struct task *self;
+
+// Ends the turn, and returns in the next one, which may come before `until_us`. Returns whether a signal handler ran.
+bool park(int64_t until_us);
+void sleep_us(int64_t duration_us);
+#pragma GCC visibility pop
+
+static inline int fail_with(int code) {
+  errno = code;
+  return -1;
+}

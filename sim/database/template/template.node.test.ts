@@ -1,0 +1,66 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { nodeProcess } from '../../process/node-process.js';
+import { writeProject } from '../../process/simulate.fixture.js';
+import { hasDatabases, PRELUDE, queryFresh } from '../database.fixture.js';
+import { postgres, redis } from '../databases.js';
+import { cachedImage } from './cache.js';
+
+const program = (source: string) => nodeProcess(join(writeProject({ 'migrate.mjs': PRELUDE + source }), 'migrate.mjs'));
+
+describe.skipIf(!hasDatabases)('init', () => {
+  it('runs a folder, a program and SQL in order, and each seed starts from the result', async () => {
+    const folder = writeProject({
+      '2_table/migration.sql':
+        'create table t (v text);\ncreate index concurrently on t (v);\n-- migrate:down\ndrop table t;',
+      '2_table/down.sql': 'drop table t',
+      '10_dump.sql': "\\restrict key\nset search_path = '';\nCOPY public.t (v) FROM stdin;\nit's; copied\n\\.\n",
+    });
+    const migrate = program(
+      `const db = await connect({ user: 'app', database: 'my shop' }); await db.query("insert into t values ('program')"); await db.end();`,
+    );
+    const database = postgres({
+      user: 'app',
+      database: 'my shop',
+      init: [folder, migrate, 'insert into t values (current_user)'],
+    });
+    const take = () => queryFresh(database, (query) => query('db', 'delete from t returning v'));
+    const rows = [{ v: "it's; copied" }, { v: 'program' }, { v: 'app' }];
+    expect([await take(), await take()]).toEqual([rows, rows]);
+  });
+
+  it.each([
+    ['line 3 of its SQL: syntax error at or near "tabel"', () => postgres({ init: 'select 1;\n\ncreate tabel t ()' })],
+    ['leaves a transaction open', () => postgres({ init: 'begin; create table t ()' })],
+    ['/missing.sql does not exist', () => postgres({ init: '/missing.sql' })],
+    ['found no SQL', () => postgres({ init: writeProject({}) })],
+    ['never connected to db:5432', () => postgres({ init: program(`await connect({ host: 'localhost' })`) })],
+    ['must close its connections and exit', () => postgres({ init: program('await connect()') })],
+    ['unrecognized configuration parameter "work_men"', () => postgres({ settings: { work_men: 1 } })],
+    ['maxmemry', () => redis({ settings: { maxmemry: 1 } })],
+  ])('reports: %s', async (message, database) => {
+    await expect(queryFresh(database(), () => undefined)).rejects.toMatchObject({
+      name: 'InvalidRun',
+      message: expect.stringContaining(message),
+    });
+  });
+
+  it('builds a cached template again when a file or a folder that it read has changed', () => {
+    const folder = writeProject({ '1.sql': 'a' });
+    let builds = 0;
+    const load = (): number => {
+      cachedImage(folder, (inputs) => {
+        inputs.add(folder).add(join(folder, '1.sql'));
+        builds++;
+        return new Map();
+      });
+      return builds;
+    };
+    expect([load(), load()]).toEqual([1, 1]);
+    writeFileSync(join(folder, '1.sql'), 'ab');
+    expect([load(), load()]).toEqual([2, 2]);
+    writeFileSync(join(folder, '2.sql'), '');
+    expect(load()).toBe(3);
+  });
+});

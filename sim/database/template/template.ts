@@ -1,0 +1,81 @@
+// A template is the data folder from which every seed starts: a server that ran `init` and was shut down cleanly.
+import type { NodePlan } from '../../setup.js';
+import type { Installation } from '../engines/engine.js';
+import { PostgresClient } from '../engines/postgres-client.js';
+import type { DatabaseParams } from '../params.js';
+import type { Image } from '../server/data-folder.js';
+import { Lockstep } from '../server/lockstep.js';
+import { nativeBuildName } from '../server/native-build.js';
+import { cachedImage, stampOf } from './cache.js';
+import { runMigrationProgram } from './migration-program.js';
+import { requireDeterminism, requireDynamicLinking } from './self-test.js';
+import { runScript, scriptsAt } from './sql-scripts.js';
+
+/** Raise it when a change to this code alters templates, so that cached ones are built again. */
+const TEMPLATE_VERSION = 1;
+const LOADED_MAX = 4;
+const SUPERUSER = 'postgres';
+
+/** The templates that this thread used last, oldest first. */
+const loaded = new Map<string, Image>();
+
+export function templateOf(installation: Installation, params: DatabaseParams, node: NodePlan): Image {
+  const { binary, version } = installation;
+  const { user, database, init, settings, port } = params;
+  const address = init.some((step) => 'program' in step) ? [node.id, node.hostName, port] : [];
+  const key = JSON.stringify([binary, user, database, init, settings, address]);
+  let image = loaded.get(key);
+  if (image === undefined) {
+    const serverKey = [TEMPLATE_VERSION, nativeBuildName(), binary, version, stampOf(binary)];
+    image = cachedImage([serverKey, key], (inputs) => {
+      const empty = cachedImage(serverKey, () => createEmpty(installation, params));
+      return withServer(installation, params, (server) => initialise(server, empty, node, inputs));
+    });
+  }
+  loaded.delete(key);
+  loaded.set(key, image);
+  if (loaded.size > LOADED_MAX) loaded.delete(loaded.keys().next().value!);
+  return image;
+}
+
+function withServer(installation: Installation, params: DatabaseParams, use: (server: Lockstep) => Image): Image {
+  const server = new Lockstep(installation, params, true);
+  try {
+    return use(server);
+  } finally {
+    server.release();
+  }
+}
+
+/** The result is cached, so each build of a server is tested once. */
+function createEmpty(installation: Installation, params: DatabaseParams): Image {
+  requireDynamicLinking(installation);
+  return withServer(installation, { ...params, user: SUPERUSER, database: SUPERUSER, settings: {} }, (server) => {
+    server.data.restore(new Map());
+    installation.engine.createData(installation.binary, server.data.path);
+    const empty = server.data.capture();
+    requireDeterminism(server, empty);
+    return empty;
+  });
+}
+
+function initialise(server: Lockstep, empty: Image, node: NodePlan, inputs: Set<string>): Image {
+  const { kind, user, database, init } = server.params;
+  const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+  server.data.restore(empty);
+  const channel = server.connect();
+  if (kind === 'postgres') {
+    const admin = new PostgresClient(channel, SUPERUSER, SUPERUSER);
+    if (user !== SUPERUSER) admin.query(`create role ${quoted(user)} superuser login`, []);
+    if (database !== SUPERUSER) admin.query(`create database ${quoted(database)} owner ${quoted(user)}`, []);
+  }
+  for (const [index, step] of init.entries()) {
+    if ('program' in step) runMigrationProgram(server, step.program, node, index, inputs);
+    else {
+      const scripts = 'sql' in step ? [{ name: 'its SQL', sql: step.sql }] : scriptsAt(step.path, inputs);
+      for (const script of scripts) runScript(server, script);
+    }
+  }
+  server.shutDown();
+  return server.data.capture();
+}

@@ -1,0 +1,26 @@
+// What the end of a run takes from its databases.
+import type { DatabaseQuery } from '../properties/property.js';
+import type { RunResult } from '../run.js';
+import type { Setup } from '../setup.js';
+import type { FinalDatabase } from './host/machine.js';
+
+type DatabaseAt = (nodeIndex: number) => FinalDatabase | undefined;
+
+export function queryOf({ nodes }: Setup, databaseAt: DatabaseAt): DatabaseQuery {
+  return (node, statement, parameters = []) => {
+    const database = databaseAt(nodes.findIndex(({ id }) => id === node));
+    if (database !== undefined) return database.query(statement, parameters);
+    const known = nodes.filter((_, index) => databaseAt(index) !== undefined).map(({ id }) => id);
+    throw new TypeError(
+      `query() needs the id of a postgres() or redis() node first, got ${JSON.stringify(node)}; this run has ${known.join(', ') || 'none'}`,
+    );
+  };
+}
+
+export function recordingsOf({ nodes }: Setup, databaseAt: DatabaseAt): Pick<RunResult, 'recordings'> {
+  const entries = nodes.flatMap(({ id }, index) => {
+    const recording = databaseAt(index)?.recording();
+    return recording === undefined ? [] : [[id, recording] as const];
+  });
+  return entries.length === 0 ? {} : { recordings: Object.fromEntries(entries) };
+}
