@@ -6,6 +6,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     archive: 'bench/archive/main',
     backlog: 'bench/backlog/main',
     bugs: 'bench/bugs/main',
+    databases: 'bench/databases/main',
     debugger: 'bench/debugger/main',
     durable: 'bench/durable/main',
     explain: 'bench/explain/main',
@@ -36,7 +37,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'hunt-coverage': 'checks/hunt-coverage/main',
   },
 };
-const NEED_GC = ['durable', 'processes'];
+const NEED_GC = ['databases', 'durable', 'processes'];
 
 function run(module: string, args: readonly string[], nodeFlags: readonly string[] = []): void {
   const child = spawn(process.execPath, [...nodeFlags, `dist/${module}.js`, ...args], { stdio: 'inherit' });

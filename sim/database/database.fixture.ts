@@ -13,8 +13,9 @@ export const hasDatabases = (['postgres', 'redis'] as const).every((kind) => {
   try {
     return Boolean(installationOf({ kind, binary: '', settings: {} }));
   } catch (error) {
-    if (error instanceof ServerUnavailable && error.cause === undefined) return false;
-    throw error;
+    if (!(error instanceof ServerUnavailable) || error.cause !== undefined) throw error;
+    console.warn(`skipped: ${error.message}`);
+    return false;
   }
 });
 

@@ -1,5 +1,5 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
-import { nearest } from '../../runtime/parsing/did-you-mean.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 import { PROCESS_ACTOR, ProcessMessages, type ProcessParams } from '../process/messages.js';
 import type { DatabaseKind, MachineActorDefinition, MachineHost } from '../world/host/machine.js';
 import type { DatabaseParams, InitStep } from './params.js';
@@ -55,12 +55,8 @@ function databaseSpec(kind: DatabaseKind, options: PostgresOptions, names: strin
     if (!isValid) throw new TypeError(`${kind}() needs ${expected} for ${option}, got ${JSON.stringify(value)}`);
   };
   expect(isRecord(options), 'its options', 'an object', typeof options);
-  const unknown = Object.keys(options).find((name) => !names.includes(name));
-  if (unknown !== undefined) {
-    const meant = nearest(unknown, names);
-    const remedy = meant === undefined ? `the options are ${names.join(', ')}` : `did you mean "${meant}"?`;
-    throw new TypeError(`${kind}() has no option ${JSON.stringify(unknown)}; ${remedy}`);
-  }
+  const problem = validateOptionNames(options, names);
+  if (problem !== undefined) throw new TypeError(`${kind}(): ${problem}`);
   const { user = 'postgres', database = 'postgres', init = [], settings = {} } = options;
   const { port = usualPort, binary = '', cpuLimitMs = 5_000 } = options;
   for (const [option, name] of Object.entries({ user, database }))

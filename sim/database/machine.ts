@@ -20,6 +20,8 @@ export function bindDatabase(host: MachineHost, params: DatabaseParams): AnyActo
 
 function serverFor({ node, nodePlans, recording }: MachineHost, params: DatabaseParams): Server {
   try {
+    if (process.env['ORRERY_DATABASES'] === 'recorded')
+      throw new ServerUnavailable('ORRERY_DATABASES=recorded allows only the replay of an artifact; unset it');
     const installation = installationOf(params);
     const plan = nodePlans.find(({ id }) => id === node)!;
     const template = templateOf(installation, params, plan);
