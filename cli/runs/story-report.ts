@@ -1,4 +1,11 @@
-import { raceRemark, storyHead, storyRows, type Story, type StoryTextOptions } from '../../sim/explanation/index.js';
+import {
+  conflictRows,
+  raceRemark,
+  storyHead,
+  storyRows,
+  type Story,
+  type StoryTextOptions,
+} from '../../sim/explanation/index.js';
 import type { Output } from '../../terminal/output.js';
 
 /** Prints the events that led to a violation, fitted to the terminal width. */
@@ -15,4 +22,6 @@ export function reportStory(output: Output, story: Story, form: Omit<StoryTextOp
   }
   const remark = raceRemark(story);
   if (remark !== undefined) output.print(colours.bold(remark));
+  const [summary, ...table] = conflictRows(story, options);
+  if (summary !== undefined) for (const row of ['', colours.bold(summary), ...table]) output.print(row);
 }

@@ -85,7 +85,8 @@ export function explainRun(
   }));
   const events = [...chosen.filter((event) => !isOfActor(event)), ...turns].sort(inOrder);
   const heldAtEnd = held.map(({ actor, path, value }) => ({ actor, path, value }));
-  return { result, violation, story: { subjects: failure.subjects, events, heldAtEnd } };
+  const { conflict } = failure;
+  return { result, violation, story: { subjects: failure.subjects, events, heldAtEnd, ...(conflict && { conflict }) } };
 }
 
 function isOfActor(event: StoryEvent): event is TurnEvent {

@@ -1,7 +1,7 @@
 import * as asyncHooks from 'node:async_hooks';
 
-/** Receives the type of each asynchronous resource that is created in this thread. */
-type Listener = (type: string) => void;
+/** Receives each asynchronous resource that is created in this thread. */
+type Listener = (type: string, resource: object) => void;
 
 const { asyncWrapProviders } = asyncHooks as unknown as { readonly asyncWrapProviders: Record<string, number> };
 
@@ -26,7 +26,7 @@ export class ResourceWatch {
   private users = 0;
 
   constructor(listener: Listener) {
-    this.hook = asyncHooks.createHook({ init: (_id, type) => listener(type) });
+    this.hook = asyncHooks.createHook({ init: (_id, type, _trigger, resource) => listener(type, resource) });
   }
 
   acquire(): void {

@@ -35,7 +35,9 @@ const UNSETTLED_AWAIT_CODE = 13;
 const FREE_CLOCK_READINGS = 10_000;
 const IGNORED_SIGNALS = new Set(['SIGCHLD', 'SIGCONT', 'SIGPIPE', 'SIGURG', 'SIGUSR1', 'SIGWINCH']);
 
-const resourceWatch = new ResourceWatch((type) => (runningProcess() as SimulatedProcess | undefined)?.created(type));
+const resourceWatch = new ResourceWatch((type, resource) =>
+  (runningProcess() as SimulatedProcess | undefined)?.created(type, resource),
+);
 
 /** One start of a Node.js program, or one of its worker threads: its modules, globals and event loop. */
 export class SimulatedProcess implements Process {
@@ -215,8 +217,8 @@ export class SimulatedProcess implements Process {
   }
 
   /** Called from an async hook, which must not throw. */
-  created(resourceType: string): void {
-    this.tracer.countMicrotask();
+  created(resourceType: string, resource: object): void {
+    this.tracer.created(resource);
     if (!this.isAlive || !isRealResource(resourceType)) return;
     this.failUnsupported(
       `a call at ${this.currentPlace()} started a real asynchronous operation (${resourceType}), which cannot be simulated; replace that call in the simulation`,

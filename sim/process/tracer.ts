@@ -3,6 +3,7 @@ import { types } from 'node:util';
 import type { RanLine } from '../world/host/machine.js';
 import { describeSite, NO_SITE, shortPath, sourceOfSite } from './modules/source-places.js';
 import type { Process } from './process.js';
+import { Callers } from './tracing/callers.js';
 import { LineRecorder } from './tracing/line-recorder.js';
 import { isPending, PendingAwaits } from './tracing/pending-awaits.js';
 import { clearPause, isPauseDue } from './tracing/thread-control.js';
@@ -26,6 +27,7 @@ export class CallbackTracer {
   mainFile = '';
   private lastSite = NO_SITE;
   private recorder: LineRecorder | undefined;
+  private callers: Callers | undefined;
   private readonly awaits = new PendingAwaits();
   /** Whether a line needs more than its site to be stored, because it is recorded or a debugger waits for it. */
   private isWatched = false;
@@ -44,6 +46,7 @@ export class CallbackTracer {
     this.microtasks = 0;
     this.iterations = 0;
     if (isNarrated) (this.recorder ??= new LineRecorder()).start(host.step(), resource);
+    if (isNarrated) this.callers ??= this.process.local(Callers);
     this.isWatched = isNarrated || isPauseDue(host.node);
   }
 
@@ -91,6 +94,7 @@ export class CallbackTracer {
   line(site: number): boolean {
     this.lastSite = site;
     if (!this.isWatched) return false;
+    this.callers?.run(site);
     this.recording?.run(site);
     return this.takePause();
   }
@@ -105,6 +109,7 @@ export class CallbackTracer {
   awaiting(site: number, value: unknown): unknown {
     if (site !== NO_SITE) {
       this.lastSite = site;
+      this.callers?.run(site);
       this.awaits.suspend(site, value);
       if (this.isWatched) this.recording?.suspend(site);
     }
@@ -116,6 +121,7 @@ export class CallbackTracer {
     this.lastSite = site;
     this.awaits.resume(site);
     if (!this.isWatched) return value;
+    this.callers?.run(site);
     this.recording?.resume(site, value);
     if (this.takePause()) pause();
     return value;
@@ -129,7 +135,9 @@ export class CallbackTracer {
     throw new RangeError('endless loop');
   }
 
-  countMicrotask(): void {
+  /** Called for each new promise, tick or other asynchronous resource. */
+  created(resource: object): void {
+    this.callers?.passOn(resource);
     if (++this.microtasks !== MICROTASKS_MAX) return;
     this.onEndlessLoop(`one callback created ${MICROTASKS_MAX} promises and ticks`);
     // V8 cannot be told to stop running microtasks, so the loop is starved instead. `then` now ignores its callbacks,

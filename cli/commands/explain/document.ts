@@ -25,6 +25,7 @@ export function documentOf(
     violation,
     run: { seed, fingerprint: result.fingerprint, steps: result.steps, setup, plan, arrivals, cutAtMs },
     story: story.events,
+    conflict: story.conflict,
     heldAtEnd: story.heldAtEnd,
     withoutLastFault: withoutFault === 'given-up' ? undefined : withoutFault,
     otherSeeds,

@@ -3,6 +3,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { RunResult } from '../../run.js';
 import type { RanLine } from '../../world/host/machine.js';
+import { correctCallers } from '../database/sequences.js';
 import { hostsOf, Traffic, type Transfer } from './traffic.js';
 import { oneLine } from './wire-text.js';
 
@@ -82,6 +83,9 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
     };
     steps.set(address, step);
     if (observation.type === 'process-socket') addSocketEvent(step, observation as unknown as SocketEvent, traffic);
+    else if (observation.type === 'database-wait') traffic.startWait(observation['connection'] as string);
+    else if (observation.type === 'database-wait-end')
+      traffic.endWait(observation['connection'] as string, observation['holder'] as string | undefined);
     else addRecord(step, observation);
   }
   for (const transfer of traffic.transfers()) {
@@ -92,6 +96,7 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
       steps.get(step)?.notes.unshift({ kind: 'split', text: what, causedBy: transfer.sentAt });
     }
   }
+  correctCallers(steps);
   return new Map(
     [...steps].filter(([, { lines, received, sent, notes }]) =>
       [lines, received, sent, notes.filter(({ kind }) => kind !== 'split')].some(({ length }) => length > 0),
@@ -162,6 +167,7 @@ interface SocketEvent {
   readonly side: 'client' | 'server';
   readonly bytes: Uint8Array;
   readonly code: string;
+  readonly caller?: { readonly place: string; readonly step: number };
   readonly packageLines?: readonly RanLine[];
 }
 
@@ -170,7 +176,9 @@ function addSocketEvent(step: ProcessStep, record: SocketEvent, traffic: Traffic
   if (event === 'connect') return traffic.connect(connection);
   if (event === 'open') return side === 'server' ? traffic.accept(connection) : undefined;
   if (event === 'write') step.sentBy ??= packageLines;
-  if (event === 'write' || event === 'read') return traffic[event](connection, side, step.step, bytes);
+  const caller = record.caller && { ...record.caller, step: `${step.node}:${record.caller.step}` };
+  if (event === 'write') return traffic.write(connection, side, step.step, bytes, caller);
+  if (event === 'read') return traffic.read(connection, side, step.step, bytes);
   const { client, server } = hostsOf(connection);
   const [peer, which] =
     side === 'client' ? [server, `the connection to ${server}`] : [client, `the connection from ${client}`];

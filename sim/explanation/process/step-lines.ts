@@ -1,4 +1,5 @@
 import type { RanLine } from '../../world/host/machine.js';
+import { describeWait } from '../database/statement.js';
 import { cut } from '../format/short-value.js';
 import type { ProcessDetails, Story } from '../story/story-event.js';
 import type { Note } from './process-steps.js';
@@ -44,7 +45,7 @@ export function stepLines(step: ProcessDetails, room: StepRoom): readonly string
     .flatMap((transfer) => transfer.splits ?? [])
     .map(({ text }) => `it arrived in chunks, split ${text}`);
   // A package's way to send is only of interest if none of the user's lines asked for it.
-  const sentBy = step.lines.length === 0 ? step.sentBy : [];
+  const sentBy = step.lines.length === 0 && sent[0]?.session === undefined ? step.sentBy : [];
   const outputs = notes.filter((note) => !inputs.includes(note));
   const describe = (note: Note): string => withPackageLines(describeNote(note), note.packageLines);
   const effects = [
@@ -55,6 +56,7 @@ export function stepLines(step: ProcessDetails, room: StepRoom): readonly string
   return [
     ...splits.slice(-room.details),
     ...shortened(received.slice(1).map(describeReceived), room.details),
+    ...received.flatMap(({ statement }) => (statement?.wait === undefined ? [] : describeWait(statement.wait))),
     ...(waiting === undefined ? [] : [`while ${waiting.step} is still waiting at ${waiting.place}`]),
     ...shortened(inputs.map(describeNote), room.details),
     ...sourceLines(step, room.lines),
@@ -90,7 +92,9 @@ function printable(text: string): string {
   return text.replaceAll(/[^\P{Cc}\n\t]/gu, (code) => `\\u${code.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-function describeReceived({ from, text }: Transfer): string {
+function describeReceived({ from, text, statement }: Transfer): string {
+  if (statement !== undefined)
+    return `receives from ${statement.session}${statement.caller ? ` (${statement.caller.place})` : ''}: ${text}`;
   return `receives from ${from}: ${text}`;
 }
 

@@ -1,4 +1,9 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import type { Exchange } from '../database/exchange.js';
+import { decodePostgres } from '../database/postgres-decoder.js';
+import { decodeRedis } from '../database/redis-decoder.js';
+import type { Statement } from '../database/statement.js';
+import { cut } from '../format/short-value.js';
 import { responseParts, splitText, wireMessages, type WireMessage } from './wire-text.js';
 
 type Side = 'client' | 'server';
@@ -10,6 +15,10 @@ export interface Transfer {
   readonly text: string;
   /** For an HTTP request: the method and the target. */
   readonly request?: string;
+  /** For a request to a database. */
+  readonly statement?: Statement;
+  /** Set for all messages to and from a database. */
+  readonly session?: string;
   /** The step that wrote its first byte. */
   readonly sentAt: StepAddress;
   /** The step that read its last byte. Absent if it never arrived. */
@@ -22,11 +31,13 @@ export interface Transfer {
 const STREAM_BYTES_MAX = 8_000_000;
 const SLICE_BYTES = 4096;
 const SPLITS_MAX = 3;
+const QUOTED_REQUEST_MAX = 40;
 
 /** How far a stream had been written or read after a step. */
 interface Mark {
   readonly step: StepAddress;
   readonly end: number;
+  readonly caller: Statement['caller'];
 }
 
 /** One direction of a connection. */
@@ -41,7 +52,12 @@ interface Stream {
 }
 
 /** Each stream is named after the side that writes it. */
-type Connection = Readonly<Record<Side, Stream>> & { readonly name: string };
+type Connection = Readonly<Record<Side, Stream>> & {
+  readonly name: string;
+  /** The lock waits of a database session. `written` is the length of the server's stream at that time. */
+  readonly waits: { readonly written: number; holder?: Connection | undefined }[];
+  session?: string;
+};
 
 /** The host names in the name of a connection, such as `n2:32768->n1:80`. */
 export function hostsOf(connection: string): Readonly<Record<Side, string>> {
@@ -56,7 +72,7 @@ export class Traffic {
   private readonly open: Record<Side, Map<string, Connection>> = { client: new Map(), server: new Map() };
 
   connect(name: string): void {
-    const connection = { name, client: newStream(), server: newStream() };
+    const connection = { name, client: newStream(), server: newStream(), waits: [] };
     this.all.push(connection);
     this.open.client.set(name, connection);
   }
@@ -66,10 +82,10 @@ export class Traffic {
     if (connection !== undefined) this.open.server.set(name, connection);
   }
 
-  write(name: string, side: Side, step: StepAddress, bytes: Uint8Array): void {
+  write(name: string, side: Side, step: StepAddress, bytes: Uint8Array, caller?: Statement['caller']): void {
     const stream = this.open[side].get(name)?.[side];
     if (stream === undefined) return;
-    addMark(stream.writes, step, bytes.length);
+    addMark(stream.writes, step, bytes.length, caller);
     for (let at = 0; at < bytes.length && stream.bytes.length < STREAM_BYTES_MAX; at += SLICE_BYTES)
       stream.bytes += String.fromCharCode(...bytes.subarray(at, at + SLICE_BYTES));
   }
@@ -94,8 +110,30 @@ export class Traffic {
     return { isFirst, peerClosedAt: connection?.[side === 'client' ? 'server' : 'client'].closedAt };
   }
 
+  startWait(name: string): void {
+    const connection = this.open.server.get(name);
+    connection?.waits.push({ written: connection.server.bytes.length });
+  }
+
+  endWait(name: string, holder = ''): void {
+    const wait = this.open.server.get(name)?.waits.at(-1);
+    if (wait !== undefined) wait.holder = this.open.server.get(holder);
+  }
+
   transfers(): readonly Transfer[] {
-    return this.all.flatMap(({ name, client, server }) => {
+    const sessionCounts = new Map<string, number>();
+    const decoded = this.all.map((connection) => {
+      const { name, client, server } = connection;
+      const exchanges = decodePostgres(client.bytes, server.bytes) ?? decodeRedis(client.bytes, server.bytes);
+      if (exchanges === undefined) return undefined;
+      const host = hostsOf(name).client;
+      sessionCounts.set(host, (sessionCounts.get(host) ?? 0) + 1);
+      connection.session = `${host}#${sessionCounts.get(host)}`;
+      return exchanges;
+    });
+    return this.all.flatMap((connection, index) => {
+      if (decoded[index] !== undefined) return sessionTransfers(connection, decoded[index]);
+      const { name, client, server } = connection;
       const hosts = hostsOf(name);
       const requests = messagesOf(client, []);
       const responses = messagesOf(
@@ -114,8 +152,8 @@ function newStream(): Stream {
   return { bytes: '', writes: [], reads: [] };
 }
 
-function addMark(marks: Mark[], step: StepAddress, length: number): void {
-  marks.push({ step, end: (marks.at(-1)?.end ?? 0) + length });
+function addMark(marks: Mark[], step: StepAddress, length: number, caller?: Mark['caller']): void {
+  marks.push({ step, caller, end: (marks.at(-1)?.end ?? 0) + length });
 }
 
 function messagesOf({ bytes, writes }: Stream, requests: readonly string[]): readonly WireMessage[] {
@@ -154,4 +192,75 @@ function transfersOf(messages: readonly WireMessage[], stream: Stream, from: str
       ...(splits.length > 0 && { splits: splits.slice(-SPLITS_MAX) }),
     };
   });
+}
+
+/** The write or read that included the byte at this offset. */
+function markAt(marks: readonly Mark[], offset: number): Mark | undefined {
+  let [low, high] = [0, marks.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (marks[middle]!.end <= offset) low = middle + 1;
+    else high = middle;
+  }
+  return marks[low];
+}
+
+function sessionTransfers(connection: Connection, exchanges: readonly Exchange[]): readonly Transfer[] {
+  const { name, client, server, session = '' } = connection;
+  const hosts = hostsOf(name);
+  const waits = [...connection.waits];
+  const transfers: Transfer[] = [];
+  const add = (
+    from: string,
+    to: string,
+    text: string,
+    sentAt: string,
+    receivedAt?: string,
+    statement?: Statement,
+  ): void =>
+    void transfers.push({
+      from,
+      to,
+      text,
+      session,
+      sentAt,
+      ...(receivedAt && { receivedAt }),
+      ...(statement && { statement }),
+    });
+  for (const { request, reply: span, access, isInTransaction } of exchanges) {
+    if (span === undefined && server.bytes.length >= STREAM_BYTES_MAX) break;
+    const reply = span && {
+      text: span.text,
+      isError: span.isError,
+      sentAt: markAt(server.writes, span.end - 1)!.step,
+      receivedAt: markAt(server.reads, span.end - 1)?.step,
+    };
+    const answered = request === undefined ? '' : ` (for ${cut(request.text, QUOTED_REQUEST_MAX)})`;
+    if (reply !== undefined) add(hosts.server, hosts.client, reply.text + answered, reply.sentAt, reply.receivedAt);
+    if (request === undefined) continue;
+    const { text } = request;
+    const { step: sentAt, caller } = markAt(client.writes, request.start)!;
+    const wait = waits.splice(0, waits.findLastIndex(({ written }) => written < (span?.end ?? Infinity)) + 1).at(-1);
+    // A server can fail or wait before it has read the whole request.
+    const hasStarted = reply !== undefined || wait !== undefined;
+    const arrivedAt = (markAt(client.reads, request.end - 1) ?? (hasStarted ? client.reads.at(-1) : undefined))?.step;
+    const outcome = {
+      ...(wait && { wait: { holder: wait.holder?.session } }),
+      ...(reply && { reply }),
+      isInTransaction,
+    };
+    const touched = access ?? (wait && { resources: [], values: [], isWrite: false });
+    const statement = touched && {
+      session,
+      server: hosts.server,
+      text,
+      caller,
+      sentAt,
+      arrivedAt,
+      ...touched,
+      ...outcome,
+    };
+    add(hosts.client, hosts.server, text, sentAt, arrivedAt, statement);
+  }
+  return transfers;
 }

@@ -3,6 +3,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Violation } from '../../properties/property.js';
 import type { RunResult, TraceRecord } from '../../run.js';
+import { findConflict, type Conflict } from '../database/find-conflict.js';
 import type { Evidence } from './evidence.js';
 import type { TurnEvent } from './story-event.js';
 import { findSubjects, type Subjects } from './subjects.js';
@@ -53,6 +54,7 @@ export class Failure {
   readonly nodes: ReadonlySet<NodeId>;
   readonly processNodes: ReadonlySet<NodeId>;
   readonly processSteps: ProcessSteps;
+  readonly conflict: Conflict | undefined;
   private readonly evidence: Evidence;
   private readonly observations: ReadonlyMap<StepAddress, readonly Observation[]>;
 
@@ -67,6 +69,7 @@ export class Failure {
     this.processSteps = processStepsOf(narration);
     this.trace = result.trace ?? [];
     this.untilUs = Math.round(violation.atMs * 1000);
+    this.conflict = findConflict(this.processSteps, this.untilUs, violation.message);
     this.past = [...turns.values()].filter(({ atUs }) => atUs <= this.untilUs);
     this.observations = observationsOf(this.trace);
     const disagreeing = suspects.filter(({ disagrees }) => disagrees);

@@ -4,6 +4,7 @@ import type { Random } from '../../../runtime/ports.js';
 import { Handle, type Callback } from '../event-loop.js';
 import type { Process } from '../process.js';
 import { Durations } from '../timing/durations.js';
+import { Callers } from '../tracing/callers.js';
 import { callingPackageLines } from '../tracing/package-lines.js';
 import { SEGMENT_BYTES } from './connection.js';
 import { cancelIdleTimeout, refreshIdleTimeout } from './idle-timeout.js';
@@ -103,6 +104,8 @@ export class SocketHandle implements EndpointOwner {
     const record: SocketRecord = { type: 'process-socket', event, connection: label, side, ...details };
     if (event === 'write' || event === 'end' || event === 'close')
       Object.assign(record, { packageLines: callingPackageLines() });
+    const caller = event === 'write' ? process.local(Callers).current() : undefined;
+    if (caller !== undefined) Object.assign(record, { caller });
     // The program may reuse its buffer.
     process.system.narrate(details?.bytes === undefined ? record : { ...record, bytes: new Uint8Array(details.bytes) });
   }

@@ -1,3 +1,5 @@
+import { PARTS_PER_PAGE } from '../replay/outline.js';
+
 export type Child = Node | string | false | undefined;
 
 /** Creates an element. String children become text nodes and are never parsed as HTML. */
@@ -44,4 +46,11 @@ export function scrollTo(pane: HTMLElement, child: Element | null | undefined): 
   const [outer, inner] = [pane.getBoundingClientRect(), child.getBoundingClientRect()];
   if (inner.top >= outer.top && inner.bottom <= outer.bottom) return;
   pane.scrollTop += inner.top - outer.top - Math.max(0, outer.height - inner.height) / 2;
+}
+
+/** Renders the first items, and a button that shows more. */
+export function inBatches<Item>(items: readonly Item[], show: (item: Item) => HTMLElement): HTMLElement[] {
+  const rest = items.slice(PARTS_PER_PAGE);
+  const more = button(`${rest.length} more`, () => more.replaceWith(...inBatches(rest, show)), { className: 'link' });
+  return [...items.slice(0, PARTS_PER_PAGE).map(show), ...(rest.length > 0 ? [more] : [])];
 }

@@ -60,7 +60,8 @@ export function showSimulatedRun(run: FinishedRun, rerun: ExecuteRun): ShownRun 
   const remark = isTooLong
     ? 'This run is too long for a story. Shorten it with "orrery minimise".'
     : ((explained && raceRemark(explained)) ?? '');
-  return { timeline, fingerprint, verdict: 'failed', summary, story, remark };
+  const conflict = explained?.conflict;
+  return { timeline, fingerprint, verdict: 'failed', summary, story, remark, ...(conflict && { conflict }) };
 }
 
 function entriesOf(story: Story, timeline: Timeline, violation: Violation): StoryEntry[] {

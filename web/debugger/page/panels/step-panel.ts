@@ -1,10 +1,10 @@
 import { shortValue } from '../../../../sim/explanation/format/short-value.js';
 import type { StateChange } from '../../../../sim/explanation/state/state-changes.js';
-import { outlineOf, PARTS_PER_PAGE, type Outline } from '../../replay/outline.js';
+import { outlineOf, type Outline } from '../../replay/outline.js';
 import type { Inspection } from '../../replay/recorded-run.js';
 import type { ContextCall } from '../../replay/turn-details.js';
 import { addressOf, causeOf, findStep, seriesOf } from '../../timeline/timeline.js';
-import { box, button, element, fill, note, span, type Child } from '../elements.js';
+import { box, button, element, fill, inBatches, note, span, type Child } from '../elements.js';
 import type { Session } from '../session.js';
 import type { WhatIf } from '../what-if.js';
 import { eventHeadline, timeText } from '../format.js';
@@ -151,13 +151,6 @@ function section(heading: string, rows: readonly HTMLElement[]): HTMLElement {
     element('h3', {}, heading),
     ...(rows.length === 0 ? [note('None.')] : rows),
   );
-}
-
-/** Renders the first items, and a button that shows more. */
-function inBatches<Item>(items: readonly Item[], show: (item: Item) => HTMLElement): HTMLElement[] {
-  const rest = items.slice(PARTS_PER_PAGE);
-  const more = button(`${rest.length} more`, () => more.replaceWith(...inBatches(rest, show)), { className: 'link' });
-  return [...items.slice(0, PARTS_PER_PAGE).map(show), ...(rest.length > 0 ? [more] : [])];
 }
 
 function messageActions(whatIf: WhatIf): Child {

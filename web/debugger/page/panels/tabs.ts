@@ -2,6 +2,7 @@ import type { Command } from '../commands.js';
 import { box, button, element, fill, scrollTo, type Child } from '../elements.js';
 import type { Session } from '../session.js';
 import type { WhatIf } from '../what-if.js';
+import { databaseList, statementsIn } from './database-list.js';
 import { comparison, eventList, moveWithinList } from './event-list.js';
 import { faultList } from './fault-list.js';
 import { filterList } from './filter-list.js';
@@ -17,11 +18,12 @@ export function tabs(
     Events: () => eventList(session),
     Filters: () => filterList(session),
     ...(whatIf && { Faults: () => faultList(session, whatIf), Compare: () => comparison(session, whatIf) }),
+    ...(statementsIn(session.active).length > 0 && { Database: () => databaseList(session) }),
   };
   const names = Object.keys(lists);
   const pane = element('div', { className: 'pane', role: 'tabpanel' });
   const buttons = names.map((name) => button(name, () => show(name), { role: 'tab' }));
-  let current = session.active.story.length > 0 ? 'Story' : 'Events';
+  let current = session.active.conflict ? 'Database' : session.active.story.length > 0 ? 'Story' : 'Events';
   function show(name: string): void {
     if (name !== current) pane.scrollTop = 0;
     current = name;

@@ -1,0 +1,194 @@
+import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import type { ProcessSteps } from '../process/process-steps.js';
+import { sequencesOf, statementsOf, type Sequence } from './sequences.js';
+import { describeOutcome, describeWait, type Statement } from './statement.js';
+
+/** Two transactions, or other sequences of statements, that got in each other's way. */
+export interface Conflict {
+  readonly summary: string;
+  /** The headings of the two columns. */
+  readonly titles: readonly string[];
+  /** In the order in which the servers saw them. */
+  readonly rows: readonly ConflictRow[];
+}
+
+export interface ConflictRow {
+  readonly column: number;
+  readonly atUs: number;
+  /** The application's step, if it took part. */
+  readonly step: StepAddress;
+  readonly lines: { readonly kind: 'origin' | 'statement' | 'wait' | 'result' | 'error'; readonly text: string }[];
+}
+
+/** Only the last statements before the violation are compared, because the search is quadratic. */
+const STATEMENTS_MAX = 1500;
+/** How many later statements of a sequence can depend on a read. */
+const REACH = 6;
+const SHOWN_BEFORE = 2;
+const SHOWN_AFTER = 3;
+
+interface Timed extends Statement {
+  readonly sequence: Sequence;
+  readonly index: number;
+  readonly startUs: number;
+  readonly endUs: number;
+  /** When its transaction ended. */
+  readonly commitUs: number;
+}
+
+/** `other` got in the way of the statements from `first` to `last`. */
+interface Candidate {
+  readonly first: Timed;
+  readonly last: Timed;
+  readonly other: Timed;
+  readonly score: number;
+  readonly summary: (own: string, other: string) => string;
+}
+
+type Clock = (step: StepAddress | undefined) => number;
+
+/** Finds the conflict that is most likely to have caused a violation with this message. */
+export function findConflict(steps: ProcessSteps, untilUs: number, message: string): Conflict | undefined {
+  const timeOf: Clock = (step) => steps.get(step ?? '')?.atUs ?? Infinity;
+  const past = [...steps.values()].filter(({ atUs }) => atUs <= untilUs).flatMap(statementsOf);
+  const sequences = sequencesOf(steps, past.slice(-STATEMENTS_MAX)).map((sequence) => timed(sequence, timeOf));
+  const all = sequences.flat().filter(({ startUs }) => startUs <= untilUs);
+  const words = new Set(message.match(/[\w@-]+(?:[.:][\w@-]+)*/g));
+  const mentions = ({ values }: Timed): number => Number(values.some((value) => words.has(value)));
+  let best: Candidate | undefined;
+  for (const sequence of sequences) {
+    for (const first of sequence) {
+      const later = sequence
+        .slice(first.index + 1, first.index + 1 + REACH)
+        .filter(({ startUs }) => startUs <= untilUs);
+      for (const other of all) {
+        if (other.sequence === first.sequence) continue;
+        const found = repetition(first, other) ?? lockWait(first, other) ?? interleaving(first, later, other);
+        if (found === undefined) continue;
+        const isSameRow = first.values.some((value) => other.values.includes(value));
+        // Time breaks ties in favour of the conflict that is nearest to the violation.
+        const score = found.score + 2 * Number(isSameRow) + mentions(other) + other.startUs / (untilUs + 1);
+        if (score > (best?.score ?? 0)) best = { ...found, score };
+      }
+    }
+  }
+  return best && conflictOf(best, timeOf);
+}
+
+function timed(sequence: Sequence, timeOf: Clock): readonly Timed[] {
+  return sequence.statements.map((statement, index) => ({
+    ...statement,
+    sequence,
+    index,
+    startUs: timeOf(statement.arrivedAt),
+    endUs: timeOf(statement.reply?.sentAt),
+    commitUs: timeOf(commitOf(sequence, index)?.reply?.sentAt),
+  }));
+}
+
+/** The statement that ends the transaction of another. Outside a transaction, that is the statement itself. */
+function commitOf({ statements }: Sequence, index: number): Statement | undefined {
+  const { session } = statements[index]!;
+  return statements.find(
+    (next, at) => at >= index && next.session === session && (!next.isInTransaction || /^commit/i.test(next.text)),
+  );
+}
+
+function sharedResource(a: Timed, b: Timed): string | undefined {
+  return a.server === b.server ? a.resources.find((resource) => b.resources.includes(resource)) : undefined;
+}
+
+/** A write is repeated by a client that did not learn its outcome. */
+function repetition(first: Timed, other: Timed): Candidate | undefined {
+  if (!first.isWrite || first.text !== other.text || first.server !== other.server) return undefined;
+  const commit = commitOf(first.sequence, first.index);
+  if (commit?.arrivedAt === undefined || commit.reply?.receivedAt !== undefined) return undefined;
+  if (other.startUs < first.startUs && other.sequence.node !== first.sequence.node) return undefined;
+  const summary = (a: string, b: string): string =>
+    `Possible duplicate: ${a} did not learn whether its write was committed, and ${b} made the same write.`;
+  return { first, last: first, other, score: other.startUs < first.startUs ? 3 : 5, summary };
+}
+
+function lockWait(first: Timed, other: Timed): Candidate | undefined {
+  if (first.wait === undefined || first.server !== other.server) return undefined;
+  if (other.startUs > first.endUs || other.commitUs < first.startUs) return undefined;
+  const { holder } = first.wait;
+  const isRelated = sharedResource(first, other) !== undefined || first.text === other.text;
+  const isMutual = other.wait?.holder === first.session && first.reply?.isError === true;
+  if (!isMutual && !(holder === undefined ? isRelated : holder === other.session)) return undefined;
+  const summary = (a: string, b: string): string =>
+    isMutual
+      ? `${a} failed while it waited for a lock, and ${b} was waiting for ${a}.`
+      : `${a} waited for a lock${holder === undefined ? ` while ${b} was open` : ` that ${b} held`}.`;
+  return { first, last: first, other, score: isMutual ? 10 : first.reply?.isError === false ? 0 : 4, summary };
+}
+
+/** Another sequence changes something that `first` has used, before the work that relies on it is committed. */
+function interleaving(first: Timed, later: readonly Timed[], other: Timed): Candidate | undefined {
+  if (!other.isWrite || other.commitUs < first.startUs) return undefined;
+  const resource = sharedResource(first, other);
+  if (resource === undefined) return undefined;
+  const exposed = later.filter(({ commitUs, resources }) => resources.length > 0 && other.startUs <= commitUs);
+  const isConcurrent = first.isWrite && other.startUs <= first.commitUs;
+  const last = exposed.find(({ isWrite }) => isWrite) ?? exposed[0] ?? (isConcurrent ? first : undefined);
+  if (last === undefined) return undefined;
+  const isSame = ({ text, reply }: Statement): boolean => text === first.text && reply?.text === first.reply?.text;
+  const isRead = !first.isWrite;
+  const isSameRead =
+    isRead && other.sequence.statements.slice(Math.max(0, other.index - REACH), other.index).some(isSame);
+  const isFirstWrite = last === later.find(({ isWrite }) => isWrite);
+  const summary = (a: string, b: string): string =>
+    isSameRead && last.isWrite
+      ? `Possible race: A and B read the same result from ${resource}, and then both wrote.`
+      : `Possible race: ${a} ${isRead ? 'read' : 'wrote to'} ${resource}, and ${b} wrote to it before ${a} had finished.`;
+  return { first, last, other, score: 1 + Number(isRead) + Number(isFirstWrite) + 4 * Number(isSameRead), summary };
+}
+
+function conflictOf({ first, last, other, summary }: Candidate, timeOf: Clock): Conflict {
+  const [own, others] = [columnOf(first, last), columnOf(other, other)];
+  const isOwnFirst = timeOf(own.shown[0]!.arrivedAt) <= timeOf(others.shown[0]!.arrivedAt);
+  const columns = isOwnFirst ? [own, others] : [others, own];
+  const events = columns.flatMap(({ shown }, column) => shown.flatMap((one) => rowsOf(one, column, timeOf)));
+  const rows: ConflictRow[] = [];
+  for (const row of events.sort((a, b) => a.atUs - b.atUs)) {
+    const previous = rows.at(-1);
+    const isItsResult = row.lines[0]!.kind !== 'origin' && previous?.lines.at(-1)!.kind === 'statement';
+    if (isItsResult && previous.column === row.column) previous.lines.push(...row.lines);
+    else rows.push(row);
+  }
+  return {
+    summary: isOwnFirst ? summary('A', 'B') : summary('B', 'A'),
+    titles: columns.map(({ title }, column) => `${'AB'[column]}: ${title}`),
+    rows,
+  };
+}
+
+function columnOf(first: Timed, last: Timed): { title: string; shown: readonly Statement[] } {
+  const { node, request, statements } = first.sequence;
+  // A single statement is probably a write, and the read that led to it can be further back.
+  const start = Math.max(0, first.index - Math.max(SHOWN_BEFORE, REACH - (last.index - first.index)));
+  const shown = statements.slice(start, last.index + 1 + SHOWN_AFTER);
+  const part = ` (statements ${start + 1} to ${start + shown.length} of ${statements.length})`;
+  const title = `${node}${request === undefined ? '' : `, ${request}`}${shown.length < statements.length ? part : ''}`;
+  return { title, shown };
+}
+
+function rowsOf(statement: Statement, column: number, timeOf: Clock): readonly ConflictRow[] {
+  const { caller, session, text, sentAt, arrivedAt = sentAt, wait, reply } = statement;
+  const lines: ConflictRow['lines'] = [
+    { kind: 'origin', text: `${caller === undefined ? '' : `${caller.place}, `}session ${session}` },
+    { kind: 'statement', text },
+  ];
+  if (wait !== undefined) lines.push({ kind: 'wait', text: describeWait(wait) });
+  const kind = reply?.receivedAt === undefined || reply.isError ? 'error' : 'result';
+  const repliedAt = reply?.sentAt ?? arrivedAt;
+  return [
+    { column, atUs: timeOf(arrivedAt), step: caller?.step ?? sentAt, lines },
+    {
+      column,
+      atUs: timeOf(repliedAt),
+      step: reply?.receivedAt ?? repliedAt,
+      lines: [{ kind, text: describeOutcome(statement) }],
+    },
+  ];
+}

@@ -1,0 +1,85 @@
+// The framing and the values of PostgreSQL's frontend/backend protocol, version 3.
+import { utf8, valueText, type Span } from './exchange.js';
+
+const [BOOL, INT8, INT2, INT4, FLOAT4, FLOAT8, UUID] = [16, 20, 21, 23, 700, 701, 2950];
+
+/** One message, whose fields are read in order. Reading past its end gives zeros and empty strings. */
+export class Frame implements Span {
+  private at = 0;
+
+  constructor(
+    readonly type: string,
+    readonly start: number,
+    readonly end: number,
+    private readonly body: string,
+  ) {}
+
+  bytes(length: number): string {
+    return this.body.slice(this.at, (this.at += length));
+  }
+
+  integer(size: 2 | 4): number {
+    return Number(unsigned(this.bytes(size))) | 0;
+  }
+
+  string(): string {
+    const text = this.bytes(Math.max(0, this.body.indexOf('\0', this.at) - this.at));
+    this.at++;
+    return utf8(text);
+  }
+
+  list<Item>(read: () => Item): Item[] {
+    return Array.from({ length: Math.min(this.integer(2), this.body.length) }, read);
+  }
+
+  /** The parameters of a statement, or the columns of a row. */
+  values(): (string | null)[] {
+    return this.list(() => {
+      const length = this.integer(4);
+      return length < 0 ? null : this.bytes(length);
+    });
+  }
+
+  /** Reads pairs of a name and a string, up to an empty name. */
+  fields(readName: () => string): ReadonlyMap<string, string> {
+    const fields = new Map<string, string>();
+    for (let name = readName(); name !== '' && name !== '\0'; name = readName()) fields.set(name, this.string());
+    return fields;
+  }
+}
+
+/** Returns undefined if the message is incomplete. A client's first messages have no type byte. */
+export function frameAt(bytes: string, start: number, hasType = true): Frame | undefined {
+  const lengthAt = hasType ? start + 1 : start;
+  const end = lengthAt + Number(unsigned(bytes.slice(lengthAt, lengthAt + 4)));
+  if (end < lengthAt + 4 || end > bytes.length) return undefined;
+  return new Frame(bytes.slice(start, lengthAt), start, end, bytes.slice(lengthAt + 4, end));
+}
+
+/** @param formats 1 for binary and 0 for text. A single entry applies to all values. */
+export function valueTexts(
+  values: readonly (string | null)[],
+  types: readonly number[],
+  formats: readonly number[],
+): string[] {
+  return values.map((bytes, index) => {
+    if (bytes === null) return 'NULL';
+    if (types[index] === BOOL) return String(/^([ty1\x01]|on)/i.test(bytes));
+    const isBinary = (formats[index] ?? formats[0]) === 1;
+    return (isBinary ? binaryText(bytes, types[index]) : undefined) ?? valueText(bytes, "'");
+  });
+}
+
+function binaryText(bytes: string, type: number | undefined): string | undefined {
+  if (bytes.length > 16) return undefined;
+  const bits = unsigned(bytes);
+  if (type === INT2 || type === INT4 || type === INT8) return String(BigInt.asIntN(8 * bytes.length, bits));
+  if (type === FLOAT4) return String(new Float32Array(Uint32Array.of(Number(bits)).buffer)[0]);
+  if (type === FLOAT8) return String(new Float64Array(BigUint64Array.of(bits).buffer)[0]);
+  const hex = bits.toString(16).padStart(32, '0');
+  return type === UUID ? hex.replace(/(.{8})(.{4})(.{4})(.{4})(.*)/, "'$1-$2-$3-$4-$5'") : undefined;
+}
+
+function unsigned(bytes: string): bigint {
+  return bytes.split('').reduce((sum, byte) => sum * 256n + BigInt(byte.charCodeAt(0)), 0n);
+}
