@@ -22,7 +22,7 @@ import {
   type Scenario,
   type ScenarioReference,
 } from '../sim/index.js';
-import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
+import { conflictRows, explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
 import {
@@ -270,7 +270,8 @@ function describeStory(scenario: Scenario, { best, violation }: Minimiser): read
   if (explained === undefined) return [];
   const rows = storyRows(explained.story, { width: STORY_WIDTH }).map(({ place, text }) => `${place}${text}`);
   const remark = raceRemark(explained.story);
-  return ['  what led to it, in the minimised run:', ...rows, ...(remark === undefined ? [] : [`  ${remark}`])];
+  const remarks = [...(remark === undefined ? [] : [remark]), ...conflictRows(explained.story, { width: STORY_WIDTH })];
+  return ['  what led to it, in the minimised run:', ...rows, ...remarks.map((row) => `  ${row}`)];
 }
 
 const SHOWN_MAX = 30;
@@ -278,7 +279,9 @@ const SHOWN_MAX = 30;
 function describeShrunk(found: RunResult, { best, violation, runs }: Minimiser): readonly string[] {
   const { plan, setup } = best;
   const faults = `${plan.faults.length} of ${found.plan.faults.length} faults`;
-  const requests = `${setup.workload.length} of ${found.setup.workload.length} requests`;
+  const { length } = found.setup.workload;
+  const requests = length === 0 ? '' : ` and ${setup.workload.length} of ${length} requests`;
+  const seed = best.seed === found.seed ? '' : `, using seed ${best.seed}`;
   const nodes = `${setup.nodes.length} of ${found.setup.nodes.length} nodes`;
   const listed = (title: string, entries: readonly unknown[]): readonly string[] => [
     ...(entries.length > 0 ? [`    ${title}:`] : []),
@@ -286,7 +289,7 @@ function describeShrunk(found: RunResult, { best, violation, runs }: Minimiser):
     ...(entries.length > SHOWN_MAX ? [`      and ${entries.length - SHOWN_MAX} more`] : []),
   ];
   return [
-    `  still fails with ${faults} and ${requests} on ${nodes} (found in ${runs} runs):`,
+    `  still fails with ${faults}${requests} on ${nodes} (found in ${runs} runs${seed}):`,
     `    ${violation.property} ${describePlace(violation)}: ${violation.message}`,
     ...listed('faults', plan.faults),
     ...listed('requests', setup.workload),

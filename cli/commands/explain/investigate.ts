@@ -86,7 +86,9 @@ export async function investigate(
   const moments = story.events.map(({ atUs }) => atUs);
   const search = tryOtherSeeds(scenario, runCase, target, moments, runnerWith(0), effort.steps / result.steps);
   const otherSeeds = await takeUntil(search, effort);
-  return { scenario: opened.name, found, isSmall, runCase, traced, withoutFault, otherSeeds };
+  const original = 'artifact' in failing.source ? failing.source.artifact.minimised?.original : undefined;
+  const originalSeed = (original ?? found).seed;
+  return { scenario: opened.name, originalSeed, found, isSmall, runCase, traced, withoutFault, otherSeeds };
 }
 
 /** Returns a function that counts runs and periodically prints the count. */

@@ -7,6 +7,7 @@ import {
   type WithoutFault,
 } from '../../../sim/explanation/index.js';
 import { LEAST_SEEDS, SEEDS_MAX } from '../../../sim/explanation/what-if/no-return.js';
+import { describeSeed } from '../../../sim/minimise/describe-seed.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
 import { traceLine } from '../../../sim/trace/trace-lines.js';
@@ -18,6 +19,8 @@ import type { ExplainFlags } from './flags.js';
 export interface Explanation {
   /** The name of the scenario. */
   readonly scenario: string;
+  /** The seed that was first reported as failing. */
+  readonly originalSeed: number;
   /** The original failing run. `isSmall` is true if it was already minimised. */
   readonly found: RunCase;
   readonly isSmall: boolean;
@@ -42,7 +45,7 @@ export function reportExplanation(output: Output, explanation: Explanation, { br
   const { property, message, atMs } = traced.violation;
   output.print(colours.red(colours.bold(`violated: ${property}: ${message}`)));
   output.print(
-    `${scenario}, seed ${runCase.seed}, ${describePlace(traced.violation)}, ${formatNumber(atMs)} ms; ${describeSizes(explanation)}`,
+    `${scenario}, ${describeSeed(runCase.seed, explanation.originalSeed)}, ${describePlace(traced.violation)}, ${formatNumber(atMs)} ms; ${describeSizes(explanation)}`,
   );
   output.print('');
   const byTime = new Map(otherSeeds.map((seeds) => [seeds.atUs, seeds]));
@@ -71,17 +74,19 @@ function barOf(seeds: OtherSeeds | undefined): string {
 }
 
 function describeSizes({ found, runCase, isSmall }: Explanation): string {
+  // Only a workload's requests are counted. Processes make their own.
+  const hasWorkload = found.setup.workload.length > 0;
   const sizes = [
     formatCount(runCase.setup.nodes.length, 'node'),
-    formatCount(runCase.setup.workload.length, 'request'),
+    ...(hasWorkload ? [formatCount(runCase.setup.workload.length, 'request')] : []),
     formatCount(runCase.plan.faults.length, 'fault'),
   ].join(', ');
   if (isSmall) return sizes;
   const [small, whole] = [runCase.setup, found.setup];
   return (
-    `minimised to ${small.nodes.length} of ${formatCount(whole.nodes.length, 'node')}, ` +
-    `${small.workload.length} of ${formatCount(whole.workload.length, 'request')} and ` +
-    `${runCase.plan.faults.length} of ${formatCount(found.plan.faults.length, 'fault')}`
+    `minimised to ${small.nodes.length} of ${formatCount(whole.nodes.length, 'node')}` +
+    (hasWorkload ? `, ${small.workload.length} of ${formatCount(whole.workload.length, 'request')}` : '') +
+    ` and ${runCase.plan.faults.length} of ${formatCount(found.plan.faults.length, 'fault')}`
   );
 }
 

@@ -26,7 +26,8 @@ export function describeProgress(progress: MinimiseProgress): string {
 
 function describeSize(size: Pick<MinimiseProgress, 'faults' | 'requests' | 'nodes'>): string {
   const { faults, requests, nodes } = size;
-  return [formatCount(faults, 'fault'), formatCount(requests, 'request'), formatCount(nodes, 'node')].join(', ');
+  const workload = requests === 0 ? [] : [formatCount(requests, 'request')];
+  return [formatCount(faults, 'fault'), ...workload, formatCount(nodes, 'node')].join(', ');
 }
 
 const DOING = {

@@ -154,8 +154,9 @@ function report(output: Output, before: Artifact, small: Artifact, found: Minimi
   const { runs, wallMs, ending, violation } = found;
   const [was, now] = [sizeOf(before), sizeOf(small)];
   const size =
-    `${now.faults} of ${formatCount(was.faults, 'fault')}, ${now.requests} of ${formatCount(was.requests, 'request')} ` +
-    `and ${now.nodes} of ${formatCount(was.nodes, 'node')}`;
+    `${now.faults} of ${formatCount(was.faults, 'fault')}` +
+    (was.requests === 0 ? '' : `, ${now.requests} of ${formatCount(was.requests, 'request')}`) +
+    ` and ${now.nodes} of ${formatCount(was.nodes, 'node')}`;
   const spent = `${formatCount(runs, 'run')}, ${formatDuration(wallMs)}`;
   output.print(`${colours.green('minimised')} to ${size} in ${spent}: ${ENDED_BY[ending]}`);
   const rows = small.plan.faults.map((fault) => [

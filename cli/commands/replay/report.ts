@@ -14,6 +14,7 @@ import { formatCount, formatDuration, renderTable, type Output } from '../../../
 import { reportStory } from '../../runs/story-report.js';
 import { describeSteps, describeVerdict, type ReplayVerdict } from '../../runs/verdict.js';
 import { readableTrace, reportConsole } from './processes.js';
+import { describeSeed } from '../../../sim/minimise/describe-seed.js';
 import { nodesWithProcess } from '../../../sim/explanation/process/process-steps.js';
 
 const LINES = 25;
@@ -25,6 +26,8 @@ export interface Shown {
   readonly lines?: number;
   /** Print all console output of the processes, and not only its last lines. */
   readonly console?: true;
+  /** For a minimised run: the seed that was first reported as failing. */
+  readonly originalSeed?: number | undefined;
   readonly until?: string;
   /** True if the run was cut short. */
   readonly isPart?: boolean;
@@ -36,8 +39,9 @@ export interface Shown {
 export function reportRun(output: Output, scenario: string, { result, escapes }: GuardedResult, shown: Shown): void {
   const { colours } = output;
   const { seed, setup, steps, simulatedMs, fingerprint, violations, progressNotOwed } = result;
-  const size = `${formatCount(setup.nodes.length, 'node')}, ${formatCount(setup.workload.length, 'request')}`;
-  output.print(colours.bold(`${scenario}, seed ${seed}: ${size}`));
+  const requests = setup.workload.length === 0 ? '' : `, ${formatCount(setup.workload.length, 'request')}`;
+  const size = `${formatCount(setup.nodes.length, 'node')}${requests}`;
+  output.print(colours.bold(`${scenario}, ${describeSeed(seed, shown.originalSeed)}: ${size}`));
   output.print(`${formatCount(steps, 'step')}, ${formatDuration(simulatedMs)} simulated, fingerprint ${fingerprint}`);
   const hasOnlyProcesses = nodesWithProcess(result.narration ?? []).size === setup.nodes.length;
   if (setup.storage !== undefined && !hasOnlyProcesses)

@@ -80,7 +80,11 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
     : undefined;
   const { state } = flags;
   if (state === undefined)
-    reportRun(output, replay.scenario.name, first, { ...flags, story: flags.lines === undefined ? story : undefined });
+    reportRun(output, replay.scenario.name, first, {
+      ...flags,
+      originalSeed: replay.artifact?.minimised?.original.seed,
+      story: flags.lines === undefined ? story : undefined,
+    });
   else await fromEventLoop(() => reportState(output, placed, replay.spec, first.result, state, flags));
   warnOfStepNotReached(output, '--until', flags.until, first);
   warnOfStepNotReached(output, '--break', flags.break, first);

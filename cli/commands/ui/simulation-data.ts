@@ -19,6 +19,7 @@ import { formatDuration, type Output } from '../../../terminal/output.js';
 import { hasDied, recordedViolation } from '../../runs/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { fromEventLoop } from '../../../sim/process/microtasks.js';
+import { describeSeed } from '../../../sim/minimise/describe-seed.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import { processNodes } from '../../../sim/world/host/process-nodes.js';
 import { withRecordedSteps } from '../../../web/debugger/replay/step-recording.js';
@@ -81,7 +82,12 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
     ? { sources: sourcesOf(run), isServed: html === undefined }
     : await bundleOf(opened, output);
   const simulation = { order: { runCase, maxSteps, property }, timing: timingOf(scenario), runner, replayCommand };
-  const data: PageData = { title: `${opened.name}, seed ${spec.seed}`, axis: 'time', run, simulation };
+  const data: PageData = {
+    title: `${opened.name}, ${describeSeed(spec.seed, artifact?.minimised?.original.seed)}`,
+    axis: 'time',
+    run,
+    simulation,
+  };
   // An edited plan runs to the end, as it does in the browser. The run validates it.
   const { cutAtMs: _cut, ...uncut } = runCase;
   const rerun: Rerun = async (plan) => packRun((await show({ ...uncut, plan: plan as FaultPlan })).run);

@@ -42,6 +42,8 @@ test('an inline client uses its file and expect, reaches both replicas, and is r
   expect(stuck).toContain('the await at count.test.ts:19 can never finish');
   const replayed = run('dist/cli/main.js', 'replay', /artifact: (\S+)/.exec(two)![1]!);
   expect(replayed).toMatch(/expected \[ 1, 1 \][^]*reproduces/);
+  expect(replayed).toContain(`counts, ${/seed \d+/.exec(two)![0]}`);
+  expect(two + replayed).not.toContain('0 requests');
 });
 
 test.each([
