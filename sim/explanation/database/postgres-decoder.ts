@@ -2,7 +2,7 @@ import { displayed, type Exchange, type Span } from './exchange.js';
 import { frameAt, valueTexts, type Frame } from './postgres-frames.js';
 import { accessOf, statementText } from './sql-text.js';
 
-const [CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST] = [80_877_102, 80_877_103, 80_877_104];
+const [CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST] = [80_877_102, 80_877_103, 80_877_104] as const;
 const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
 /** For each type of message from the client, the types that can end the server's reply. The others get no reply. */
 const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
@@ -85,7 +85,7 @@ class Decoder {
     let frame = frameAt(this.client, 0, false);
     for (; frame !== undefined; frame = frameAt(this.client, frame.end, false)) {
       const code = frame.integer(4);
-      if (![CANCEL_REQUEST, SSL_REQUEST, GSS_REQUEST].includes(code)) break;
+      if (code !== CANCEL_REQUEST && code !== SSL_REQUEST && code !== GSS_REQUEST) break;
       const text = code === CANCEL_REQUEST ? '(cancel a statement)' : '(request encryption)';
       const start = this.serverAt++;
       const reply = { start, end: start + 1, text: this.server[start] === 'N' ? 'refused' : 'OK', isError: false };

@@ -1,7 +1,7 @@
 // The framing and the values of PostgreSQL's frontend/backend protocol, version 3.
 import { utf8, valueText, type Span } from './exchange.js';
 
-const [BOOL, INT8, INT2, INT4, FLOAT4, FLOAT8, UUID] = [16, 20, 21, 23, 700, 701, 2950];
+const [BOOL, INT8, INT2, INT4, FLOAT4, FLOAT8, UUID] = [16, 20, 21, 23, 700, 701, 2950] as const;
 
 /** One message, whose fields are read in order. Reading past its end gives zeros and empty strings. */
 export class Frame implements Span {
