@@ -15,7 +15,8 @@ const INSERTION = / \/\*<o\*\/.*?(?:\/\*o>\*\/|$)/g;
 
 /** Returns the original source of an instrumented function. */
 export function withoutInsertions(source: string): string {
-  return source.includes(OPEN) ? source.replace(INSERTION, '') : source;
+  // A search stops at each occurrence of its first character, and sources are full of spaces.
+  return source.includes('<o*/') ? source.replace(INSERTION, '') : source;
 }
 
 /** Collects changes to a module's source. No change adds or removes a line, so stack traces keep their line numbers. */
