@@ -40,10 +40,10 @@ const unlinkFile = promisify(unlink);
 const OPEN_FILES_MAX = 16;
 
 /**
- * Writes up to this size are synchronous, because that is faster than passing them to another thread. Such writes still
- * need a sync to be durable.
+ * Appends up to this size are synchronous, which covers a full batch of the log. Otherwise its sync could start only
+ * after another turn of a busy event loop. Background writes use `appendPieces`, which never blocks.
  */
-const SYNCHRONOUS_WRITE_BYTES = 64 * 1024;
+const SYNCHRONOUS_WRITE_BYTES = 2 * 1024 * 1024;
 
 /** The queue key for operations on the directory itself. Other keys are file names, and no file can have this name. */
 const DIRECTORY = '/';

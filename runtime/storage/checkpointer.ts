@@ -1,7 +1,7 @@
 import type { Lsn } from '../actor/envelope.js';
 import type { Disk } from '../ports.js';
 import { encodeCheckpoint } from './format/checkpoint-file.js';
-import { append, remove, rename, runDiskScript, sync, syncDirectory, type DiskScript } from './disk-script.js';
+import { appendPieces, remove, rename, runDiskScript, sync, syncDirectory, type DiskScript } from './disk-script.js';
 import type { DurableImage, LogWrite } from './durable-image.js';
 import type { FaultPoints } from './fault-points.js';
 import { checkpointName, segmentName, TEMPORARY_SUFFIX } from './format/file-names.js';
@@ -122,7 +122,7 @@ export class Checkpointer {
  * chunks.
  */
 function* prepare(file: string, chunks: Iterable<Uint8Array>): DiskScript<void> {
-  for (const chunk of chunks) yield* append(file, chunk);
+  for (const chunk of chunks) yield* appendPieces(file, [chunk]);
   yield* sync(file);
 }
 

@@ -6,7 +6,7 @@ import type { SchedulerAnswer } from './messages.js';
 import type { SubmittedMany } from './batch.js';
 
 /** Where to send the response. It is passed along with store requests and forwarded requests. */
-export type Caller = { readonly replyTo: ReplyTo; readonly inBatch?: InBatch; readonly load?: Load };
+export type Caller = { readonly replyTo: ReplyTo; readonly inBatch?: InBatch; load?: Load };
 export type Submitter = Caller & { readonly submissionId: string };
 
 /** A submission's place in a `submit-many` request. All of the request's submissions share one `responses` object. */

@@ -88,12 +88,12 @@ function hasRoom({ store: { isFull, usage }, intake }: ApiState): boolean {
   return !isFull && intake.inFlight.bytes < Math.max(1, Math.min(freeBytes, IN_FLIGHT_BYTES_MAX));
 }
 
-function create(context: ApiContext, state: ApiState, admitted: CreateContinuation): void {
+function create(context: ApiContext, state: ApiState, submission: CreateContinuation): void {
   const { inFlight } = state.intake;
-  const { task, createdMs, notBeforeMs } = admitted.execution;
-  const bytes = RECORD_BYTES + estimatedBytes(task.executor) + estimatedBytes(admitted.signal ?? null);
+  const { task, createdMs, notBeforeMs } = submission.execution;
+  const bytes = RECORD_BYTES + estimatedBytes(task.executor) + estimatedBytes(submission.signal ?? null);
   inFlight.bytes += bytes;
-  const submission = Object.assign(admitted, { load: { bytes, inFlight } });
+  submission.load = { bytes, inFlight };
   if (submission.manual) createQueued(context, state, submission, submission.manual);
   else if (submission.row) createFromRow(context, state, submission, submission.row);
   else if (task.debounceMs !== undefined) debounce(context, state, submission);
