@@ -45,11 +45,10 @@ export interface SchedulerEvents {
 export type AttemptDetails = Omit<AttemptEvent, keyof AttemptEnd>;
 
 const EVENTS = ['completed', 'retrying', 'failed'] as const;
-/**
- * Details are kept for at most this many attempts, far more than a process has slots. The cap is needed because
- * cancelled attempts never report their end.
- */
+/** Details are kept for at most this many attempts, far more than a process has slots. The store has the others. */
 const DETAILS_MAX = 4_096;
+/** A cancelled attempt never reports its end, and its input and result can each take a megabyte. */
+const ABORTED_MAX = 16;
 /** A result waits at most this long for its event, because the response to a write can be lost. */
 const REPORT_MS = 1_000;
 
@@ -57,6 +56,8 @@ const REPORT_MS = 1_000;
 export class AttemptEvents {
   /** Event details by run id. An entry is kept from the time the handler ends until the outcome is durable. */
   readonly #details = new Map<string, { readonly attempt: number; readonly details: AttemptDetails }>();
+  /** The latest attempts whose handlers ended after they were aborted, oldest first. */
+  readonly #aborted: AttemptEnd[] = [];
   /** Set while an event waits for a store read. Later events are chained to this promise, to keep their order. */
   #queue: Promise<void> | undefined;
   /** The finished runs whose callers wait for a call of `stored`. */
@@ -68,11 +69,10 @@ export class AttemptEvents {
   watching(task: string, work: TaskFunction): TaskFunction {
     return (input, context) => {
       if (!EVENTS.some((event) => this.emitter.listenerCount(event) > 0)) return work(input, context);
-      const { executionId, attempt } = context;
       const returned = new Promise((resolve) => resolve(work(input, context)));
       returned.then(
-        (result) => this.#keep(executionId, attempt, { task, input, result }),
-        (thrown: unknown) => this.#keep(executionId, attempt, { task, input, error: errorOf(thrown) }),
+        (result) => this.#keep(context, { task, input, result }),
+        (thrown: unknown) => this.#keep(context, { task, input, error: errorOf(thrown) }),
       );
       return returned;
     };
@@ -119,10 +119,13 @@ export class AttemptEvents {
     void this.#awaited.get(runId)!.stored.then(afterQueue);
   }
 
-  #keep(runId: string, attempt: number, details: AttemptDetails): void {
+  #keep({ executionId: runId, attempt, signal }: Parameters<TaskFunction>[1], details: AttemptDetails): void {
     if ((this.#details.get(runId)?.attempt ?? 0) > attempt) return;
     if (this.#details.size >= DETAILS_MAX) this.#details.delete(this.#details.keys().next().value!);
     this.#details.set(runId, { attempt, details });
+    if (!signal.aborted) return;
+    this.#aborted.push({ runId, attempt, outcome: 'lost' });
+    if (this.#aborted.length > ABORTED_MAX) this.#take(this.#aborted.shift()!);
   }
 
   /**

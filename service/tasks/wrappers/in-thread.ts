@@ -23,6 +23,10 @@ export function inThread<Work extends (...args: never[]) => unknown = (...args: 
   name: string,
   { heapMegabytes = HEAP_MEGABYTES.usual }: ThreadOptions = {},
 ): (...args: Parameters<Work>) => Promise<Awaited<ReturnType<Work>>> {
+  if (typeof name !== 'string')
+    throw new TypeError(
+      `inThread needs the name of an exported function, as in inThread(module, 'default'); got ${typeof name}`,
+    );
   const { min, max } = HEAP_MEGABYTES;
   if (!(heapMegabytes >= min && heapMegabytes <= max)) {
     throw new RangeError(`heapMegabytes: ${heapMegabytes} is out of range; it must be from ${min} to ${max}`);
