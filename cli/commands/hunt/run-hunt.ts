@@ -35,6 +35,7 @@ import { orreryCommand, quoted, shortest } from '../../../terminal/orrery-comman
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { isUserError, userErrorMessage } from '../../user-error.js';
+import type { MadeBy } from '../../../sim/artifact/artifact.js';
 
 /** The maximum numbers of failures to print and to save as files. Further failures are only counted. */
 const FAILURES_SHOWN = 20;
@@ -95,7 +96,7 @@ class HuntSession {
   private reported = 0;
   private written = 0;
   private readonly groupsReported = new Set<string>();
-  private readonly madeBy = madeByThis();
+  private knownMadeBy: MadeBy | undefined;
 
   constructor(
     private readonly flags: HuntFlags,
@@ -110,6 +111,8 @@ class HuntSession {
     const { scenarios, rules } = this;
     const state = this.openState();
     const options: HuntOptions = { ...rules, scenarios, signal, ...(state === undefined ? {} : { state }) };
+    // Hash the build while the workers are loading. By the first failure, it may have been rebuilt.
+    setImmediate(() => this.madeBy);
     try {
       return await hunt({
         ...options,
@@ -122,6 +125,10 @@ class HuntSession {
       state?.close();
       if (state !== undefined && signal.aborted) this.output.note('run the same command again to resume');
     }
+  }
+
+  private get madeBy(): MadeBy {
+    return (this.knownMadeBy ??= madeByThis());
   }
 
   private openState(): HuntState | undefined {
