@@ -1,4 +1,5 @@
-import type { MadeBy } from '../../sim/artifact/artifact.js';
+import type { Artifact, MadeBy } from '../../sim/artifact/artifact.js';
+import type { RunResult } from '../../sim/run.js';
 
 /** Lists the version and build differences between a saved run (`then`) and the current process (`now`). */
 export function differencesOf(then: MadeBy, now: MadeBy): readonly string[] {
@@ -11,4 +12,13 @@ export function differencesOf(then: MadeBy, now: MadeBy): readonly string[] {
     .filter(([field]) => then[field] !== now[field])
     .map(([field, name]) => `${name} changed from ${then[field]} to ${now[field]}`);
   return then.build === now.build ? versions : [...versions, "Orrery's code has changed"];
+}
+
+/** Warns about each database whose installed server is not the one that the artifact recorded. */
+export function serverWarnings(artifact: Artifact | undefined, { recordings = {} }: RunResult): readonly string[] {
+  return Object.entries(recordings).flatMap(([node, { server }]) => {
+    const recorded = artifact?.recordings?.[node]?.server ?? server;
+    if (recorded === server) return [];
+    return `warning: ${node} ran ${recorded} and now runs ${server}, so the run may differ. To replay the recorded replies, set ORRERY_DATABASES=recorded`;
+  });
 }

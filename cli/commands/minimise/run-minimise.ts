@@ -127,6 +127,7 @@ export function minimisedArtifact(
     setup,
     plan,
     digest,
+    ...(result.recordings && { recordings: result.recordings }),
     ...(arrivals === undefined ? {} : { arrivals }),
     ...(cutAtMs === undefined ? {} : { cutAtMs }),
     ...(artifact.limits === undefined ? {} : { limits: artifact.limits }),

@@ -11,7 +11,7 @@ import type { RunSpec } from '../../../sim/scenario.js';
 import { findFirstDifference } from '../../../sim/trace/first-difference.js';
 import { EXIT, exitCodeOf } from '../../../terminal/exit-code.js';
 import { madeByThis } from '../../../sim/artifact/made-by.js';
-import { differencesOf } from '../../runs/made-by.js';
+import { differencesOf, serverWarnings } from '../../runs/made-by.js';
 import { openOrigin, openScenario, type OpenedScenario } from '../../../testing/simulate/open-scenario.js';
 import { shortest } from '../../../terminal/orrery-command.js';
 import { processOutput, type Output } from '../../../terminal/output.js';
@@ -73,6 +73,7 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   const outcome = await runOrHang(placed, replay.spec, options, timeoutMs, isGuarded);
   if ('hang' in outcome) return reportHang(output, replay, outcome.hang, flags);
   const first = await withNarration(placed, replay.spec, options, outcome.ended, limits.timeoutMs);
+  for (const warning of serverWarnings(replay.artifact, first.result)) output.note(warning);
   const isStoryWanted = (flags.lines === undefined && flags.state === undefined) || flags.json !== undefined;
   const hasStory = isStoryWanted && flags.until === undefined && timeoutMs !== undefined;
   const story = hasStory
@@ -194,7 +195,7 @@ async function replayOf(what: string, flags: ReplayFlags): Promise<Replay> {
 function originalOf(file: string, { minimised, ...small }: Artifact): Artifact {
   if (minimised === undefined)
     throw new UsageError(`--original does not apply, because ${file} is not a minimised artifact`);
-  const { arrivals: _arrivals, cutAtMs: _cut, digest: _digest, ...rest } = small;
+  const { arrivals: _arrivals, cutAtMs: _cut, digest: _digest, recordings: _recordings, ...rest } = small;
   return { ...rest, ...minimised.original };
 }
 
@@ -232,6 +233,8 @@ function exitCodeFor(
 ): number {
   const isSameCode =
     replay.artifact !== undefined &&
+    // The hashes cover neither a database's server nor its schema.
+    replay.artifact.recordings === undefined &&
     differencesOf(replay.artifact.madeBy, madeByThis()).length === 0 &&
     isSameSource(replay);
   // If the code is unchanged since the artifact was saved, a different fingerprint proves nondeterminism. This
@@ -291,7 +294,7 @@ function documentOf(
   story: Story | undefined,
 ): string {
   const compared = verdict === undefined ? {} : comparisonOf(verdict);
-  const { narration = [], ...fields } = result;
+  const { narration = [], recordings: _recordings, ...fields } = result;
   const lines = consoleOf(narration);
   const printed = lines.length === 0 ? {} : { console: lines };
   const led = story === undefined ? {} : { story: stateToPlain(story.events) };

@@ -30,7 +30,7 @@ export interface Engine {
   readonly socket: string;
   /** A glob that matches the files of the write-ahead log. */
   readonly logPattern: string;
-  /** Writes to disk what a replica would have in memory. */
+  /** Writes to disk what a replica would have in memory, and exits. */
   readonly saveCommand?: string;
   readonly exampleQuery: string;
   /** Fills an empty data folder. */

@@ -24,7 +24,8 @@ export const redisEngine: Engine = {
   keepAliveSetting: 'tcp-keepalive',
   socket: FIXED.unixsocket,
   logPattern: '*/data/appendonly*.aof',
-  saveCommand: 'SAVE',
+  // A plain SAVE fails during a background save.
+  saveCommand: 'SHUTDOWN SAVE',
   exampleQuery: "query('cache', 'GET', ['key'])",
   createData: () => undefined,
   commandLine: (settings) =>

@@ -77,13 +77,21 @@ export class RealServer implements Server {
       case 'wipe':
         lockstep.data.restore(this.template);
         break;
-      case 'rewind': {
-        const { saveCommand } = lockstep.installation.engine;
-        if (lockstep.isRunning && saveCommand !== undefined) this.connect().query(saveCommand, []);
-        lockstep.kill();
-      }
+      case 'rewind':
+        this.stopAsReplica();
     }
     return NO_EVENTS;
+  }
+
+  private stopAsReplica(): void {
+    const { lockstep } = this;
+    const { saveCommand } = lockstep.installation.engine;
+    try {
+      if (lockstep.isRunning && saveCommand !== undefined) this.connect().query(saveCommand, []);
+    } catch (error) {
+      if (lockstep.isRunning) throw error;
+    }
+    lockstep.kill();
   }
 
   private track(response: Response): Response {

@@ -1,0 +1,30 @@
+import assert from 'node:assert';
+import { expect, test } from 'vitest';
+import { sized } from '../../checks/vitest/long-run.fixture.js';
+import { hasDatabases } from '../../sim/database/database.fixture.js';
+import { postgres } from '../../sim/database/databases.js';
+import type { HandlerSimulation } from './options.js';
+import { application, huntSeeds, scenarioOf } from './simulate.fixture.js';
+
+const app = application(`import pg from 'pg';
+  const pool = new pg.Pool({ host: 'db', user: 'postgres', query_timeout: 2000 }).on('error', () => {});
+  scheduler.handle('charge', async ({ order }) => {
+    await pool.query('insert into charges values ($1) on conflict do nothing', [order]);
+    await sleep(10);
+  });`);
+
+const charging = (constraint: string, options: HandlerSimulation) =>
+  scenarioOf(app, {
+    services: { db: postgres({ init: `create table charges (id int ${constraint})` }) },
+    submit: [{ task: 'charge', input: { order: 1 } }],
+    check: ({ query }) => assert.deepEqual(query('db', 'table charges'), [{ id: 1 }], 'not charged once'),
+    durationMs: 5_000,
+    ...options,
+  });
+
+test.skipIf(!hasDatabases)('a handler runs against its real table', async () => {
+  expect((await huntSeeds(charging('', {}), 30)).violation).toBe('check: not charged once');
+  const fixed = charging('unique', { faults: ['crash', 'database-crash'] });
+  expect((await huntSeeds(fixed, sized(2, 30))).violation).toBeUndefined();
+  expect((await huntSeeds(charging('unique', { faults: ['failover'] }), 30)).violation).toBe('check: not charged once');
+});
