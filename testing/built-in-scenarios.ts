@@ -7,7 +7,7 @@ interface BuiltIn {
 }
 
 /**
- * The single list of built-in scenarios. It is used by the CLI, by the generated docs, and by the test that compares
+ * The built-in scenarios of actors. The list is used by the CLI, by the generated docs, and by the test that compares
  * runs with their stored fingerprints.
  */
 const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
@@ -64,8 +64,18 @@ const BUILT_IN: Readonly<Record<string, BuiltIn>> = {
 
 export const BUILT_IN_NAMES: readonly string[] = Object.keys(BUILT_IN);
 
+/** These run the shipped product as processes, so their fingerprints depend on the versions of Node and PostgreSQL. */
+const PRODUCT: Readonly<Record<string, string>> = {
+  'product-embedded': 'productEmbeddedScenario',
+  'product-cluster': 'productClusterScenario',
+};
+
+export const PRODUCT_NAMES: readonly string[] = Object.keys(PRODUCT);
+
 /** Returns the module and export of a built-in scenario, or undefined if the name is unknown. */
 export function builtInReference(name: string): ScenarioReference | undefined {
+  if (Object.hasOwn(PRODUCT, name))
+    return { module: new URL('./product/scenarios.js', import.meta.url).href, export: PRODUCT[name]!, params: {} };
   if (!Object.hasOwn(BUILT_IN, name)) return undefined;
   const { module, export: exportName } = BUILT_IN[name] as BuiltIn;
   return { module: new URL(`../props/scenarios/${module}.js`, import.meta.url).href, export: exportName, params: {} };

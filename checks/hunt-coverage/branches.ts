@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
+import { SourceMap, type SourceMapping } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { parse } from 'acorn';
 import { convert } from 'ast-v8-to-istanbul';
+import { translateFile } from '../../sim/process/modules/translate.js';
 
 /**
  * One branch as Istanbul defines it: either arm of an `if` (also a missing `else`) or of `?:`, an operand of `&&`, `||` or
@@ -26,10 +28,41 @@ export interface FileBranches {
 /** The branches of a compiled file that has a source map. `functions` is empty for a file that was never loaded. */
 export async function branchesOf(builtFile: string, functions: Profiler.FunctionCoverage[]): Promise<FileBranches> {
   const code = readFileSync(builtFile, 'utf8');
+  return convertBranches(builtFile, code, functions, JSON.parse(readFileSync(`${builtFile}.map`, 'utf8')));
+}
+
+/** The same for a file that simulated processes have run. They run a translation of it, which has the same lines. */
+export async function branchesInProcesses(
+  builtFile: string,
+  scripts: readonly Profiler.ScriptCoverage[],
+): Promise<FileBranches> {
+  const { code } = translateFile(builtFile);
+  let merged = await convertBranches(builtFile, code, []);
+  for (const { functions } of scripts) {
+    if (functions[0]?.ranges[0]?.endOffset === code.length)
+      merged = mergeBranches(await convertBranches(builtFile, code, functions), merged);
+  }
+  const sourceMap = new SourceMap(JSON.parse(readFileSync(`${builtFile}.map`, 'utf8')));
+  const sourceLine = (line: number): number =>
+    (sourceMap.findEntry(line - 1, code.length) as SourceMapping).originalLine + 1;
+  // The translation starts with an `if` of its own.
+  return {
+    ...merged,
+    branches: merged.branches.slice(2).map((branch) => ({ ...branch, line: sourceLine(branch.line) })),
+  };
+}
+
+async function convertBranches(
+  builtFile: string,
+  code: string,
+  functions: Profiler.FunctionCoverage[],
+  sourceMap?: Parameters<typeof convert>[0]['sourceMap'],
+): Promise<FileBranches> {
   const converted = await convert({
-    code,
+    // Without this comment, the converter does not look for the file's source map.
+    code: code.replace('//# sourceMappingURL=', '//'),
     ast: parse(code, { ecmaVersion: 'latest', sourceType: 'module' }),
-    sourceMap: JSON.parse(readFileSync(`${builtFile}.map`, 'utf8')),
+    ...(sourceMap && { sourceMap }),
     coverage: { url: pathToFileURL(builtFile).href, functions },
   });
   const branches = Object.values(converted).flatMap(({ branchMap, b: counts }) =>

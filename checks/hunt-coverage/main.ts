@@ -1,27 +1,34 @@
-// Measures how many branches in scheduler/ are covered by simulation alone (`orrery hunt`), without any tests. See `npm
-// run npm run tool -- hunt-coverage --help`.
+// Measures how many branches are covered by simulation alone (`orrery hunt`), without any tests. See
+// `npm run tool -- hunt-coverage --help`.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
-import { BUILT_IN_NAMES, builtInReference } from '../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../../testing/built-in-scenarios.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { parseSeedRange, type SeedRange } from '../../sim/hunt/seed-range.js';
-import { runInline } from '../../sim/index.js';
+import { runInlineAsync } from '../../sim/user-index.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
-import { branchesOf, mergeBranches, type FileBranches } from './branches.js';
+import { branchesInProcesses, branchesOf, mergeBranches, type FileBranches } from './branches.js';
 import { formatMissed, formatTable, reportOf, type Measurement } from './report.js';
 
 const SCENARIOS = BUILT_IN_NAMES.filter((name) => name.startsWith('scheduler-'));
+const PRODUCT_FOLDERS = ['durable', 'tasks', 'http/remote', 'outbox', 'archive', 'run-logs'].map(
+  (name) => `service/${name}`,
+);
 
 /**
  * The files whose coverage is measured. Tests, fixtures and the parser of task definitions are left out. All other
  * files count, even if they are never loaded.
  */
 function countedSources(): readonly string[] {
-  return readdirSync('scheduler', { recursive: true, encoding: 'utf8' })
-    .map((file) => `scheduler/${file.replaceAll('\\', '/')}`)
+  return (isProduct ? PRODUCT_FOLDERS : ['scheduler'])
+    .flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(
+        (file) => `${folder}/${file.replaceAll('\\', '/')}`,
+      ),
+    )
     .filter((file) => file.endsWith('.ts') && !/\.(test|fixture)\.ts$|^scheduler\/definitions\//.test(file))
     .sort();
 }
@@ -32,7 +39,7 @@ async function hunt(name: string, { first, last }: SeedRange): Promise<number> {
   const calendar = createCalendar();
   let failedSeeds = 0;
   for (let seed = first; seed <= last; seed++) {
-    const [violation] = runInline(scenario, { seed }, { calendar }).violations;
+    const [violation] = (await runInlineAsync(scenario, { seed }, { calendar })).violations;
     if (violation === undefined) continue;
     failedSeeds++;
     console.error(`${name}, seed ${seed}: ${violation.property}: ${violation.message}`);
@@ -45,8 +52,8 @@ async function takeCoverage(session: Session, earlier: Measurement['files']): Pr
   const files: Record<string, FileBranches> = {};
   for (const source of countedSources()) {
     const built = resolve('dist', source.replace(/\.ts$/, '.js'));
-    const functions = scripts.find(({ url }) => url === pathToFileURL(built).href)?.functions ?? [];
-    const current = await branchesOf(built, functions);
+    const own = scripts.filter(({ url }) => url === pathToFileURL(built).href);
+    const current = await (isProduct ? branchesInProcesses(built, own) : branchesOf(built, own[0]?.functions ?? []));
     const isStale = earlier[source] !== undefined && earlier[source].hash !== current.hash;
     if (isStale) console.error(`${source} has changed, so its earlier results are dropped`);
     files[source] = mergeBranches(current, earlier[source]);
@@ -55,7 +62,9 @@ async function takeCoverage(session: Session, earlier: Measurement['files']): Pr
 }
 
 const command = new Command('npm run tool -- hunt-coverage')
-  .description('Hunt the built-in scheduler scenarios and report the branch coverage of scheduler/.')
+  .description(
+    'Report the branch coverage of scheduler/ by the scheduler scenarios, or of service/ by the product scenarios.',
+  )
   .argument('[scenarios...]', 'default: all whose names start with "scheduler-"')
   .option('--seeds <range>', 'seeds of each scenario', '1..100')
   .option('--merge <file>', 'add to the results in this file, and update it')
@@ -64,8 +73,10 @@ const command = new Command('npm run tool -- hunt-coverage')
   .parse();
 const options = command.opts<{ seeds: string; merge?: string; missed?: true; json?: true }>();
 const names = command.args.length > 0 ? command.args : SCENARIOS;
-const unknown = names.find((name) => !SCENARIOS.includes(name));
-if (unknown !== undefined) command.error(`unknown scenario "${unknown}"; choose from ${SCENARIOS.join(', ')}`);
+const isProduct = PRODUCT_NAMES.includes(names[0]!);
+const known = isProduct ? PRODUCT_NAMES : SCENARIOS;
+const unknown = names.find((name) => !known.includes(name));
+if (unknown !== undefined) command.error(`unknown scenario "${unknown}"; choose from ${known.join(', ')}`);
 const seeds = parseSeedRange(options.seeds);
 
 const earlier: Measurement =
@@ -75,6 +86,7 @@ const earlier: Measurement =
 
 // V8 collects block coverage only for code that is compiled after the profiler has started. The scheduler's modules
 // must therefore not be loaded before this point. They are first loaded by `hunt`, below.
+process.env['NODE_DISABLE_COMPILE_CACHE'] = '1';
 const session = new Session();
 session.connect();
 await session.post('Profiler.enable');

@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import type { ScenarioOrigin } from '../../sim/artifact/artifact.js';
 import type { HuntedScenario } from '../../sim/hunt/hunt.js';
 import { openScenarioFile } from '../../sim/loading/scenario-file.js';
-import { BUILT_IN_NAMES, builtInReference } from '../built-in-scenarios.js';
+import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../built-in-scenarios.js';
 import { UsageError } from '../../terminal/usage-error.js';
 
 /** A scenario that the user named, with the place that it was loaded from. */
@@ -25,7 +25,7 @@ export async function openScenario(text: string): Promise<OpenedScenario> {
   if (reference !== undefined) return { name: text, reference, origin: { kind: 'built-in' }, text };
   if (!LOOKS_LIKE_FILE.test(text)) {
     throw new UsageError(
-      `unknown scenario ${JSON.stringify(text)}. Use a file such as ./my-scenario.ts; the built-in scenarios are ${BUILT_IN_NAMES.join(', ')}`,
+      `unknown scenario ${JSON.stringify(text)}. Use a file such as ./my-scenario.ts; the built-in scenarios are ${[...BUILT_IN_NAMES, ...PRODUCT_NAMES].join(', ')}`,
     );
   }
   const hash = text.lastIndexOf('#');

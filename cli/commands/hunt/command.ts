@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { BUILT_IN_NAMES } from '../../../testing/built-in-scenarios.js';
+import { BUILT_IN_NAMES, PRODUCT_NAMES } from '../../../testing/built-in-scenarios.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
 import type { HuntFlags } from './flags.js';
@@ -8,7 +8,7 @@ const WORKERS_MAX = 512;
 
 const EXAMPLES = `
 A scenario is a module such as ./my-scenario.ts (use FILE#EXPORT if it exports several), or one of the built-in ones:
-${BUILT_IN_NAMES.join(', ').replace(/(.{1,110})(?: |$)/g, '  $1\n')}
+${[...BUILT_IN_NAMES, ...PRODUCT_NAMES].join(', ').replace(/(.{1,110})(?: |$)/g, '  $1\n')}
 Examples:
   orrery hunt raft                             run the first 100 seeds
   orrery hunt raft lease --seeds 1..1000       run two scenarios with more seeds, on every core

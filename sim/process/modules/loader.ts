@@ -91,7 +91,9 @@ export class ModuleLoader implements Modules {
     const addon = { file, user: names.findLast((name) => !PLATFORM_PACKAGE.test(name ?? '')) ?? names[0] };
     if (loading === undefined) this.refuseAddon(addon);
     this.missingAddon = addon;
-    throw Object.assign(new Error(`the native addon ${file} cannot be simulated`), { code: 'ERR_DLOPEN_DISABLED' });
+    throw Object.assign(new Error(`the native addon ${basename(file)} cannot be simulated`), {
+      code: 'ERR_DLOPEN_DISABLED',
+    });
   }
 
   private refuseAddon({ file, user }: Addon): never {

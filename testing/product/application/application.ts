@@ -1,0 +1,164 @@
+// The plain data that describes a generated application and what its users do.
+import type { ScheduleOptions, SubmitOptions, TaskOptions } from '../../../service/tasks/index.js';
+import type { ValueSpec } from './values.js';
+
+/** Faults are injected for this long. */
+export const FAULT_MS = 10_000;
+/** The users start their last job before this time, so some jobs meet no fault. */
+export const WORKLOAD_MS = 13_000;
+/** The delay that `RetryLater` and `Snooze` ask for. */
+export const POSTPONE_MS = 1_200;
+/** Faults cannot use up this many attempts. */
+export const MANY_ATTEMPTS = 60;
+
+export interface Application {
+  readonly tasks: readonly TaskSpec[];
+  /** The nodes that hold data. */
+  readonly members: readonly string[];
+  /** The nodes that run the application. An embedded application is its own only member. */
+  readonly apps: readonly string[];
+  /** How a member is configured. With `folder`, it has the default settings and no HTTP API. */
+  readonly settings: 'folder' | 'http' | 'config';
+  readonly archive: 'absent' | 'sqlite' | 'postgres';
+  readonly concurrency: number;
+  readonly prefetch: number;
+  /** If set, the store is so small that finished runs must leave it. */
+  readonly capacityBytes?: number;
+  /** If true, the audit waits until the store has dropped all runs because of their age. */
+  readonly outlivesHistory: boolean;
+  readonly cluster?: ClusterSpec;
+}
+
+export interface ClusterSpec {
+  readonly leaseMs: number;
+  /** The application's nodes that only submit runs. */
+  readonly producers: readonly string[];
+  readonly usesLightClient: boolean;
+  readonly driver: 'pool' | 'function' | 'camel-case';
+  readonly proxy: { readonly buffers: boolean; readonly maxBodyBytes: number; readonly failurePercent: number };
+}
+
+export interface TaskSpec {
+  readonly name: string;
+  readonly kind: 'handler' | 'batch' | 'thread' | 'workflow' | 'durable';
+  readonly options: TaskOptions;
+  /** A schema that accepts the input as it is, adds a random id, or also adds a class instance. */
+  readonly schema?: 'plain' | 'random' | 'instance';
+  readonly hasRollout?: boolean;
+  readonly steps?: readonly WorkflowStep[];
+}
+
+export const STEP_KINDS = [
+  'step',
+  'taken',
+  'skipped',
+  'join',
+  'always',
+  'on-failure',
+  'each',
+  'sharded',
+  'nested',
+  'each-nested',
+  'planned',
+] as const;
+
+export interface WorkflowStep {
+  readonly id: string;
+  readonly kind: (typeof STEP_KINDS)[number];
+  readonly after: string;
+  readonly hasUndo: boolean;
+}
+
+/** What one handler, step or compensation does. If it succeeds, it has one side effect. */
+export interface Work {
+  readonly ms: number;
+  readonly lines: number;
+  readonly lineLength: number;
+  readonly result: ValueSpec;
+  /**
+   * The first five succeed, at the latest when they are tried again. `rejects` fails permanently, `throws` fails in every
+   * attempt, and `broken` fails until the operator has repaired the job.
+   */
+  readonly behaviour: 'succeeds' | 'flaky' | 'postpones' | 'hangs' | 'snoozes' | 'rejects' | 'throws' | 'broken';
+}
+
+/** A statement of a durable function. */
+export type Statement =
+  | { readonly kind: 'step'; readonly work: Work; readonly undo?: Work }
+  | { readonly kind: 'call'; readonly child: Program; readonly undo?: Work; readonly isOrdered?: boolean }
+  | { readonly kind: 'submit'; readonly child: Program }
+  | { readonly kind: 'sleep'; readonly ms: number; readonly isAbsolute: boolean }
+  | { readonly kind: 'wait'; readonly signal: string; readonly timeoutMs?: number }
+  | { readonly kind: 'all' | 'race'; readonly branches: readonly Statement[] }
+  /** With `isLate`, the function sleeps before it awaits the body. */
+  | { readonly kind: 'try'; readonly body: Statement; readonly isLate: boolean }
+  | { readonly kind: 'patch'; readonly work: Work }
+  | { readonly kind: 'loop'; readonly count: number }
+  | { readonly kind: 'values' | 'overdue' | 'misuse' | 'continue' | 'continue-oversized' | 'throw' };
+
+/** What a run does. It travels in the run's input. */
+export interface Program {
+  readonly task: string;
+  readonly input: ValueSpec;
+  /** One element for a handler, and one for each step of a workflow. */
+  readonly work: readonly Work[];
+  readonly statements: readonly Statement[];
+  /** Whether the user will retry this durable run from its failed step. */
+  readonly isRetried?: boolean;
+}
+
+/**
+ * A program, and what a user does with it. A job that creates several runs numbers them, as in `j3~2`. A step or child is
+ * named by its path, as in `j3/0.1`.
+ */
+export interface Job {
+  readonly kind: 'job';
+  readonly id: string;
+  readonly program: Program;
+  readonly options: Omit<SubmitOptions, 'transaction' | 'at'>;
+  readonly via: 'task' | 'definition' | 'date' | 'commit' | 'rollback';
+  readonly signals: readonly { readonly name: string; readonly afterMs: number; readonly payload: ValueSpec }[];
+  readonly followsLog: boolean;
+  readonly story:
+    | { readonly kind: 'await' | 'repeat' | 'repair' | 'repair-undo' }
+    | { readonly kind: 'cancel'; readonly afterMs: number; readonly force: boolean }
+    | { readonly kind: 'duplicates' | 'burst' | 'shards'; readonly count: number }
+    | {
+        readonly kind: 'schedule';
+        readonly ticks: number;
+        readonly options: Pick<ScheduleOptions, 'overlap' | 'misfire' | 'jitterMs'>;
+      };
+}
+
+/** In `plain`, the durable functions are still plain handlers. `patched` replaces a step of `original`. */
+export type Release = 'plain' | 'original' | 'patched';
+
+export type Operation =
+  | { readonly kind: 'deploy'; readonly release: Release; readonly graceMs: number }
+  | { readonly kind: 'pause'; readonly task: string; readonly forMs: number }
+  | { readonly kind: 'cart'; readonly gapsMs: readonly number[] }
+  | { readonly kind: 'restart'; readonly member: string; readonly downMs: number; readonly losesArchive: boolean }
+  | { readonly kind: 'restore'; readonly cancelsFirst: boolean }
+  | { readonly kind: 'replace' }
+  | { readonly kind: 'probe'; readonly probe: Probe };
+
+export const PROBES = ['invalid-calls', 'absent-input', 'quota', 'services', 'schedules', 'broadcast'] as const;
+export type Probe = (typeof PROBES)[number];
+
+export function taskOf({ tasks }: Application, { task }: Pick<Program, 'task'>): TaskSpec {
+  return tasks.find(({ name }) => name === task)!;
+}
+
+/** Whether a lost attempt or two can fail the task's runs. */
+export function hasFewAttempts({ options }: TaskSpec): boolean {
+  return (options.retry?.maxAttempts ?? MANY_ATTEMPTS) < MANY_ATTEMPTS;
+}
+
+export function reusesKeys({ options }: TaskSpec): boolean {
+  return (options.debounceMs ?? options.dedupeForMs ?? options.dedupeWhileOpen) !== undefined;
+}
+
+/** Returns the submitted run that a step or child belongs to. */
+export function rootOf(path: string): string {
+  return path.split('/')[0]!;
+}

@@ -1,0 +1,27 @@
+import type { Random } from '../../../runtime/ports.js';
+
+/** Random choices from a seed. */
+export class Dice {
+  constructor(private readonly random: Random) {}
+
+  between(low: number, high: number): number {
+    return this.random.between(low, high);
+  }
+
+  oneIn(count: number): boolean {
+    return this.between(1, count) === 1;
+  }
+
+  pick<const T>(choices: readonly T[]): T {
+    return choices[this.between(0, choices.length - 1)]!;
+  }
+
+  /** Returns the fields once in `count` calls, for spreading into an object. */
+  maybe<const T extends object>(count: number, fields: T): T | undefined {
+    return this.oneIn(count) ? fields : undefined;
+  }
+
+  list<T>(low: number, high: number, draw: (index: number) => T): T[] {
+    return Array.from({ length: this.between(low, high) }, (_, index) => draw(index));
+  }
+}

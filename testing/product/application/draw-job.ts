@@ -1,0 +1,274 @@
+import {
+  hasFewAttempts,
+  reusesKeys,
+  type Application,
+  type Job,
+  type Program,
+  type Statement,
+  type TaskSpec,
+  type Work,
+} from './application.js';
+import type { Dice } from './dice.js';
+import { NO_VALUE, VALUE_KINDS, type ValueSpec } from './values.js';
+
+const SMALL = [0, 1, 20, 20, 300];
+/** These sizes lie on both sides of the thresholds at which values are stored differently, up to the limit of a value. */
+const LARGE = [5_000, 9_000, 20_000, 70_000, 140_000, 440_000];
+
+export function drawJob(dice: Dice, application: Application, id: string): Job {
+  const task = dice.pick([...application.tasks, ...application.tasks.filter(({ kind }) => kind === 'durable')]);
+  const story = drawStory(dice, task);
+  const isDebounced = task.options.debounceMs !== undefined;
+  const hasManyRuns = story.kind === 'burst' || story.kind === 'schedule';
+  const hasKey = !hasManyRuns && (isDebounced || story.kind === 'duplicates' || !dice.oneIn(3));
+  const mayUseOutbox =
+    application.cluster !== undefined && !reusesKeys(task) && !['duplicates', 'schedule'].includes(story.kind);
+  const via =
+    mayUseOutbox && dice.oneIn(2)
+      ? dice.pick(['commit', 'commit', 'commit', 'commit', 'rollback'])
+      : dice.pick(['task', 'task', 'definition', 'date']);
+  const drawer = new ProgramDrawer(dice, application, story, hasKey && story.kind !== 'repeat');
+  const program = drawer.program(task, 0);
+  const options: Job['options'] = {
+    ...(hasKey && { key: dice.pick([id, id, `${id} ключ/+%`]) }),
+    ...(!isDebounced && dice.pick([{}, { delayMs: dice.between(1, 3_000) }, { orderKey: 'account' }])),
+    ...dice.maybe(4, { priority: dice.between(1, 9) }),
+    ...dice.maybe(4, { fairnessKey: dice.pick(['a', 'b']) }),
+    ...dice.maybe(5, { namespace: 'acme' }),
+    ...(task.kind !== 'workflow' &&
+      story.kind !== 'shards' &&
+      dice.maybe(2, { attributes: { plan: dice.pick(['beta', 'free']) } })),
+  };
+  return {
+    kind: 'job',
+    id,
+    program,
+    options: story.kind === 'schedule' ? {} : options,
+    via,
+    signals: drawer.signals,
+    followsLog: dice.oneIn(6),
+    story,
+  };
+}
+
+function drawStory(dice: Dice, task: TaskSpec): Job['story'] {
+  const cancel = {
+    kind: 'cancel',
+    afterMs: dice.pick([0, dice.between(0, 600), dice.between(0, 2_500)]),
+    force: dice.oneIn(6),
+  } as const;
+  const duplicates = { kind: 'duplicates', count: dice.between(2, 4) } as const;
+  if (reusesKeys(task)) return dice.pick([duplicates, duplicates, cancel]);
+  const options = {
+    overlap: dice.pick(
+      task.kind === 'workflow'
+        ? ['skip', 'allow', 'queue-one']
+        : ['skip', 'allow', 'queue-one', 'replace', 'cancel-running', 'cancel-running'],
+    ),
+    misfire: dice.pick(['run-once', 'run-all', 'skip']),
+    ...dice.maybe(4, { jitterMs: 300 }),
+  };
+  const common = [
+    { kind: 'await' },
+    { kind: 'await' },
+    { kind: 'repair' },
+    cancel,
+    { kind: 'schedule', ticks: dice.between(2, 3), options },
+  ] as const;
+  if (task.kind === 'workflow') return dice.pick([...common, duplicates]);
+  if (task.kind === 'durable')
+    return dice.pick([
+      ...common,
+      cancel,
+      { kind: 'await' },
+      { kind: 'repair' },
+      { kind: 'repair-undo' },
+      { kind: 'repeat' },
+    ]);
+  const burst = { kind: 'burst', count: task.kind === 'thread' ? 2 : dice.pick([3, 5, 14]) } as const;
+  return dice.pick([
+    ...common,
+    duplicates,
+    burst,
+    burst,
+    { kind: 'repeat' },
+    task.hasRollout ? burst : { kind: 'shards', count: 2 },
+  ]);
+}
+
+class ProgramDrawer {
+  readonly signals: Job['signals'][number][] = [];
+
+  constructor(
+    private readonly dice: Dice,
+    private readonly application: Application,
+    private readonly story: Job['story'],
+    /** A run can wait without a timeout only if the user is sure to learn its id. */
+    private readonly isReachable: boolean,
+  ) {}
+
+  program(task: TaskSpec, depth: number, failure = depth === 0 ? this.#failure() : undefined): Program {
+    const { dice } = this;
+    if (task.kind === 'durable')
+      return {
+        task: task.name,
+        input: this.#value(),
+        work: [],
+        statements: this.#body(depth, failure),
+        isRetried: this.story.kind === 'repair',
+      };
+    if (task.steps !== undefined) {
+      const failing = dice.pick(task.steps);
+      const work = task.steps.map((step) => ({
+        ...this.#work(step === failing ? failure : undefined),
+        result: this.#value(SMALL),
+      }));
+      return { task: task.name, input: this.#value(SMALL), work, statements: [] };
+    }
+    const special = hasFewAttempts(task) && dice.oneIn(5) ? 'throws' : dice.oneIn(10) ? 'snoozes' : undefined;
+    const unstorable = depth === 0 && this.story.kind === 'await' && dice.maybe(5, this.#unstorable());
+    return {
+      task: task.name,
+      input: this.#value(),
+      work: [{ ...this.#work(failure ?? special), ...unstorable }],
+      statements: [],
+    };
+  }
+
+  #failure(): 'broken' | 'rejects' | undefined {
+    if (this.story.kind === 'repair') return 'broken';
+    return this.story.kind === 'repair-undo' || this.dice.oneIn(5) ? 'rejects' : undefined;
+  }
+
+  #value(sizes?: readonly number[]): ValueSpec {
+    const { dice, story } = this;
+    const isLimited =
+      this.application.capacityBytes !== undefined || ['burst', 'schedule', 'shards'].includes(story.kind);
+    const isLarge = dice.oneIn(story.kind === 'burst' ? 2 : 8);
+    return {
+      kind: dice.pick(VALUE_KINDS),
+      size: dice.pick(sizes ?? (isLarge ? (isLimited ? [9_000] : LARGE) : SMALL)),
+    };
+  }
+
+  #unstorable(): Pick<Work, 'result'> {
+    return { result: { kind: this.dice.pick(['function', 'oversized']), size: 0 } };
+  }
+
+  #work(behaviour?: Work['behaviour']): Work {
+    const { dice } = this;
+    const isBurst = this.story.kind === 'burst';
+    const [lines, lineLength] =
+      !isBurst && dice.oneIn(40)
+        ? dice.pick([
+            [2, 20_000],
+            [1_100, 0],
+            [150, 8_000],
+          ])
+        : [dice.pick([0, 0, 1, 3]), 0];
+    return {
+      ms: dice.pick(isBurst ? [0, 100] : [0, 0, 20, 200, 700]),
+      lines,
+      lineLength,
+      result: this.#value(),
+      behaviour:
+        behaviour ??
+        (dice.oneIn(4) ? dice.pick(['flaky', 'flaky', 'postpones', isBurst ? 'flaky' : 'hangs']) : 'succeeds'),
+    };
+  }
+
+  #body(depth: number, failure: Work['behaviour'] | undefined): Statement[] {
+    const { dice, story } = this;
+    const body = dice.list(1, depth > 0 || story.kind === 'schedule' ? 2 : 4, () => this.#statement(depth));
+    if (depth === 0 && story.kind === 'repair-undo')
+      body.push({ kind: 'step', work: this.#work(), undo: this.#work('broken') });
+    if (failure === 'broken') body.push(this.#failing(depth, failure), this.#step());
+    else if (failure !== undefined)
+      body.push(dice.oneIn(3) ? { kind: dice.pick(['throw', 'continue-oversized']) } : this.#failing(depth, failure));
+    if (depth === 0 && dice.oneIn(6)) body.unshift({ kind: 'step', work: this.#work() }, { kind: 'continue' });
+    if (depth === 0 && dice.oneIn(6)) this.#signal('unexpected');
+    return body;
+  }
+
+  #statement(depth: number): Statement {
+    const { dice } = this;
+    const sleep = (): Statement => ({ kind: 'sleep', ms: dice.pick([-5, 100, 600, 2_000]), isAbsolute: dice.oneIn(3) });
+    const step = (): Statement => this.#step();
+    const call = (): Statement => (depth > 0 ? step() : { kind: 'call', child: this.#child(), ...this.#undo() });
+    const wait = (): Statement => (depth > 0 ? sleep() : this.#wait());
+    const caught = (): Statement => ({ kind: 'try', body: this.#caught(depth), isLate: dice.oneIn(2) });
+    return dice.pick<() => Statement>([
+      ...[step, step, sleep, call, wait, wait, caught, caught],
+      () => ({ kind: 'all', branches: dice.list(2, 3, () => dice.pick([step, step, sleep, call])()) }),
+      () => ({
+        kind: 'race',
+        branches: [
+          sleep(),
+          dice.oneIn(2) ? { kind: 'step', work: this.#work() } : { kind: 'call', child: this.#child(0) },
+        ],
+      }),
+      () => (depth > 0 || this.story.kind === 'schedule' ? step() : this.#fanOut()),
+      () => ({ kind: 'patch', work: { ...this.#work(), ms: 700 } }),
+      () => ({ kind: 'values' }),
+      () =>
+        dice.pick<Statement>([
+          { kind: 'submit', child: this.#child(0) },
+          { kind: 'misuse' },
+          { kind: 'loop', count: dice.pick([3, 120]) },
+        ]),
+    ])();
+  }
+
+  #step(): Statement {
+    return { kind: 'step', work: this.#work(), ...this.#undo() };
+  }
+
+  #undo(): { undo: Work } | undefined {
+    return this.dice.maybe(2, { undo: { ...this.#work(), result: NO_VALUE } });
+  }
+
+  #child(index = this.dice.between(0, 1), failure?: 'broken' | 'rejects'): Program {
+    return this.program(this.application.tasks[index]!, 1, failure);
+  }
+
+  #fanOut(): Statement {
+    const work: Work = {
+      ms: this.story.kind === 'cancel' ? 700 : 50,
+      lines: 0,
+      lineLength: 0,
+      result: this.#value(SMALL),
+      behaviour: 'succeeds',
+    };
+    const child = { ...this.#child(0), input: NO_VALUE, work: [work] };
+    const isOrdered = this.dice.oneIn(2);
+    return { kind: 'all', branches: this.dice.list(3, 9, () => ({ kind: 'call', child, isOrdered })) };
+  }
+
+  #failing(depth: number, behaviour: Work['behaviour']): Statement {
+    if (depth === 0 && this.dice.oneIn(3))
+      return { kind: 'call', child: this.#child(undefined, behaviour === 'broken' ? behaviour : 'rejects') };
+    return { kind: 'step', work: this.#work(behaviour) };
+  }
+
+  #caught(depth: number): Statement {
+    const work = { ...this.#work(), ...this.#unstorable() };
+    return this.dice.pick<Statement>([
+      this.#failing(depth, 'rejects'),
+      this.#failing(depth, 'throws'),
+      { kind: 'step', work },
+      { kind: 'call', child: { ...this.#child(0), work: [work] } },
+      { kind: 'overdue' },
+    ]);
+  }
+
+  #wait(): Statement {
+    const signal = this.dice.pick(['approve', 'approve', 'comment']);
+    const hasTimeout = signal === 'comment' || !this.isReachable;
+    if (!hasTimeout || !this.dice.oneIn(3)) this.#signal(signal);
+    return { kind: 'wait', signal, ...(hasTimeout && { timeoutMs: this.dice.pick([-1, 500, 2_000]) }) };
+  }
+
+  #signal(name: string): void {
+    this.signals.push({ name, afterMs: this.dice.pick([0, this.dice.between(0, 2_000)]), payload: this.#value() });
+  }
+}

@@ -1,0 +1,142 @@
+// Computes what a program does without faults. It shares no code with the scheduler.
+import {
+  taskOf,
+  type Application,
+  type Job,
+  type Program,
+  type Statement,
+  type TaskSpec,
+  type Work,
+  type WorkflowStep,
+} from './application.js';
+import { describe, isStorable, NOT_KEPT, valueOf } from './values.js';
+
+/** The result of every workflow's first step. It serves as a list and as a plan. */
+export const LIST = ['a', 'b'].map((id) => ({ id, use: 'inner' as const, element: id }));
+
+export interface Expected {
+  /** The description of the result. Undefined if the run fails. */
+  readonly result: string | undefined;
+  /** The paths of the work that has had its effect when the run succeeds. */
+  readonly effects: readonly string[];
+}
+
+/** `message` is what a durable function records when it catches the failure. */
+class Failure extends Error {}
+
+export function expectedOf(
+  application: Application,
+  { program, story }: Job,
+  path: string,
+  isRepaired: boolean,
+): Expected {
+  const model = new Model(application, isRepaired);
+  try {
+    const result =
+      story.kind === 'shards'
+        ? Array.from({ length: story.count }, (_, index) => model.run(program, `${path}/${index}`))
+        : model.run(program, path);
+    return { result: describe(result), effects: model.effects };
+  } catch (error) {
+    if (error instanceof Failure) return { result: undefined, effects: [] };
+    throw error;
+  }
+}
+
+class Model {
+  readonly effects: string[] = [];
+
+  constructor(
+    private readonly application: Application,
+    private readonly isRepaired: boolean,
+  ) {}
+
+  run(program: Program, path: string): unknown {
+    const task = taskOf(this.application, program);
+    if (task.kind === 'workflow') return this.#workflow(task, program, path);
+    if (task.kind === 'durable')
+      return program.statements.map((statement, index) => describe(this.#statement(statement, `${path}/${index}`)));
+    const work = program.work[0]!;
+    if (task.options.retry?.maxAttempts === 1 && ['flaky', 'postpones', 'hangs'].includes(work.behaviour))
+      throw new Failure();
+    return this.#work(work, path);
+  }
+
+  #work({ behaviour, result }: Work, path: string): unknown {
+    if (behaviour === 'throws') throw new Failure('exhausted');
+    if (behaviour === 'rejects' || (behaviour === 'broken' && !this.isRepaired)) throw new Failure(`Rejection ${path}`);
+    this.effects.push(path);
+    return isStorable(result) ? valueOf(result, path) : { notKept: '' };
+  }
+
+  #statement(statement: Statement, path: string): unknown {
+    switch (statement.kind) {
+      case 'step':
+      case 'patch':
+        return requireKept(this.#work(statement.work, path));
+      case 'call':
+        return requireKept(
+          this.#catching(
+            () => this.run(statement.child, path),
+            () => {
+              throw new Failure('TaskFailed');
+            },
+          ),
+        );
+      case 'submit':
+        return void this.run(statement.child, `${path}/detached`);
+      case 'all':
+        return statement.branches.map((branch, index) => this.#statement(branch, `${path}.${index}`));
+      case 'try':
+        return this.#catching(
+          () => this.#statement(statement.body, path),
+          (message) => message,
+        );
+      case 'loop':
+        return Array.from({ length: statement.count }, (_, index) => index);
+      case 'overdue':
+        throw new Failure('TimeoutError');
+      case 'throw':
+      case 'continue-oversized':
+        throw new Failure();
+      default:
+        return undefined;
+    }
+  }
+
+  #catching(body: () => unknown, handle: (message: string) => unknown): unknown {
+    const { length } = this.effects;
+    try {
+      return body();
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      this.effects.length = length;
+      return handle(error.message);
+    }
+  }
+
+  #workflow({ steps = [] }: TaskSpec, { work }: Program, path: string): unknown {
+    const results: Record<string, unknown> = { list: LIST };
+    steps.forEach((step, index) => {
+      const perform = (suffix = ''): unknown => this.#work(work[index]!, `${path}/${step.id}${suffix}`);
+      results[step.id] = resultOfStep(step, results[step.after], perform);
+    });
+    return results;
+  }
+}
+
+/** Only a skipped step has the result null. */
+function resultOfStep({ kind }: WorkflowStep, before: unknown, perform: (suffix?: string) => unknown): unknown {
+  if (kind === 'always') return [perform(), before === null ? 'SKIPPED' : 'SUCCEEDED'];
+  if (kind === 'skipped' || kind === 'on-failure' || (before === null && kind !== 'join')) return null;
+  if (kind === 'each' || kind === 'sharded') return LIST.map(({ id }) => perform(`.${id}`));
+  if (kind === 'nested') return { inner: perform() };
+  if (kind === 'each-nested') return LIST.map((echo) => ({ echo }));
+  if (kind === 'planned') return Object.fromEntries(LIST.map(({ id }) => [id, { echo: id }]));
+  return [perform(), describe(before)];
+}
+
+function requireKept(value: unknown): unknown {
+  if (describe(value) === NOT_KEPT) throw new Failure('TypeError');
+  return value;
+}

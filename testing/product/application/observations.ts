@@ -1,0 +1,47 @@
+// What the application and its users report. The properties see nothing from inside the scheduler.
+import { observe } from '../../../sim/process/observe.js';
+import { describe } from './values.js';
+
+/** A process exits with this code when it wants to be started again. */
+export const RESTART_CODE = 75;
+
+export type Effect = { readonly path: string; readonly key: string; readonly token: number };
+
+export type ProductObservation =
+  /** `id` identifies one call of a handler or step. `run` is the path of the run that makes the call. */
+  | ({
+      type: 'work-started';
+      id: string;
+      run: string;
+      task: string;
+      attempt: number;
+      lines: number;
+      lineLength: number;
+      hasUndo: boolean;
+    } & Effect)
+  | { type: 'work-ended'; id: string; outcome: 'returned' | 'threw' | 'postponed' | 'aborted' }
+  /** A request to a service that ignores repeated idempotency keys. A cluster writes to PostgreSQL instead. */
+  | ({ type: 'effect' } & Effect)
+  | { type: 'value-seen'; path: string; value: string }
+  | { type: 'wait-reached' | 'wait-elapsed'; path: string; ms: number }
+  | { type: 'signal-read'; path: string; signal: string }
+  | { type: 'plain-handler-called'; path: string }
+  | { type: 'event-emitted'; event: string; runId: string; attempt: number; result: string }
+  | { type: 'alerted'; runId: string; key: string }
+  | { type: 'logged'; level: string; message: string; runId: string; fields: string }
+  | { type: 'mismatch' | 'uncaught'; message: string }
+  /** A call of the library has ended. `failure` is empty if it succeeded. */
+  | { type: 'called'; call: string; path: string; tookMs: number; failure: '' | Failure; value: unknown }
+  | { type: 'phase'; phase: 'backup' | 'restored' | 'archive-deleted' | 'audit' }
+  | { type: 'user-finished'; unfinished: readonly string[] };
+
+/** `rejected` and `unavailable` promise that nothing has happened. `unexpected` is an undocumented error. */
+export type Failure = 'rejected' | 'unavailable' | 'unknown' | 'unexpected';
+
+export const report: (observation: ProductObservation) => void = observe;
+
+/** Reports a value that is not what the manual promises. */
+export function compare(subject: string, actual: unknown, expected: unknown): void {
+  const [got, wanted] = [describe(actual), describe(expected)];
+  if (got !== wanted) report({ type: 'mismatch', message: `${subject} is ${got}, but should be ${wanted}` });
+}

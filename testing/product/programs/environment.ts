@@ -1,0 +1,7 @@
+import type { Application } from '../application/application.js';
+
+export const application = JSON.parse(process.env['APPLICATION']!) as Application;
+export const TOKEN = '0123456789abcdef'.repeat(4);
+export const API_PORT = 7200;
+/** The port on which a host takes the user's calls. */
+export const CALL_PORT = 9000;

@@ -1,0 +1,214 @@
+// What users can ask the application to do. Each method is a thin wrapper around the library.
+import { request, type IncomingMessage } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import {
+  defineTask,
+  SchedulerUnavailable,
+  TaskFailed,
+  type LogOptions,
+  type Run,
+  type RunFilter,
+  type Scheduler,
+  type SubmitOptions,
+  type Task,
+} from '../../../../service/tasks/index.js';
+import type { Client } from '../../../../service/tasks/remote/exports.js';
+import { taskOf, type Job, type Probe } from '../../application/application.js';
+import { compare, type Effect } from '../../application/observations.js';
+import { describe, valueOf } from '../../application/values.js';
+import { API_PORT, application, TOKEN } from '../environment.js';
+import { inTransaction, throughDriver } from './database.js';
+import { collect, probes } from './probes.js';
+import { optionsOf, type Tasks } from './tasks.js';
+import { inputOf, type Input } from './work.js';
+
+type Accepted = { path: string; runId: string; isDuplicate: boolean };
+type Listed = { runId: string; task: string; attempts: number; reason: string; endedMs: number };
+/** Consecutive lines that one call of a handler wrote. */
+type LineRange = { id: string; from: number; count: number; length: number };
+export type Search = Omit<RunFilter, 'since' | 'until' | 'onGap'> & {
+  readonly sinceMs?: number;
+  readonly untilMs?: number;
+};
+
+export class Calls {
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly tasks: Tasks,
+    private readonly client: Pick<Client, 'task' | 'run'>,
+  ) {}
+
+  async submit(job: Job, paths: readonly string[]): Promise<Accepted[]> {
+    const { delayMs, ...undelayed } = job.options;
+    const task = job.story.kind === 'shards' ? this.#taskOf(job).sharded(job.story.count) : this.#taskOf(job);
+    const inputs = paths.map((path) => inputOf(job.program, path));
+    const submit = async (options: SubmitOptions): Promise<readonly Run<unknown>[]> =>
+      inputs.length > 1 ? task.submitMany(inputs, options) : [await task.submit(inputs[0]!, options)];
+    const runs = await (job.via === 'commit' || job.via === 'rollback'
+      ? inTransaction((client) => submit({ ...job.options, transaction: throughDriver(client) }), job.via)
+      : submit(
+          job.via === 'date' && delayMs !== undefined
+            ? { ...undelayed, at: new Date(Date.now() + delayMs) }
+            : job.options,
+        ));
+    return runs.map(({ id, isDuplicate }, index) => ({ path: paths[index]!, runId: id, isDuplicate }));
+  }
+
+  async result(runId: string): Promise<{ runId: string; state: string; detail: string }> {
+    try {
+      return { runId, state: 'SUCCEEDED', detail: describe(await this.client.run(runId).result()) };
+    } catch (error) {
+      if (!(error instanceof TaskFailed)) throw error;
+      const isMissing = (await this.client.run(runId).state()) === undefined;
+      return { runId, state: isMissing ? 'MISSING' : error.state, detail: error.message };
+    }
+  }
+
+  async inspect(runId: string): Promise<{ state: string; heldBack: string; progress: string }> {
+    const run = this.client.run(runId);
+    const [state = 'MISSING', heldBack = '', progress] = await Promise.all([
+      run.state(),
+      run.heldBack(),
+      run.progress(),
+    ]);
+    return { state, heldBack, progress: describe(progress?.value) };
+  }
+
+  cancel(runId: string, force: boolean): Promise<boolean> {
+    return this.client.run(runId).cancel({ force });
+  }
+
+  async retry(runId: string, fromFailedStep: boolean): Promise<string> {
+    return (await this.client.run(runId).retry({ fromFailedStep })).id;
+  }
+
+  async repeat(runId: string, { program }: Job, path: string): Promise<string> {
+    return (await this.client.run(runId).retry({ input: inputOf(program, path) })).id;
+  }
+
+  async signal(runId: string, job: Job, index: number): Promise<string> {
+    const { name, payload: spec } = job.signals[index]!;
+    const { key, namespace } = job.options;
+    const id = `${job.id} ${name} ${index}`;
+    const payload = { id, spec, value: valueOf(spec, id) };
+    if (key === undefined || job.via === 'task') await this.client.run(runId).signal(name, payload, { key: id });
+    else await this.#taskOf(job).signal(key, name, payload, { key: id, ...(namespace && { namespace }) });
+    return id;
+  }
+
+  async addToCart(item: string): Promise<string> {
+    await this.tasks.cart.submitWithSignal(null, { name: 'add', payload: item }, { key: 'cart' });
+    return item;
+  }
+
+  async schedule(job: Job, startMs: number): Promise<void> {
+    if (job.story.kind !== 'schedule') return;
+    const { ticks, options } = job.story;
+    const when = {
+      cron: '@every 1s',
+      start: new Date(startMs),
+      end: new Date(startMs + 1_000 * ticks - 1),
+      ...options,
+    };
+    await this.#taskOf(job).schedule(job.id, when, inputOf(job.program, `${job.id}~`));
+  }
+
+  async ticks(id: string): Promise<{ dueMs: number; runId: string }[]> {
+    const ticks = await this.scheduler.schedules.ticks(id);
+    return ticks.flatMap(({ dueAt, outcome, runId }) =>
+      outcome === 'ran' ? { dueMs: dueAt.getTime(), runId: runId! } : [],
+    );
+  }
+
+  async pause(name: string): Promise<boolean> {
+    await this.client.task(name).pause();
+    return this.client.task(name).isPaused();
+  }
+
+  resume(name: string): Promise<void> {
+    return this.client.task(name).resume();
+  }
+
+  probe(probe: Probe, id: string): Promise<void> {
+    return probes[probe](this.scheduler, this.tasks, id);
+  }
+
+  /** Runs a task with an input of this size. */
+  async fill(size: number): Promise<void> {
+    compare('the result of new work', await (await this.tasks.days.submit('1'.padEnd(size))).result(), 1);
+  }
+
+  async list(search: Search): Promise<{ search: Search; runs: Listed[]; hasGap: boolean }> {
+    const { sinceMs, untilMs, ...filter } = search;
+    let hasGap = false;
+    const range = { ...(sinceMs && { since: new Date(sinceMs) }), ...(untilMs && { until: new Date(untilMs) }) };
+    const listed = await collect(this.scheduler.runs({ ...filter, ...range, onGap: () => (hasGap = true) }));
+    const runs = listed.map(({ id, task, attempts, reason = '', endedAt }) => ({
+      runId: id,
+      task,
+      attempts,
+      reason,
+      endedMs: endedAt?.getTime() ?? 0,
+    }));
+    return { search, runs, hasGap };
+  }
+
+  async logs(
+    runId: string,
+    options: LogOptions,
+  ): Promise<{ options: LogOptions; ranges: LineRange[]; omitted: number }> {
+    const ranges: LineRange[] = [];
+    let omitted = 0;
+    for await (const { text, stream, omittedBefore } of this.client.run(runId).logs(options)) {
+      omitted += omittedBefore;
+      const [, id, number] = /^(\w{8}) (\d+) я/.exec(text) ?? [];
+      const last = ranges.at(-1);
+      if (id !== undefined) {
+        compare(`the stream of a line of ${runId}`, stream, Number(number) % 2 === 0 ? 'info' : 'warn');
+        if (last?.id === id && last.from + last.count === Number(number)) last.count++;
+        else ranges.push({ id, from: Number(number), count: 1, length: 0 });
+      }
+      if (ranges.length > 0) ranges.at(-1)!.length += text.length;
+    }
+    return { options, ranges, omitted };
+  }
+
+  /** Calls this member's HTTP API. A body that is not JSON is returned in base64. */
+  async http(method: string, route: string): Promise<{ status: number; body: unknown; lacksHistory: boolean }> {
+    const target = {
+      host: '127.0.0.1',
+      port: API_PORT,
+      method,
+      path: `/api/v1/${route}`,
+      headers: { authorization: `Bearer ${TOKEN}` },
+    };
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) =>
+        request(target, resolve).on('error', reject).end(),
+      );
+      const { statusCode: status = 0, headers } = response;
+      const bytes = await buffer(response);
+      if (status === 503) throw new Error(bytes.toString());
+      const body: unknown = headers['content-type']?.includes('json')
+        ? JSON.parse(bytes.toString())
+        : bytes.toString(status === 200 ? 'base64' : 'utf8');
+      return { status, body, lacksHistory: headers['orrery-history'] === 'missing' };
+    } catch (error) {
+      throw new SchedulerUnavailable(String(error), true);
+    }
+  }
+
+  outboxSize(): Promise<number> {
+    return inTransaction(async (client) => (await client.query('SELECT id FROM orrery_outbox')).rows.length);
+  }
+
+  effects(): Promise<Effect[]> {
+    return inTransaction(async (client) => (await client.query<Effect>('SELECT * FROM effects')).rows);
+  }
+
+  #taskOf({ program, via }: Job): Task<Input, unknown> {
+    const task = taskOf(application, program);
+    if (via !== 'definition' || task.kind === 'workflow') return this.tasks.named(task.name);
+    return this.client.task(defineTask<Input, unknown>(task.name, optionsOf(task)));
+  }
+}

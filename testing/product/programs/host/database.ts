@@ -1,0 +1,68 @@
+// The application's own use of PostgreSQL.
+import { createRequire } from 'node:module';
+import type * as Pg from 'pg';
+import { SqlGuard } from '../../../../service/guards/index.js';
+import type { Queryable } from '../../../../service/tasks/index.js';
+import type { Effect } from '../../application/observations.js';
+import { application } from '../environment.js';
+
+export const DATABASE_URL = 'postgres://postgres@db/postgres';
+const TIMEOUT_MS = 3_000;
+
+/** The transaction may have committed. */
+export class DatabaseFailure extends Error {}
+
+let shared: Pg.Pool | undefined;
+
+export function pool(): Pg.Pool {
+  if (shared !== undefined) return shared;
+  const { Pool } = createRequire(import.meta.url)('pg') as typeof Pg;
+  shared = new Pool({
+    connectionString: DATABASE_URL,
+    max: 4,
+    idleTimeoutMillis: 0,
+    connectionTimeoutMillis: TIMEOUT_MS,
+    query_timeout: TIMEOUT_MS,
+    idle_in_transaction_session_timeout: TIMEOUT_MS,
+  });
+  // The next query reports a broken connection.
+  return shared.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
+}
+
+export async function inTransaction<T>(work: (client: Pg.PoolClient) => Promise<T>, end = 'COMMIT'): Promise<T> {
+  let client: Pg.PoolClient | undefined;
+  try {
+    client = await pool().connect();
+    await client.query('BEGIN');
+    const result = await work(client);
+    await client.query(end);
+    client.release();
+    return result;
+  } catch (error) {
+    client?.release(true);
+    throw ['TaskRejected', 'TypeError'].includes((error as Error).name) ? error : new DatabaseFailure(String(error));
+  }
+}
+
+export function writeEffect({ path, key, token }: Effect): Promise<void> {
+  return inTransaction(async (client) => {
+    const guard = new SqlGuard('postgresql', async (text, values) => (await client.query(text, values)).rows);
+    if (await guard.isFirst({ idempotencyKey: key }))
+      await client.query('INSERT INTO effects VALUES ($1, $2, $3)', [path, key, token]);
+  });
+}
+
+/** Wraps a client in the way that the application's database library would. */
+export function throughDriver(client: Pg.Pool | Pg.PoolClient): Queryable {
+  const { driver } = application.cluster!;
+  if (driver === 'pool') return client;
+  return async (text, values) => {
+    const { rows } = await client.query<object>(text, values);
+    return driver === 'function' ? rows : rows.map(inCamelCase);
+  };
+}
+
+function inCamelCase(row: object): object {
+  const rename = (name: string): string => name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+  return Object.fromEntries(Object.entries(row).map(([name, value]) => [rename(name), value]));
+}

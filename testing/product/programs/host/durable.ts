@@ -1,0 +1,189 @@
+// The generated durable functions: an interpreter of statements.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import {
+  StepFailed,
+  type DurableContext,
+  type RunningStepContext,
+  type Task,
+  type UndoOptions,
+} from '../../../../service/tasks/index.js';
+import type { Release, Statement, Work } from '../../application/application.js';
+import { compare, report } from '../../application/observations.js';
+import { describe, valueOf, type ValueSpec } from '../../application/values.js';
+import { misuseDurableContext } from './invalid-calls.js';
+import { inputOf, perform, readInput, type Input, type Owner } from './work.js';
+
+export interface Payload {
+  readonly id: string;
+  readonly spec: ValueSpec;
+  readonly value: unknown;
+}
+
+type Of<Kind> = Statement & { readonly kind: Kind };
+
+const tenant = new AsyncLocalStorage<string>();
+
+/** Collects signals until none has come for a while. */
+export async function cart(_input: null, run: DurableContext): Promise<void> {
+  const id = run.uuid();
+  for (let count = 0; ; count++) {
+    const signal = await run.waitFor<string>('add', { timeoutMs: 500 });
+    if (signal === undefined) return;
+    report({ type: 'signal-read', path: `cart/${id}.${count}`, signal });
+  }
+}
+
+export class Interpreter {
+  readonly #owner: Owner;
+
+  constructor(
+    private readonly input: Input,
+    private readonly run: DurableContext,
+    private readonly release: Release,
+    private readonly taskNamed: (name: string) => Task<Input, unknown>,
+  ) {
+    this.#owner = readInput(input, run.dueAt);
+  }
+
+  async result(): Promise<readonly string[]> {
+    const { generated, earlier = [], ...input } = this.input;
+    const { path, program } = this.#owner;
+    const results = [...earlier];
+    if (generated !== undefined) this.#see(`${path}/input${earlier.length}`, generated);
+    for (const statement of program.statements.slice(earlier.length)) {
+      if (statement.kind === 'continue')
+        return this.run.continueAsNew({ ...input, earlier: [...results, describe(undefined)] });
+      results.push(describe(await this.#execute(statement, `${path}/${results.length}`)));
+    }
+    return results;
+  }
+
+  async #execute(statement: Statement, path: string): Promise<unknown> {
+    const { run } = this;
+    switch (statement.kind) {
+      case 'step':
+        return this.#step(path, path, statement.work, statement.undo);
+      case 'patch':
+        return this.#step(this.release === 'patched' && run.patched(path) ? `${path} new` : path, path, statement.work);
+      case 'call': {
+        const { child, undo, isOrdered } = statement;
+        const options = { ...this.#undo(path, undo), ...(isOrdered && { orderKey: this.#owner.path, priority: 3 }) };
+        return run.call(path, this.taskNamed(child.task), inputOf(child, path), options);
+      }
+      case 'submit': {
+        const { child } = statement;
+        const submitted = await run.step(path, ({ idempotencyKey: key }) =>
+          this.taskNamed(child.task).submit(inputOf(child, `${path}/detached`), { key }),
+        );
+        return this.#see(path, submitted.id);
+      }
+      case 'sleep':
+        return this.#sleep(statement, path);
+      case 'wait':
+        return this.#wait(statement, path);
+      case 'all':
+        return Promise.all(statement.branches.map((branch, index) => this.#execute(branch, `${path}.${index}`)));
+      case 'race':
+        return this.#see(
+          path,
+          await Promise.race(
+            statement.branches.map((branch, index) => this.#execute(branch, `${path}.${index}`).then(() => index)),
+          ),
+        );
+      case 'try':
+        return this.#try(statement, path);
+      case 'loop':
+        return Promise.all(Array.from({ length: statement.count }, (_, index) => run.step('item', () => index)));
+      case 'values': {
+        const values = [
+          this.#isRetriedLater ? null : run.now(),
+          run.random(),
+          run.random(),
+          run.uuid(),
+          run.id,
+          run.shouldContinueAsNew,
+        ];
+        compare(`whether ${path} drew the same number twice`, values[1] === values[2], false);
+        run.deprecatePatch('removed');
+        // The values are recorded before the next step starts.
+        return compare(
+          `the values of ${path} in a replay`,
+          values,
+          await run.step(path, () => (this.#see(path, values), values)),
+        );
+      }
+      case 'overdue':
+        return run.step(path, () => 'started', { timeoutMs: -1 });
+      case 'misuse':
+        return misuseDurableContext(run);
+      case 'continue-oversized':
+        return run.continueAsNew('x'.repeat(470_000));
+      default:
+        throw new Error(`"${path}" gave up`);
+    }
+  }
+
+  /** In a retry from the failed step, `run.now()` moves on with the steps that run again. */
+  get #isRetriedLater(): boolean {
+    return this.#owner.program.isRetried === true;
+  }
+
+  #see(path: string, value: unknown): void {
+    report({ type: 'value-seen', path, value: describe(value) });
+  }
+
+  #step(name: string, path: string, work: Work, undo?: Work): Promise<unknown> {
+    const body = (context: RunningStepContext): Promise<unknown> => {
+      compare(`the async context of ${path}`, tenant.getStore(), path);
+      return perform(this.#owner, path, work, context, undo !== undefined);
+    };
+    const options = {
+      ...this.#undo(path, undo, work),
+      ...(work.behaviour === 'throws' && { retry: { maxAttempts: 2 } }),
+    };
+    return tenant.run(path, () => this.run.step(name, body, options));
+  }
+
+  #undo(path: string, undo: Work | undefined, work?: Work): UndoOptions<unknown> {
+    if (undo === undefined) return {};
+    return {
+      undo: (result, context) => {
+        if (result !== undefined && work !== undefined)
+          compare(`the result that the undo of ${path} gets`, result, valueOf(work.result, path));
+        return perform(this.#owner, `${path}!`, undo, context);
+      },
+    };
+  }
+
+  async #sleep({ ms, isAbsolute }: Of<'sleep'>, path: string): Promise<void> {
+    const until = new Date(this.run.now().getTime() + ms);
+    report({ type: 'wait-reached', path, ms });
+    await this.run.sleep(path, isAbsolute ? { until } : { ms });
+    if (!isAbsolute) report({ type: 'wait-elapsed', path, ms });
+    else if (!this.#isRetriedLater)
+      compare(`whether ${path} slept until its date`, Date.now() + 5 >= until.getTime(), true);
+  }
+
+  async #wait({ signal, timeoutMs }: Of<'wait'>, path: string): Promise<void> {
+    const ms = timeoutMs ?? Number.MAX_SAFE_INTEGER;
+    report({ type: 'wait-reached', path, ms });
+    const payload = await this.run.waitFor<Payload>(signal, timeoutMs === undefined ? {} : { timeoutMs });
+    this.#see(path, payload?.id);
+    if (payload === undefined) return report({ type: 'wait-elapsed', path, ms });
+    compare(`the payload of ${payload.id}`, payload.value, valueOf(payload.spec, payload.id));
+    report({ type: 'signal-read', path, signal: payload.id });
+  }
+
+  async #try({ body, isLate }: Of<'try'>, path: string): Promise<unknown> {
+    const running = this.#execute(body, path);
+    if (isLate) await this.run.sleep(`${path} first`, { ms: 400 });
+    try {
+      return await running;
+    } catch (error) {
+      if (!(error instanceof StepFailed)) throw error;
+      // A fault can turn the last attempt's error into a timeout.
+      if (body.kind === 'step' && body.work.behaviour === 'throws') return 'exhausted';
+      return 'path' in error ? `${error.name} ${String(error.path)}` : error.name;
+    }
+  }
+}

@@ -1,0 +1,118 @@
+// A machine that runs a scheduler: a member, the application, or both. It takes the user's calls as lines of JSON.
+import { rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { hostname } from 'node:os';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Scheduler, SchedulerUnavailable, TaskRejected } from '../../../../service/tasks/index.js';
+import { compare, report, RESTART_CODE, type Failure } from '../../application/observations.js';
+import { application, CALL_PORT } from '../environment.js';
+import { Calls } from './calls.js';
+import { DatabaseFailure, pool, throughDriver } from './database.js';
+import { CONFIG_FILE, CONNECTION, DATA_FOLDER, prepareSettings } from './settings.js';
+import { changeState, readState, type HostState } from './state.js';
+import { Tasks } from './tasks.js';
+
+export type HostCalls = Calls & typeof administration;
+
+const booted = readState();
+let scheduler: Scheduler | undefined;
+let calls: Calls | undefined;
+
+const administration = {
+  /** Changes the machine's state. With `graceMs` it restarts the process, and only the new process reports success. */
+  async configure(changes: Partial<HostState> & Pick<HostState, 'change'>, graceMs: number | null): Promise<void> {
+    if (changes.change > readState().change) changeState(changes);
+    if (changes.change <= booted.change) return;
+    if (graceMs === null) {
+      prepareSettings();
+      return void scheduler?.reload();
+    }
+    await scheduler?.close({ graceMs });
+    process.exit(RESTART_CODE);
+  },
+
+  async repair(job: string): Promise<void> {
+    changeState({ repaired: [...readState().repaired, job] });
+  },
+};
+
+function failureOf(error: unknown): Failure {
+  if (error instanceof SchedulerUnavailable) return error.mayHaveHappened ? 'unknown' : 'unavailable';
+  return error instanceof TaskRejected ? 'rejected' : error instanceof DatabaseFailure ? 'unknown' : 'unexpected';
+}
+
+async function respond(line: string): Promise<object> {
+  const { id, call, args } = JSON.parse(line) as { id: number; call: string; args: unknown[] };
+  const target = call in administration ? administration : calls;
+  if (target === undefined) return { id, failure: 'unavailable', value: 'not started' };
+  try {
+    return { id, failure: '', value: (await Reflect.apply(Reflect.get(target, call), target, args)) ?? null };
+  } catch (error) {
+    return { id, failure: failureOf(error), value: String(error) };
+  }
+}
+
+/** Runs `orrery restore` in this process, because a simulated process cannot start another. */
+async function restore(backup: string): Promise<void> {
+  rmSync(DATA_FOLDER, { recursive: true, force: true });
+  writeFileSync('/tmp/backup', backup, 'base64');
+  prepareSettings();
+  process.argv.splice(2, Infinity, 'restore', '/tmp/backup', '--config', CONFIG_FILE);
+  await import(new URL('../../../../cli/main.js', import.meta.url).href);
+  compare('the exit code of orrery restore', process.exitCode ?? 0, 0);
+  changeState({ backup: '' });
+}
+
+async function start(): Promise<void> {
+  const isApp = application.apps.includes(hostname());
+  scheduler = new Scheduler({
+    ...prepareSettings(),
+    log: (level, message, fields = {}) =>
+      report({
+        type: 'logged',
+        level,
+        message,
+        runId: String(fields['execution'] ?? ''),
+        fields: JSON.stringify(fields),
+      }),
+  });
+  // A member of a cluster has no handlers, and only gets calls for its HTTP API.
+  const tasks = isApp ? new Tasks(scheduler, booted.release) : undefined;
+  for (;;) {
+    try {
+      await scheduler.start();
+      break;
+    } catch (error) {
+      if (!(error instanceof SchedulerUnavailable)) throw error;
+      await sleep(500);
+    }
+  }
+  const cluster = isApp ? application.cluster : undefined;
+  const light = cluster?.usesLightClient
+    ? new (await import('../../../../service/tasks/remote/exports.js')).Client(CONNECTION)
+    : undefined;
+  if (cluster !== undefined && readState().change === booted.change) (light ?? scheduler).relay(throughDriver(pool()));
+  calls = new Calls(scheduler, tasks!, light ?? scheduler);
+}
+
+process.on('uncaughtExceptionMonitor', (error) => report({ type: 'uncaught', message: error.stack ?? String(error) }));
+if (booted.backup !== '') await restore(booted.backup);
+if (booted.deletesArchive) {
+  rmSync(`${DATA_FOLDER}/archive`, { recursive: true, force: true });
+  changeState({ deletesArchive: false });
+}
+createServer((socket) => {
+  socket.on('error', () => undefined);
+  createInterface({ input: socket })
+    .on('error', () => undefined)
+    .on(
+      'line',
+      (line) =>
+        line === '' ||
+        void respond(decodeURIComponent(line)).then((response) =>
+          socket.write(`${encodeURIComponent(JSON.stringify(response))}\n`),
+        ),
+    );
+}).listen(CALL_PORT);
+if (!booted.isStopped) await start();

@@ -1,0 +1,51 @@
+import { writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import type { SchedulerSettings } from '../../../../service/tasks/index.js';
+import { API_PORT, application, TOKEN } from '../environment.js';
+import { DATABASE_URL } from './database.js';
+import { readState } from './state.js';
+
+export const CONFIG_FILE = '/tmp/orrery.json';
+export const DATA_FOLDER = '/data';
+export const CONNECTION = { url: `http://proxy:${API_PORT}`, token: TOKEN, allowPlaintext: true };
+
+const { cluster, concurrency, prefetch, capacityBytes, members, apps } = application;
+const name = hostname();
+const retention = {
+  ...(application.outlivesHistory && { history: { hours: 1 } }),
+  archive: { successDays: 7, failureDays: 30, ...(application.archive === 'postgres' && { url: DATABASE_URL }) },
+};
+
+/** Returns this host's settings, and writes its configuration file if it has one. */
+export function prepareSettings(): SchedulerSettings {
+  if (cluster !== undefined && apps.includes(name))
+    return {
+      ...CONNECTION,
+      name,
+      leaseMs: cluster.leaseMs,
+      concurrency: cluster.producers.includes(name) ? 0 : concurrency,
+    };
+  if (application.settings === 'folder') return { folder: DATA_FOLDER, concurrency };
+  if (application.settings === 'http')
+    return { folder: DATA_FOLDER, concurrency, prefetch, http: `127.0.0.1:${API_PORT}`, ...retention };
+  const peers = readState().peers.filter((peer) => peer !== name);
+  const config = {
+    node: cluster ? name : 'n1',
+    cluster: 'shop',
+    coordinator: 'raft',
+    listen: '0.0.0.0:7100',
+    ...(cluster && { members, peers: Object.fromEntries(peers.map((peer) => [peer, `${peer}:7100`])) }),
+    allowPlaintext: true,
+    dataDirectory: DATA_FOLDER,
+    // Idle heartbeats would take most of a seed's time.
+    coordinatorOptions: { heartbeatMs: 400, maxStateBytes: capacityBytes },
+    http: { listen: `0.0.0.0:${API_PORT}`, tokenFile: 'token' },
+    executors: { http: { allow: ['http://user'] } },
+    slots: concurrency,
+    prefetch,
+    ...retention,
+  };
+  writeFileSync('/tmp/token', TOKEN, { mode: 0o600 });
+  writeFileSync(CONFIG_FILE, JSON.stringify(config));
+  return { config: CONFIG_FILE };
+}

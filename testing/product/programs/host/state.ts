@@ -1,0 +1,34 @@
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import type { Release } from '../../application/application.js';
+import { application } from '../environment.js';
+
+/** What the operator has set up on this machine. It survives crashes. */
+export interface HostState {
+  readonly release: Release;
+  readonly repaired: readonly string[];
+  readonly peers: readonly string[];
+  readonly isStopped: boolean;
+  /** A backup, in base64, to restore before the next start. */
+  readonly backup: string;
+  readonly deletesArchive: boolean;
+  /** The number of the operator's latest change, so that a late duplicate is ignored. */
+  readonly change: number;
+}
+
+const FILE = '/host.json';
+
+export function readState(): HostState {
+  if (existsSync(FILE)) return JSON.parse(readFileSync(FILE, 'utf8')) as HostState;
+  const { members, apps } = application;
+  const isStopped = ![...members, ...apps].includes(hostname());
+  return { release: 'original', repaired: [], peers: members, isStopped, backup: '', deletesArchive: false, change: 0 };
+}
+
+export function changeState(changes: Partial<HostState>): void {
+  writeFileSync(`${FILE}.new`, JSON.stringify({ ...readState(), ...changes }), { flush: true });
+  renameSync(`${FILE}.new`, FILE);
+  const folder = openSync('/', 'r');
+  fsyncSync(folder);
+  closeSync(folder);
+}

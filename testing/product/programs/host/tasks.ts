@@ -1,0 +1,108 @@
+// Registers the generated application with a scheduler.
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import type { StandardSchemaV1 } from '@standard-schema/spec';
+import {
+  batched,
+  inThread,
+  Snooze,
+  type HandlerContext,
+  type RunFailure,
+  type Scheduler,
+  type Task,
+  type TaskOptions,
+} from '../../../../service/tasks/index.js';
+import { MANY_ATTEMPTS, type Release, type TaskSpec } from '../../application/application.js';
+import { report } from '../../application/observations.js';
+import { describe } from '../../application/values.js';
+import { application } from '../environment.js';
+import { cart, Interpreter } from './durable.js';
+import { handle, type Input } from './work.js';
+import { defineWorkflow } from './workflow.js';
+
+class Money {
+  readonly cents = 5;
+}
+
+export function schemaOf<T>(parse: (value: unknown) => T | undefined): StandardSchemaV1<unknown, T> {
+  const validate = async (given: unknown): Promise<StandardSchemaV1.Result<T>> => {
+    // A schema may be asynchronous, so two calls can end in either order.
+    if (Math.random() < 0.3) await new Promise((resolve) => setTimeout(resolve, 2));
+    const value = parse(given);
+    return value === undefined ? { issues: [{ message: 'is invalid', path: [{ key: 'path' }, 0] }] } : { value };
+  };
+  return { '~standard': { version: 1, vendor: 'product', validate } };
+}
+
+export function optionsOf({ options, schema }: TaskSpec): TaskOptions {
+  const generated = (): unknown[] => [randomUUID(), ...(schema === 'instance' ? [new Money(), { pattern: /a/ }] : [])];
+  const parse = (input: unknown): unknown =>
+    schema === 'plain' ? input : { ...(input as Input), generated: generated() };
+  return { ...options, ...(schema !== undefined && { schema: schemaOf(parse) }) };
+}
+
+export class Tasks {
+  readonly cart: Task<null, unknown>;
+  /** Returns its input, which defaults to 30. */
+  readonly days: Task<unknown, number>;
+  readonly hostName: Task<null, string>;
+  readonly #generated = new Map<string, Task<Input, unknown>>();
+
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly release: Release,
+  ) {
+    const retry = { maxAttempts: MANY_ATTEMPTS, maxMs: 1_000 };
+    for (const task of application.tasks) this.#generated.set(task.name, this.#register(task));
+    this.cart = scheduler.durable('cart', cart, { dedupeWhileOpen: true, retry });
+    this.days = scheduler.handle('days', (days) => days, {
+      retry,
+      schema: schemaOf((days = 30) => (days === 'many' ? undefined : Number(days))),
+    });
+    this.hostName = scheduler.handle('host-name', (_input: null) => hostname(), { retry });
+    scheduler.handle('alert', ({ runId }: RunFailure, { idempotencyKey: key }) =>
+      report({ type: 'alerted', runId, key }),
+    );
+    for (const event of ['completed', 'retrying', 'failed', 'stepFailed'] as const)
+      scheduler.on(event, ({ runId, attempt, result }) =>
+        report({ type: 'event-emitted', event, runId, attempt, result: describe(result) }),
+      );
+  }
+
+  readonly named = (name: string): Task<Input, unknown> => this.#generated.get(name)!;
+
+  #register(task: TaskSpec): Task<Input, unknown> {
+    const { scheduler, release } = this;
+    const { name, kind, hasRollout } = task;
+    const options = optionsOf(task);
+    // The jobs of a workflow use only the methods that it shares with a task.
+    if (kind === 'workflow') return defineWorkflow(scheduler, task, options) as never;
+    if (kind === 'thread')
+      return scheduler.handle(name, inThread<typeof handle>(new URL('./work.js', import.meta.url), 'handle'), options);
+    if (kind === 'batch') return scheduler.handle(name, batched(handleBatch, { maxSize: 3, maxWaitMs: 900 }), options);
+    if (kind === 'handler') {
+      const versions = hasRollout && [
+        { name: 'next', run: scheduler.handle(`${name}-next`, handle), when: { plan: 'beta' } },
+      ];
+      return scheduler.handle(name, handle, {
+        ...options,
+        ...(versions && { rollout: { versions, rollBack: { window: 4, failures: 2 } } }),
+      });
+    }
+    if (release === 'plain') return scheduler.handle(name, waitForNextRelease, options);
+    return scheduler.durable(
+      name,
+      (input: Input, run) => new Interpreter(input, run, release, this.named).result(),
+      options,
+    );
+  }
+}
+
+function handleBatch(inputs: Input[], { runs }: { readonly runs: readonly HandlerContext[] }): Promise<unknown>[] {
+  return inputs.map((input, index) => handle(input, runs[index]!).catch((error: unknown) => error));
+}
+
+function waitForNextRelease({ path }: Input): never {
+  report({ type: 'plain-handler-called', path });
+  throw new Snooze({ ms: 2_000 });
+}

@@ -1,0 +1,117 @@
+// The body of every generated handler, step and compensation.
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  PermanentFailure,
+  RetryLater,
+  Snooze,
+  type HandlerContext,
+  type RunningStepContext,
+} from '../../../../service/tasks/index.js';
+import { POSTPONE_MS, rootOf, type Program, type Work } from '../../application/application.js';
+import { compare, report } from '../../application/observations.js';
+import { valueOf } from '../../application/values.js';
+import { application } from '../environment.js';
+import { writeEffect } from './database.js';
+import { readState } from './state.js';
+
+export interface Input {
+  /** For a schedule, it ends with `~`, and the time of the tick completes it. */
+  readonly path: string;
+  /** The `Program` as JSON, because it is nested more deeply than an input may be. */
+  readonly program: string;
+  readonly value: unknown;
+  /** The results of the statements before `continueAsNew`. */
+  readonly earlier?: readonly string[];
+  /** Added by a schema. */
+  readonly generated?: unknown;
+}
+
+/** The run that a piece of work belongs to. */
+export interface Owner {
+  readonly path: string;
+  readonly program: Program;
+}
+
+type Context = RunningStepContext & { readonly checkpoint?: unknown };
+
+class Rejection extends Error {
+  readonly code = 'E_REJECTED';
+
+  constructor(readonly path: string) {
+    super(`"${path}" was 100% refused`);
+  }
+}
+
+export function inputOf(program: Program, path: string): Input {
+  return { path, program: JSON.stringify(program), value: valueOf(program.input, path) };
+}
+
+export function readInput(input: Input, dueAt: Date | undefined): Owner {
+  const program = JSON.parse(input.program) as Program;
+  compare(`the input of ${input.path}`, input.value, valueOf(program.input, input.path));
+  if (!input.path.endsWith('~')) return { program, path: input.path };
+  compare(`the milliseconds of dueAt in ${input.path}`, dueAt?.getMilliseconds(), 0);
+  return { program, path: `${input.path}${dueAt?.getTime()}` };
+}
+
+export function handle(input: Input, context: HandlerContext): Promise<unknown> {
+  const owner = readInput(input, context.dueAt);
+  const path = context.shard === undefined ? owner.path : `${owner.path}/${context.shard.index}`;
+  if (context.checkpoint !== undefined) compare(`the checkpoint of ${path}`, context.checkpoint, new Set([path]));
+  return perform(owner, path, owner.program.work[0]!, context as Context);
+}
+
+export async function perform(
+  owner: Owner,
+  path: string,
+  work: Work,
+  context: Context,
+  hasUndo = false,
+): Promise<unknown> {
+  const { idempotencyKey: key, fencingToken: token, attempt, signal, log } = context;
+  const { lines, lineLength, ms } = work;
+  const id = randomBytes(4).toString('hex');
+  report({
+    type: 'work-started',
+    id,
+    run: owner.path,
+    task: owner.program.task,
+    path,
+    key,
+    token,
+    attempt,
+    lines,
+    lineLength,
+    hasUndo,
+  });
+  for (let line = 0; line < lines; line++)
+    log[line % 2 === 0 ? 'info' : 'warn']('%s', `${id} ${line} я`.padEnd(lineLength, '.'));
+  try {
+    if (ms > 0) await sleep(ms / 2, undefined, { signal });
+    await misbehave(path, work, context);
+    if (application.cluster === undefined) report({ type: 'effect', path, key, token });
+    else await writeEffect({ path, key, token });
+    if (ms > 0) await sleep(ms / 2, undefined, { signal });
+    report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : 'returned' });
+    return valueOf(work.result, path);
+  } catch (error) {
+    const isPostponed = error instanceof RetryLater || error instanceof Snooze;
+    report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : isPostponed ? 'postponed' : 'threw' });
+    throw error;
+  }
+}
+
+async function misbehave(
+  path: string,
+  { behaviour }: Work,
+  { attempt, signal, checkpoint, progress }: Context,
+): Promise<void> {
+  if (behaviour === 'rejects') throw new Rejection(path);
+  if (behaviour === 'broken' && !readState().repaired.includes(rootOf(path))) throw new PermanentFailure('broken');
+  if (behaviour === 'flaky' || behaviour === 'snoozes') progress(new Set([path]));
+  if (behaviour === 'snoozes' && checkpoint === undefined) throw new Snooze({ ms: POSTPONE_MS });
+  if (behaviour === 'throws' || (behaviour === 'flaky' && attempt === 1)) throw new Error('unlucky', { cause: path });
+  if (behaviour === 'postpones' && attempt === 1) throw new RetryLater('busy', POSTPONE_MS);
+  if (behaviour === 'hangs' && attempt === 1) await sleep(3_600_000, undefined, { signal });
+}

@@ -1,0 +1,64 @@
+// A load balancer. During the fault phase it also cuts and repeats requests, and responds with pages of its own.
+import { randomInt } from 'node:crypto';
+import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { FAULT_MS } from '../application/application.js';
+import { API_PORT, application } from './environment.js';
+
+const { buffers, maxBodyBytes, failurePercent } = application.cluster!.proxy;
+const members = [...application.members, 'n4'];
+const FAILURES = ['page-before', 'page-after', 'cut', 'repeat'] as const;
+const STATUSES = [200, 302, 400, 401, 403, 404, 429, 500, 502, 503, 504];
+const AVOID_MS = 3_000;
+const avoidedUntilMs = new Map<string, number>();
+
+function sendPage(response: ServerResponse, status = STATUSES[randomInt(STATUSES.length)]!, isDeclined = false): void {
+  if (response.headersSent) return void response.destroy();
+  response.writeHead(status, { 'content-type': 'text/html', ...(isDeclined && { 'retry-after': '1' }) });
+  response.end(`<html><h1>${status}</h1></html>`);
+}
+
+async function forward(
+  incoming: IncomingMessage,
+  body: Buffer,
+  response: ServerResponse,
+  tries = members.length,
+): Promise<IncomingMessage> {
+  const healthy = members.filter((member) => (avoidedUntilMs.get(member) ?? 0) <= performance.now());
+  const candidates = healthy.length > 0 ? healthy : members;
+  const host = candidates[randomInt(candidates.length)]!;
+  const { method, url: path, headers } = incoming;
+  try {
+    return await new Promise((resolve, reject) => {
+      const upstream = request({ host, port: API_PORT, method, path, headers }, resolve).on('error', reject).end(body);
+      response.on('close', () => response.writableFinished || upstream.destroy());
+    });
+  } catch (error) {
+    avoidedUntilMs.set(host, performance.now() + AVOID_MS);
+    if ((error as NodeJS.ErrnoException).code !== 'ECONNREFUSED' || tries === 1) throw error;
+    return forward(incoming, body, response, tries - 1);
+  }
+}
+
+async function serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+  const body = await buffer(incoming);
+  if (body.length > maxBodyBytes) return sendPage(response, 413);
+  const failure =
+    performance.now() < FAULT_MS && randomInt(100) < failurePercent ? FAILURES[randomInt(FAILURES.length)] : undefined;
+  if (failure === 'page-before') return sendPage(response, undefined, randomInt(4) === 0);
+  if (failure === 'repeat') (await forward(incoming, body, response)).destroy();
+  const upstream = await forward(incoming, body, response);
+  if (failure === 'page-after' || failure === 'cut') {
+    upstream.destroy();
+    return failure === 'cut' ? void response.destroy() : sendPage(response);
+  }
+  const whole = buffers ? await buffer(upstream) : undefined;
+  response.writeHead(upstream.statusCode!, upstream.headers);
+  if (whole !== undefined) return void response.end(whole);
+  response.flushHeaders();
+  upstream.on('error', () => response.destroy()).pipe(response);
+}
+
+createServer((incoming, response) => void serve(incoming, response).catch(() => sendPage(response, 502))).listen(
+  API_PORT,
+);

@@ -1,0 +1,72 @@
+// Reads the history after all jobs have ended. The properties compare the responses with what happened.
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Job } from '../../application/application.js';
+import { report } from '../../application/observations.js';
+import { application } from '../environment.js';
+import type { Search } from '../host/calls.js';
+import { Caller, waitUntil } from './hosts.js';
+import { endedRuns, TRANSIENT } from './jobs.js';
+import { members, waitForOutbox } from './operator.js';
+
+const auditor = new Caller('audit');
+
+/** Waits for the runs that no user awaits, and then submits more than a small store can hold at one time. */
+export async function drain(): Promise<void> {
+  await waitForOutbox();
+  let emptyPolls = 0;
+  await waitUntil(async () => {
+    const lists = await Promise.all(
+      (['PENDING', 'RUNNING'] as const).map((state) => auditor.insist('list', { state })),
+    );
+    const [open] = lists.flatMap(({ runs }) => runs);
+    emptyPolls = open === undefined ? emptyPolls + 1 : 0;
+    return emptyPolls > 1 ? '' : `the end of ${open?.runId}`;
+  });
+  const { capacityBytes = 0 } = application;
+  for (let count = capacityBytes > 0 ? 7 : 1; count > 0; count--) await auditor.insist('fill', capacityBytes / 5);
+}
+
+export async function audit(jobs: readonly Job[]): Promise<void> {
+  // Responses of the HTTP API can be a second old.
+  await sleep(1_000);
+  report({ type: 'phase', phase: 'audit' });
+  const { runs } = await auditor.insist('list', {});
+  const middle = runs[randomInt(runs.length || 1)];
+  const searches: Search[] = [
+    ...(['SUCCEEDED', 'FAILED', 'CANCELLED'] as const).map((state) => ({ state })),
+    { namespace: 'acme' },
+    { name: 'URABLE' },
+    { error: '100% REFUSED' },
+    { attributes: { plan: 'beta' } },
+    { key: jobs.find(({ options }) => options.key)?.options.key ?? 'none' },
+    ...(middle ? [{ task: middle.task }, { sinceMs: middle.endedMs }, { untilMs: middle.endedMs }] : []),
+  ];
+  await Promise.all([
+    ...searches.map((search) => auditor.insist('list', search)),
+    ...[...endedRuns].map(([runId, path]) =>
+      auditRun(
+        runId,
+        path,
+        jobs.find(({ id }) => id === path),
+      ),
+    ),
+  ]);
+  if (application.cluster !== undefined) await auditor.insist('effects');
+  for (const route of ['history/tasks', 'history/series', 'status']) await get(route, route);
+}
+
+async function auditRun(runId: string, path: string, job: Job | undefined): Promise<void> {
+  const reader = new Caller(path);
+  await reader.insist('result', runId);
+  if (job === undefined) return;
+  const log = await reader.retrying(TRANSIENT, 'logs', runId, {});
+  if (log?.ranges.length)
+    await reader.retrying(TRANSIENT, 'logs', runId, randomInt(2) === 0 ? { tail: 2 } : { attempt: 1 });
+  if (job.program.statements.length > 0) await get(path, `tasks/${encodeURIComponent(runId)}/steps?limit=1000`);
+}
+
+async function get(path: string, route: string): Promise<void> {
+  if (application.settings !== 'folder')
+    await new Caller(path, members[randomInt(members.length)]).once('http', 'GET', route);
+}

@@ -1,0 +1,121 @@
+// Sends calls to the hosts, and reports what the user is told.
+import { randomInt } from 'node:crypto';
+import { connect, type Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { report, type Failure } from '../../application/observations.js';
+import { application, CALL_PORT } from '../environment.js';
+import type { HostCalls } from '../host/main.js';
+
+export type CallName = keyof HostCalls;
+export type ValueOf<Name extends CallName> = Awaited<ReturnType<HostCalls[Name]>>;
+type Reply<Value = unknown> = { failure: ''; value: Value } | { failure: Failure; value: string };
+
+const RETRY_MS = 400;
+const connections = new Map<string, Connection>();
+/** The calls that the user is waiting for, to explain a run that does not finish. */
+export const unfinished = new Set<{ text: string }>();
+
+class Connection {
+  readonly #socket: Socket;
+  readonly #waiting = new Map<number, (reply: Reply) => void>();
+  #lastId = 0;
+
+  constructor(host: string) {
+    let failure: Failure = 'unavailable';
+    this.#socket = connect(CALL_PORT, host, () => (failure = 'unknown')).on('error', () => undefined);
+    this.#socket.on('close', () => {
+      connections.delete(host);
+      for (const resolve of this.#waiting.values()) resolve({ failure, value: 'disconnected' });
+    });
+    // Only a write reveals that the host has lost its power.
+    this.#socket.setTimeout(1_500).on('timeout', () => this.#waiting.size > 0 && this.#socket.write('\n'));
+    createInterface({ input: this.#socket })
+      .on('error', () => undefined)
+      .on('line', (line) => {
+        if (this.#socket.readableEnded) return;
+        const { id, ...reply } = JSON.parse(decodeURIComponent(line)) as Reply & { id: number };
+        this.#waiting.get(id)!(reply);
+        this.#waiting.delete(id);
+      });
+  }
+
+  send(call: string, args: unknown): Promise<Reply> {
+    const id = ++this.#lastId;
+    this.#socket.write(`${encodeURIComponent(JSON.stringify({ id, call, args }))}\n`);
+    return new Promise((resolve) => this.#waiting.set(id, resolve));
+  }
+}
+
+/** Makes calls on behalf of one run or operation. Without `host`, each goes to a random node of the application. */
+export class Caller {
+  constructor(
+    readonly path: string,
+    private readonly host?: string,
+  ) {}
+
+  async once<Name extends CallName>(call: Name, ...args: Parameters<HostCalls[Name]>): Promise<Reply<ValueOf<Name>>> {
+    const startMs = performance.now();
+    const reply = await this.send(call, args);
+    report({ type: 'called', call, path: this.path, tookMs: performance.now() - startMs, ...reply });
+    return reply as Reply<ValueOf<Name>>;
+  }
+
+  /** Repeats a call after the listed failures. Resolves with undefined after any other. */
+  async retrying<Name extends CallName>(
+    failures: readonly Failure[],
+    call: Name,
+    ...args: Parameters<HostCalls[Name]>
+  ): Promise<ValueOf<Name> | undefined> {
+    const entry = { text: `${call} of ${this.path}` };
+    unfinished.add(entry);
+    for (;;) {
+      const reply = await this.once(call, ...args);
+      if (reply.failure === '' || !failures.includes(reply.failure)) {
+        unfinished.delete(entry);
+        return reply.failure === '' ? reply.value : undefined;
+      }
+      entry.text = `${call} of ${this.path} (${reply.value})`;
+      await sleep(RETRY_MS);
+    }
+  }
+
+  /** Repeats an idempotent call until it succeeds. */
+  async insist<Name extends CallName>(call: Name, ...args: Parameters<HostCalls[Name]>): Promise<ValueOf<Name>> {
+    return (await this.retrying(['unavailable', 'unknown', 'rejected', 'unexpected'], call, ...args))!;
+  }
+
+  protected send(call: CallName, args: unknown): Promise<Reply> {
+    const { host = application.apps[randomInt(application.apps.length)]! } = this;
+    if (!connections.has(host)) connections.set(host, new Connection(host));
+    return connections.get(host)!.send(call, args);
+  }
+}
+
+const writes = new Set<Promise<unknown>>();
+let maintenance: Promise<void> | undefined;
+
+/** A caller that stays away between a backup and its restore, so that the restore loses nothing that it was told. */
+export class Customer extends Caller {
+  protected override async send(call: CallName, args: unknown): Promise<Reply> {
+    const known = maintenance;
+    if (known !== undefined) await known;
+    const sent = super.send(call, args);
+    if (call === 'result' || call === 'logs')
+      return sent.then((reply) => (known === maintenance ? reply : this.send(call, args)));
+    writes.add(sent);
+    return sent.finally(() => writes.delete(sent));
+  }
+}
+
+export function withoutCustomers(work: () => Promise<void>): Promise<void> {
+  return (maintenance = Promise.all(writes).then(work));
+}
+
+/** Polls until `read` returns an empty string. Any other string says what is missing. */
+export async function waitUntil(read: () => Promise<string>): Promise<void> {
+  const entry = { text: '' };
+  unfinished.add(entry);
+  while ((entry.text = await read()) !== '') await sleep(2 * RETRY_MS);
+  unfinished.delete(entry);
+}

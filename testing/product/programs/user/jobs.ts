@@ -1,0 +1,87 @@
+// What a user does with one job.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { reusesKeys, taskOf, type Job } from '../../application/application.js';
+import type { Failure } from '../../application/observations.js';
+import { application } from '../environment.js';
+import { Customer, waitUntil, type ValueOf } from './hosts.js';
+
+/** The library promises that these failures had no effect. If that is false, a repeated call doubles an effect. */
+const WITHOUT_EFFECT: readonly Failure[] = ['unavailable', 'rejected'];
+export const TRANSIENT: readonly Failure[] = ['unavailable', 'unknown'];
+
+/** The paths of the runs whose ends the user has seen, by run id. */
+export const endedRuns = new Map<string, string>();
+
+export async function runJob(job: Job): Promise<void> {
+  const { id, story } = job;
+  if (story.kind === 'schedule') return schedule(job, story.ticks);
+  const paths =
+    story.kind === 'burst' || story.kind === 'duplicates'
+      ? Array.from({ length: story.count }, (_, index) => `${id}~${index}`)
+      : [id];
+  const accepted: ValueOf<'submit'> = [];
+  if (story.kind !== 'duplicates') accepted.push(...(await submit(job, id, paths)));
+  else
+    for (const path of paths)
+      accepted.push(...(await sleep(Math.random() * 600).then(() => submit(job, path, [path]))));
+  if (job.via !== 'rollback')
+    await Promise.all(accepted.map(({ path, runId }) => follow(job, new Customer(path), runId)));
+}
+
+async function submit(job: Job, path: string, paths: readonly string[]): Promise<ValueOf<'submit'>> {
+  const user = new Customer(path);
+  if (job.options.key !== undefined && !reusesKeys(taskOf(application, job.program)))
+    return user.insist('submit', job, paths);
+  // A `submitMany` that fails may have submitted some of its inputs.
+  if (paths.length > 1) await user.insist('inspect', 'days=unknown');
+  return (await user.retrying(paths.length > 1 ? [] : WITHOUT_EFFECT, 'submit', job, paths)) ?? [];
+}
+
+export async function awaitResult(user: Customer, runId: string): Promise<string> {
+  const { state } = await user.insist('result', runId);
+  endedRuns.set(runId, user.path);
+  return state;
+}
+
+async function follow(job: Job, user: Customer, runId: string): Promise<void> {
+  const { story } = job;
+  if (job.via === 'commit')
+    await waitUntil(async () =>
+      (await user.insist('inspect', runId)).state === 'MISSING' ? `the relay of ${runId}` : '',
+    );
+  const [state] = await Promise.all([
+    awaitResult(user, runId),
+    sendSignals(job, user, runId),
+    job.followsLog && story.kind !== 'burst' && user.retrying(TRANSIENT, 'logs', runId, { follow: true }),
+    story.kind === 'cancel' && sleep(story.afterMs).then(() => user.insist('cancel', runId, story.force)),
+  ]);
+  if (story.kind === 'repeat') {
+    const again = new Customer(`${job.id}~again`);
+    const nextId = await again.retrying(['unavailable'], 'repeat', runId, job, again.path);
+    if (nextId !== undefined) await awaitResult(again, nextId);
+  } else if (state === 'FAILED' && (story.kind === 'repair' || story.kind === 'repair-undo')) {
+    await Promise.all(application.apps.map((host) => new Customer(job.id, host).insist('repair', job.id)));
+    const fromFailedStep = story.kind === 'repair' && job.program.statements.length > 0;
+    const nextId = await user.retrying(fromFailedStep ? TRANSIENT : ['unavailable'], 'retry', runId, fromFailedStep);
+    if (nextId !== undefined) await awaitResult(user, nextId);
+  }
+}
+
+async function sendSignals(job: Job, user: Customer, runId: string): Promise<void> {
+  for (const [index, { afterMs }] of job.signals.entries()) {
+    await sleep(afterMs);
+    await user.insist('inspect', runId);
+    // A webhook may be delivered twice. A run that has ended rejects the signal.
+    for (let copies = afterMs % 2; copies >= 0; copies--) await user.retrying(TRANSIENT, 'signal', runId, job, index);
+  }
+}
+
+async function schedule(job: Job, ticks: number): Promise<void> {
+  const user = new Customer(job.id);
+  await user.insist('inspect', 'days=unknown');
+  const startMs = 1_000 * Math.ceil(Date.now() / 1_000 + 0.5);
+  if ((await user.retrying(TRANSIENT, 'schedule', job, startMs)) === undefined) return;
+  await sleep(1_000 * ticks + 1_000);
+  for (const { dueMs, runId } of await user.insist('ticks', job.id))
+    await awaitResult(new Customer(`${job.id}~${dueMs}`), runId);
+}

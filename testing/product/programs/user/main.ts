@@ -1,0 +1,67 @@
+// The application's users and its operator. This process never crashes, so it knows everything that they were told.
+import { createServer } from 'node:http';
+import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { WORKLOAD_MS, type Job, type Operation } from '../../application/application.js';
+import { report } from '../../application/observations.js';
+import { application } from '../environment.js';
+import { audit, drain } from './audit.js';
+import { unfinished } from './hosts.js';
+import { endedRuns, runJob } from './jobs.js';
+import { finishOperations, operate } from './operator.js';
+
+/** The user gives up if no run has ended for this long. */
+const STALL_MS = 60_000;
+const HISTORY_MS = 63 * 60_000;
+
+const jobs: Job[] = [];
+const runningJobs: Promise<unknown>[] = [];
+const operations: Promise<unknown>[] = [];
+
+process.on('message', (text: string) => {
+  const item = JSON.parse(text) as Job | Operation;
+  if (item.kind !== 'job') return void operations.push(operate(item));
+  jobs.push(item);
+  runningJobs.push(runJob(item));
+});
+
+// The receiver of failure notifications.
+createServer((request, response) => {
+  json(request)
+    .then(
+      (body) =>
+        report({
+          type: 'alerted',
+          runId: (body as { runId: string }).runId,
+          key: String(request.headers['idempotency-key']),
+        }),
+      (error: unknown) =>
+        error instanceof SyntaxError && report({ type: 'mismatch', message: "a webhook's body is not JSON" }),
+    )
+    .then(
+      () => response.end(),
+      () => undefined,
+    );
+}).listen(80);
+
+async function withinDeadline(work: () => Promise<void>): Promise<void> {
+  let progress = { count: endedRuns.size, atMs: performance.now() };
+  const timer = setInterval(() => {
+    if (endedRuns.size > progress.count) progress = { count: endedRuns.size, atMs: performance.now() };
+    if (performance.now() > progress.atMs + STALL_MS)
+      report({ type: 'user-finished', unfinished: [...[...unfinished].map(({ text }) => text), 'the audit'] });
+  }, 2_000);
+  await work();
+  clearInterval(timer);
+}
+
+await sleep(WORKLOAD_MS);
+await withinDeadline(async () => {
+  await Promise.all(operations);
+  await finishOperations();
+  await Promise.all(runningJobs);
+  await drain();
+});
+if (application.outlivesHistory) await sleep(HISTORY_MS);
+await withinDeadline(() => audit(jobs));
+report({ type: 'user-finished', unfinished: [] });

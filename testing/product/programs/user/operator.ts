@@ -1,0 +1,117 @@
+// What an operator does while the jobs run.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Operation, Release } from '../../application/application.js';
+import { compare, report } from '../../application/observations.js';
+import { application } from '../environment.js';
+import type { HostState } from '../host/state.js';
+import { Caller, Customer, waitUntil, withoutCustomers } from './hosts.js';
+
+const operator = new Caller('operator');
+let lastChange = 0;
+let lastProcedure: Promise<unknown> = Promise.resolve();
+const releases: Release[] = [];
+const pausedTasks = new Set<string>();
+export let { members } = application;
+
+export async function operate(operation: Operation): Promise<unknown> {
+  switch (operation.kind) {
+    case 'pause': {
+      const user = new Customer(operation.task);
+      pausedTasks.add(operation.task);
+      compare('isPaused() after pause()', await user.insist('pause', operation.task), true);
+      await sleep(operation.forMs);
+      return user.insist('resume', operation.task);
+    }
+    case 'cart':
+      for (const [index, gapMs] of operation.gapsMs.entries()) {
+        await new Customer('cart').retrying(['unavailable'], 'addToCart', `item ${index}`);
+        await sleep(gapMs);
+      }
+      return undefined;
+    case 'probe': {
+      let tries = 0;
+      return waitUntil(
+        async () => (await new Customer(operation.probe).once('probe', operation.probe, `probe${tries++}`)).value ?? '',
+      );
+    }
+    case 'deploy':
+      return inTurn(() => deploy(operation.release, operation.graceMs));
+    case 'restart':
+      return inTurn(() => restart(operation));
+    case 'replace':
+      return inTurn(replaceMember);
+    case 'restore':
+      return inTurn(() => withoutCustomers(() => backUpAndRestore(operation.cancelsFirst)));
+  }
+}
+
+/** Leaves the application in a state in which every run can finish. */
+export async function finishOperations(): Promise<void> {
+  if (releases.at(-1) !== 'patched' && releases.some((release) => release !== 'original'))
+    await deploy('patched', 5_000);
+  // A request to pause whose outcome was unknown may have arrived late.
+  for (const task of pausedTasks) await operator.insist('resume', task);
+}
+
+export async function waitForOutbox(): Promise<void> {
+  if (application.cluster !== undefined)
+    await waitUntil(async () => ((await operator.insist('outboxSize')) > 0 ? 'rows in the outbox' : ''));
+}
+
+function inTurn(procedure: () => Promise<void>): Promise<unknown> {
+  return (lastProcedure = lastProcedure.then(procedure));
+}
+
+async function configure(hosts: readonly string[], changes: Partial<HostState>, graceMs: number | null): Promise<void> {
+  const change = ++lastChange;
+  await Promise.all(hosts.map((host) => new Caller(host, host).insist('configure', { ...changes, change }, graceMs)));
+}
+
+async function deploy(release: Release, graceMs: number): Promise<void> {
+  releases.push(release);
+  for (const host of application.apps) await configure([host], { release }, graceMs);
+}
+
+async function restart({ member, downMs, losesArchive }: Operation & { kind: 'restart' }): Promise<void> {
+  if (downMs > 0) await configure([member], { isStopped: true }, 5_000).then(() => sleep(downMs));
+  if (losesArchive) report({ type: 'phase', phase: 'archive-deleted' });
+  await configure([member], { isStopped: false, deletesArchive: losesArchive }, 5_000);
+}
+
+async function replaceMember(): Promise<void> {
+  const admin = new Caller('members', 'n1');
+  const peers = [...members, 'n4'];
+  await configure(['n3'], { isStopped: true }, 5_000);
+  await configure(['n1', 'n2'], { peers }, null);
+  await configure(['n4'], { peers, isStopped: false }, 0);
+  members = ['n1', 'n2', 'n4'];
+  await waitUntil(async () => {
+    const { body: refusal } = await admin.insist('http', 'POST', 'members/n3/replace?by=n4');
+    const { body } = await admin.insist('http', 'GET', 'members');
+    return String((body as { members: string[] }).members) === String(members)
+      ? ''
+      : `the replacement of n3: ${JSON.stringify(refusal)}`;
+  });
+}
+
+async function backUpAndRestore(cancelsFirst: boolean): Promise<void> {
+  const admin = new Caller('backup', members[0]);
+  await waitForOutbox();
+  report({ type: 'phase', phase: 'backup' });
+  let backup = '';
+  await waitUntil(async () => {
+    const { status, body, lacksHistory } = await admin.insist('http', 'POST', 'backup');
+    backup = body as string;
+    return status === 200 && !lacksHistory ? '' : 'a complete backup';
+  });
+  // This is the mistake that the restore reverts. It is forced, because a restore cannot revert a compensation.
+  const { runs } = await operator.insist('list', { state: 'PENDING' });
+  for (const { runId, task } of cancelsFirst ? runs : [])
+    if (application.tasks.slice(2).some(({ name, kind }) => name === task && kind !== 'workflow'))
+      await operator.insist('cancel', runId, true);
+  await sleep(500);
+  await configure(members, { isStopped: true }, 0);
+  await configure(members, { backup }, 0);
+  report({ type: 'phase', phase: 'restored' });
+  await configure(members, { isStopped: false }, 0);
+}

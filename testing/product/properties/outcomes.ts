@@ -1,0 +1,173 @@
+// What clients are told about their runs.
+import { hasFewAttempts, reusesKeys, rootOf } from '../application/application.js';
+import { expectedOf } from '../application/expected.js';
+import { NOT_KEPT } from '../application/values.js';
+import type { ValueOf } from '../programs/user/hosts.js';
+import { groupBy, type Call, type History } from './history.js';
+
+type Result = Call<ValueOf<'result'>>;
+
+export function* resultsAreRight(history: History): Iterable<string> {
+  for (const result of history.told('result')) {
+    const { runId, state, detail } = result.value;
+    const job = history.jobOf(result.path);
+    const isRepaired = history.told('retry').some(({ value }) => value === runId);
+    // A duplicate gets the result of the submission that created or last replaced the run.
+    const paths =
+      job.story.kind === 'duplicates'
+        ? Array.from({ length: job.story.count }, (_, index) => `${job.id}~${index}`)
+        : [result.path];
+    const expected = paths.map((path) => expectedOf(history.application, job, path, isRepaired).result);
+    const isRight =
+      state === 'SUCCEEDED' ? expected.includes(detail) : state === 'FAILED' && expected.includes(undefined);
+    if (!isRight && !isExplained(history, result))
+      yield `${result.path} (${runId}) is ${state} with ${detail}, but its program gives ${expected[0] ?? 'a failure'}`;
+  }
+}
+
+function isExplained(history: History, { path, atMs, value: { state, detail } }: Result): boolean {
+  const { story } = history.jobOf(path);
+  if (state === 'MISSING' || detail === NOT_KEPT) return history.hasGap;
+  if (state === 'CANCELLED')
+    return (
+      story.kind === 'cancel' ||
+      (story.kind === 'schedule' && ['replace', 'cancel-running'].includes(story.options.overlap!))
+    );
+  if (state !== 'FAILED' || !hasFewAttempts(history.taskOf(path))) return false;
+  const fromMs = history.submittedMs(path);
+  if (history.hasFault(fromMs, atMs) || history.isRewound(path)) return true;
+  // A shutdown may abort an attempt that has started, but must not fail one that has not.
+  const isAborted = history.attemptsOf(path).some(({ outcome }) => outcome !== 'returned');
+  return (
+    !history.isCalm(fromMs, atMs) &&
+    (isAborted || history.application.cluster !== undefined || history.application.prefetch > 0)
+  );
+}
+
+export function* resultsNeverChange(history: History): Iterable<string> {
+  const known = history.told('result').filter(({ value }) => value.state !== 'MISSING' && value.detail !== NOT_KEPT);
+  for (const [runId, [first, ...later]] of groupBy(known, ({ value }) => value.runId)) {
+    const { state, detail } = first!.value;
+    for (const { value } of later)
+      if (value.state !== state || (value.detail !== detail && !history.hasGap))
+        yield `${runId} was ${state} with ${detail}, and later ${value.state} with ${value.detail}`;
+  }
+}
+
+export function* validCallsAreAccepted(history: History): Iterable<string> {
+  for (const { call, path, failure, value, atMs } of history.all('called')) {
+    if (failure !== 'rejected') continue;
+    const isLate =
+      call === 'signal' &&
+      !history.attempts.some(
+        (attempt) =>
+          attempt.run === path &&
+          attempt.outcome === 'returned' &&
+          attempt.atMs > atMs &&
+          history.calls('retry', path).length === 0 &&
+          !history.isRewound(path),
+      );
+    const mayBeFull =
+      history.application.capacityBytes !== undefined &&
+      ['submit', 'schedule', 'retry', 'repeat', 'addToCart', 'probe'].includes(call) &&
+      history.hasLogged('state-large');
+    const mayBeGone = history.hasGap && ['logs', 'retry', 'repeat'].includes(call);
+    if (!isLate && !mayBeFull && !mayBeGone) yield `${call} of ${path} was refused: ${String(value)}`;
+  }
+}
+
+export function* keysDeduplicate(history: History): Iterable<string> {
+  for (const { id } of history.jobs.filter(({ story }) => story.kind === 'duplicates')) {
+    const isOwn = ({ path }: { path: string }): boolean => path.startsWith(`${id}~`);
+    const accepted = history
+      .told('submit')
+      .filter(isOwn)
+      .flatMap(({ value }) => value);
+    const isCertain = !history.calls('submit').some((call) => isOwn(call) && call.failure === 'unknown');
+    const started = new Set(history.attempts.filter(isOwn).map(({ path }) => rootOf(path)));
+    const runs = new Set(accepted.map(({ runId }) => runId)).size;
+    const task = history.taskOf(id);
+    if (isCertain && started.size > runs) yield `${started.size} inputs of ${id} were handled in ${runs} runs`;
+    if (
+      !reusesKeys(task) &&
+      (runs > 1 || accepted.slice(1).some(({ path, isDuplicate }) => !isDuplicate || started.has(path)))
+    )
+      yield `a duplicate of ${id} was not recognised`;
+    const lastPath = accepted.at(-1)?.path ?? '';
+    if (
+      task.options.debounceMs !== undefined &&
+      isCertain &&
+      started.size > 0 &&
+      !hasFewAttempts(task) &&
+      !started.has(lastPath)
+    )
+      yield `${lastPath} was the last debounced input, but never ran`;
+  }
+}
+
+export function* replaysSeeTheSameValues(history: History): Iterable<string> {
+  for (const [path, all] of groupBy(history.all('value-seen'), (seen) => seen.path)) {
+    // A retry may decide a race or a timeout again.
+    const retryMs =
+      path.includes('input') && !path.includes('/', path.indexOf('/') + 1)
+        ? Infinity
+        : (history.calls('retry', rootOf(path))[0]?.startMs ?? Infinity);
+    const values = new Set(all.filter(({ atMs }) => atMs < retryMs).map(({ value }) => value));
+    if (values.size > 1 && !history.isRewound(path)) yield `${path} saw ${[...values].join(', and then ')}`;
+  }
+  for (const { path, atMs } of history.all('plain-handler-called'))
+    if (history.attempts.some((step) => step.run === path && step.atMs < atMs) && !history.isRewound(path))
+      yield `a plain handler took the half-finished durable run ${path}`;
+}
+
+export function* signalsAreReadOrReported(history: History): Iterable<string> {
+  const reads = groupBy(history.all('signal-read'), ({ signal }) => signal);
+  const warnings = history.all('logged').filter(({ message }) => message === 'signals-unread');
+  for (const [signal, all] of reads) {
+    const places = new Set(all.map(({ path }) => path));
+    if (places.size > 1 && history.phaseMs('backup') === Infinity)
+      yield `the signal "${signal}" was read at ${[...places].join(' and ')}`;
+  }
+  for (const { value: item } of history.told('addToCart'))
+    if (!reads.has(item)) yield `submitWithSignal accepted "${item}", but no run read it`;
+  for (const { value: signal, path } of history.told('signal')) {
+    const results = history.told('result', path).map(({ value }) => value);
+    const isReported = warnings.some(({ runId }) => results.some((result) => result.runId === runId));
+    // A cancelled function is not resumed, even for a signal that is already in its journal.
+    if (!reads.has(signal) && !isReported && results[0]?.state !== 'CANCELLED')
+      yield `the signal "${signal}" was accepted, but neither read nor reported`;
+  }
+}
+
+export function* failuresAreNotified(history: History): Iterable<string> {
+  for (const {
+    path,
+    value: { runId, state },
+  } of history.told('result')) {
+    const count = new Set(history.all('alerted').flatMap((alert) => (alert.runId === runId ? alert.key : []))).size;
+    const expected = state === 'FAILED' && history.taskOf(path).options.onFailure !== undefined ? 1 : 0;
+    if (count !== expected && state !== 'MISSING' && !history.isRewound(path))
+      yield `${runId} is ${state} and has ${count} failure notifications`;
+  }
+}
+
+export function* eventsAreTrue(history: History): Iterable<string> {
+  for (const [runId, [first]] of groupBy(history.told('result'), ({ value }) => value.runId)) {
+    const {
+      path,
+      atMs,
+      value: { state, detail },
+    } = first!;
+    const hasSteps = history.taskOf(path).kind === 'workflow' || history.jobOf(path).story.kind === 'shards';
+    if (hasSteps || state === 'MISSING' || history.isRewound(path)) continue;
+    const events = history
+      .all('event-emitted')
+      .filter((one) => one.runId === runId && ['completed', 'failed'].includes(one.event));
+    const expected = { SUCCEEDED: 'completed', FAILED: 'failed' }[state] ?? '';
+    const emitted = events.map(({ event }) => event).join();
+    if (emitted !== expected && (emitted !== '' || history.isCalm(history.submittedMs(path), atMs + 500)))
+      yield `${runId} is ${state}, but its events are [${emitted}]`;
+    if (emitted === 'completed' && ![events[0]!.result, NOT_KEPT].includes(detail))
+      yield `the event of ${runId} has the result ${events[0]!.result}, not ${detail}`;
+  }
+}

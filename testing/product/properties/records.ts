@@ -1,0 +1,158 @@
+// Whether lists, searches, statistics and logs agree with what happened.
+import type { StepList } from '../../../service/http/api/durable-routes.js';
+import type { Series, TaskStatsList } from '../../../service/http/api/history-routes.js';
+import type { Search } from '../programs/host/calls.js';
+import type { ValueOf } from '../programs/user/hosts.js';
+import { groupBy, type Attempt, type History } from './history.js';
+
+type Listed = ValueOf<'list'>['runs'][number];
+
+/** An attempt keeps a log of this many characters in full. */
+const LOG_LENGTH = 900_000;
+/** What an idle store keeps: dedupe keys, schedules and the cluster's own records. */
+const IDLE_STORE_BYTES = 60_000;
+
+function auditedLists(history: History): ValueOf<'list'>[] {
+  return history.told('list').flatMap(({ atMs, value }) => (atMs > history.phaseMs('audit') ? value : []));
+}
+
+/** Returns undefined if the user cannot know. */
+function matches(history: History, search: Search, { runId, task, reason, endedMs }: Listed): boolean | undefined {
+  if (search.namespace !== undefined) return runId.startsWith(`${search.namespace}:`);
+  if (search.name !== undefined) return task.includes(search.name.toLowerCase());
+  if (search.task !== undefined) return task === search.task;
+  if (search.sinceMs !== undefined) return endedMs >= search.sinceMs;
+  if (search.untilMs !== undefined) return endedMs < search.untilMs;
+  const state = history.told('result').find(({ value }) => value.runId === runId && value.state !== 'MISSING')
+    ?.value.state;
+  if (search.state !== undefined) return state === undefined ? undefined : state === search.state;
+  if (search.error !== undefined)
+    return reason.includes(search.error.toLowerCase()) || (state === 'SUCCEEDED' ? false : undefined);
+  const submission = history.told('submit').find(({ value }) => value.some((run) => run.runId === runId));
+  const options = submission && history.jobOf(submission.path).options;
+  return (
+    options &&
+    (search.key === undefined
+      ? options.attributes?.['plan'] === search.attributes!['plan']
+      : options.key === search.key)
+  );
+}
+
+export function* listsAreTrue(history: History): Iterable<string> {
+  const [all, ...searches] = auditedLists(history);
+  const listed = groupBy(all!.runs, ({ runId }) => runId);
+  for (const [runId, rows] of listed) if (rows.length > 1) yield `${runId} is listed ${rows.length} times`;
+  for (const { value } of history.told('result'))
+    if (!listed.has(value.runId) && !all!.hasGap && !history.hasLogged('archive-not-loaded'))
+      yield `${value.runId} is not listed, and no gap is reported`;
+  for (const { search, runs, hasGap } of searches) {
+    if (runs.some(({ endedMs }, index) => endedMs > (runs[index - 1]?.endedMs || Infinity)))
+      yield `the search ${JSON.stringify(search)} is not sorted`;
+    for (const run of all!.runs.filter(({ endedMs }) => endedMs > 0)) {
+      const isFound = runs.some(({ runId }) => runId === run.runId);
+      if (matches(history, search, run) === !isFound && (isFound || !hasGap))
+        yield `the search ${JSON.stringify(search)} ${isFound ? 'finds' : 'misses'} ${run.runId}`;
+    }
+  }
+  if (all!.hasGap && history.isCalm(0, Infinity)) yield 'the history has a gap, although nothing has failed';
+}
+
+function bodiesOf<Body>(history: History, path: string): Body[] {
+  return history.told('http', path).flatMap(({ value }) => (value.status === 200 ? [value.body as Body] : []));
+}
+
+export function* statisticsAreTrue(history: History): Iterable<string> {
+  const rows = [
+    ...bodiesOf<TaskStatsList>(history, 'history/tasks').map(({ tasks }) => tasks),
+    ...bodiesOf<Series>(history, 'history/series').map(({ buckets }) => buckets),
+  ];
+  for (const { search, runs } of history.hasGap ? [] : auditedLists(history)) {
+    if (search.state === undefined) continue;
+    const field = search.state.toLowerCase() as 'succeeded' | 'failed' | 'cancelled';
+    for (const count of rows.map((some) => some.reduce((sum, row) => sum + row[field], 0)))
+      if (count !== runs.length) yield `the statistics count ${count} ${field} runs, and the list has ${runs.length}`;
+  }
+}
+
+export function* stepsAreListed(history: History): Iterable<string> {
+  for (const { id, program, story } of history.jobs) {
+    if (history.hasGap || story.kind === 'repair' || history.told('result', id)[0]?.value.state !== 'SUCCEEDED')
+      continue;
+    const first = program.statements.findIndex(({ kind }) => kind === 'continue');
+    for (const { steps } of bodiesOf<StepList>(history, id)) {
+      for (const [index, { kind }] of program.statements.entries()) {
+        const state = steps.find((step) => step.name === `${id}/${index}` && step.kind === kind)?.state;
+        if (index > first && ['step', 'call', 'sleep'].includes(kind) && state !== 'SUCCEEDED')
+          yield `the ${kind} ${id}/${index} succeeded, but is listed as ${state}`;
+      }
+    }
+  }
+}
+
+/** Lines wait in the worker's memory for a moment, and in a member's memory while it has no working archive. */
+function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean {
+  const { cluster, members } = history.application;
+  if (
+    history.hasGap ||
+    history.hasLogged('run-logs-lost') ||
+    (atMs < history.phaseMs('restored') && history.phaseMs('backup') < Infinity)
+  )
+    return true;
+  if (cluster === undefined && history.phaseMs('archive-deleted') < Infinity) return true;
+
+  const hasExited = history.all('process-exited').some((exit) => exit.node === node && exit.atMs >= atMs);
+  if (history.hasLogged('archive-not-loaded')) return hasExited || history.hasCrash(atMs, Infinity);
+  return history.hasFault(atMs, endMs + 3_000) && (hasExited || history.hasCrash(atMs, Infinity, [node, ...members]));
+}
+
+export function* logsAreTrue(history: History): Iterable<string> {
+  for (const {
+    path,
+    value: { options, ranges, omitted },
+  } of history.told('logs')) {
+    const { story } = history.jobOf(path);
+    if (story.kind === 'duplicates') continue;
+    const own = history.attempts.filter(({ run }) => run === path);
+    const read = groupBy(ranges, ({ id }) => id);
+    for (const [id, parts] of read) {
+      const writer = own.find((attempt) => attempt.id === id);
+      if (writer === undefined) yield `the log of ${path} has lines of another run`;
+      if (parts.some(({ from, count }, index) => from + count > (parts[index + 1]?.from ?? Infinity)))
+        yield `the log of ${path} repeats or reorders lines`;
+      if (writer?.path === path && (options.attempt ?? writer.attempt) !== writer.attempt)
+        yield `the log of the first attempt of ${path} has lines of attempt ${writer.attempt}`;
+    }
+    if (ranges.reduce((sum, { count }) => sum + count, 0) > (options.tail ?? Infinity))
+      yield `the tail of the log of ${path} is too long`;
+    const isTooLong = own.reduce((sum, { lines, lineLength }) => sum + lines * (lineLength + 50), 0) > LOG_LENGTH;
+    if (
+      (options.tail ?? options.attempt) !== undefined ||
+      history.calls('retry', path).length > 0 ||
+      (isTooLong && omitted > 0)
+    )
+      continue;
+    for (const attempt of own) {
+      const parts = read.get(attempt.id) ?? [];
+      const count = parts.reduce((sum, part) => sum + part.count, 0);
+      const isWhole =
+        count === attempt.lines && parts.reduce((sum, part) => sum + part.length, 0) >= count * attempt.lineLength;
+      // A follower stops soon after the run has ended, and can miss lines that a fault has delayed.
+      const isLate = options.follow === true && !history.isCalm(attempt.atMs, attempt.endMs + 3_000);
+      if (!isWhole && !isLate && !mayLoseLines(history, attempt))
+        yield `${attempt.path} logged ${attempt.lines} lines at ${Math.round(attempt.atMs)} ms, but logs(${JSON.stringify(options)}) has ${count}`;
+    }
+  }
+}
+
+export function* storeShrinks(history: History): Iterable<string> {
+  for (const { capacity, archiveStall } of bodiesOf<{
+    capacity: { used: number; limit: number };
+    archiveStall?: { reason: string };
+  }>(history, 'status')) {
+    const maxBytes = history.application.outlivesHistory ? IDLE_STORE_BYTES : 0.7 * capacity.limit;
+    if (capacity.used > maxBytes)
+      yield `no run is open, but the store uses ${capacity.used} of ${capacity.limit} bytes`;
+    if (archiveStall !== undefined && history.isCalm(history.phaseMs('audit') - 20_000, Infinity))
+      yield `the archive is still stalled: ${archiveStall.reason}`;
+  }
+}
