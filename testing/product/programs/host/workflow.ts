@@ -17,6 +17,16 @@ const OPTIONS = {
   timeoutMs: 2_500,
   retry: { maxAttempts: MANY_ATTEMPTS, initialMs: 200, maxMs: 1_000, never: ['E_REJECTED'] },
 };
+const TRUE_CONDITION = {
+  any: [
+    { step: 'list', path: '0.id', in: ['a'] },
+    { step: 'list', exists: false },
+  ],
+};
+const FALSE_CONDITION = [
+  { step: 'list', exists: true },
+  { step: 'list', path: '1.id', equals: 'a' },
+];
 const UNDO: Work = { ms: 50, lines: 0, lineLength: 0, result: NO_VALUE, behaviour: 'succeeds' };
 
 export function defineWorkflow(
@@ -60,29 +70,9 @@ function addStep(
         ...(hasUndo && { undo: (input, _result, context) => work(input, context, '!') }),
       });
     case 'taken':
-      return workflow.stepIf(
-        id,
-        [after],
-        {
-          any: [
-            { step: after, path: '0.id', in: ['a'] },
-            { step: after, exists: false },
-          ],
-        } as never,
-        plain,
-        OPTIONS,
-      );
+      return workflow.stepIf(id, [after], TRUE_CONDITION as never, plain, OPTIONS);
     case 'skipped':
-      return workflow.stepIf(
-        id,
-        [after],
-        [
-          { step: after, exists: true },
-          { step: after, path: '1.id', equals: 'a' },
-        ] as never,
-        plain,
-        OPTIONS,
-      );
+      return workflow.stepIf(id, [after], FALSE_CONDITION as never, plain, OPTIONS);
     case 'join':
       return workflow.join(id, [after], plain, OPTIONS);
     case 'always':

@@ -81,6 +81,8 @@ async function restart({ member, downMs, losesArchive }: Operation & { kind: 're
 async function replaceMember(): Promise<void> {
   const admin = new Caller('members', 'n1');
   const peers = [...members, 'n4'];
+  // A new cluster needs all of its members once.
+  await operator.insist('inspect', 'days=unknown');
   await configure(['n3'], { isStopped: true }, 5_000);
   await configure(['n1', 'n2'], { peers }, null);
   await configure(['n4'], { peers, isStopped: false }, 0);
