@@ -10,7 +10,8 @@ const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const NO_SERVER = { ORRERY_POSTGRES: '/missing' };
 const FILES = {
   'migrations/1.sql': 'create table users (name text)',
-  'migrate.mjs': `${PRELUDE} const db = await connect(), fs = load('fs');
+  'node_modules/tool/package.json': '{}',
+  'node_modules/tool/migrate.mjs': `${PRELUDE} const db = await connect(), fs = load('fs');
     for (const name of fs.readdirSync('migrations')) await db.query(fs.readFileSync('migrations/' + name, 'utf8'));
     await db.end();`,
   'client.mjs': `${PRELUDE} await Promise.all([1, 2].map(async () => {
@@ -22,7 +23,7 @@ const FILES = {
     const program = (name) => nodeProcess(new URL(name, import.meta.url));
     export default scenario({
       name: 'users',
-      programs: { db: () => [postgres({ init: program('./migrate.mjs') })], client: () => [program('./client.mjs')] },
+      programs: { db: () => [postgres({ init: program('./node_modules/tool/migrate.mjs') })], client: () => [program('./client.mjs')] },
       setup: () => ({ nodes: [{ id: 'db' }, { id: 'client', role: 'client' }] }),
       properties: { always: { unique: () => ({ end: ({ query }) => query('db', 'table users').length > 1 ? 'twice' : undefined }) } },
     });`,

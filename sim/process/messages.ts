@@ -31,6 +31,8 @@ export type ProcessParams = {
   readonly env: Readonly<Record<string, string>>;
   readonly args: readonly string[];
   readonly restart: boolean;
+  /** The project's folder, if it is not the package of the main module. */
+  readonly project?: string;
   readonly hiddenFiles?: readonly string[];
   readonly extraFiles?: readonly string[];
   readonly replaceModules?: Readonly<Record<string, string>>;

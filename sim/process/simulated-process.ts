@@ -68,7 +68,7 @@ export class SimulatedProcess implements Process {
   ) {
     prepareThread();
     this.mainFile = params.module.startsWith('file:') ? fileURLToPath(params.module) : params.module;
-    this.cwd = packageFolderOf(this.mainFile);
+    this.cwd = params.project ?? packageFolderOf(this.mainFile);
     this.pid = FIRST_PID + startCount;
     this.loop = system.newLoop();
     this.threads = groupOf(this);

@@ -1,4 +1,5 @@
 // Runs the application's own migration program in a small simulation, so that it cannot reach a real database.
+import { fileURLToPath } from 'node:url';
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { watchRealReads } from '../../process/fs/real-files.js';
@@ -26,14 +27,17 @@ class BorrowedServer extends RealServer {
 /** Adds the modules and files that the program reads to `inputs`. */
 export function runMigrationProgram(
   server: Lockstep,
-  { module, ...options }: ProcessParams,
+  params: ProcessParams,
   node: NodePlan,
   seed: number,
   inputs: Set<string>,
 ): void {
   server.shutDown();
   const borrowed = new BorrowedServer(server, server.data.capture());
-  const program = nodeProcess(module, { ...options, restart: false });
+  const file = params.module.startsWith('file:') ? fileURLToPath(params.module) : params.module;
+  // A package's command, such as knex, looks for the migrations in the project that has installed it.
+  const project = /^(.+?)\/node_modules\//.exec(file)?.[1];
+  const program = { ...nodeProcess(file), params: { ...params, restart: false, ...(project && { project }) } };
   const on = (create: (host: MachineHost) => Machine): ActorSpec[] => {
     const bind: MachineActorDefinition['bindTo'] = (host) => bindTo(Object.assign(host, { machine: create(host) }));
     return [{ ...program, definition: { ...program.definition, bindTo: bind } as MachineActorDefinition }];
@@ -62,7 +66,7 @@ export function runMigrationProgram(
     runInline(scenario, { seed }, { calendar: createCalendar(), narrate: true, beforeNode }),
   );
   for (const file of modules ?? []) inputs.add(file);
-  requireSuccess(result, module, `${node.id}:${server.params.port}`);
+  requireSuccess(result, file, `${node.id}:${server.params.port}`);
 }
 
 function requireSuccess({ violations: [violation], narration = [] }: RunResult, module: string, address: string): void {

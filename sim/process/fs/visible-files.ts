@@ -14,7 +14,7 @@ export class VisibleFiles {
   constructor(private readonly process: Process) {
     const { tree } = process.system.device(FileSystem);
     const { hiddenFiles = [], extraFiles = [] } = process.params;
-    const project = onHost(() => packageFolderOf(process.mainFile));
+    const project = onHost(() => process.params.project ?? packageFolderOf(process.mainFile));
     // Modules know only their real paths, but the working directory may have been given through a link.
     for (const folder of new Set([project, realFile(project)?.path ?? project])) {
       for (const path of hiddenFiles) tree.hidden.add(resolve(folder, path));

@@ -15,7 +15,7 @@ export class StackTraces {
   private readonly realPaths = new Map<string, string>();
 
   constructor(private readonly process: Process) {
-    const folder = packageFolderOf(process.mainFile);
+    const folder = process.params.project ?? packageFolderOf(process.mainFile);
     this.project = realFile(folder)?.path ?? folder;
   }
 

@@ -28,7 +28,7 @@ export class ReplacedModules {
   private readonly mocker = hostGlobal.__vitest_mocker__;
 
   constructor(private readonly process: Process) {
-    this.base = join(packageFolderOf(process.mainFile), '-.ts');
+    this.base = join(process.params.project ?? packageFolderOf(process.mainFile), '-.ts');
     for (const [name, replacement] of Object.entries(process.params.replaceModules ?? {})) {
       const isFile = isPath(name) || name.startsWith('file:');
       this.replacements.set(isFile ? this.find('import', name) : withPrefix(name), replacement);
