@@ -5,9 +5,12 @@
 #include <semaphore.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
+#include <sys/socket.h>
 
 // A poll that finds nothing takes this long, so that a busy wait ends.
 enum { EMPTY_POLL_US = 10 };
+// A child of Redis 6 waits for a pipe with `poll`, and a write to a pipe wakes no task.
+enum { PIPE_POLL_MS = 10 };
 
 static int64_t deadline_us(int timeout_ms) { return timeout_ms < 0 ? NEVER : shared->now_us + timeout_ms * 1000LL; }
 
@@ -32,7 +35,8 @@ int poll(struct pollfd *fds, nfds_t count, int timeout_ms) {
   if (!self) return REAL(poll)(fds, count, timeout_ms);
   for (int64_t until_us = deadline_us(timeout_ms);;) {
     int result = REAL(poll)(fds, count, 0);
-    if (!keeps_waiting(&result, until_us)) return result;
+    int64_t again_us = deadline_us(PIPE_POLL_MS);
+    if (!keeps_waiting(&result, again_us < until_us ? again_us : until_us)) return result;
   }
 }
 
@@ -49,8 +53,18 @@ int select(int count, fd_set *reads, fd_set *writes, fd_set *errors, struct time
   }
 }
 
+static bool is_listening;
+
+int listen(int fd, int backlog) {
+  is_listening = true;
+  return REAL(listen)(fd, backlog);
+}
+
 void sleep_us(int64_t duration_us) {
-  for (int64_t until_us = shared->now_us + duration_us; shared->now_us < until_us;) park(until_us);
+  int64_t until_us = shared->now_us + duration_us;
+  // A server must listen by the end of its first step, but Valkey first sleeps to time the processor.
+  if (!is_listening) shared->now_us = until_us;
+  while (shared->now_us < until_us) park(until_us);
 }
 
 int nanosleep(const struct timespec *duration, struct timespec *left) {
