@@ -1,10 +1,12 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { pictureDocuments } from '../generate/docs.js';
+import { freePort } from '../../../testing/cluster/free-port.js';
 
 const root = new URL('../../..', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, root), 'utf8');
@@ -17,12 +19,13 @@ describe('the README', () => {
     code,
   }));
 
-  it('shows one example for tasks and one for simulation', () => {
+  it('shows a race, an actor and a task', () => {
     expect(shown.map(({ path }) => path)).toEqual([
-      'examples/04-mail/minimal.ts',
       'examples/08-express-race/server.ts',
       'examples/08-express-race/client.ts',
       'examples/08-express-race/scenario.ts',
+      'examples/00-ping/ping.ts',
+      'examples/04-mail/minimal.ts',
     ]);
   });
 
@@ -31,6 +34,24 @@ describe('the README', () => {
     onTestFinished(() => rmSync(cwd, { recursive: true }));
     const example = fileURLToPath(new URL('dist/examples/04-mail/minimal.js', root));
     expect(execFileSync(process.execPath, [example], { cwd, encoding: 'utf8' })).toBe('Hello, Ann!\n');
+  });
+
+  it('has an actor that runs in the simulator and over TCP', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'orrery-readme-'));
+    let source = read('dist/examples/00-ping/ping.js').replace('orrery-out', folder);
+    for (const port of ['7101', '7102']) source = source.replace(`port: ${port}`, `port: ${await freePort()}`);
+    const child = spawn(process.execPath, ['--input-type=module', '-e', source], { cwd: root });
+    const exited = once(child, 'exit');
+    onTestFinished(async () => {
+      child.kill();
+      await exited;
+      rmSync(folder, { recursive: true });
+    });
+    let printed = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (printed += String(chunk)));
+    await expect
+      .poll(() => printed.split('\n'))
+      .toEqual(expect.arrayContaining(['20 seeds passed', 'a pinged', 'b pinged']));
   });
 
   it('shows a scenario and a client of fewer than 30 lines together', () => {
