@@ -10,16 +10,17 @@ const SOURCE_FOLDERS = [...new Set([...pureProject.include, ...edgeProject.inclu
 const OUTPUTS = [...configDefaults.exclude, 'dist/**', 'coverage/**', 'orrery-out/**'];
 /** The numbered examples are written as users' projects, so their tests have no layer suffix. */
 const EXAMPLES = 'examples/[0-9]*/*.test.ts';
+/** Nodes and simulations make mostly short-lived objects, which a larger young generation collects more cheaply. */
+const LARGE_YOUNG_HEAP = ['--max-semi-space-size=64'];
 
 /**
  * The test layers, in the order in which they start. CONTRIBUTING.md says which one to use. Most files share a process,
  * because loading the simulator or a node takes longer than running a typical file.
  */
 const LAYERS = [
-  { name: 'node', include: ['**/*.node.test.ts'], isolate: false },
+  { name: 'node', include: ['**/*.node.test.ts'], isolate: false, execArgv: LARGE_YOUNG_HEAP },
   { name: 'isolated', include: ['**/*.isolated.test.ts', EXAMPLES], isolate: true },
-  // Simulations make mostly short-lived objects, which a larger young generation collects more cheaply.
-  { name: 'sim', include: ['**/*.sim.test.ts'], isolate: false, execArgv: ['--max-semi-space-size=64'] },
+  { name: 'sim', include: ['**/*.sim.test.ts'], isolate: false, execArgv: LARGE_YOUNG_HEAP },
   {
     name: 'unit',
     include: ['**/*.test.ts'],
@@ -51,9 +52,16 @@ const LAYER_OPTIONS = {
   testTimeout: 400_000,
   hookTimeout: 600_000,
   expect: { poll: { timeout: 60_000 } },
-  setupFiles: ['./checks/vitest/fixed-seed.ts', './checks/vitest/quick-equality.ts'],
+  setupFiles: [
+    './checks/vitest/fixed-seed.ts',
+    './checks/vitest/quick-equality.ts',
+    './checks/vitest/async-context.ts',
+  ],
   tags: [{ name: 'long', description: 'Runs only in `npm run test:long`.', skip: sized(true, false) }],
 };
+
+// Node parses these certificates at every start, which triples its start-up time. The tests connect only to loopback.
+delete process.env.NODE_EXTRA_CA_CERTS;
 
 export default defineConfig({
   test: {

@@ -49,11 +49,13 @@ describe('the limits of a run', () => {
     expect(readArtifact(join(project.folder, 'orrery-out/steps-1.json')).limits).toEqual({ maxSteps: 50 });
   });
 
-  it('are kept when the run is minimised', () => {
-    const { out, code } = project.orrery('minimise', 'orrery-out/steps-1.json');
+  it('are kept when the run is minimised', async () => {
+    const { out, code } = await project.orreryHere('minimise', 'orrery-out/steps-1.json');
     expect(out).toContain('more than 50 steps');
     expect(code).toBe(0);
-    expect(project.orrery('replay', 'orrery-out/steps-1-small.json').out).toContain('reproduces, as recorded');
+    expect((await project.orreryHere('replay', 'orrery-out/steps-1-small.json')).out).toContain(
+      'reproduces, as recorded',
+    );
   });
 });
 

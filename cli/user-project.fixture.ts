@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { runHere } from './command-line.fixture.js';
 
 const MAIN = resolve('dist/cli/main.js');
 
@@ -17,6 +18,12 @@ export class UserProject {
 
   orrery(...args: readonly string[]): Ended {
     return this.run(process.execPath, MAIN, ...args);
+  }
+
+  /** Like `orrery`, but in this process, which saves loading the simulator. */
+  async orreryHere(...args: readonly string[]): Promise<Ended> {
+    const { code, stdout, stderr } = await runHere(this.folder, ...args);
+    return { code, out: stdout, err: stderr };
   }
 
   /** Runs a shell command line in which `orrery` is defined. */

@@ -60,19 +60,21 @@ rmSync('gone', { recursive: true, force: true }); writeFileSync('gone', '');`;
     expect(code).toBe(1);
   });
 
-  it('makes an otherwise successful command exit with 2', () => {
+  it('makes an otherwise successful command exit with 2', async () => {
     const fine = project.scenario('fine', '');
-    expect(project.orrery('hunt', fine, ...HUNT, '--json', '/dev/full').code).toBe(2);
-    expect(project.orrery('replay', fine, '--seed', '1', '--picture', '/dev/full').code).toBe(2);
-    expect(project.orrery('verify', fine, '--seeds', '1', '--alone', '0', '--json', '/dev/full').code).toBe(2);
+    expect((await project.orreryHere('hunt', fine, ...HUNT, '--json', '/dev/full')).code).toBe(2);
+    expect((await project.orreryHere('replay', fine, '--seed', '1', '--picture', '/dev/full')).code).toBe(2);
+    expect((await project.orreryHere('verify', fine, '--seeds', '1', '--alone', '0', '--json', '/dev/full')).code).toBe(
+      2,
+    );
   });
 });
 
 describe('artifacts', () => {
-  it('of different scenarios do not collide, even if the names differ only in case or special characters', () => {
+  it('of different scenarios do not collide, even if the names differ only in case or special characters', async () => {
     const names = ['転送', '決済', 'a b', 'a/b', 'Ping', 'ping', '.hidden', 'x'.repeat(400)];
     const files = names.map((name, n) => project.scenario(`s${n}`, `throw new Error('bug ${n}');`, { name }));
-    const { out } = project.orrery('hunt', ...files, '--seeds', '1', '--workers', '1', '--out', 'many');
+    const { out } = await project.orreryHere('hunt', ...files, '--seeds', '1', '--workers', '1', '--out', 'many');
     const written = readdirSync(at('many'));
     expect(new Set(written.map((name) => name.toLowerCase())).size).toBe(names.length);
     expect(written.filter((name) => !/^[A-Za-z0-9][\w.-]{0,200}\.json$/.test(name))).toEqual([]);
@@ -80,23 +82,23 @@ describe('artifacts', () => {
     for (const name of written) expect(out).toContain(`artifact  many/${name}\n`);
   });
 
-  it('are only overwritten by the same run', () => {
+  it('are only overwritten by the same run', async () => {
     const text = (bug: string): string => project.scenario('again', `if (n === 2) throw new Error('${bug}');`);
-    project.orrery('hunt', text('first'), ...HUNT, '--out', 'again');
-    project.orrery('hunt', text('second'), ...HUNT, '--out', 'again');
+    await project.orreryHere('hunt', text('first'), ...HUNT, '--out', 'again');
+    await project.orreryHere('hunt', text('second'), ...HUNT, '--out', 'again');
     expect(readdirSync(at('again'))).toEqual(['again-1.json']);
     writeFileSync(at('again/again-1.json'), 'notes of mine');
-    project.orrery('hunt', text('third'), ...HUNT, '--out', 'again');
+    await project.orreryHere('hunt', text('third'), ...HUNT, '--out', 'again');
     expect(readdirSync(at('again'))).toEqual(['again-1.json', 'again-1_2.json']);
     expect(readFileSync(at('again/again-1.json'), 'utf8')).toBe('notes of mine');
     expect(readArtifact(at('again/again-1_2.json')).violations[0]?.message).toContain('third');
   });
 
-  it('are written through a symlink given in --out', () => {
+  it('are written through a symlink given in --out', async () => {
     const failing = project.scenario('linked', `throw new Error('bug');`);
-    project.orrery('hunt', failing, ...HUNT);
+    await project.orreryHere('hunt', failing, ...HUNT);
     symlinkSync('real.json', at('link.json'));
-    project.orrery('minimise', 'orrery-out/linked-1.json', '--out', 'link.json');
+    await project.orreryHere('minimise', 'orrery-out/linked-1.json', '--out', 'link.json');
     expect(lstatSync(at('link.json')).isSymbolicLink()).toBe(true);
     expect(readArtifact(at('real.json')).scenario.name).toBe('linked');
   });
