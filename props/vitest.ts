@@ -33,6 +33,7 @@ import {
 import { describePlace } from '../sim/properties/violation-place.js';
 import { describeRuledOut } from '../sim/usage/findings.js';
 import { fromEventLoop } from '../sim/process/microtasks.js';
+import { validateOptionNames } from '../runtime/parsing/did-you-mean.js';
 
 export type { ServerOptions, ServersDefinition } from '../sim/process/inline-client/servers-scenario.js';
 
@@ -91,11 +92,8 @@ export function simulateServers(
   name: string,
   definition: ServersDefinition & Pick<SimulateOptions, 'seeds' | 'plan' | 'shrinkRuns' | 'timeoutMs' | 'out'>,
 ): void {
-  const unknown = Object.keys(definition).find((option) => !SERVERS_OPTIONS.includes(option));
-  if (unknown !== undefined)
-    throw new TypeError(
-      `simulateServers has no option ${JSON.stringify(unknown)}; the options are ${SERVERS_OPTIONS.join(', ')}`,
-    );
+  const unknown = validateOptionNames(definition, SERVERS_OPTIONS);
+  if (unknown !== undefined) throw new TypeError(`simulateServers: ${unknown}`);
   declareTest(name, (place) => serversScenario(place, definition), definition);
 }
 
