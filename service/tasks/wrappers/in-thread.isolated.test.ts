@@ -52,6 +52,6 @@ it('a step in a thread gets the same arguments as any step', async () => {
 
 it('reports a missing export and an invalid heap size', async () => {
   await expect((await absent.submit(null)).result()).rejects.toThrow('exports no function "absent"');
-  expect(() => inThread(module)).toThrow('the name of an exported function');
+  expect(() => inThread(module, undefined as never)).toThrow('the name of an exported function');
   expect(() => inThread(module, 'adds', { heapMegabytes: 1 })).toThrow('must be from 16 to');
 });
