@@ -48,7 +48,7 @@ const REDIS = streamsOf(
 test('pairs pipelined PostgreSQL statements with their results', () => {
   expect(linesOf(decodePostgres(...POSTGRES))).toEqual([
     '(request encryption) → OK',
-    '(log in as app) → OK',
+    '(log in as app) → logged in',
     '(prepare) select n from t where id = $1 → OK',
     'select n from t where id = $1  [$1 = 1] → 1 row: (n = -7)',
     'select n from t where id = $1  [$1 = 2] → ERROR 40001: \\x1b[31mno',

@@ -1,7 +1,7 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { ProcessSteps } from '../process/process-steps.js';
 import { sequencesOf, statementsOf, type Sequence } from './sequences.js';
-import { describeOutcome, describeWait, type Statement } from './statement.js';
+import { describeOutcome, describeWait, isIdempotent, type Statement } from './statement.js';
 
 /** Two transactions, or other sequences of statements, that got in each other's way. */
 export interface Conflict {
@@ -32,7 +32,10 @@ interface Timed extends Statement {
   readonly index: number;
   readonly startUs: number;
   readonly endUs: number;
-  /** When its transaction ended. */
+  /** The statement that ended its transaction. Outside a transaction, that is the statement itself. */
+  readonly ending: Statement | undefined;
+  readonly mayHaveCommitted: boolean;
+  /** When its transaction ended, or else when it arrived. */
   readonly commitUs: number;
 }
 
@@ -52,7 +55,10 @@ export function findConflict(steps: ProcessSteps, untilUs: number, message: stri
   const timeOf: Clock = (step) => steps.get(step ?? '')?.atUs ?? Infinity;
   const past = [...steps.values()].filter(({ atUs }) => atUs <= untilUs).flatMap(statementsOf);
   const sequences = sequencesOf(steps, past.slice(-STATEMENTS_MAX)).map((sequence) => timed(sequence, timeOf));
-  const all = sequences.flat().filter(({ startUs }) => startUs <= untilUs);
+  const all = sequences
+    .flat()
+    .filter(({ startUs }) => startUs <= untilUs)
+    .sort((a, b) => a.startUs - b.startUs);
   const words = new Set(message.match(/[\w@-]+(?:[.:][\w@-]+)*/g));
   const mentions = ({ values }: Timed): number => Number(values.some((value) => words.has(value)));
   let best: Candidate | undefined;
@@ -61,13 +67,15 @@ export function findConflict(steps: ProcessSteps, untilUs: number, message: stri
       const later = sequence
         .slice(first.index + 1, first.index + 1 + REACH)
         .filter(({ startUs }) => startUs <= untilUs);
-      for (const other of all) {
+      const repeated = repetition(first, all);
+      for (const [rank, other] of all.entries()) {
         if (other.sequence === first.sequence) continue;
-        const found = repetition(first, other) ?? lockWait(first, other) ?? interleaving(first, later, other);
+        const found =
+          repeated?.other === other ? repeated : (lockWait(first, other) ?? interleaving(first, later, other));
         if (found === undefined) continue;
         const isSameRow = first.values.some((value) => other.values.includes(value));
         // Time breaks ties in favour of the conflict that is nearest to the violation.
-        const score = found.score + 2 * Number(isSameRow) + mentions(other) + other.startUs / (untilUs + 1);
+        const score = found.score + 2 * Number(isSameRow) + mentions(other) + rank / all.length;
         if (score > (best?.score ?? 0)) best = { ...found, score };
       }
     }
@@ -76,22 +84,28 @@ export function findConflict(steps: ProcessSteps, untilUs: number, message: stri
 }
 
 function timed(sequence: Sequence, timeOf: Clock): readonly Timed[] {
-  return sequence.statements.map((statement, index) => ({
-    ...statement,
-    sequence,
-    index,
-    startUs: timeOf(statement.arrivedAt),
-    endUs: timeOf(statement.reply?.sentAt),
-    commitUs: timeOf(commitOf(sequence, index)?.reply?.sentAt),
-  }));
+  const { statements } = sequence;
+  return statements.map((statement, index) => {
+    const ending = statements.find(
+      (next, at) => at >= index && next.session === statement.session && !leavesOpen(next),
+    );
+    const { arrivedAt, reply } = ending ?? {};
+    return {
+      ...statement,
+      sequence,
+      index,
+      ending,
+      mayHaveCommitted: arrivedAt !== undefined && reply?.isError !== true && reply?.text !== 'ROLLBACK',
+      startUs: timeOf(statement.arrivedAt),
+      endUs: timeOf(statement.reply?.sentAt),
+      commitUs: timeOf(reply?.sentAt ?? arrivedAt ?? statement.arrivedAt),
+    };
+  });
 }
 
-/** The statement that ends the transaction of another. Outside a transaction, that is the statement itself. */
-function commitOf({ statements }: Sequence, index: number): Statement | undefined {
-  const { session } = statements[index]!;
-  return statements.find(
-    (next, at) => at >= index && next.session === session && (!next.isInTransaction || /^commit/i.test(next.text)),
-  );
+/** The server reports the end of a transaction in its reply, which a COMMIT may never get. */
+function leavesOpen({ isInTransaction, text }: Statement): boolean {
+  return isInTransaction && !/^commit/i.test(text);
 }
 
 function sharedResource(a: Timed, b: Timed): string | undefined {
@@ -99,33 +113,40 @@ function sharedResource(a: Timed, b: Timed): string | undefined {
 }
 
 /** A write is repeated by a client that did not learn its outcome. */
-function repetition(first: Timed, other: Timed): Candidate | undefined {
-  if (!first.isWrite || first.text !== other.text || first.server !== other.server) return undefined;
-  const commit = commitOf(first.sequence, first.index);
-  if (commit?.arrivedAt === undefined || commit.reply?.receivedAt !== undefined) return undefined;
-  if (other.startUs < first.startUs && other.sequence.node !== first.sequence.node) return undefined;
+function repetition(first: Timed, all: readonly Timed[]): Candidate | undefined {
+  const { isWrite, mayHaveCommitted, ending, text, server, startUs } = first;
+  if (!isWrite || isIdempotent(first) || !mayHaveCommitted || ending?.reply?.receivedAt !== undefined) return undefined;
+  const twins = all.filter(
+    (one) => one !== first && one.text === text && one.server === server && one.mayHaveCommitted,
+  );
+  // A delayed write can arrive after its retry.
+  const other = twins.find((twin) => twin.startUs > startUs) ?? twins.at(-1);
   const summary = (a: string, b: string): string =>
     `Possible duplicate: ${a} did not learn whether its write was committed, and ${b} made the same write.`;
-  return { first, last: first, other, score: other.startUs < first.startUs ? 3 : 5, summary };
+  return other && { first, last: first, other, score: 2 + 1 / twins.length, summary };
 }
 
 function lockWait(first: Timed, other: Timed): Candidate | undefined {
   if (first.wait === undefined || first.server !== other.server) return undefined;
-  if (other.startUs > first.endUs || other.commitUs < first.startUs) return undefined;
+  if (other.startUs > first.endUs || (other.ending?.reply !== undefined && other.commitUs < first.startUs))
+    return undefined;
   const { holder } = first.wait;
   const isRelated = sharedResource(first, other) !== undefined || first.text === other.text;
   const isMutual = other.wait?.holder === first.session && first.reply?.isError === true;
-  if (!isMutual && !(holder === undefined ? isRelated : holder === other.session)) return undefined;
+  if (!isMutual && !(holder === undefined ? isRelated && other.endUs <= first.startUs : holder === other.session))
+    return undefined;
   const summary = (a: string, b: string): string =>
     isMutual
       ? `${a} failed while it waited for a lock, and ${b} was waiting for ${a}.`
       : `${a} waited for a lock${holder === undefined ? ` while ${b} was open` : ` that ${b} held`}.`;
-  return { first, last: first, other, score: isMutual ? 10 : first.reply?.isError === false ? 0 : 4, summary };
+  const score = isMutual ? 10 : first.reply === undefined ? 2 : first.reply.isError ? 4 : 0;
+  return { first, last: first, other, score, summary };
 }
 
 /** Another sequence changes something that `first` has used, before the work that relies on it is committed. */
 function interleaving(first: Timed, later: readonly Timed[], other: Timed): Candidate | undefined {
-  if (!other.isWrite || other.commitUs < first.startUs) return undefined;
+  if (!other.isWrite || !other.mayHaveCommitted || !first.mayHaveCommitted || other.commitUs < first.startUs)
+    return undefined;
   const resource = sharedResource(first, other);
   if (resource === undefined) return undefined;
   const exposed = later.filter(({ commitUs, resources }) => resources.length > 0 && other.startUs <= commitUs);
@@ -150,7 +171,9 @@ function conflictOf({ first, last, other, summary }: Candidate, timeOf: Clock): 
   const columns = isOwnFirst ? [own, others] : [others, own];
   const events = columns.flatMap(({ shown }, column) => shown.flatMap((one) => rowsOf(one, column, timeOf)));
   const rows: ConflictRow[] = [];
-  for (const row of events.sort((a, b) => a.atUs - b.atUs)) {
+  // The failure of a deadlock's victim lets the other transaction continue in the same step.
+  const isResult = ({ lines }: ConflictRow): number => Number(lines[0]!.kind === 'result');
+  for (const row of events.sort((a, b) => a.atUs - b.atUs || isResult(a) - isResult(b))) {
     const previous = rows.at(-1);
     const isItsResult = row.lines[0]!.kind !== 'origin' && previous?.lines.at(-1)!.kind === 'statement';
     if (isItsResult && previous.column === row.column) previous.lines.push(...row.lines);
@@ -166,8 +189,13 @@ function conflictOf({ first, last, other, summary }: Candidate, timeOf: Clock): 
 function columnOf(first: Timed, last: Timed): { title: string; shown: readonly Statement[] } {
   const { node, request, statements } = first.sequence;
   // A single statement is probably a write, and the read that led to it can be further back.
-  const start = Math.max(0, first.index - Math.max(SHOWN_BEFORE, REACH - (last.index - first.index)));
-  const shown = statements.slice(start, last.index + 1 + SHOWN_AFTER);
+  const before = Math.max(SHOWN_BEFORE, REACH - (last.index - first.index));
+  const commits = statements.flatMap((one, at) =>
+    statements[at - 1]?.session === one.session && statements[at - 1]!.isInTransaction && !leavesOpen(one) ? at : [],
+  );
+  const start = Math.max(first.index - before, (commits.findLast((at) => at < first.index) ?? -1) + 1);
+  const end = Math.min(last.index + SHOWN_AFTER, commits.find((at) => at >= last.index) ?? Infinity);
+  const shown = statements.slice(start, end + 1);
   const part = ` (statements ${start + 1} to ${start + shown.length} of ${statements.length})`;
   const title = `${node}${request === undefined ? '' : `, ${request}`}${shown.length < statements.length ? part : ''}`;
   return { title, shown };
@@ -180,7 +208,7 @@ function rowsOf(statement: Statement, column: number, timeOf: Clock): readonly C
     { kind: 'statement', text },
   ];
   if (wait !== undefined) lines.push({ kind: 'wait', text: describeWait(wait) });
-  const kind = reply?.receivedAt === undefined || reply.isError ? 'error' : 'result';
+  const kind = reply?.isError === false ? 'result' : 'error';
   const repliedAt = reply?.sentAt ?? arrivedAt;
   return [
     { column, atUs: timeOf(arrivedAt), step: caller?.step ?? sentAt, lines },

@@ -124,6 +124,7 @@ class Decoder {
     switch (frame.type) {
       case '':
         draft.text = `(log in as ${frame.fields(() => frame.string()).get('user')})`;
+        draft.results.push('logged in');
         break;
       case 'Q':
       case 'E':

@@ -29,7 +29,7 @@ export function decodeRedis(client: string, server: string): readonly Exchange[]
     exchanges.push({
       request: { start: request.start, end: request.end, text: commandText(name, args) },
       ...(reply && { reply: replyOf(reply) }),
-      ...(!ROUTINE.test(name) && { access: accessOf(name, args) }),
+      ...(!ROUTINE.test(name) && { access: accessOf(name, args, reply) }),
       isInTransaction,
     });
   }
@@ -126,13 +126,13 @@ function replyText({ type, bytes, items }: Value): string {
   return `{${texts.map((text, index) => `${index === 0 ? '' : index % 2 === 0 ? ', ' : ': '}${text}`).join('')}}`;
 }
 
-function accessOf(name: string, args: readonly string[]): Access {
+function accessOf(name: string, args: readonly string[], reply: Value | undefined): Access {
   const isScript = /^(EVAL|FCALL)/.test(name);
   const keys = isScript ? args.slice(2, 2 + Number(args[1])) : ONLY_KEYS.test(name) ? args : args.slice(0, 1);
   const texts = (list: readonly string[]): string[] => list.slice(0, VALUES_MAX).map((arg) => valueText(arg, ''));
   return {
     resources: texts(keys).map((key) => displayed(key)),
     values: texts(isScript ? args.slice(2) : args),
-    isWrite: keys.length > 0 && !READ.test(name),
+    isWrite: keys.length > 0 && !READ.test(name) && !(reply?.type === '_' && args.some((arg) => /^[nx]x$/i.test(arg))),
   };
 }

@@ -1,6 +1,6 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { ProcessStep, ProcessSteps } from '../process/process-steps.js';
-import type { Statement } from './statement.js';
+import { isIdempotent, type Statement } from './statement.js';
 
 /** The statements of a transaction, or of a piece of work that awaits them one after another, on any connections. */
 export interface Sequence {
@@ -17,29 +17,21 @@ export function statementsOf({ sent }: ProcessStep): readonly Statement[] {
   return sent.flatMap(({ statement }) => statement ?? []);
 }
 
-/**
- * A pool sends a queued statement from the callback of whichever statement freed the connection. So the line that resumes
- * with the reply is better evidence of the caller, unless that step has several replies.
- */
-export function correctCallers(steps: ProcessSteps): void {
-  for (const statement of [...steps.values()].flatMap(statementsOf)) {
-    const step = steps.get(statement.reply?.receivedAt ?? '');
-    const line = step?.lines[0];
-    if (step?.received.length === 1 && line?.resumes === true && line.continues !== undefined)
-      statement.caller = { place: line.place, step: `${step.node}:${line.continues}` };
-  }
-}
-
 export function sequencesOf(steps: ProcessSteps, statements: readonly Statement[]): readonly Sequence[] {
   const sequences: Sequence[] = [];
   const transactions = new Map<string, Sequence | undefined>();
   const endingIn = (isLast: (last: Statement) => boolean): Sequence | undefined =>
     sequences.find((sequence) => isLast(sequence.statements.at(-1)!));
 
-  function sequenceFor({ session, caller, sentAt }: Statement): Sequence {
-    // One call of a library can issue many statements.
-    const isSameCall = ({ caller: other, reply }: Statement): boolean =>
-      other?.step === caller?.step && other?.place === caller?.place && reply?.receivedAt === sentAt;
+  function sequenceFor(statement: Statement): Sequence {
+    const { session, caller, sentAt } = statement;
+    // One call of a library can issue many statements, and can resend one after reconnecting.
+    const isSameCall = ({ caller: other, reply, text }: Statement): boolean =>
+      other?.step === caller?.step &&
+      other?.place === caller?.place &&
+      (reply?.receivedAt === undefined
+        ? text === statement.text && isIdempotent(statement)
+        : reply.receivedAt === sentAt);
     let found = transactions.get(session) ?? endingIn(isSameCall);
     let request: string | undefined;
     let address: StepAddress = caller?.step ?? sentAt;
@@ -49,6 +41,13 @@ export function sequencesOf(steps: ProcessSteps, statements: readonly Statement[
       found = endingIn(({ reply }) => reply?.receivedAt === step.step);
       request = step.received.at(-1)?.request;
       address = `${step.node}:${step.lines[0]?.continues}`;
+      // A driver can act on a reply before it has read the last byte.
+      found ??= endingIn(
+        (last) =>
+          last.reply?.receivedAt !== undefined &&
+          last.caller?.step === address &&
+          last.caller.place === step.lines[0]?.place,
+      );
     }
     if (found === undefined) sequences.push((found = { node: steps.get(sentAt)!.node, request, statements: [] }));
     return found;

@@ -26,11 +26,16 @@ export interface Statement extends Access {
   readonly isInTransaction: boolean;
 }
 
+/** Recognises the common writes that do no harm when they are repeated. */
+export function isIdempotent({ text }: Statement): boolean {
+  return /^([HM]?SET|SETEX|H?DEL|DELETE|UNLINK|[SZ](ADD|REM)|P?EXPIRE) |\bdo nothing\b/i.test(text);
+}
+
 export function describeWait({ holder }: NonNullable<Statement['wait']>): string {
   return `waits for a lock${holder === undefined ? '' : ` that ${holder} holds`}`;
 }
 
 export function describeOutcome({ arrivedAt, reply, server }: Statement): string {
-  if (reply === undefined) return arrivedAt === undefined ? `→ (does not reach ${server})` : '→ (no reply)';
-  return `→ ${reply.text}${reply.receivedAt === undefined ? ' (the client does not receive this)' : ''}`;
+  if (reply === undefined) return arrivedAt === undefined ? `→ (not received by ${server})` : '→ (no reply)';
+  return `→ ${reply.text}${reply.receivedAt === undefined ? ' (not received)' : ''}`;
 }

@@ -7,6 +7,8 @@ import type { ProcessStep } from './process-steps.js';
 import { findOverlap, tasksOf, type Overlap, type Task } from './tasks.js';
 
 const STEPS_MAX = 14;
+/** The table of a conflict between transactions needs room too. */
+const STEPS_WITH_CONFLICT_MAX = 7;
 const EVIDENCE_STEPS_MAX = 3;
 const STEPS_OF_TASK_MAX = 4;
 const STEPS_OF_LOSS_MAX = 4;
@@ -47,7 +49,8 @@ export function chooseProcessSteps(
     ...interrupted,
     ...history.stepsAfter(faults),
   ]);
-  const chosen = history.withCauses(new Set([...needed, ...history.lastSocketEvents()]));
+  const room = failure.conflict === undefined ? STEPS_MAX : STEPS_WITH_CONFLICT_MAX;
+  const chosen = history.withCauses(new Set([...needed, ...history.lastSocketEvents()]), room);
   const turns = new Set([...own, ...[...chosen].flatMap(({ step }) => failure.turns.get(step) ?? [])]);
   return [...turns].flatMap((turn) => {
     const step = history.steps.get(turn.step);
@@ -101,14 +104,14 @@ class History {
   }
 
   /** Adds related steps, breadth first, while there is room. */
-  withCauses(needed: ReadonlySet<ProcessStep>): ReadonlySet<ProcessStep> {
-    if (this.past.length <= STEPS_MAX) return new Set(this.past);
+  withCauses(needed: ReadonlySet<ProcessStep>, room: number): ReadonlySet<ProcessStep> {
+    if (this.past.length <= room) return new Set(this.past);
     const chosen = new Set(needed);
     const size = (): number => [...chosen].filter((step) => !isImplied(step, chosen)).length;
     for (const step of chosen) {
       const receivers = step.sent.flatMap(({ receivedAt = '' }) => this.steps.get(receivedAt) ?? []);
       for (const related of [...this.causesOf(step), ...receivers, ...this.rivalsOf(step), ...this.reactionsTo(step)])
-        if (size() < STEPS_MAX) chosen.add(related);
+        if (size() < room) chosen.add(related);
     }
     return chosen;
   }

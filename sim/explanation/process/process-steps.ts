@@ -3,7 +3,6 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { RunResult } from '../../run.js';
 import type { RanLine } from '../../world/host/machine.js';
-import { correctCallers } from '../database/sequences.js';
 import { hostsOf, Traffic, type Transfer } from './traffic.js';
 import { oneLine } from './wire-text.js';
 
@@ -107,6 +106,20 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
 /** All lines of packages that are known to have run in a step. */
 export function packageLinesOf({ notes, sentBy = [] }: ProcessStep): readonly RanLine[] {
   return [...notes.flatMap(({ packageLines = [] }) => packageLines), ...sentBy];
+}
+
+/**
+ * A pool sends a queued statement from the callback of whichever statement freed the connection. So the line that resumes
+ * with the reply is better evidence of the caller, unless that step has several replies.
+ */
+function correctCallers(steps: ProcessSteps): void {
+  for (const statement of [...steps.values()].flatMap(({ sent }) => sent.flatMap(({ statement }) => statement ?? []))) {
+    const step = steps.get(statement.reply?.receivedAt ?? '');
+    const line = step?.lines[0];
+    if (step?.received.length !== 1 || line?.resumes !== true || line.continues === undefined) continue;
+    const awaitedAt = `${step.node}:${line.continues}`;
+    if (statement.caller?.step !== awaitedAt) statement.caller = { place: line.place, step: awaitedAt };
+  }
 }
 
 function addRecord(step: ProcessStep, record: Observation): void {

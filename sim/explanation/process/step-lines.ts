@@ -46,7 +46,10 @@ export function stepLines(step: ProcessDetails, room: StepRoom): readonly string
     .map(({ text }) => `it arrived in chunks, split ${text}`);
   // A package's way to send is only of interest if none of the user's lines asked for it.
   const sentBy = step.lines.length === 0 && sent[0]?.session === undefined ? step.sentBy : [];
-  const outputs = notes.filter((note) => !inputs.includes(note));
+  // Drivers and pools set a timer for nearly every statement.
+  const usesDatabase = [...received, ...sent].some(({ session }) => session !== undefined);
+  const isDriverCall = ({ kind, paths }: Note): boolean => usesDatabase && kind === 'package' && paths?.length === 0;
+  const outputs = notes.filter((note) => !inputs.includes(note) && !isDriverCall(note));
   const describe = (note: Note): string => withPackageLines(describeNote(note), note.packageLines);
   const effects = [
     ...outputs.filter(({ kind }) => kind !== 'close').map(describe),

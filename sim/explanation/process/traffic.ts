@@ -235,7 +235,8 @@ function sessionTransfers(connection: Connection, exchanges: readonly Exchange[]
       sentAt: markAt(server.writes, span.end - 1)!.step,
       receivedAt: markAt(server.reads, span.end - 1)?.step,
     };
-    const answered = request === undefined ? '' : ` (for ${cut(request.text, QUOTED_REQUEST_MAX)})`;
+    const answered =
+      request === undefined || access === undefined ? '' : ` (for ${cut(request.text, QUOTED_REQUEST_MAX)})`;
     if (reply !== undefined) add(hosts.server, hosts.client, reply.text + answered, reply.sentAt, reply.receivedAt);
     if (request === undefined) continue;
     const { text } = request;
