@@ -1,6 +1,7 @@
 import { explore } from 'orrery/hunt';
 import { describe, expect, test } from 'vitest';
 import { sized } from '../../checks/vitest/long-run.fixture.js';
+import { hasDatabases } from '../../sim/database/database.fixture.js';
 import * as scenarios from './scenarios.js';
 
 /** How each bug must show itself, so that an unrelated failure does not count. */
@@ -17,8 +18,22 @@ const SYMPTOMS = {
   leakedConnection: /client did not finish/,
 };
 
-describe.each(Object.entries(SYMPTOMS))('%s', (name, symptom) => {
-  test('is found within 200 seeds, and the fixed program passes the same seed', async () => {
+const DATABASE_SYMPTOMS = {
+  checkThenInsert: /room 12 was booked by/,
+  writeSkew: /no doctor is on call/,
+  pooledTransaction: /the balances add up to/,
+  skippedEvent: /the feed skipped/,
+  cacheAside: /a later read returned/,
+  unknownCommit: /three deposits of 10 added [4-9]0/,
+  deadlock: /deadlock detected/,
+  redisLock: /invoice \d+ was issued twice/,
+};
+
+describe.each(Object.entries({ ...SYMPTOMS, ...DATABASE_SYMPTOMS }))('%s', (name, symptom) => {
+  const isLong = name in DATABASE_SYMPTOMS && !['deadlock', 'redisLock'].includes(name);
+  const options = name in DATABASE_SYMPTOMS && !hasDatabases ? { skip: true } : { tags: isLong ? ['long'] : [] };
+
+  test('is found within 200 seeds, and the fixed program passes the same seed', options, async () => {
     const { failure } = await explore(scenarios[name], { seeds: 200 });
     expect(failure?.result.violations[0]?.message).toMatch(symptom);
     const { seed } = failure!.result;

@@ -1,8 +1,8 @@
 import { clientsFinish } from 'orrery/props';
-import { nodeProcess, scenario, type Monitor, type NodePlan } from 'orrery/sim';
+import { nodeProcess, postgres, redis, scenario, type Monitor, type NodePlan } from 'orrery/sim';
 
-/** Each node's role and main module, by host name. `SUSPECT` stands for the buggy or the fixed program. */
-type Nodes = Record<string, [role: NodePlan['role'], module: string]>;
+/** Each node's role and its main module or database, by host name. `SUSPECT` stands for the buggy or the fixed program. */
+type Nodes = Record<string, [role: NodePlan['role'], module: string | ReturnType<typeof postgres>]>;
 
 const SUSPECT = 'suspect';
 
@@ -24,6 +24,7 @@ function buggyAndFixed(folder: string, nodes: Nodes, always = {}) {
   const hasClient = Object.values(nodes).some(([role]) => role === 'client');
   const withSuspect = (name: string, suspect: string) => {
     const programs = Object.entries(nodes).map(([id, [, module]]) => {
+      if (typeof module !== 'string') return [id, () => [module]];
       const main = new URL(`./${folder}/${module === SUSPECT ? suspect : module}`, import.meta.url);
       return [id, () => [nodeProcess(main)]];
     });
@@ -97,3 +98,44 @@ export const [leakedConnection, leakedConnectionFixed] = buggyAndFixed('leaked-c
   database: ['store', '../database.js'],
   client: ['client', 'client.js'],
 });
+
+// The remaining scenarios run real PostgreSQL and Redis servers.
+const SCHEMA = `
+  CREATE TABLE accounts (id text PRIMARY KEY, balance int);
+  CREATE TABLE deposits (id serial PRIMARY KEY, reference int);
+  CREATE TABLE rooms (id int PRIMARY KEY);
+  CREATE TABLE bookings (room int, guest text);
+  CREATE TABLE doctors (name text PRIMARY KEY, on_call boolean);
+  CREATE TABLE events (id serial PRIMARY KEY, name text);
+  CREATE TABLE pages (version int);
+  INSERT INTO accounts VALUES ('ann', 100), ('bob', 100);
+  INSERT INTO rooms VALUES (12);
+  INSERT INTO doctors VALUES ('ann', true), ('bob', true);
+  INSERT INTO pages VALUES (0);`;
+const db: Nodes[string] = ['store', postgres({ init: SCHEMA })];
+const cache: Nodes[string] = ['store', redis()];
+const service: Nodes = { db, app: ['server', SUSPECT], client: ['client', 'client.js'] };
+
+export const [checkThenInsert, checkThenInsertFixed] = buggyAndFixed('check-then-insert', service);
+
+export const [writeSkew, writeSkewFixed] = buggyAndFixed('write-skew', service);
+
+export const [pooledTransaction, pooledTransactionFixed] = buggyAndFixed('pooled-transaction', service);
+
+export const [skippedEvent, skippedEventFixed] = buggyAndFixed('skipped-event', service);
+
+export const [cacheAside, cacheAsideFixed] = buggyAndFixed('cache-aside', { ...service, cache });
+
+export const [unknownCommit, unknownCommitFixed] = buggyAndFixed('unknown-commit', { db, teller: ['client', SUSPECT] });
+
+export const [deadlock, deadlockFixed] = buggyAndFixed('deadlock', {
+  db,
+  teller1: ['client', SUSPECT],
+  teller2: ['client', SUSPECT],
+});
+
+export const [redisLock, redisLockFixed] = buggyAndFixed(
+  'redis-lock',
+  { cache, worker1: ['server', SUSPECT], worker2: ['server', SUSPECT] },
+  { effectsHappenOnce },
+);

@@ -1,0 +1,22 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { transaction } from '../postgres.js';
+
+async function transfer(from: string, to: string): Promise<void> {
+  await transaction(async (client) => {
+    // Fix: all transfers lock their rows in the same order.
+    await client.query('SELECT FROM accounts WHERE id IN ($1, $2) ORDER BY id FOR UPDATE', [from, to]);
+    await client.query('UPDATE accounts SET balance = balance - 10 WHERE id = $1', [from]);
+    await client.query('UPDATE accounts SET balance = balance + 10 WHERE id = $1', [to]);
+  });
+}
+
+for (let count = 0; count < 3; count++) {
+  await sleep(Math.random() * 20);
+  try {
+    await (Math.random() < 0.5 ? transfer('ann', 'bob') : transfer('bob', 'ann'));
+  } catch (error) {
+    // A transfer may fail in an outage, but not in a deadlock.
+    if ((error as { code?: string }).code === '40P01') throw error;
+  }
+}
+process.exit();

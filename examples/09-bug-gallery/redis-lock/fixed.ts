@@ -1,0 +1,20 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { observe } from 'orrery/process';
+import { redis } from '../redis.js';
+
+const IF_HELD = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return false end";
+
+async function issueInvoice(): Promise<void> {
+  const token = randomUUID();
+  while ((await redis.set('lock', token, 'PX', 300, 'NX')) === null) await sleep(50);
+  const number = Number(await redis.get('invoice')) + 1;
+  await sleep(50); // Renders the invoice.
+  // Fix: Redis checks the lock and writes in one step.
+  const script = `${IF_HELD} return redis.call('SET', KEYS[2], ARGV[2])`;
+  if ((await redis.eval(script, 2, 'lock', 'invoice', token, number)) === null) return;
+  observe({ type: 'effect', what: `invoice ${number} was issued` });
+  await redis.eval(`${IF_HELD} return redis.call('DEL', KEYS[1])`, 1, 'lock', token);
+}
+
+for (let count = 0; count < 4; count++) await issueInvoice().catch(console.error);
