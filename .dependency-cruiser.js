@@ -223,8 +223,8 @@ export default {
   forbidden: [...layers, ...hygiene],
   options: {
     doNotFollow: { path: 'node_modules' },
-    // The programs of bench/bugs have their own package.json, which only that benchmark installs.
-    exclude: { path: '^(dist|coverage|orrery-out|bench/bugs/programs)/' },
+    // These programs have their own package.json, which `npm ci` does not install.
+    exclude: { path: '^(dist|coverage|orrery-out|(bench/bugs|checks/database-clients)/programs)/' },
     tsPreCompilationDeps: true,
     detectProcessBuiltinModuleCalls: true,
     skipAnalysisNotInRules: true,

@@ -1,0 +1,27 @@
+// To hunt one library: LIBRARY=knex npx orrery hunt dist/checks/database-clients/scenarios.js#underFaults
+import { resolve } from 'node:path';
+import type { ScenarioDefinition } from '../../sim/define-scenario.js';
+import { nodeProcess, postgres, redis, scenario, type Scenario } from '../../sim/user-index.js';
+
+export const FOLDER = resolve('checks/database-clients');
+const init = 'create table deposits (id int primary key); create table totals as select 0 as n';
+
+/** @param library The name of a file in `programs/`. */
+export function clientScenario(
+  library: string,
+  hasTls: boolean,
+  faults: NonNullable<ScenarioDefinition['faults']>,
+): Scenario {
+  return scenario({
+    name: library,
+    programs: {
+      db: () => [/redis|bullmq/.test(library) ? redis() : postgres({ init })],
+      client: () => [nodeProcess(`${FOLDER}/programs/main.mjs`, { env: { LIBRARY: library, TLS: hasTls } })],
+    },
+    setup: () => ({ nodes: [{ id: 'db' }, { id: 'client', role: 'client' }] }),
+    faults,
+    healMs: 120_000,
+  });
+}
+
+export const underFaults = clientScenario(process.env['LIBRARY'] ?? 'pg', false, {});
