@@ -17,7 +17,7 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 /** Each page discusses parts of its command output. These patterns check that the output still contains those parts. */
 const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
-  'README.md': [/seats: seed \d+ failed\n.*'201,201' == '201,409'/],
+  'README.md': [],
   'docs/getting-started/express-race.md': [/while shop:\d+ is still waiting at server\.ts:10/, /No fault is needed/],
   'docs/getting-started/simulation.md': [
     /stalled-disk on n1[^]*askTimedOut[^]*! n1\/counter receives/,

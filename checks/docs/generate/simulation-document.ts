@@ -14,7 +14,7 @@ const TRANSFERS = 'examples/02-transfers';
  * guide.
  */
 const PAGES = Object.freeze({
-  'README.md': [SEATS],
+  'README.md': [],
   'docs/getting-started/express-race.md': [SEATS],
   'docs/getting-started/simulation.md': [COUNTER],
   'docs/simulation/actors.md': [],

@@ -11,7 +11,7 @@ import { freePort } from '../../../testing/cluster/free-port.js';
 const root = new URL('../../..', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, root), 'utf8');
 
-// simulation-document.isolated.test.ts checks that the listings and the output of the hunt are current.
+// simulation-document.isolated.test.ts checks that the listings are current, and examples/12-postgres-race runs the race.
 describe('the README', () => {
   const readme = read('README.md');
   const shown = [...readme.matchAll(/```ts\n\/\/ (\S+)\n([\s\S]*?)\n```/g)].map(([, path, code]) => ({
@@ -21,9 +21,8 @@ describe('the README', () => {
 
   it('shows a race, an actor and a task', () => {
     expect(shown.map(({ path }) => path)).toEqual([
-      'examples/08-express-race/server.ts',
-      'examples/08-express-race/client.ts',
-      'examples/08-express-race/scenario.ts',
+      'examples/12-postgres-race/server.ts',
+      'examples/12-postgres-race/shop.spec.ts',
       'examples/00-ping/ping.ts',
       'examples/04-mail/minimal.ts',
     ]);
@@ -54,8 +53,8 @@ describe('the README', () => {
       .toEqual(expect.arrayContaining(['20 seeds passed', 'a pinged', 'b pinged']));
   });
 
-  it('shows a scenario and a client of fewer than 30 lines together', () => {
-    const listings = shown.filter(({ path }) => /(scenario|client)\.ts$/.test(path));
+  it('shows a server and its test in fewer than 30 lines together', () => {
+    const listings = shown.filter(({ path }) => path.includes('postgres'));
     expect(listings.flatMap(({ code }) => String(code).split('\n')).length).toBeLessThan(30);
   });
 });
