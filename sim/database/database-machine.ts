@@ -46,6 +46,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   private lastSessionId = 0;
   private isRunning = false;
   private hasStarted = false;
+  private hasRefusedLogin = false;
   private hasNarrated = false;
   private serverDueUs = Infinity;
   private settledUs = 0;
@@ -133,6 +134,13 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
       this.unlessRefused(() => this.server.query({ kind: 'statement', statement, values })) ?? {};
     if (error !== undefined) throw new Error(`the query on ${this.host.node} failed: ${error}`);
     return value;
+  }
+
+  advice(): string | undefined {
+    const { node } = this.host;
+    if (this.hasRefusedLogin) return `${node} refused a login: ${this.engine.loginAdvice(this.params)}`;
+    if (this.lastSessionId > 0) return undefined;
+    return `nothing has connected to ${this.engine.name}, which is at ${node}:${this.params.port} and not on localhost`;
   }
 
   recording(): DatabaseRecording | undefined {
@@ -225,6 +233,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     this.changed.add(session);
     if (event.kind === 'closed') return session.serverClosed();
     if (event.kind === 'output') {
+      this.hasRefusedLogin ||= this.engine.refusesLogin(event.bytes, session.statement);
       if (session.unsentBytes <= OUTPUT_BYTES_MAX) return session.send(event.bytes);
       return this.fail('the client does not read the replies, and too many have piled up', session);
     }

@@ -92,7 +92,7 @@ export class RecordedServer implements Server {
 
   private refuse(): never {
     throw new InvalidRun(
-      `this run differs from the one that was recorded with ${this.version}, so it needs a real server, but ${this.whyUnavailable}`,
+      `the recorded replies of ${this.version} only replay the unchanged run. Explaining, minimising or changing it needs a real server, but ${this.whyUnavailable}`,
     );
   }
 }

@@ -72,6 +72,23 @@ describe.skipIf(!hasDatabases)('PostgreSQL', () => {
     );
   });
 
+  it.each([
+    [`{ host: 'localhost' }`, 'which is at db:5432 and not on localhost'],
+    [`{ database: 'shop' }`, 'db refused a login: postgres() has user "postgres" and database "postgres"'],
+  ])('says how to connect after an attempt with %s', async (options, advice) => {
+    const { violation } = await simulate(databaseScenario(postgres(), { client: `await connect(${options});` }));
+    expect(violation).toContain(advice);
+  });
+
+  it("blames the property's line for a query that fails", async () => {
+    const broken = databaseScenario(
+      postgres(),
+      {},
+      { properties: { always: { typo: () => ({ end: ({ query }) => query!('db', 'table missing') }) } } },
+    );
+    expect((await simulate(broken)).violation).toContain('servers.node.test.ts:');
+  });
+
   it('answers queries of the final state', () =>
     queryFresh(postgres(), (query) => {
       const sql = `select count(*), 9007199254740993 as big, 1.50 as price, true as ok, null as none, $1::jsonb as doc, to_json($2::text[]) as list`;

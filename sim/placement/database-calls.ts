@@ -13,8 +13,8 @@ export interface DatabaseLine {
 
 interface Call {
   readonly nodeIndex: number;
-  /** Without a query, the call asks for the recording. */
-  readonly query: Parameters<FinalDatabase['query']> | undefined;
+  readonly method: keyof FinalDatabase;
+  readonly args: readonly unknown[];
   readonly replied: Int32Array;
 }
 
@@ -25,10 +25,10 @@ export function disposeExceptDatabases(group: Group, hosted: readonly number[]):
   if (nodeIndexes.length === 0) return undefined;
   const { port1, port2 } = new MessageChannel();
   port1.on('close', () => group.dispose());
-  port1.on('message', ({ nodeIndex, query, replied }: Call) => {
+  port1.on('message', ({ nodeIndex, method, args, replied }: Call) => {
     const database = group.databaseOf(nodeIndex)!;
     try {
-      port1.postMessage({ value: query === undefined ? database.recording() : database.query(...query) });
+      port1.postMessage({ value: Reflect.apply(database[method], database, args) });
     } catch (error) {
       port1.postMessage({ error });
     }
@@ -41,17 +41,18 @@ export function disposeExceptDatabases(group: Group, hosted: readonly number[]):
 export function remoteDatabase(lines: readonly DatabaseLine[], nodeIndex: number): FinalDatabase | undefined {
   const port = lines.find(({ nodeIndexes }) => nodeIndexes.includes(nodeIndex))?.port;
   if (port === undefined) return undefined;
-  const call = (query: Call['query']): unknown => {
+  const call = <T>(method: Call['method'], ...args: unknown[]): T => {
     const replied = new Int32Array(new SharedArrayBuffer(4));
-    port.postMessage({ nodeIndex, query, replied } satisfies Call);
+    port.postMessage({ nodeIndex, method, args, replied } satisfies Call);
     Atomics.wait(replied, 0, 0, REPLY_TIMEOUT_MS);
     const reply = receiveMessageOnPort(port)?.message as { value?: unknown; error?: Error } | undefined;
     if (reply === undefined) throw new Error('the thread that hosts the database did not reply');
     if (reply.error !== undefined) throw reply.error;
-    return reply.value;
+    return reply.value as T;
   };
   return {
-    query: (...query) => call(query),
-    recording: () => call(undefined) as ReturnType<FinalDatabase['recording']>,
+    query: (...args) => call('query', ...args),
+    advice: () => call('advice'),
+    recording: () => call('recording'),
   };
 }

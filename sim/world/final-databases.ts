@@ -1,5 +1,5 @@
 // What the end of a run takes from its databases.
-import type { DatabaseQuery } from '../properties/property.js';
+import type { DatabaseQuery, Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Setup } from '../setup.js';
 import type { FinalDatabase } from './host/machine.js';
@@ -7,7 +7,7 @@ import type { FinalDatabase } from './host/machine.js';
 type DatabaseAt = (nodeIndex: number) => FinalDatabase | undefined;
 
 export function queryOf({ nodes }: Setup, databaseAt: DatabaseAt): DatabaseQuery {
-  return (node, statement, parameters = []) => {
+  const run: DatabaseQuery = (node, statement, parameters = []) => {
     const database = databaseAt(nodes.findIndex(({ id }) => id === node));
     if (database !== undefined) return database.query(statement, parameters);
     const known = nodes.filter((_, index) => databaseAt(index) !== undefined).map(({ id }) => id);
@@ -15,6 +15,26 @@ export function queryOf({ nodes }: Setup, databaseAt: DatabaseAt): DatabaseQuery
       `query() needs the id of a postgres() or redis() node first, got ${JSON.stringify(node)}; this run has ${known.join(', ') || 'none'}`,
     );
   };
+  return function query(...args) {
+    try {
+      return run(...args);
+    } catch (error) {
+      // The report of a broken property names the top frame, which should be the user's call.
+      (Error as { captureStackTrace?(error: unknown, above: unknown): void }).captureStackTrace?.(error, query);
+      throw error;
+    }
+  };
+}
+
+export function withAdvice(
+  violations: readonly Violation[],
+  { nodes }: Setup,
+  databaseAt: DatabaseAt,
+): readonly Violation[] {
+  const [first, ...others] = violations;
+  if (first === undefined || first.propertyError !== undefined) return violations;
+  const advice = nodes.flatMap((_, index) => databaseAt(index)?.advice() ?? []);
+  return [{ ...first, message: [first.message, ...advice].join('; ') }, ...others];
 }
 
 export function recordingsOf({ nodes }: Setup, databaseAt: DatabaseAt): Pick<RunResult, 'recordings'> {

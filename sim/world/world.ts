@@ -9,7 +9,7 @@ import { foldFingerprint } from '../trace/fingerprint.js';
 import { failureGroup } from '../trace/failure-group.js';
 import { mergeInTraceOrder } from '../trace/trace-recorder.js';
 import { Usage } from '../usage/usage.js';
-import { queryOf, recordingsOf } from './final-databases.js';
+import { queryOf, recordingsOf, withAdvice } from './final-databases.js';
 import type { FinalDatabase } from './host/machine.js';
 import type { PreparedRun } from './inputs/prepared-run.js';
 import type { LastStep, UsedNames, WindowPlan, WindowReport } from './report.js';
@@ -180,7 +180,7 @@ export class World {
       simulatedMs,
       wallMs,
       verdict: violations.length === 0 ? 'passed' : 'failed',
-      violations,
+      violations: withAdvice(violations, setup, final.database),
       ...(this.livenessSkipReason === undefined ? {} : { progressNotOwed: this.livenessSkipReason }),
       reached: checker.reached,
       setup,

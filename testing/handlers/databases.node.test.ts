@@ -26,5 +26,8 @@ test.skipIf(!hasDatabases)('a handler runs against its real table', async () => 
   expect((await huntSeeds(charging('', {}), 30)).violation).toBe('check: not charged once');
   const fixed = charging('unique', { faults: ['crash', 'database-crash'] });
   expect((await huntSeeds(fixed, sized(2, 30))).violation).toBeUndefined();
+});
+
+test.skipIf(!hasDatabases)('a failover loses the write of a run that has succeeded', { tags: 'long' }, async () => {
   expect((await huntSeeds(charging('unique', { faults: ['failover'] }), 30)).violation).toBe('check: not charged once');
 });

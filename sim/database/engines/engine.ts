@@ -37,6 +37,9 @@ export interface Engine {
   createData(binary: string, folder: string): void;
   commandLine(settings: Settings, major: number): readonly string[];
   connect(channel: Channel, params: DatabaseParams): Client;
+  /** @param statement The name of the session's latest statement. */
+  refusesLogin(reply: string, statement: string | undefined): boolean;
+  loginAdvice(params: DatabaseParams): string;
   encodeParameter(value: unknown): string | null;
   /** For the self-test: waits 10 s, then returns the server's clock and a value from each source of randomness. */
   probe(client: Client): { readonly wallSeconds: number; readonly randoms: readonly unknown[] };

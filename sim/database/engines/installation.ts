@@ -35,7 +35,7 @@ export function installationOf({
 }
 
 function remedy({ packageName, variable, programNames }: Engine): string {
-  return `run \`sudo apt-get install ${packageName}\` or \`conda install -c conda-forge ${packageName}\`, or set ${variable} to the path of ${programNames[0]}`;
+  return `run \`sudo apt-get install ${packageName}\` or \`conda install -c conda-forge ${packageName}\`, or set ${variable} or the option binary to the path of ${programNames[0]}`;
 }
 
 /** @param given A program, or its folder. */

@@ -59,6 +59,10 @@ export const postgresEngine: Engine = {
     return ['-D', DATA_PATH, ...Object.entries(all).map(([name, value]) => `--${name}=${value}`)];
   },
   connect: (channel, { user, database }) => new PostgresClient(channel, user, database),
+  // These are the codes for an unknown role and an unknown database.
+  refusesLogin: (reply, statement) =>
+    statement === undefined && ['28000', '3D000'].some((code) => reply.includes(`\0C${code}\0`)),
+  loginAdvice: ({ user, database }) => `postgres() has user "${user}" and database "${database}"`,
   encodeParameter,
   probe(client) {
     client.query('select pg_sleep(10)', []);

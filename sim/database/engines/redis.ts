@@ -35,6 +35,8 @@ export const redisEngine: Engine = {
     client.query(requirepass ? 'AUTH' : 'PING', requirepass ? [requirepass] : []);
     return client;
   },
+  refusesLogin: (reply, statement) => reply.startsWith(statement === 'AUTH' ? '-' : '-NOAUTH'),
+  loginAdvice: () => "set settings.requirepass of redis() to the client's password",
   encodeParameter: String,
   probe(client) {
     client.query('BLPOP nothing 10', []);

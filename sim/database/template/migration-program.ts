@@ -74,9 +74,9 @@ function requireSuccess({ violations: [violation], narration = [] }: RunResult, 
   const hasConnected = records.some(({ type, side }) => type === 'process-socket' && side === 'server');
   if (violation === undefined && hasConnected) return;
   const problems = [
-    violation?.message,
+    violation?.message ?? `it never connected to ${address}`,
     violation?.kind === 'eventually' && 'it must close its connections and exit',
-    !hasConnected && `it never connected to ${address}, so check its env`,
+    !hasConnected && 'check its env',
   ];
   const output = records.map((record) => (record.type === 'process-output' ? (record['text'] as string) : '')).join('');
   throw new ServerError(

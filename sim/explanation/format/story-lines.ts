@@ -84,7 +84,8 @@ function describeLoss({ from, to, type, by, count, message, isTcp }: LossEvent, 
 function describeFault({ name, fault, planned, triggeredBy = 'a node' }: FaultEvent): string {
   if (planned === undefined) return `fault ${name}: ${fault}`;
   const { params, forMs, at } = planned;
-  const lasting = forMs === undefined ? 'until healing' : `for ${forMs} ms`;
+  const lasting =
+    forMs === undefined ? 'until healing' : `for ${params['untilRepeated'] === true ? 'at most ' : ''}${forMs} ms`;
   const how = Object.keys(params).length === 0 ? '' : ` ${shortValue(params)}`;
   const where = describeTarget(planned, triggeredBy);
   const isOnItself = where === triggeredBy;

@@ -38,6 +38,8 @@ export type DatabaseKind = 'postgres' | 'redis';
 /** A database (see `sim/database`) at the end of a run. */
 export interface FinalDatabase {
   query(statement: string, parameters: readonly unknown[]): unknown;
+  /** Says how to connect, if the run suggests that the application has the wrong address or login. */
+  advice(): string | undefined;
   /** Only a traced run has one. */
   recording(): DatabaseRecording | undefined;
 }
