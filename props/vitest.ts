@@ -268,8 +268,13 @@ function describeStory(scenario: Scenario, { best, violation }: Minimiser): read
   if (explained === undefined) return [];
   const rows = storyRows(explained.story, { width: STORY_WIDTH }).map(({ place, text }) => `${place}${text}`);
   const remark = raceRemark(explained.story);
-  const remarks = [...(remark === undefined ? [] : [remark]), ...conflictRows(explained.story, { width: STORY_WIDTH })];
-  return ['  what led to it, in the minimised run:', ...rows, ...remarks.map((row) => `  ${row}`)];
+  const conflict = conflictRows(explained.story, { width: STORY_WIDTH }).map((row) => `  ${row}`);
+  return [
+    ...conflict,
+    '  what led to it, in the minimised run:',
+    ...rows,
+    ...(remark === undefined ? [] : [`  ${remark}`]),
+  ];
 }
 
 const SHOWN_MAX = 30;

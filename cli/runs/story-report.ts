@@ -15,6 +15,8 @@ export function reportStory(output: Output, story: Story, form: Omit<StoryTextOp
     ...form,
     ...(isTerminal ? { width: process.stdout.columns } : {}),
   };
+  const [summary, ...table] = conflictRows(story, options);
+  if (summary !== undefined) for (const row of [colours.bold(summary), ...table, '']) output.print(row);
   output.print(colours.bold(storyHead(story, options)));
   for (const { kind, place, text } of storyRows(story, options)) {
     const colour = kind === 'violation' ? colours.red : kind === 'turn' ? String : colours.yellow;
@@ -22,6 +24,4 @@ export function reportStory(output: Output, story: Story, form: Omit<StoryTextOp
   }
   const remark = raceRemark(story);
   if (remark !== undefined) output.print(colours.bold(remark));
-  const [summary, ...table] = conflictRows(story, options);
-  if (summary !== undefined) for (const row of ['', colours.bold(summary), ...table]) output.print(row);
 }

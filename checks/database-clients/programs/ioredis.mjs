@@ -5,7 +5,7 @@ export function connect(host, tls) {
   return {
     async deposit(id) {
       await redis.ping();
-      await redis.multi().sadd('deposits', id).expire('deposits', 3600).exec(); // Sends the id.
+      await redis.multi().sadd('deposits', id).type('deposits').exec(); // Sends the id.
     },
     total: () => redis.scard('deposits'),
   };

@@ -5,7 +5,7 @@ export async function connect(host, tls) {
   await redis.connect();
   return {
     async deposit(id) {
-      await redis.multi().sAdd('deposits', String(id)).expire('deposits', 3600).exec(); // Sends the id.
+      await redis.multi().sAdd('deposits', String(id)).type('deposits').exec(); // Sends the id.
     },
     total: () => redis.sCard('deposits'),
   };

@@ -10,7 +10,11 @@ const init = 'create table t as select generate_series(1, 2) as id, 0 as n';
 async function conflictOf(clients: Record<string, string>, database = postgres({ init })) {
   const { result, violation } = await simulate(databaseScenario(database, clients));
   expect(violation).toBeUndefined();
-  const conflict = findConflict(processStepsOf(result.narration), result.simulatedMs * 1000, '');
+  const conflict = findConflict(processStepsOf(result.narration), {
+    kind: 'always',
+    atMs: result.simulatedMs,
+    message: '',
+  });
   const rows = conflict?.rows.flatMap(({ column, lines }) =>
     lines.filter(({ kind }) => kind !== 'origin').map(({ text }) => `${'AB'[column]} ${text}`),
   );
@@ -26,7 +30,7 @@ describe.skipIf(!hasDatabases)('the conflict in an explanation', () => {
       for (const id of [${ids}]) await db.outcome('update t set n = 1 where id = ' + id), await sleep(500);
       await db.query('commit');`;
     expect(await conflictOf({ a: update(0, [1, 2]), b: update(200, [2, 1]) })).toMatch(
-      /^A failed while[^]*id = 2\nA waits for a lock\nB .*id = 1\nB waits for a lock that a#1 holds\nA → ERROR 40P01.*\nB → UPDATE 1/,
+      /^Deadlock: A failed while[^]*id = 2\nA waits for a lock\nB .*id = 1\nB waits for a lock that a#1 holds\nA → ERROR 40P01.*\nB → UPDATE 1/,
     );
   });
 
@@ -39,6 +43,17 @@ describe.skipIf(!hasDatabases)('the conflict in an explanation', () => {
     }`;
     expect(await conflictOf({ client })).toMatch(
       /^Possible duplicate.*\nA update.*\nA .*\(no.*\nB update.*\nB → UPDATE 2$/,
+    );
+  });
+
+  test('says that a lock had expired', async () => {
+    const program = (startMs: number) => `const db = connectRedis();
+      await sleep(${startMs});
+      await db.set('lock', 1, 'PX', 200, 'NX');
+      await sleep(500);
+      await db.incr('n');`;
+    expect(await conflictOf({ a: program(0), b: program(300) }, redis())).toMatch(
+      /B SET lock.*\nB A's lock had expired after 200 ms/,
     );
   });
 

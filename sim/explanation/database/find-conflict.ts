@@ -1,4 +1,5 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import type { Violation } from '../../properties/property.js';
 import type { ProcessSteps } from '../process/process-steps.js';
 import { sequencesOf, statementsOf, type Sequence } from './sequences.js';
 import { describeOutcome, describeWait, isIdempotent, type Statement } from './statement.js';
@@ -10,6 +11,8 @@ export interface Conflict {
   readonly titles: readonly string[];
   /** In the order in which the servers saw them. */
   readonly rows: readonly ConflictRow[];
+  /** The steps in which the application issued the statements that conflict. */
+  readonly keySteps: readonly StepAddress[];
 }
 
 export interface ConflictRow {
@@ -50,8 +53,13 @@ interface Candidate {
 
 type Clock = (step: StepAddress | undefined) => number;
 
-/** Finds the conflict that is most likely to have caused a violation with this message. */
-export function findConflict(steps: ProcessSteps, untilUs: number, message: string): Conflict | undefined {
+/** Finds the conflict that is most likely to have caused a violation. */
+export function findConflict(
+  steps: ProcessSteps,
+  { kind, atMs, message, propertyError }: Violation,
+): Conflict | undefined {
+  if (propertyError !== undefined) return undefined;
+  const untilUs = Math.round(atMs * 1000);
   const timeOf: Clock = (step) => steps.get(step ?? '')?.atUs ?? Infinity;
   const past = [...steps.values()].filter(({ atUs }) => atUs <= untilUs).flatMap(statementsOf);
   const sequences = sequencesOf(steps, past.slice(-STATEMENTS_MAX)).map((sequence) => timed(sequence, timeOf));
@@ -71,7 +79,9 @@ export function findConflict(steps: ProcessSteps, untilUs: number, message: stri
       for (const [rank, other] of all.entries()) {
         if (other.sequence === first.sequence) continue;
         const found =
-          repeated?.other === other ? repeated : (lockWait(first, other) ?? interleaving(first, later, other));
+          repeated?.other === other
+            ? repeated
+            : (lockWait(first, other, kind === 'eventually') ?? interleaving(first, later, other));
         if (found === undefined) continue;
         const isSameRow = first.values.some((value) => other.values.includes(value));
         // Time breaks ties in favour of the conflict that is nearest to the violation.
@@ -108,17 +118,21 @@ function leavesOpen({ isInTransaction, text }: Statement): boolean {
   return isInTransaction && !/^commit/i.test(text);
 }
 
-function sharedResource(a: Timed, b: Timed): string | undefined {
+function sharedResource(a: Statement, b: Statement): string | undefined {
   return a.server === b.server ? a.resources.find((resource) => b.resources.includes(resource)) : undefined;
 }
 
-/** A write is repeated by a client that did not learn its outcome. */
+/** A write is repeated by a client that did not learn its outcome, or by a retry of work that had succeeded. */
 function repetition(first: Timed, all: readonly Timed[]): Candidate | undefined {
   const { isWrite, mayHaveCommitted, ending, text, server, startUs } = first;
-  if (!isWrite || isIdempotent(first) || !mayHaveCommitted || ending?.reply?.receivedAt !== undefined) return undefined;
+  if (!isWrite || isIdempotent(first) || !mayHaveCommitted) return undefined;
   const twins = all.filter(
     (one) => one !== first && one.text === text && one.server === server && one.mayHaveCommitted,
   );
+  if (ending?.reply?.receivedAt !== undefined) {
+    const summary = (): string => 'Possible duplicate: A and B made the same write.';
+    return twins[0] && { first, last: first, other: twins[0], score: 1 / twins.length, summary };
+  }
   // A delayed write can arrive after its retry.
   const other = twins.find((twin) => twin.startUs > startUs) ?? twins.at(-1);
   const summary = (a: string, b: string): string =>
@@ -126,7 +140,9 @@ function repetition(first: Timed, all: readonly Timed[]): Candidate | undefined 
   return other && { first, last: first, other, score: 2 + 1 / twins.length, summary };
 }
 
-function lockWait(first: Timed, other: Timed): Candidate | undefined {
+/** Waiting is normal. It counts only if it ends in an error, or never ends in a run that is stuck. */
+function lockWait(first: Timed, other: Timed, isStuck: boolean): Candidate | undefined {
+  if (!(first.reply?.isError ?? isStuck)) return undefined;
   if (first.wait === undefined || first.server !== other.server) return undefined;
   if (other.startUs > first.endUs || (other.ending?.reply !== undefined && other.commitUs < first.startUs))
     return undefined;
@@ -137,9 +153,9 @@ function lockWait(first: Timed, other: Timed): Candidate | undefined {
     return undefined;
   const summary = (a: string, b: string): string =>
     isMutual
-      ? `${a} failed while it waited for a lock, and ${b} was waiting for ${a}.`
+      ? `Deadlock: ${a} failed while it waited for a lock, and ${b} was waiting for ${a}.`
       : `${a} waited for a lock${holder === undefined ? ` while ${b} was open` : ` that ${b} held`}.`;
-  const score = isMutual ? 10 : first.reply === undefined ? 2 : first.reply.isError ? 4 : 0;
+  const score = isMutual ? 10 : 4;
   return { first, last: first, other, score, summary };
 }
 
@@ -169,7 +185,9 @@ function conflictOf({ first, last, other, summary }: Candidate, timeOf: Clock): 
   const [own, others] = [columnOf(first, last), columnOf(other, other)];
   const isOwnFirst = timeOf(own.shown[0]!.arrivedAt) <= timeOf(others.shown[0]!.arrivedAt);
   const columns = isOwnFirst ? [own, others] : [others, own];
-  const events = columns.flatMap(({ shown }, column) => shown.flatMap((one) => rowsOf(one, column, timeOf)));
+  const events = columns.flatMap(({ shown }, column) =>
+    shown.flatMap((one) => rowsOf(one, column, columns[1 - column]!.shown, timeOf)),
+  );
   const rows: ConflictRow[] = [];
   // The failure of a deadlock's victim lets the other transaction continue in the same step.
   const isResult = ({ lines }: ConflictRow): number => Number(lines[0]!.kind === 'result');
@@ -183,6 +201,9 @@ function conflictOf({ first, last, other, summary }: Candidate, timeOf: Clock): 
     summary: isOwnFirst ? summary('A', 'B') : summary('B', 'A'),
     titles: columns.map(({ title }, column) => `${'AB'[column]}: ${title}`),
     rows,
+    keySteps: [first, last, other, ...others.shown.filter(({ text }) => text === first.text)].map(
+      ({ caller, sentAt }) => caller?.step ?? sentAt,
+    ),
   };
 }
 
@@ -201,13 +222,24 @@ function columnOf(first: Timed, last: Timed): { title: string; shown: readonly S
   return { title, shown };
 }
 
-function rowsOf(statement: Statement, column: number, timeOf: Clock): readonly ConflictRow[] {
+function rowsOf(
+  statement: Statement,
+  column: number,
+  opposite: readonly Statement[],
+  timeOf: Clock,
+): readonly ConflictRow[] {
   const { caller, session, text, sentAt, arrivedAt = sentAt, wait, reply } = statement;
   const lines: ConflictRow['lines'] = [
-    { kind: 'origin', text: `${caller === undefined ? '' : `${caller.place}, `}session ${session}` },
+    {
+      kind: 'origin',
+      text: `${caller === undefined ? '' : `${caller.place}, `}session ${session}${opposite.some(({ server }) => server !== statement.server) ? ` on ${statement.server}` : ''}`,
+    },
     { kind: 'statement', text },
   ];
   if (wait !== undefined) lines.push({ kind: 'wait', text: describeWait(wait) });
+  const ttlMs = expiredAfterMs(statement, opposite, timeOf);
+  if (ttlMs !== undefined)
+    lines.push({ kind: 'wait', text: `${'BA'[column]}'s ${statement.resources[0]} had expired after ${ttlMs} ms` });
   const kind = reply?.isError === false ? 'result' : 'error';
   const repliedAt = reply?.sentAt ?? arrivedAt;
   return [
@@ -219,4 +251,16 @@ function rowsOf(statement: Statement, column: number, timeOf: Clock): readonly C
       lines: [{ kind, text: describeOutcome(statement) }],
     },
   ];
+}
+
+/** If a command takes a Redis lock whose lifetime had run out for the other side, returns that lifetime. */
+function expiredAfterMs(statement: Statement, opposite: readonly Statement[], timeOf: Clock): number | undefined {
+  if (!statement.isWrite || !/^SET .* NX\b/i.test(statement.text) || statement.reply === undefined) return undefined;
+  const nowUs = timeOf(statement.arrivedAt);
+  const last = opposite.findLast(
+    (one) => one.isWrite && sharedResource(one, statement) !== undefined && timeOf(one.arrivedAt) < nowUs,
+  );
+  const [, unit, count] = /^SET .* ([EP])X (\d+)/.exec(last?.text.toUpperCase() ?? '') ?? [];
+  const ttlMs = Number(count) * (unit === 'E' ? 1000 : 1);
+  return timeOf(last?.arrivedAt) + ttlMs * 1000 <= nowUs ? ttlMs : undefined;
 }

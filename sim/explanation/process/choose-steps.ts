@@ -9,6 +9,7 @@ import { findOverlap, tasksOf, type Overlap, type Task } from './tasks.js';
 const STEPS_MAX = 14;
 /** The table of a conflict between transactions needs room too. */
 const STEPS_WITH_CONFLICT_MAX = 7;
+const WRITES_MAX = 3;
 const EVIDENCE_STEPS_MAX = 3;
 const STEPS_OF_TASK_MAX = 4;
 const STEPS_OF_LOSS_MAX = 4;
@@ -39,12 +40,14 @@ export function chooseProcessSteps(
   const causing = [...keyTurns.map(({ cause }) => cause), ...senders].flatMap((step) => history.steps.get(step) ?? []);
   const lastOfNodes = failure.isAtEnd ? [...failure.nodes].map((node) => ({ node, atUs: failure.untilUs })) : [];
   const keys = new Set([...pointedTo, ...causing, ...lastOfNodes.flatMap((end) => history.lastBefore(end) ?? [])]);
-  const overlap = findOverlap(history.tasks, keys);
+  const found = failure.violation.propertyError === undefined ? findOverlap(history.tasks, keys) : undefined;
+  const overlap = failure.conflict === undefined || (found && mayRaceInMemory(found)) ? found : undefined;
   const racing = overlap === undefined ? [] : [overlap.first, overlap.second].flatMap(mainStepsOf);
   const interrupted = crashes.flatMap((crash) => history.lastBefore(crash) ?? []);
   const needed = new Set([
     ...keys,
     ...racing,
+    ...(failure.conflict?.keySteps.flatMap((step) => history.steps.get(step) ?? []) ?? history.lastWrites()),
     ...history.stepsOfLosses(),
     ...interrupted,
     ...history.stepsAfter(faults),
@@ -80,10 +83,16 @@ class History {
     return this.past.findLast((step) => step.node === node && step.atUs <= atUs && step.lines.length > 0);
   }
 
+  /** The last steps in which a database received a write. */
+  lastWrites(): readonly ProcessStep[] {
+    return this.past.filter(({ received }) => received.some(({ statement }) => statement?.isWrite)).slice(-WRITES_MAX);
+  }
+
   /** The last steps in which a connection was closed or failed. */
   lastSocketEvents(): readonly ProcessStep[] {
     return this.past
       .filter(({ notes }) => notes.some(({ kind }) => kind === 'close' || kind === 'disconnect'))
+      .filter((step) => !isDriverRoutine(step))
       .slice(-2);
   }
 
@@ -111,7 +120,7 @@ class History {
     for (const step of chosen) {
       const receivers = step.sent.flatMap(({ receivedAt = '' }) => this.steps.get(receivedAt) ?? []);
       for (const related of [...this.causesOf(step), ...receivers, ...this.rivalsOf(step), ...this.reactionsTo(step)])
-        if (size() < room) chosen.add(related);
+        if (size() < room && !isDriverRoutine(related)) chosen.add(related);
     }
     return chosen;
   }
@@ -163,6 +172,18 @@ class History {
   private earlierOnNode(step: ProcessStep): readonly ProcessStep[] {
     return this.past.slice(0, this.past.indexOf(step)).filter(({ node }) => node === step.node);
   }
+}
+
+/** Whether a step only logs in to a database, logs out, or the like. */
+function isDriverRoutine({ received, sent }: ProcessStep): boolean {
+  return received.length + sent.length > 0 && [...received, ...sent].every(({ isRoutine }) => isRoutine === true);
+}
+
+/** Any other race between two tasks is better shown by their statements. */
+function mayRaceInMemory(overlap: Overlap): boolean {
+  const { first, second } = overlap;
+  const shared = second.steps.flatMap((step) => describeOverlap(step, overlap).sameValues);
+  return first.steps[0]!.node === second.steps[0]!.node && shared.some(({ value }) => value !== 'undefined');
 }
 
 /** The first step of a task, and those of the others that produced a value or ended it. */

@@ -17,9 +17,10 @@ export interface StepRoom {
 }
 
 /** Says why a process ran: for a message, to continue earlier work, or for another callback. */
-export function stepHeadline({ node, cause, lines, received, request }: ProcessDetails): string {
+export function stepHeadline({ node, cause, lines, received, sent, request }: ProcessDetails): string {
   const [first] = received;
   if (first !== undefined) return `${node} ${describeReceived(first)}`;
+  if (sent.length > 0 && sent.every(({ session, to }) => session?.startsWith(`${to}#`))) return `${node} replies`;
   if (cause === 'start') return `${node} starts its process`;
   const [line] = lines;
   if (line?.resumes !== true || line.continues === undefined) return cause === '' ? node : `${node} handles ${cause}`;

@@ -19,6 +19,8 @@ export interface Transfer {
   readonly statement?: Statement;
   /** Set for all messages to and from a database. */
   readonly session?: string;
+  /** Set for a driver's own messages, such as logging in. */
+  readonly isRoutine?: boolean;
   /** The step that wrote its first byte. */
   readonly sentAt: StepAddress;
   /** The step that read its last byte. Absent if it never arrived. */
@@ -210,23 +212,6 @@ function sessionTransfers(connection: Connection, exchanges: readonly Exchange[]
   const hosts = hostsOf(name);
   const waits = [...connection.waits];
   const transfers: Transfer[] = [];
-  const add = (
-    from: string,
-    to: string,
-    text: string,
-    sentAt: string,
-    receivedAt?: string,
-    statement?: Statement,
-  ): void =>
-    void transfers.push({
-      from,
-      to,
-      text,
-      session,
-      sentAt,
-      ...(receivedAt && { receivedAt }),
-      ...(statement && { statement }),
-    });
   for (const { request, reply: span, access, isInTransaction } of exchanges) {
     if (span === undefined && server.bytes.length >= STREAM_BYTES_MAX) break;
     const reply = span && {
@@ -235,9 +220,22 @@ function sessionTransfers(connection: Connection, exchanges: readonly Exchange[]
       sentAt: markAt(server.writes, span.end - 1)!.step,
       receivedAt: markAt(server.reads, span.end - 1)?.step,
     };
+    const common = { session, isRoutine: request !== undefined && access === undefined && reply?.isError !== true };
     const answered =
-      request === undefined || access === undefined ? '' : ` (for ${cut(request.text, QUOTED_REQUEST_MAX)})`;
-    if (reply !== undefined) add(hosts.server, hosts.client, reply.text + answered, reply.sentAt, reply.receivedAt);
+      request === undefined || access === undefined || request.text === reply?.text
+        ? ''
+        : ` (for ${cut(request.text, QUOTED_REQUEST_MAX)})`;
+    if (reply !== undefined) {
+      const { text, sentAt, receivedAt } = reply;
+      transfers.push({
+        ...common,
+        from: hosts.server,
+        to: hosts.client,
+        text: text + answered,
+        sentAt,
+        ...(receivedAt && { receivedAt }),
+      });
+    }
     if (request === undefined) continue;
     const { text } = request;
     const { step: sentAt, caller } = markAt(client.writes, request.start)!;
@@ -261,7 +259,8 @@ function sessionTransfers(connection: Connection, exchanges: readonly Exchange[]
       ...touched,
       ...outcome,
     };
-    add(hosts.client, hosts.server, text, sentAt, arrivedAt, statement);
+    const details = { ...(arrivedAt && { receivedAt: arrivedAt }), ...(statement && { statement }) };
+    transfers.push({ ...common, from: hosts.client, to: hosts.server, text, sentAt, ...details });
   }
   return transfers;
 }

@@ -69,7 +69,7 @@ export class Failure {
     this.processSteps = processStepsOf(narration);
     this.trace = result.trace ?? [];
     this.untilUs = Math.round(violation.atMs * 1000);
-    this.conflict = findConflict(this.processSteps, this.untilUs, violation.message);
+    this.conflict = findConflict(this.processSteps, violation);
     this.past = [...turns.values()].filter(({ atUs }) => atUs <= this.untilUs);
     this.observations = observationsOf(this.trace);
     const disagreeing = suspects.filter(({ disagrees }) => disagrees);

@@ -87,6 +87,7 @@ button.wide[aria-pressed=true] { font-weight: 700; }
 .conflict { display: grid; grid-template-columns: auto 1fr 1fr; font-size: 12px; }
 .conflict > * { padding: 3px 8px; border: solid var(--line); border-width: 0 1px 1px 0; }
 .conflict > b { position: sticky; top: 0; background: var(--band); }
+.lists:has(.conflict) { flex: 6; }
 .replay { padding: 6px 12px; background: var(--band); color: var(--muted); font-size: 12px; }
 .replay code { color: var(--text); user-select: all; }
 .choices, .actions, .path { padding: 4px 12px; font-size: 12px; }

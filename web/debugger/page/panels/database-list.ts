@@ -43,7 +43,7 @@ function conflictTable(session: Session, { summary, titles, rows }: Conflict): H
     'section',
     { ariaLabel: 'Conflict' },
     box('headline', summary),
-    box('conflict', span(''), ...titles.map((title) => element('b', {}, title)), ...cells),
+    box('conflict', ...['', ...titles].map((title) => element('b', {}, title)), ...cells),
   );
 }
 

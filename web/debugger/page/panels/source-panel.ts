@@ -2,6 +2,7 @@ import { packageLinesOf } from '../../../../sim/explanation/process/process-step
 import type { Simulation } from '../../file/page-data.js';
 import { box, button, element, fill, note, scrollTo, span, type Child } from '../elements.js';
 import type { Session } from '../session.js';
+import { statementsIn } from './database-list.js';
 import { SourcePlaces, type Place } from './source-places.js';
 
 export interface SourcePanel {
@@ -67,7 +68,8 @@ export function sourcePanel(session: Session, runner: Simulation['runner']): Sou
       marked = (process ? [...process.lines, ...packageLinesOf(process)] : []).flatMap(({ place }) =>
         sourceMap.ofText(place),
       );
-      return show(marked[0]);
+      const issued = statementsIn(session.active).find(({ caller }) => caller?.step === process?.step);
+      return show(sourceMap.ofText(issued?.caller?.place ?? '')[0] ?? marked[0]);
     }
     const handler = turn === undefined ? [] : sourceMap.ofFunction(turn.handler);
     const calls = turn?.calls ?? [];
