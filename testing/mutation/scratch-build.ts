@@ -12,6 +12,8 @@ export class ScratchBuild {
     this.root = mkdtempSync(join(tmpdir(), 'orrery-mutants-'));
     cpSync(join(projectRoot, 'dist'), join(this.root, 'dist'), { recursive: true });
     cpSync(join(projectRoot, 'package.json'), join(this.root, 'package.json'));
+    // A simulated database finds its compiled library by the hash of these sources.
+    cpSync(join(projectRoot, 'sim/database/native'), join(this.root, 'sim/database/native'), { recursive: true });
     symlinkSync(join(projectRoot, 'node_modules'), join(this.root, 'node_modules'), 'dir');
   }
 

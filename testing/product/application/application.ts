@@ -34,6 +34,9 @@ export interface ClusterSpec {
   /** The application's nodes that only submit runs. */
   readonly producers: readonly string[];
   readonly usesLightClient: boolean;
+  readonly requestTimeoutMs: number;
+  /** The application's nodes that connect to the members themselves, and not through the proxy. */
+  readonly direct: readonly string[];
   readonly driver: 'pool' | 'function' | 'camel-case';
   readonly proxy: { readonly buffers: boolean; readonly maxBodyBytes: number; readonly failurePercent: number };
 }
@@ -77,9 +80,18 @@ export interface Work {
   readonly result: ValueSpec;
   /**
    * The first five succeed, at the latest when they are tried again. `rejects` fails permanently, `throws` fails in every
-   * attempt, and `broken` fails until the operator has repaired the job.
+   * attempt, `lingers` times out after its effect, and `broken` fails until the operator has repaired the job.
    */
-  readonly behaviour: 'succeeds' | 'flaky' | 'postpones' | 'hangs' | 'snoozes' | 'rejects' | 'throws' | 'broken';
+  readonly behaviour:
+    | 'succeeds'
+    | 'flaky'
+    | 'postpones'
+    | 'hangs'
+    | 'snoozes'
+    | 'rejects'
+    | 'throws'
+    | 'lingers'
+    | 'broken';
 }
 
 /** A statement of a durable function. */
@@ -103,8 +115,8 @@ export interface Program {
   /** One element for a handler, and one for each step of a workflow. */
   readonly work: readonly Work[];
   readonly statements: readonly Statement[];
-  /** Whether the user will retry this durable run from its failed step. */
-  readonly isRetried?: boolean;
+  /** How many repairs, each followed by a retry, it takes until broken work succeeds. */
+  readonly repairs: number;
 }
 
 /**
@@ -136,7 +148,7 @@ export type Release = 'plain' | 'original' | 'patched';
 export type Operation =
   | { readonly kind: 'deploy'; readonly release: Release; readonly graceMs: number }
   | { readonly kind: 'pause'; readonly task: string; readonly forMs: number }
-  | { readonly kind: 'cart'; readonly gapsMs: readonly number[] }
+  | { readonly kind: 'cart'; readonly gapsMs: readonly number[]; readonly isPaused: boolean }
   | { readonly kind: 'restart'; readonly member: string; readonly downMs: number; readonly losesArchive: boolean }
   | { readonly kind: 'restore'; readonly cancelsFirst: boolean }
   | { readonly kind: 'replace' }

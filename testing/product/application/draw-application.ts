@@ -43,6 +43,8 @@ function drawCluster(dice: Dice, hasSmallValues: boolean): ClusterSpec {
   return {
     leaseMs: dice.pick([3_000, 6_000]),
     producers: dice.pick([[], [], ['app2']]),
+    requestTimeoutMs: dice.pick([1_500, 20_000]),
+    direct: dice.pick([[], ['app1']]),
     usesLightClient: dice.oneIn(3),
     driver: dice.pick(['pool', 'pool', 'function', 'camel-case']),
     proxy: {
@@ -127,10 +129,14 @@ export function drawOperations(dice: Dice, { tasks, members, settings, cluster }
     })),
     dice.maybe(2, {
       kind: 'pause',
-      task: dice.pick(['cart', ...tasks.map(({ name }) => name)]),
+      task: dice.pick(tasks).name,
       forMs: dice.between(500, 4_000),
     }),
-    dice.maybe(3, { kind: 'cart', gapsMs: dice.list(2, 6, () => dice.pick([0, dice.between(480, 530), 900])) }),
+    dice.maybe(3, {
+      kind: 'cart',
+      isPaused: dice.oneIn(2),
+      gapsMs: dice.list(2, 6, () => dice.pick([0, dice.between(480, 530), 900])),
+    }),
     { kind: 'probe', probe: dice.pick(PROBES) },
     cluster
       ? dice.pick([undefined, restart, restore, { kind: 'replace' }])

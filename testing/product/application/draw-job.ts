@@ -27,7 +27,8 @@ export function drawJob(dice: Dice, application: Application, id: string): Job {
     mayUseOutbox && dice.oneIn(2)
       ? dice.pick(['commit', 'commit', 'commit', 'commit', 'rollback'])
       : dice.pick(['task', 'task', 'definition', 'date']);
-  const drawer = new ProgramDrawer(dice, application, story, hasKey && story.kind !== 'repeat');
+  const repairs = story.kind === 'repair' ? dice.between(1, 2) : story.kind === 'repair-undo' ? 1 : 0;
+  const drawer = new ProgramDrawer(dice, application, story, hasKey && story.kind !== 'repeat', repairs);
   const program = drawer.program(task, 0);
   const options: Job['options'] = {
     ...(hasKey && { key: dice.pick([id, id, `${id} ключ/+%`]) }),
@@ -105,33 +106,34 @@ class ProgramDrawer {
     private readonly story: Job['story'],
     /** A run can wait without a timeout only if the user is sure to learn its id. */
     private readonly isReachable: boolean,
+    private readonly repairs: number,
   ) {}
 
   program(task: TaskSpec, depth: number, failure = depth === 0 ? this.#failure() : undefined): Program {
     const { dice } = this;
-    if (task.kind === 'durable')
-      return {
-        task: task.name,
-        input: this.#value(),
-        work: [],
-        statements: this.#body(depth, failure),
-        isRetried: this.story.kind === 'repair',
-      };
+    const empty = { task: task.name, work: [], statements: [], repairs: this.repairs };
+    if (task.kind === 'durable') return { ...empty, input: this.#value(), statements: this.#body(depth, failure) };
     if (task.steps !== undefined) {
       const failing = dice.pick(task.steps);
       const work = task.steps.map((step) => ({
         ...this.#work(step === failing ? failure : undefined),
         result: this.#value(SMALL),
       }));
-      return { task: task.name, input: this.#value(SMALL), work, statements: [] };
+      return { ...empty, input: this.#value(SMALL), work };
     }
-    const special = hasFewAttempts(task) && dice.oneIn(5) ? 'throws' : dice.oneIn(10) ? 'snoozes' : undefined;
+    const special =
+      hasFewAttempts(task) && dice.oneIn(5)
+        ? 'throws'
+        : dice.oneIn(10)
+          ? 'snoozes'
+          : task.kind === 'batch' && dice.oneIn(4)
+            ? 'hangs'
+            : undefined;
     const unstorable = depth === 0 && this.story.kind === 'await' && dice.maybe(5, this.#unstorable());
     return {
-      task: task.name,
+      ...empty,
       input: this.#value(),
       work: [{ ...this.#work(failure ?? special), ...unstorable }],
-      statements: [],
     };
   }
 
@@ -184,7 +186,13 @@ class ProgramDrawer {
       body.push({ kind: 'step', work: this.#work(), undo: this.#work('broken') });
     if (failure === 'broken') body.push(this.#failing(depth, failure), this.#step());
     else if (failure !== undefined)
-      body.push(dice.oneIn(3) ? { kind: dice.pick(['throw', 'continue-oversized']) } : this.#failing(depth, failure));
+      body.push(
+        dice.oneIn(3)
+          ? { kind: dice.pick(['throw', 'continue-oversized']) }
+          : dice.oneIn(3)
+            ? { kind: 'step', work: this.#work('lingers'), ...this.#undo() }
+            : this.#failing(depth, failure),
+      );
     if (depth === 0 && dice.oneIn(6)) body.unshift({ kind: 'step', work: this.#work() }, { kind: 'continue' });
     if (depth === 0 && dice.oneIn(6)) this.#signal('unexpected');
     return body;

@@ -63,7 +63,7 @@ class Model {
   }
 
   #work({ behaviour, result }: Work, path: string): unknown {
-    if (behaviour === 'throws') throw new Failure('exhausted');
+    if (behaviour === 'throws' || behaviour === 'lingers') throw new Failure('exhausted');
     if (behaviour === 'rejects' || (behaviour === 'broken' && !this.isRepaired)) throw new Failure(`Rejection ${path}`);
     this.effects.push(path);
     return isStorable(result) ? valueOf(result, path) : { notKept: '' };

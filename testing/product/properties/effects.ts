@@ -4,7 +4,7 @@ import { expectedOf } from '../application/expected.js';
 import type { Effect } from '../application/observations.js';
 import { groupBy, isWithin, type History } from './history.js';
 
-function compensationsOf({ effects }: History, path: string): Effect[] {
+function compensationsOf(effects: readonly Effect[], path: string): Effect[] {
   return effects.filter(
     (effect) => effect.path.endsWith('!') && isWithin(path.replace('!', ''), effect.path.slice(0, -1)),
   );
@@ -17,12 +17,13 @@ export function* effectsHappenOnce(history: History): Iterable<string> {
     // A retry repeats what was compensated. The retry of a workflow also repeats the steps that had not succeeded.
     const isRepeated =
       isRetried &&
-      (isWorkflow || (history.jobOf(path).story.kind === 'repair' && compensationsOf(history, path).length > 0));
+      (isWorkflow ||
+        (history.jobOf(path).story.kind === 'repair' && compensationsOf(history.effects, path).length > 0));
     // After a restore, a run may take the other branch of a patch.
     const count = history.isRewound(path)
       ? new Set(effects.map(({ key }) => key.replace('%20new', ''))).size
       : effects.length;
-    if (count > (isRepeated ? 2 : 1))
+    if (count > 1 + (isRepeated ? history.jobOf(path).program.repairs : 0))
       yield `${path} had its effect under the keys ${effects.map(({ key }) => key).join(' and ')}`;
     if (history.jobOf(path).via === 'rollback') yield `${path} ran, although its transaction was rolled back`;
   }
@@ -39,7 +40,7 @@ export function* successesHaveTheirEffects(history: History): Iterable<string> {
     for (const path of expectedOf(history.application, job, run, true).effects) {
       const token = Math.max(...history.effects.flatMap((effect) => (effect.path === path ? effect.token : [])));
       if (token === -Infinity) yield `${run} succeeded without the effect of ${path}`;
-      else if (compensationsOf(history, path).some((undo) => undo.token >= token) && !history.isRewound(run))
+      else if (compensationsOf(history.attempts, path).some((undo) => undo.token >= token) && !history.isRewound(run))
         yield `${run} succeeded, although ${path} was compensated`;
     }
   }

@@ -42,7 +42,7 @@ export const productProperties: Properties = {
     'valid-calls-are-accepted': checking(outcomes.validCallsAreAccepted),
     'keys-deduplicate': checking(outcomes.keysDeduplicate),
     'replays-agree': checking(outcomes.replaysSeeTheSameValues),
-    'signals-are-read-or-reported': checking(outcomes.signalsAreReadOrReported),
+    'signals-are-read-or-reported': checking(outcomes.signalsAreReadOrReported, outcomes.lateSignalsAreNotRead),
     'ends-are-announced': checking(outcomes.failuresAreNotified, outcomes.eventsAreTrue),
     'effects-happen-once': checking(
       effects.effectsHappenOnce,

@@ -11,7 +11,7 @@ export function* resultsAreRight(history: History): Iterable<string> {
   for (const result of history.told('result')) {
     const { runId, state, detail } = result.value;
     const job = history.jobOf(result.path);
-    const isRepaired = history.told('retry').some(({ value }) => value === runId);
+    const isRepaired = history.told('retry', job.id)[job.program.repairs - 1]?.value === runId;
     // A duplicate gets the result of the submission that created or last replaced the run.
     const paths =
       job.story.kind === 'duplicates'
@@ -136,6 +136,18 @@ export function* signalsAreReadOrReported(history: History): Iterable<string> {
     // A cancelled function is not resumed, even for a signal that is already in its journal.
     if (!reads.has(signal) && !isReported && results[0]?.state !== 'CANCELLED')
       yield `the signal "${signal}" was accepted, but neither read nor reported`;
+  }
+}
+
+/** A wait that resumes late must still time out if its signal came after the deadline. */
+export function* lateSignalsAreNotRead(history: History): Iterable<string> {
+  const sent = [...history.told('signal'), ...history.told('addToCart')];
+  for (const { path, signal } of history.all('signal-read')) {
+    const { atMs, ms } = history.all('wait-reached').find((reached) => reached.path === path)!;
+    const call = sent.find(({ value }) => value === signal);
+    const isRepeated = history.phaseMs('backup') < Infinity || history.calls('retry', rootOf(path)).length > 0;
+    if (call !== undefined && call.startMs > atMs + ms + 100 && !isRepeated && history.isCalm(atMs, call.atMs))
+      yield `${path} read "${signal}", which was sent after its deadline`;
   }
 }
 

@@ -27,9 +27,11 @@ const tenant = new AsyncLocalStorage<string>();
 export async function cart(_input: null, run: DurableContext): Promise<void> {
   const id = run.uuid();
   for (let count = 0; ; count++) {
+    const path = `cart/${id}.${count}`;
+    report({ type: 'wait-reached', path, ms: 500 });
     const signal = await run.waitFor<string>('add', { timeoutMs: 500 });
     if (signal === undefined) return;
-    report({ type: 'signal-read', path: `cart/${id}.${count}`, signal });
+    report({ type: 'signal-read', path, signal });
   }
 }
 
@@ -125,7 +127,7 @@ export class Interpreter {
 
   /** In a retry from the failed step, `run.now()` moves on with the steps that run again. */
   get #isRetriedLater(): boolean {
-    return this.#owner.program.isRetried === true;
+    return this.#owner.program.repairs > 0;
   }
 
   #see(path: string, value: unknown): void {
@@ -140,6 +142,7 @@ export class Interpreter {
     const options = {
       ...this.#undo(path, undo, work),
       ...(work.behaviour === 'throws' && { retry: { maxAttempts: 2 } }),
+      ...(work.behaviour === 'lingers' && { retry: { maxAttempts: 1 }, timeoutMs: 500 }),
     };
     return tenant.run(path, () => this.run.step(name, body, options));
   }

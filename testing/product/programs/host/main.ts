@@ -32,8 +32,8 @@ const administration = {
     process.exit(RESTART_CODE);
   },
 
-  async repair(job: string): Promise<void> {
-    changeState({ repaired: [...readState().repaired, job] });
+  async repair(job: string, count: number): Promise<void> {
+    changeState({ repairs: { ...readState().repairs, [job]: count } });
   },
 };
 

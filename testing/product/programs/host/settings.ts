@@ -7,10 +7,15 @@ import { readState } from './state.js';
 
 export const CONFIG_FILE = '/tmp/orrery.json';
 export const DATA_FOLDER = '/data';
-export const CONNECTION = { url: `http://proxy:${API_PORT}`, token: TOKEN, allowPlaintext: true };
 
 const { cluster, concurrency, prefetch, capacityBytes, members, apps } = application;
 const name = hostname();
+export const CONNECTION = {
+  url: (cluster?.direct.includes(name) ? members : ['proxy']).map((host) => `http://${host}:${API_PORT}`),
+  token: TOKEN,
+  allowPlaintext: true,
+  ...(cluster && { requestTimeoutMs: cluster.requestTimeoutMs }),
+};
 const retention = {
   ...(application.outlivesHistory && { history: { hours: 1 } }),
   archive: { successDays: 7, failureDays: 30, ...(application.archive === 'postgres' && { url: DATABASE_URL }) },

@@ -6,7 +6,7 @@ import { application } from '../environment.js';
 /** What the operator has set up on this machine. It survives crashes. */
 export interface HostState {
   readonly release: Release;
-  readonly repaired: readonly string[];
+  readonly repairs: Readonly<Record<string, number>>;
   readonly peers: readonly string[];
   readonly isStopped: boolean;
   /** A backup, in base64, to restore before the next start. */
@@ -22,7 +22,7 @@ export function readState(): HostState {
   if (existsSync(FILE)) return JSON.parse(readFileSync(FILE, 'utf8')) as HostState;
   const { members, apps } = application;
   const isStopped = ![...members, ...apps].includes(hostname());
-  return { release: 'original', repaired: [], peers: members, isStopped, backup: '', deletesArchive: false, change: 0 };
+  return { release: 'original', repairs: {}, peers: members, isStopped, backup: '', deletesArchive: false, change: 0 };
 }
 
 export function changeState(changes: Partial<HostState>): void {

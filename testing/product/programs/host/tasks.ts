@@ -6,14 +6,14 @@ import {
   batched,
   inThread,
   Snooze,
-  type HandlerContext,
+  type BatchContext,
   type RunFailure,
   type Scheduler,
   type Task,
   type TaskOptions,
 } from '../../../../service/tasks/index.js';
 import { MANY_ATTEMPTS, type Release, type TaskSpec } from '../../application/application.js';
-import { report } from '../../application/observations.js';
+import { compare, report } from '../../application/observations.js';
 import { describe } from '../../application/values.js';
 import { application } from '../environment.js';
 import { cart, Interpreter } from './durable.js';
@@ -98,7 +98,11 @@ export class Tasks {
   }
 }
 
-function handleBatch(inputs: Input[], { runs }: { readonly runs: readonly HandlerContext[] }): Promise<unknown>[] {
+function handleBatch(inputs: Input[], { runs, signal }: BatchContext): Promise<unknown>[] {
+  compare('whether a batch is within its size', inputs.length <= 3, true);
+  signal.addEventListener('abort', () =>
+    compare('the number of live runs in an aborted batch', runs.filter((run) => !run.signal.aborted).length, 0),
+  );
   return inputs.map((input, index) => handle(input, runs[index]!).catch((error: unknown) => error));
 }
 

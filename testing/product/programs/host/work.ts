@@ -89,9 +89,12 @@ export async function perform(
     log[line % 2 === 0 ? 'info' : 'warn']('%s', `${id} ${line} я`.padEnd(lineLength, '.'));
   try {
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
+    const repairs = work.behaviour === 'broken' ? (readState().repairs[rootOf(path)] ?? 0) : Infinity;
+    if (repairs < owner.program.repairs) throw new PermanentFailure('broken');
     await misbehave(path, work, context);
     if (application.cluster === undefined) report({ type: 'effect', path, key, token });
     else await writeEffect({ path, key, token });
+    if (work.behaviour === 'lingers') await sleep(3_600_000, undefined, { signal });
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
     report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : 'returned' });
     return valueOf(work.result, path);
@@ -108,7 +111,7 @@ async function misbehave(
   { attempt, signal, checkpoint, progress }: Context,
 ): Promise<void> {
   if (behaviour === 'rejects') throw new Rejection(path);
-  if (behaviour === 'broken' && !readState().repaired.includes(rootOf(path))) throw new PermanentFailure('broken');
+
   if (behaviour === 'flaky' || behaviour === 'snoozes') progress(new Set([path]));
   if (behaviour === 'snoozes' && checkpoint === undefined) throw new Snooze({ ms: POSTPONE_MS });
   if (behaviour === 'throws' || (behaviour === 'flaky' && attempt === 1)) throw new Error('unlucky', { cause: path });

@@ -59,12 +59,17 @@ async function follow(job: Job, user: Customer, runId: string): Promise<void> {
     const again = new Customer(`${job.id}~again`);
     const nextId = await again.retrying(['unavailable'], 'repeat', runId, job, again.path);
     if (nextId !== undefined) await awaitResult(again, nextId);
-  } else if (state === 'FAILED' && (story.kind === 'repair' || story.kind === 'repair-undo')) {
-    await Promise.all(application.apps.map((host) => new Customer(job.id, host).insist('repair', job.id)));
-    const fromFailedStep = story.kind === 'repair' && job.program.statements.length > 0;
-    const nextId = await user.retrying(fromFailedStep ? TRANSIENT : ['unavailable'], 'retry', runId, fromFailedStep);
-    if (nextId !== undefined) await awaitResult(user, nextId);
-  }
+  } else if (state === 'FAILED') await repair(job, user, runId, 1);
+}
+
+async function repair(job: Job, user: Customer, runId: string, count: number): Promise<void> {
+  const { id, story, program } = job;
+  if (count > program.repairs) return;
+  await Promise.all(application.apps.map((host) => new Customer(id, host).insist('repair', id, count)));
+  const fromFailedStep = story.kind === 'repair' && program.statements.length > 0;
+  const nextId = await user.retrying(fromFailedStep ? TRANSIENT : ['unavailable'], 'retry', runId, fromFailedStep);
+  if (nextId !== undefined && (await awaitResult(user, nextId)) === 'FAILED')
+    await repair(job, user, nextId, count + 1);
 }
 
 async function sendSignals(job: Job, user: Customer, runId: string): Promise<void> {

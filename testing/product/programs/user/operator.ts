@@ -22,12 +22,16 @@ export async function operate(operation: Operation): Promise<unknown> {
       await sleep(operation.forMs);
       return user.insist('resume', operation.task);
     }
-    case 'cart':
+    case 'cart': {
+      let pausing: Promise<unknown> | undefined;
       for (const [index, gapMs] of operation.gapsMs.entries()) {
         await new Customer('cart').retrying(['unavailable'], 'addToCart', `item ${index}`);
+        if (index === 0 && operation.isPaused)
+          pausing = sleep(100).then(() => operate({ kind: 'pause', task: 'cart', forMs: 2_500 }));
         await sleep(gapMs);
       }
-      return undefined;
+      return pausing;
+    }
     case 'probe': {
       let tries = 0;
       return waitUntil(
