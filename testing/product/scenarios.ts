@@ -16,7 +16,12 @@ import { productProperties } from './properties/index.js';
 const NODE_FAULTS = ['crash', 'pause', 'slow-disk', 'stalled-disk', 'unsynced-lost', 'rename-lost', 'torn-sectors'];
 
 const NETWORK_FAULTS = ['partition', 'reset', 'hold', 'half-open', 'slow-link'];
-const TABLES = [OUTBOX_TABLES, SQL_GUARD_TABLES, 'CREATE TABLE effects (path text, key text, token float8)'];
+const TABLES = [
+  OUTBOX_TABLES,
+  SQL_GUARD_TABLES,
+  'CREATE TABLE effects (path text, key text, token float8)',
+  "CREATE FUNCTION disk_full() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END'",
+];
 
 function programFile(name: string): URL {
   return packageFile(`dist/testing/product/programs/${name}.js`, 'this scenario');

@@ -152,10 +152,12 @@ export type Operation =
   | { readonly kind: 'restart'; readonly member: string; readonly downMs: number; readonly losesArchive: boolean }
   | { readonly kind: 'restore'; readonly cancelsFirst: boolean }
   | { readonly kind: 'replace' }
+  | { readonly kind: 'archive-outage'; readonly forMs: number; readonly restarted: readonly string[] }
   | { readonly kind: 'probe'; readonly probe: Probe };
 
 export const PROBES = ['invalid-calls', 'absent-input', 'quota', 'services', 'schedules', 'broadcast'] as const;
-export type Probe = (typeof PROBES)[number];
+export const CLUSTER_PROBES = ['rejected-rows', 'malformed-requests'] as const;
+export type Probe = (typeof PROBES | typeof CLUSTER_PROBES)[number];
 
 export function taskOf({ tasks }: Application, { task }: Pick<Program, 'task'>): TaskSpec {
   return tasks.find(({ name }) => name === task)!;

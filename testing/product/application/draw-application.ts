@@ -1,5 +1,6 @@
 import type { TaskOptions } from '../../../service/tasks/index.js';
 import {
+  CLUSTER_PROBES,
   MANY_ATTEMPTS,
   PROBES,
   STEP_KINDS,
@@ -113,7 +114,7 @@ function drawStep(dice: Dice, index: number): WorkflowStep {
   };
 }
 
-export function drawOperations(dice: Dice, { tasks, members, settings, cluster }: Application): Operation[] {
+export function drawOperations(dice: Dice, { tasks, members, settings, archive, cluster }: Application): Operation[] {
   const restore = { kind: 'restore', cancelsFirst: !dice.oneIn(3) } as const;
   const restart = {
     kind: 'restart',
@@ -144,5 +145,10 @@ export function drawOperations(dice: Dice, { tasks, members, settings, cluster }
         ? dice.maybe(3, dice.pick([restore, restore, restart]))
         : undefined,
   ];
+  if (cluster !== undefined) operations.push(...CLUSTER_PROBES.map((probe) => dice.maybe(3, { kind: 'probe', probe })));
+  if (archive === 'postgres')
+    operations.push(
+      dice.maybe(2, { kind: 'archive-outage', forMs: dice.between(1_000, 5_000), restarted: dice.pick([[], ['n1']]) }),
+    );
   return operations.filter((operation) => operation !== undefined);
 }

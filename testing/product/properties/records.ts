@@ -54,7 +54,8 @@ export function* listsAreTrue(history: History): Iterable<string> {
         yield `the search ${JSON.stringify(search)} ${isFound ? 'finds' : 'misses'} ${run.runId}`;
     }
   }
-  if (all!.hasGap && history.isCalm(0, Infinity)) yield 'the history has a gap, although nothing has failed';
+  if (all!.hasGap && history.isCalm(0, Infinity) && history.calls('setArchiveFull').length === 0)
+    yield 'the history has a gap, although nothing has failed';
 }
 
 function bodiesOf<Body>(history: History, path: string): Body[] {
@@ -110,8 +111,7 @@ export function* logsAreTrue(history: History): Iterable<string> {
     path,
     value: { options, ranges, omitted },
   } of history.told('logs')) {
-    const { story } = history.jobOf(path);
-    if (story.kind === 'duplicates') continue;
+    if (path === 'audit' || history.jobOf(path).story.kind === 'duplicates') continue;
     const own = history.attempts.filter(({ run }) => run === path);
     const read = groupBy(ranges, ({ id }) => id);
     for (const [id, parts] of read) {
@@ -152,7 +152,11 @@ export function* storeShrinks(history: History): Iterable<string> {
     const maxBytes = history.application.outlivesHistory ? IDLE_STORE_BYTES : 0.7 * capacity.limit;
     if (capacity.used > maxBytes)
       yield `no run is open, but the store uses ${capacity.used} of ${capacity.limit} bytes`;
-    if (archiveStall !== undefined && history.isCalm(history.phaseMs('audit') - 20_000, Infinity))
+    if (
+      archiveStall !== undefined &&
+      history.calls('setArchiveFull').length === 0 &&
+      history.isCalm(history.phaseMs('audit') - 20_000, Infinity)
+    )
       yield `the archive is still stalled: ${archiveStall.reason}`;
   }
 }

@@ -198,6 +198,15 @@ export class Calls {
     }
   }
 
+  /** Makes PostgreSQL refuse the archive's writes as a full disk would. It fails until a member has created the tables. */
+  async setArchiveFull(isFull: boolean): Promise<void> {
+    const change = (table: string): string =>
+      isFull
+        ? `CREATE OR REPLACE TRIGGER refuse BEFORE INSERT ON ${table} EXECUTE FUNCTION disk_full()`
+        : `DROP TRIGGER IF EXISTS refuse ON ${table}`;
+    for (const table of ['orrery_runs', 'orrery_logs']) await inTransaction((client) => client.query(change(table)));
+  }
+
   outboxSize(): Promise<number> {
     return inTransaction(async (client) => (await client.query('SELECT id FROM orrery_outbox')).rows.length);
   }

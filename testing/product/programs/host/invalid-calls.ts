@@ -13,7 +13,7 @@ type Mistakes = readonly (() => unknown)[];
 const wrong = (value: unknown): never => value as never;
 const nothing = (): null => null;
 
-async function expectErrors(name: string, mistakes: Mistakes): Promise<void> {
+export async function expectErrors(name: string, mistakes: Mistakes): Promise<void> {
   const others: string[] = [];
   for (const [index, mistake] of mistakes.entries()) {
     let thrown = 'nothing';
@@ -48,49 +48,88 @@ export function misuseDurableContext(run: DurableContext): Promise<void> {
   ]);
 }
 
+const SUBMIT_OPTIONS = [
+  { delay: 1 },
+  { delayMs: NaN },
+  { at: 'noon' },
+  { priority: 10 },
+  { key: 'x'.repeat(2_000) },
+  { namespace: 'A B' },
+  { orderKey: 'a', delayMs: 5 },
+  { limit: { concurrency: 0 } },
+  { limit: { starts: 1 } },
+  { route: { lables: [] } },
+  { transaction: {} },
+  { limit: 5 },
+  { limit: { key: '', concurrency: 1 } },
+  { orderKey: '' },
+  { key: null },
+  { key: 5 },
+  { at: new Date('2900') },
+  { transaction: () => [], priority: 10 },
+];
+
+const TASK_OPTIONS = [
+  { retries: 1 },
+  { retry: 3 },
+  { retry: { maxAttempts: 0 } },
+  { timeoutMs: -1 },
+  { schema: {} },
+  { onFailure: {} },
+  { dedupeForMs: 1_000, dedupeWhileOpen: true },
+  { rollout: { versions: [] } },
+  { rollout: { versions: 1 } },
+  { rollout: { versions: [{ name: 'a', run: 'b' }], rollBack: 'never' } },
+  { retry: { immediately: [1] } },
+  { retry: { immediately: ['A'], atOnce: ['B'] } },
+];
+
+const SCHEDULES = [
+  {},
+  { cron: 'often' },
+  { crontab: 5 },
+  { cron: '@daily', enabled: 'no' },
+  { cron: '@daily', crontab: '* * * * *' },
+  { cron: '@daily', timeZone: 'BST' },
+  { cron: '@daily', start: 'now' },
+];
+
+const SETTINGS = [
+  {},
+  { url: 'proxy' },
+  { url: [] },
+  { url: 'http://proxy', token: 'secret' },
+  { url: 'http://a:b@proxy' },
+  ...[{ token: '' }, { allowPlaintext: 1 }, { requestTimeoutMs: 1 }, { leaseMs: 'long' }].map((given) => ({
+    url: 'http://proxy',
+    ...given,
+  })),
+  ...[{ abortGraceMs: -1 }, { archive: { megabytes: 0 } }, { http: {} }, { http: '0.0.0.0:80' }, { prefetch: -1 }].map(
+    (given) => ({ folder: '/unused', ...given }),
+  ),
+];
+
 export async function misuseScheduler(scheduler: Scheduler, task: Task<unknown, unknown>): Promise<void> {
-  const submitOptions = [
-    { delay: 1 },
-    { delayMs: NaN },
-    { at: 'noon' },
-    { priority: 10 },
-    { key: 'x'.repeat(2_000) },
-    { namespace: 'A B' },
-    { orderKey: 'a', delayMs: 5 },
-    { limit: { concurrency: 0 } },
-    { limit: { starts: 1 } },
-    { route: { lables: [] } },
-    { transaction: {} },
-  ];
-  const taskOptions = [
-    { retries: 1 },
-    { retry: 3 },
-    { retry: { maxAttempts: 0 } },
-    { timeoutMs: -1 },
-    { schema: {} },
-    { onFailure: {} },
-    { dedupeForMs: 1_000, dedupeWhileOpen: true },
-    { rollout: { versions: [] } },
-  ];
-  const schedules = [
-    {},
-    { cron: 'often' },
-    { cron: '@daily', crontab: '* * * * *' },
-    { cron: '@daily', timeZone: 'BST' },
-    { cron: '@daily', start: 'now' },
-  ];
   const filters = [{ state: 'DONE' }, { name: '' }, { attributes: { a: 1 } }, { since: 5 }, { onGap: 1 }];
   const unknown = scheduler.run('days=unknown');
   const unstarted = new Scheduler({ folder: '/unused' });
   await expectErrors('TaskRejected', [
     ...['many', nothing, 'x'.repeat(1_000_000), { a: /b/ }].map((input) => () => task.submit(input)),
-    ...submitOptions.map((options) => () => task.submit(1, wrong(options))),
-    ...taskOptions.map((options) => () => scheduler.task('wrong', wrong(options)).submit(wrong(1), { key: 'k' })),
-    ...schedules.map((when) => () => task.schedule('wrong', wrong(when), 1)),
+    ...SUBMIT_OPTIONS.map((options) => () => task.submit(1, wrong(options))),
+    ...TASK_OPTIONS.map((options) => () => scheduler.task('wrong', wrong(options)).submit(wrong(1), { key: 'k' })),
+    ...SCHEDULES.map((when) => () => task.schedule('wrong', wrong(when), 1)),
     ...filters.map((filter) => () => scheduler.runs(wrong(filter)).next()),
     () => task.submitMany([1], wrong({ key: 'k' })),
     () => task.submitMany(['many']),
     () => task.sharded(0).submit(1),
+    ...[{ undo: 1 }, { undoOptions: {} }, { priority: 1 }].map(
+      (options) => () => unstarted.workflow('wrong').step('a', [], nothing, wrong(options)),
+    ),
+    ...[1, { step: 'a' }].map(
+      (condition) => () => unstarted.workflow('wrong').stepIf('b', [], wrong(condition), nothing),
+    ),
+    () => unstarted.workflow('wrong').workflow('child', [], unstarted.workflow<null>('urgent', { priority: 9 })),
+    () => scheduler.schedules.diff(wrong(1)),
     () => unknown.signal('approve'),
     () => unknown.retry(),
     () => unknown.logs({ tail: 0 }).next(),
@@ -102,9 +141,8 @@ export async function misuseScheduler(scheduler: Scheduler, task: Task<unknown, 
     () => unstarted.durable('wrong', nothing, wrong({ heartbeatMs: 500 })),
     () => unstarted.workflow('wrong').workflow('child', [], wrong(task)),
   ]);
-  const settings = [{}, { url: 'proxy' }, { url: [] }, { url: 'http://proxy', token: 'secret' }];
   await expectErrors('TypeError', [
-    ...settings.map((given) => () => new Scheduler(wrong(given)).start()),
+    ...SETTINGS.map((given) => () => new Scheduler(wrong(given)).start()),
     () => scheduler.handle(task.name, nothing),
     () => scheduler.handle('wrong', wrong(1)),
     () => scheduler.run(wrong(1)),

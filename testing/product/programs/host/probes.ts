@@ -1,15 +1,34 @@
 // Short conversations with the parts of the library that jobs do not use. `id` is new in each try.
-import type { Scheduler } from '../../../../service/tasks/index.js';
+
+import { SchedulerUnavailable, type Scheduler } from '../../../../service/tasks/index.js';
 import type { Probe } from '../../application/application.js';
 import { compare } from '../../application/observations.js';
-import { application } from '../environment.js';
-import { misuseScheduler } from './invalid-calls.js';
+import { API_PORT, application, TOKEN } from '../environment.js';
+import { inTransaction, pool, throughDriver } from './database.js';
+import { expectErrors, misuseScheduler } from './invalid-calls.js';
 import type { Tasks } from './tasks.js';
 
 export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = [];
   for await (const item of items) all.push(item);
   return all;
+}
+
+/** Returns the status and the body of a member's response. */
+async function post(route: string, type: string, body: string): Promise<[number, string]> {
+  const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': `application/${type}` };
+  try {
+    const response = await fetch(`http://n1:${API_PORT}/api/v1/${route}`, {
+      method: 'POST',
+      headers,
+      body,
+      signal: AbortSignal.timeout(3_000),
+    });
+    if (response.status === 503) throw new Error(await response.text());
+    return [response.status, await response.text()];
+  } catch (error) {
+    throw new SchedulerUnavailable(String(error), false);
+  }
 }
 
 export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: string) => Promise<void>> = {
@@ -30,11 +49,13 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
 
   async services({ services }, _tasks, service) {
     const watching = services.watch(service);
-    compare('the instances of a new service', (await watching.next()).value, []);
+    const before = await watching.next();
     await services.register({ service, instance: 'one', url: 'http://user', ttlMs: 300_000, onError: () => undefined });
-    compare('the number of watched instances', (await watching.next()).value?.length, 1);
+    const after = await watching.next();
     await watching.return();
     compare('the chosen instance', (await services.choose(service))?.instance, 'one');
+    // A shutdown ends the watch, and the call above then throws.
+    compare('the numbers of watched instances', [before.value?.length, after.value?.length], [0, 1]);
     await services.deregister(service, 'one');
     compare('the remaining instances', await services.list(service), []);
   },
@@ -55,8 +76,54 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
       (await collect(schedules.list())).find((one) => one.id === id)?.timeZone,
       'Asia/Tokyo',
     );
+    await days.schedule(id, { crontab: '0 3 * * *', enabled: false, only: ['MON'] }, 4);
+    compare('isDisabled', (await schedules.get(id))?.isDisabled, true);
     await schedules.remove(id);
     compare('a removed schedule', await schedules.get(id), undefined);
+  },
+
+  /** A row that the cluster rejects holds up no other row, and is submitted once the cause is gone. */
+  async 'rejected-rows'(scheduler, { days }) {
+    await expectErrors('TaskRejected', [() => days.submit(1, { transaction: pool() })]);
+    await expectErrors('TypeError', [() => days.submit(1, { transaction: () => [null, 'text'] })]);
+    await scheduler.setQuota('full', { open: 0 });
+    const [held, others] = await inTransaction(async (client) => {
+      const transaction = throughDriver(client);
+      await client.query(
+        "INSERT INTO orrery_outbox (id, run_id, task) VALUES ('damaged', '', '{') ON CONFLICT DO NOTHING",
+      );
+      return [
+        await days.submit(1, { transaction, namespace: 'full', delayMs: 1 }),
+        await days.submitMany([2, 3], { transaction }),
+      ] as const;
+    });
+    compare('the results behind a rejected row', await Promise.all(others.map((run) => run.result())), [2, 3]);
+    await scheduler.setQuota('full', {});
+    await inTransaction((client) => client.query("DELETE FROM orrery_outbox WHERE id = 'damaged'"));
+    compare('the result of a row that was rejected', await held.result(), 1);
+  },
+
+  async 'malformed-requests'() {
+    for (const line of ['\n{"id":1,"verb":"dance"}\n', '{\n']) {
+      const [, text] = await post('requests', 'x-ndjson', line);
+      compare(`the refusal of ${line}`, (JSON.parse(text) as { refusal?: string }).refusal, 'invalid');
+    }
+    compare('the status of too many lines', (await post('requests', 'x-ndjson', '\n'.repeat(10_001)))[0], 413);
+    compare("the status of a worker's unknown request", (await post('worker', 'json', '{"type":"dance"}'))[0], 400);
+    const chunks = [
+      {
+        executionId: 'days=unknown',
+        attempt: 1,
+        fencingToken: 1,
+        firstLine: 0,
+        lines: [{ atMs: 1, stream: 'info', text: 'a' }],
+      },
+    ];
+    compare(
+      'the status of lines for an attempt that does not exist',
+      (await post('worker/logs', 'json', JSON.stringify({ chunks })))[0],
+      403,
+    );
   },
 
   async broadcast(_scheduler, { hostName }) {
@@ -64,7 +131,7 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
     for (const [worker, host] of Object.entries(results))
       compare(
         `whether ${worker} ran its own part of a broadcast`,
-        worker.startsWith(application.cluster ? host : 'n1'),
+        worker.includes(application.cluster ? host : 'n1'),
         true,
       );
   },

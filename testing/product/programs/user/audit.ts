@@ -43,6 +43,10 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
     ...(middle ? [{ task: middle.task }, { sinceMs: middle.endedMs }, { untilMs: middle.endedMs }] : []),
   ];
   await Promise.all([
+    ...runs
+      .filter(({ task }) => task.endsWith('.on-failure'))
+      .slice(0, 1)
+      .map(({ runId }) => auditor.retrying(TRANSIENT, 'logs', runId, {})),
     ...searches.map((search) => auditor.insist('list', search)),
     ...[...endedRuns].map(([runId, path]) =>
       auditRun(

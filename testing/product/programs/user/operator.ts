@@ -34,14 +34,23 @@ export async function operate(operation: Operation): Promise<unknown> {
     }
     case 'probe': {
       let tries = 0;
-      return waitUntil(
-        async () => (await new Customer(operation.probe).once('probe', operation.probe, `probe${tries++}`)).value ?? '',
-      );
+      const user = new Customer(operation.probe);
+      const probe = (): Promise<void> =>
+        waitUntil(async () => (await user.once('probe', operation.probe, `probe${tries++}`)).value ?? '');
+      // A backup waits for an empty outbox, so it must not start between two tries of this probe.
+      return operation.probe === 'rejected-rows' ? inTurn(probe) : probe();
     }
     case 'deploy':
       return inTurn(() => deploy(operation.release, operation.graceMs));
     case 'restart':
       return inTurn(() => restart(operation));
+    case 'archive-outage':
+      return inTurn(async () => {
+        await operator.insist('setArchiveFull', true);
+        await sleep(operation.forMs);
+        await configure(operation.restarted, {}, 5_000);
+        await operator.insist('setArchiveFull', false);
+      });
     case 'replace':
       return inTurn(replaceMember);
     case 'restore':
