@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { request } from 'node:http';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -13,7 +14,7 @@ import { tokenOf } from '../../http/served-node.fixture.js';
 import { temporaryFolder, testScheduler } from '../open-schedulers.fixture.js';
 import type { Scheduler } from '../scheduler.js';
 import { Client } from './client.js';
-import { faultyProxy, proxyTo, type Treatment } from './proxy.fixture.js';
+import { faultyProxy, proxyTo, serve, type Treatment } from './proxy.fixture.js';
 
 const token = tokenOf('operator');
 const cluster = new ServedCluster();
@@ -115,6 +116,32 @@ test('a low size limit splits batches, and fails only the value that exceeds it'
     ...numbers(5).map(() => 'x'.repeat(12_000)),
   ]);
   await expect.poll(() => all(runs[1]!.logs()), { timeout: 60_000 }).toHaveLength(6);
+});
+
+test('another member accepts the late lines of a durable run that already waits', async () => {
+  let isWaiting = false;
+  const routes = [
+    await faultyProxy([cluster.urls[0]!], () => ({})),
+    await faultyProxy([cluster.urls[1]!], () => (isWaiting ? {} : { page: { status: 502 } })),
+  ];
+  const { url } = await serve((incoming, outgoing) => {
+    const { method, headers, url: path = '' } = incoming;
+    const target = new URL(path, routes[path.endsWith('/logs') ? 1 : 0]);
+    const sent = request(target, { method, headers }, (response) =>
+      response.on('error', () => undefined).pipe(outgoing.writeHead(response.statusCode!, response.headers)),
+    );
+    incoming.pipe(sent.on('error', () => outgoing.destroy()));
+  });
+  const worker = connect(url);
+  const review = worker.durable('review', async (_input: null, run) => {
+    await run.step('ask', ({ log }) => log.info('asked'));
+    await run.waitFor('approval');
+  });
+  await worker.start();
+  const run = await review.submit(null);
+  await expect.poll(() => run.heldBack()).toContain('approval');
+  isWaiting = true;
+  await expect.poll(() => all(run.logs()), { timeout: 30_000, interval: 500 }).toMatchObject([{ text: 'asked' }]);
 });
 
 test('producers and workers wait for Retry-After, in seconds or as a date', async () => {

@@ -108,7 +108,7 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
       const [, text] = await post('requests', 'x-ndjson', line);
       compare(`the refusal of ${line}`, (JSON.parse(text) as { refusal?: string }).refusal, 'invalid');
     }
-    compare('the status of too many lines', (await post('requests', 'x-ndjson', '\n'.repeat(10_001)))[0], 413);
+    compare('the status of too many lines', (await post('requests', 'x-ndjson', '{}\n'.repeat(10_001)))[0], 413);
     compare("the status of a worker's unknown request", (await post('worker', 'json', '{"type":"dance"}'))[0], 400);
     const chunks = [
       {
