@@ -27,6 +27,7 @@ import { readRoutes } from '../http/api/read-routes.js';
 import { rolloutRoutes } from '../http/api/rollout-routes.js';
 import { scheduleReadRoutes } from '../http/api/schedule-routes.js';
 import { serviceRoutes } from '../http/api/service-routes.js';
+import type { Peers } from '../archive/peers.js';
 import { changesPart } from '../http/changes/change-feed.js';
 import { controlRoutes } from '../http/control-routes.js';
 import { DefinitionsReader } from '../http/definitions/definitions-reader.js';
@@ -51,6 +52,7 @@ export function apiServerParts(
   findOutage: () => string | undefined,
   log: Log,
   peerCertificates: CertificateInUse | undefined,
+  peers: Peers | undefined,
 ): readonly NodePart[] {
   if (config.http === undefined) return [];
   const { listen, tls, grpcPort } = config.http;
@@ -69,6 +71,7 @@ export function apiServerParts(
   const changes = changesPart(verbs);
   const producers = new ProducerPart(verbs, findOutage, log, gate.messageRate);
   const workers = new WorkerPart(tokens, findOutage, log);
+  if (peers !== undefined) workers.owners.shareWith(peers);
   const remote = [producers.route, workers.route, workerLogsRoute(verbs, workers.owners)];
   const definitions = new DefinitionsReader();
   const depth = new QueueDepthPart();

@@ -89,7 +89,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     disks,
     ...(membership === undefined ? [] : [membership]),
     quorumPart(config, membership, disks),
-    ...(apiServerParts?.(config, () => status.status(), findOutage, log, tls) ?? []),
+    ...(apiServerParts?.(config, () => status.status(), findOutage, log, tls, archive?.peers) ?? []),
     ...(await clusterPartsOf(config, options, () => halt.hasHalted, archive)),
     upgradePart(config, log, membership),
     healing,

@@ -27,8 +27,8 @@ export interface MemberArchive extends LogArchive, WritableLogs {
   readonly isShared: boolean;
   readonly peers: {
     connected(): readonly string[];
-    serve(name: string, handler: (body: Plain) => Promise<Plain>): void;
-    ask(member: string, name: string, body: Plain): Promise<Plain>;
+    serve(name: LogRequest, handler: (body: Plain) => Promise<Plain>): void;
+    ask(member: string, name: LogRequest, body: Plain): Promise<Plain>;
   };
 }
 

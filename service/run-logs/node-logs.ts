@@ -16,11 +16,6 @@ export function logsOf(node: RunningNode): Promise<ClusterLogs> | undefined {
   return BY_NODE.get(node)?.load();
 }
 
-/** A member's connections to the other members that store logs. */
-export function logPeersOf(node: RunningNode): MemberArchive['peers'] | undefined {
-  return BY_NODE.get(node)?.archive?.peers;
-}
-
 /** Receives the output of a member's own attempts. The code that stores and reads logs is loaded on first use. */
 export class NodeLogs implements NodePart {
   readonly buffer = new LogBuffer(async (chunks) => {
@@ -33,7 +28,7 @@ export class NodeLogs implements NodePart {
 
   constructor(
     private readonly config: NodeConfig,
-    readonly archive: MemberArchive | undefined,
+    private readonly archive: MemberArchive | undefined,
   ) {
     for (const name of ['append-logs', 'read-logs'] as const) {
       archive?.peers.serve(name, async (body) => {

@@ -11,7 +11,7 @@ test('an application with default settings continues a durable run after a power
   const folder = writeProject({
     'main.mjs': `
       import { Scheduler } from 'orrery/tasks';
-      const scheduler = new Scheduler({ folder: 'data', log: (level, message) => level === 'warn' && console.log(message) });
+      const scheduler = new Scheduler({ folder: 'data', log: (_level, message) => message.startsWith('archive') && console.log(message) });
       const order = scheduler.durable('order', async (_input, run) => {
         await run.step('charge', () => console.log('charged'));
         await run.sleep('rest', { ms: 8000 });

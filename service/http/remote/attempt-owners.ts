@@ -1,9 +1,8 @@
-import type { RunningNode } from '../../../runtime/node/index.js';
+import type { Peers } from '../../archive/peers.js';
 import { isSessionOf } from '../../../scheduler/remote/index.js';
 import type { RequestFailure, SchedulerClient } from '../../client/scheduler-client.js';
 import { settledWithin } from '../../client/settled-within.js';
 import type { LogChunk } from '../../run-logs/lines.js';
-import { logPeersOf } from '../../run-logs/node-logs.js';
 
 type AttemptId = Pick<LogChunk, 'executionId' | 'attempt' | 'fencingToken'>;
 
@@ -16,11 +15,11 @@ const PEER_TIMEOUT_MS = 2_000;
 export class AttemptOwners {
   #recent = new Map<string, string>();
   #earlier = new Map<string, string>();
-  #peers: ReturnType<typeof logPeersOf>;
+  #peers: Peers | undefined;
 
-  shareWithPeers(node: RunningNode): void {
-    this.#peers = logPeersOf(node);
-    this.#peers?.serve(OWNER_REQUEST, async (key) => this.#ownerOf(key as string) ?? null);
+  shareWith(peers: Peers): void {
+    this.#peers = peers;
+    peers.serve(OWNER_REQUEST, async (key) => this.#ownerOf(key as string) ?? null);
   }
 
   /** Call when an attempt is sent to a worker. That saves reading its run. */

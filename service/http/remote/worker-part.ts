@@ -51,7 +51,6 @@ export class WorkerPart implements NodePart {
   ) {}
 
   started(node: RunningNode): void {
-    this.owners.shareWithPeers(node);
     this.#client = node.connect((questionId, message) => this.#waiting.get(questionId)?.(responseIn(message)));
   }
 

@@ -101,6 +101,12 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
     return true;
   if (cluster === undefined && history.phaseMs('archive-deleted') < Infinity) return true;
 
+  // Only the member that sent an attempt can vouch for its late lines. The worker reports their loss.
+  if (
+    history.hasLogged('logs-refused') &&
+    (history.hasCrash(atMs, Infinity, members) || history.calls('configure').some(({ path }) => members.includes(path)))
+  )
+    return true;
   const hasExited = history.all('process-exited').some((exit) => exit.node === node && exit.atMs >= atMs);
   if (history.hasLogged('archive-not-loaded')) return hasExited || history.hasCrash(atMs, Infinity);
   return history.hasFault(atMs, endMs + 3_000) && (hasExited || history.hasCrash(atMs, Infinity, [node, ...members]));

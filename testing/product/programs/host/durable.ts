@@ -7,7 +7,7 @@ import {
   type Task,
   type UndoOptions,
 } from '../../../../service/tasks/index.js';
-import type { Release, Statement, Work } from '../../application/application.js';
+import { MANY_ATTEMPTS, type Release, type Statement, type Work } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { describe, valueOf, type ValueSpec } from '../../application/values.js';
 import { misuseDurableContext } from './invalid-calls.js';
@@ -21,6 +21,11 @@ export interface Payload {
 
 type Of<Kind> = Statement & { readonly kind: Kind };
 
+const ONE_SHORT_ATTEMPT = {
+  retry: { maxAttempts: 1 },
+  timeoutMs: 500,
+  undoOptions: { retry: { maxAttempts: MANY_ATTEMPTS }, timeoutMs: 2_500 },
+};
 const tenant = new AsyncLocalStorage<string>();
 
 /** Collects signals until none has come for a while. */
@@ -142,7 +147,7 @@ export class Interpreter {
     const options = {
       ...this.#undo(path, undo, work),
       ...(work.behaviour === 'throws' && { retry: { maxAttempts: 2 } }),
-      ...(work.behaviour === 'lingers' && { retry: { maxAttempts: 1 }, timeoutMs: 500 }),
+      ...(work.behaviour === 'lingers' && ONE_SHORT_ATTEMPT),
     };
     return tenant.run(path, () => this.run.step(name, body, options));
   }
