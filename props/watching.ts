@@ -9,6 +9,8 @@ import type { SubmitterObservation } from './scheduler/workloads/submitter.js';
 import type { ForecastObservation } from './scheduler/workloads/forecaster.js';
 import type { GuardObservation } from './scheduler/workloads/guarded-resource.js';
 import type { SessionDeleted } from './scheduler/remote/session-watcher.js';
+import type { LeaseObservation } from './scheduler/remote/remote-worker.js';
+import type { SubmissionObservation } from './scheduler/flow/observing-submissions.js';
 import type { IntruderObservation } from './scheduler/workloads/intruder.js';
 import type { ScriptObservation } from './scheduler/durable/scripted-executor.js';
 
@@ -34,6 +36,8 @@ type Watched =
   | GuardObservation
   | IntruderObservation
   | SessionDeleted
+  | LeaseObservation
+  | SubmissionObservation
   | ScriptObservation
   | OperatorObservation;
 

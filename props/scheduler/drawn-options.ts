@@ -18,6 +18,7 @@ export type DrawnOptions = {
 };
 
 const SHORT_HISTORY_EVENTS = 40;
+const LONG_RESYNC_MS = 30_000;
 const DEFAULTS: DrawnOptions = Object.freeze({ scheduler: null, coordinator: null });
 
 /**
@@ -29,6 +30,27 @@ export function drawOptions(random: Random, coordinator: Coordinator['name'], me
   const scheduler = drawSchedulerOptions(random, coordinator, members);
   const drawn = { scheduler, coordinator: drawCoordinatorOptions(random, coordinator) };
   return random.between(0, 1) === 0 ? DEFAULTS : drawn;
+}
+
+/**
+ * Replaces the drawn intervals of cache reloads and clock updates with long ones. On Raft, short ones cause more steps
+ * than the workload does, so `drawShortIntervals` applies them for a few seconds. Rare reloads also expose a cache that
+ * has missed a change.
+ */
+export function withLongIntervals(options: DrawnOptions): DrawnOptions {
+  const drawn = options.scheduler as PlainObject | null;
+  if (drawn === null) return options;
+  const store = { ...(drawn['store'] as PlainObject), resyncMs: LONG_RESYNC_MS };
+  return { ...options, scheduler: { ...drawn, store, clockEveryMs: DEFAULT_SCHEDULER_OPTIONS.clockEveryMs } };
+}
+
+export function hasLongIntervals(setup: Setup): boolean {
+  return optionsOf(setup).store.resyncMs === LONG_RESYNC_MS;
+}
+
+/** In half of the seeds, keys and receipts are deleted as soon as they have expired. Finished runs are kept. */
+export function drawEagerCleanup(random: Random): PlainObject {
+  return random.between(0, 1) === 0 ? {} : { retentionLeastMs: 100, pruneEveryMs: 700 };
 }
 
 /** Returns the effective scheduler options of a simulation. */

@@ -59,6 +59,8 @@ const TYPES = Object.freeze([
   'work-finished',
   'node-crashed',
   'node-halted',
+  'node-paused',
+  'node-resumed',
   'node-shut-down',
 ] as const);
 
@@ -76,6 +78,7 @@ export class RunLog implements Observer {
   /** When each member last reported that the cluster had reached the newest version. */
   readonly #upgradedMs = new Map<string, number>();
   readonly #runs = new Map<string, LoggedRun>();
+  readonly #pauses: { readonly node: string; readonly fromMs: number; toMs: number }[] = [];
   readonly #running = new Map<string, Work>();
 
   observe(record: ObservedRecord): void {
@@ -106,7 +109,16 @@ export class RunLog implements Observer {
       const work = this.#end(`${node} ${fact.workId}`, atMs);
       if (work !== undefined) work.tookNodeMs = fact.nodeMs - work.startedNodeMs;
       if (work !== undefined && fact.type === 'work-finished') this.#finish(work, fact.result);
-    } else for (const [key, work] of this.#running) if (work.node === node) this.#end(key, atMs);
+    } else if (fact?.type === 'node-paused') this.#pauses.push({ node, fromMs: atMs, toMs: Infinity });
+    else {
+      for (const pause of this.#pauses) if (pause.node === node) pause.toMs = Math.min(pause.toMs, atMs);
+      if (fact?.type === 'node-resumed') return;
+      for (const [key, work] of this.#running) if (work.node === node) this.#end(key, atMs);
+    }
+  }
+
+  wasPaused(node: string, fromMs: number, toMs: number): boolean {
+    return this.#pauses.some((pause) => pause.node === node && pause.fromMs <= toMs && pause.toMs >= fromMs);
   }
 
   /** Returns undefined if the run is unknown, or if its id was reused after retention removed it. */

@@ -1,7 +1,7 @@
-import { STORE_CLIENT_FAULT_POINTS } from '../../protocols/recipes/client/client.js';
+import { STORE_CLIENT_FAULT_POINTS, STORE_LOAD_FAULT_POINTS } from '../../protocols/recipes/client/client.js';
 import type { Random } from '../../runtime/ports.js';
 import type { PlannedFault, Scenario, Setup, SwarmOptions } from '../../sim/index.js';
-import { hasShortHistory } from './drawn-options.js';
+import { hasLongIntervals, hasShortHistory } from './drawn-options.js';
 import { oneIn, pick } from './workloads/draws.js';
 
 /**
@@ -22,6 +22,30 @@ export function drawStoreFailures(random: Random): readonly PlannedFault[] {
   }));
 }
 
+function everywhere(point: string, ppm: number, ms: number): PlannedFault {
+  return { name: point, fault: 'fault-point', at: { ms }, target: { kind: 'all' }, params: { point, ppm } };
+}
+
+/**
+ * Returns faults that shrink batches and pages, and that delay requests. Each is drawn in half of the seeds. Some
+ * pages keep their size, so that a long scan still ends.
+ */
+export function drawStoreLoad(random: Random): readonly PlannedFault[] {
+  return STORE_LOAD_FAULT_POINTS.filter(() => oneIn(random, 2)).map((point) =>
+    everywhere(point, pick(random, point === 'store.delay-request' ? [100_000, 400_000] : [500_000, 800_000]), 0),
+  );
+}
+
+/** For a cluster `withLongIntervals`, returns faults that reload caches and publish clocks often, for a few seconds. */
+export function drawShortIntervals(setup: Setup, random: Random, faultMs: number): readonly PlannedFault[] {
+  if (!hasLongIntervals(setup)) return [];
+  const forMs = random.between(3_000, 6_000);
+  const startMs = (): number => random.between(0, faultMs - forMs);
+  return [everywhere('store.reload-early', 200_000, startMs()), everywhere('clock.publish-early', 1_000_000, startMs())]
+    .filter(() => oneIn(random, 2))
+    .map((fault) => ({ ...fault, forMs }));
+}
+
 /**
  * If the store keeps little history, drops the responses to the writes of the first three members that get a session.
  * Their candidate keys are the oldest. When responses arrive again, the revision of those writes has been compacted,
@@ -40,7 +64,7 @@ export function drawLostCampaignResponses(setup: Setup, random: Random): readonl
   }));
 }
 
-/** Returns a scenario's faults, with `drawStoreFailures` added in a third of the seeds. */
+/** Returns a scenario's faults, with `drawStoreLoad` added, and in a third of the seeds `drawStoreFailures`. */
 export function withStoreFailures({ faults }: Scenario): SwarmOptions & Required<Pick<SwarmOptions, 'scripted'>> {
   const swarm = faults === 'none' ? {} : faults;
   return {
@@ -48,6 +72,7 @@ export function withStoreFailures({ faults }: Scenario): SwarmOptions & Required
     scripted: (setup, random) => [
       ...(swarm.scripted?.(setup, random) ?? []),
       ...(oneIn(random, 3) ? drawStoreFailures(random) : []),
+      ...drawStoreLoad(random),
     ],
   };
 }

@@ -55,6 +55,8 @@ export interface ClockState {
 
 const MIRROR = 'clocks';
 const SLEEP_CHECK_MS = 100;
+/** The interval at the fault point `clock.publish-early`. */
+const EARLY_PUBLISH_MS = 300;
 
 /**
  * Publishes this node's wall clock, watches the clocks of the other members, and sends the agreed cluster time to the
@@ -107,8 +109,9 @@ function publish(context: ClockContext, state: ClockState): void {
   const transaction = { compare: [], then: [put(clockKey(context.node), { wallMs })], else: [] };
   transact(context, state.store, transaction, { kind: 'publish' });
   notePublished(state.time, wallMs, context.nowMs());
-  const jitterMs = context.random('publish').between(0, Math.floor(options.clockEveryMs / 10));
-  context.setTimer('publish', options.clockEveryMs + jitterMs, { type: 'publish-now' });
+  const everyMs = context.faultPoint('clock.publish-early') ? EARLY_PUBLISH_MS : options.clockEveryMs;
+  const jitterMs = context.random('publish').between(0, Math.floor(everyMs / 10));
+  context.setTimer('publish', everyMs + jitterMs, { type: 'publish-now' });
 }
 
 /**

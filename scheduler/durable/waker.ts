@@ -1,5 +1,6 @@
 import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import {
+  batchLimit,
   readStore,
   type Settled,
   type StoreClient,
@@ -131,12 +132,12 @@ export function processMarkers(context: WakerContext, state: WakerState): void {
   const { markers, waiting, inFlight } = state.wakes;
   if (state.epochMs === null) return;
   for (const executionId of waiting) {
-    if (inFlight.size >= IN_FLIGHT_MAX) return;
+    if (inFlight.size >= batchLimit(context, IN_FLIGHT_MAX)) return;
     waiting.delete(executionId);
     inFlight.add(executionId);
     const own = markers.get(executionId)!;
     const special = SPECIAL_MARKERS.map((name) => wakeKey(name, executionId)).find((key) => own.has(key));
-    const keys = special === undefined ? [...own.keys()].slice(0, MARKERS_MAX) : [special];
+    const keys = special === undefined ? [...own.keys()].slice(0, batchLimit(context, MARKERS_MAX)) : [special];
     read(context, state, { kind: 'wake', executionId, keys });
   }
 }

@@ -11,6 +11,7 @@ import {
   type Session,
   type SessionsContext,
 } from './state.js';
+import { batchLimit } from '../../protocols/recipes/client/client.js';
 
 /** A worker polls again as soon as it has a response. If it has not done so after this long, it gets no more work. */
 const POLL_OVERDUE_MS = 2_000;
@@ -62,10 +63,11 @@ export function answerPoll(context: SessionsContext, session: Session): void {
   const { outbox } = session;
   if (outbox.poll === null) return;
   const commands: WorkerCommand[] = [];
+  const limit = batchLimit(context, SESSION_LIMITS.batchItems);
   let bytes = 0;
   for (const command of outbox.commands) {
     // `plainSizeBytes` counts two bytes per character.
-    if (commands.length === SESSION_LIMITS.batchItems || bytes >= 2 * SESSION_LIMITS.batchLength) break;
+    if (commands.length === limit || bytes >= 2 * SESSION_LIMITS.batchLength) break;
     commands.push(command);
     bytes += plainSizeBytes(command);
   }

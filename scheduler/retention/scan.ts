@@ -1,5 +1,5 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
+import { batchLimit, readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import { plainEqual } from '../../protocols/store/index.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type SchedulerOptions } from '../options.js';
 import { KEYS } from '../store/keys.js';
@@ -143,7 +143,8 @@ function changeBatch(context: RetentionContext, state: RetentionState, round: Ro
   round.transactionsInFlight++;
   // The gossip coordinator does not support nested transactions.
   const flatUpTo = state.options.assigns ? -1 : changes.findIndex(({ kind }) => kind === 'txn');
-  const then = changes.splice(0, Math.min(batchLength(changes), flatUpTo < 0 ? Infinity : Math.max(flatUpTo, 1)));
+  const limit = batchLimit(context, batchLength(changes));
+  const then = changes.splice(0, Math.min(limit, flatUpTo < 0 ? Infinity : Math.max(flatUpTo, 1)));
   const [inner] = then;
   // `includesRollouts` stands for cluster version 12.
   const noted = round.archive === 'ready' && round.includesRollouts ? [put(KEYS.pruned, state.pruned)] : [];
@@ -212,8 +213,14 @@ export function scanSettled(
   round.hasFailed ||= settled.kind === 'failed' || (kind === 'change' && settled.kind === 'lost');
   if (--round.transactionsInFlight > 0) return;
   round.transactionsMax = batchesAfter(context.nowMs() - round.waitsSinceMs);
-  if (round.hasFailed) state.rounds.delete(of);
+  if (round.hasFailed) abandonRound(state, of);
   else proceed(context, state, round);
+}
+
+/** The next cleanup must scan again, because the last complete scan did not see the newer dedupe markers. */
+function abandonRound(state: RetentionState, of: Records): void {
+  state.rounds.delete(of);
+  if (of === 'executions') state.lastScan = null;
 }
 
 function pageSettled(context: RetentionContext, state: RetentionState, round: Round, settled: Settled): void {
@@ -221,7 +228,7 @@ function pageSettled(context: RetentionContext, state: RetentionState, round: Ro
   assert(reading !== undefined && round.transactionsInFlight === 0, 'a round reads pages only between its writes');
   if (settled.kind === 'failed') {
     round.reading = settled.error === 'invalid' ? withoutPages(reading) : undefined;
-    return round.reading === undefined ? void state.rounds.delete(of) : proceed(context, state, round);
+    return round.reading === undefined ? abandonRound(state, of) : proceed(context, state, round);
   }
   const { entries, rest } = consumePage(reading, settled.results);
   round.reading = rest && { ...rest, size: Math.min(rest.size, longestPage(context.nowMs() - round.waitsSinceMs)) };

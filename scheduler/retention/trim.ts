@@ -1,5 +1,5 @@
 import type { Compare, Operation, OperationResult } from '../../protocols/coordinator/index.js';
-import { readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
+import { batchLimit, readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import {
   closeMirror,
   entriesOf,
@@ -181,10 +181,8 @@ function dropsHistory({ store, trim }: RetentionState, removals: readonly Remova
 function sendBatch(context: RetentionContext, state: RetentionState, pass: Pass): void {
   const [batch, reads]: [Removal[], Operation[]] = [[], []];
   const ids = new Set<string>();
-  for (
-    let operations = 0, bytes = 0;
-    pass.removals.length > 0 && operations < BATCH_OPERATIONS && bytes < READ_BYTES;
-  ) {
+  const limit = batchLimit(context, BATCH_OPERATIONS);
+  for (let operations = 0, bytes = 0; pass.removals.length > 0 && operations < limit && bytes < READ_BYTES;) {
     const removal = pass.removals.at(-1)!;
     const runs = endedRunsIn(removal.entry);
     // Two entries can list the same id, and a transaction cannot write a key twice.

@@ -67,6 +67,7 @@ export function moveRun(
   random: Random,
   liveWorkers: LiveWorkers = () => undefined,
   timeouts = new Timeouts(nowMs),
+  startsMax = Infinity,
 ): Progress | undefined {
   const room = new Room(before);
   const known = withEnds(before, ends, room);
@@ -76,7 +77,7 @@ export function moveRun(
     return { run: withinRecord(timedOut), started: [] };
   }
   const open = openExecutionsOf(before.executionId, known).length;
-  const started = new Started(room.canGrow ? NESTED_OPEN_MAX - open : Infinity);
+  const started = new Started(Math.min(startsMax, room.canGrow ? NESTED_OPEN_MAX - open : Infinity));
   const turn: Turn = { nowMs, timeouts, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
   const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : advanceCompensation(turn, moved);

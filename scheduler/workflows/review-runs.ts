@@ -1,5 +1,5 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
-import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
+import { batchLimit, type Settled, type Transaction } from '../../protocols/recipes/client/client.js';
 import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import { TRANSACTIONS_MAX } from '../../protocols/recipes/client/lanes.js';
 import { closeMirror, entriesOf } from '../../protocols/recipes/client/mirror.js';
@@ -97,7 +97,7 @@ function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: numb
 function checkRun(context: ConductorContext, state: LeaderState, runId: string, nowMs: number): void {
   const entry = entriesOf(state.store, MIRRORS.runs).get(runKey(runId));
   const allEvents = [...(state.events.get(runId)?.values() ?? [])];
-  const events = allEvents.slice(0, EVENTS_PER_UPDATE);
+  const events = allEvents.slice(0, batchLimit(context, EVENTS_PER_UPDATE));
   state.broadcasting.delete(runId);
   if (entry === undefined) return cleanUpRun(context, state, runId, events);
   const before = decodePlaced(entry);
@@ -107,7 +107,9 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   const workers = liveWorkersFor(context, state, runId);
   const timeouts = new Timeouts(nowMs, Math.floor(context.nowMs() - state.steadySinceMs));
   const inTime = isOverdue(run, timeouts) ? succeededInTime(run, endsIn(allEvents), nowMs) : undefined;
-  const progress = inTime ?? moveRun(run, endsIn(events), nowMs, context.random('retry-jitter'), workers, timeouts);
+  const startsMax = batchLimit(context, Infinity);
+  const progress =
+    inTime ?? moveRun(run, endsIn(events), nowMs, context.random('retry-jitter'), workers, timeouts, startsMax);
   if (timeouts.nextEndMs < Infinity) {
     setDue(state.deadlines, runId, Math.min(timeouts.nextEndMs, Math.max(nextDeadlineMsOf(run), nowMs + RETRY_MS)));
   }

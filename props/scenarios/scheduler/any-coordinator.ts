@@ -9,7 +9,7 @@ import type { Random } from '../../../runtime/ports.js';
 import { SCHEDULER_FAULT_POINTS } from '../../../scheduler/index.js';
 import type { Monitor, NodePlan, Properties, Scenario, Setup, SwarmOptions } from '../../../sim/index.js';
 import { drawOptions } from '../../scheduler/index.js';
-import { drawStoreFailures } from '../../scheduler/store-failures.js';
+import { drawStoreLoad, drawStoreFailures } from '../../scheduler/store-failures.js';
 import type { Cluster } from '../../scheduler/workloads/client-workload.js';
 import { oneIn, pick } from '../../scheduler/workloads/draws.js';
 import { withOperator } from '../../scheduler/workloads/operator.js';
@@ -84,6 +84,7 @@ export function onAnyCoordinator(focus: Focus): Scenario {
       scripted: (setup, random) => [
         ...(faults.scripted?.(setup, random) ?? []),
         ...(oneIn(random, 3) ? [] : drawStoreFailures(random)),
+        ...drawStoreLoad(random),
       ],
     },
     properties: byCoordinator(focus),

@@ -50,9 +50,10 @@ import {
   submitter,
   type DrawnOptions,
 } from '../../scheduler/index.js';
-import { drawLostCampaignResponses, withStoreFailures } from '../../scheduler/store-failures.js';
+import { drawShortIntervals, drawLostCampaignResponses, withStoreFailures } from '../../scheduler/store-failures.js';
 import { drawFailingTasks } from '../../scheduler/workloads/tasks/failing-tasks.js';
 import { observingWork } from '../../scheduler/workloads/instrumented.js';
+import { withLongIntervals } from '../../scheduler/drawn-options.js';
 
 const FAULT_MS = 30_000;
 const HEAL_MS = 30_000;
@@ -214,9 +215,10 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
   const { stores, membersDrawn = MEMBERS_DRAWN, drawTasks = (_random, all) => all } = world;
   const { tasks, copies = 3 } = (params ?? {}) as SchedulerScenarioParams;
   const countDrawn = membersDrawn[random.between(0, membersDrawn.length - 1)] ?? MEMBERS;
+  const options = drawOptions(random, coordinator, countDrawn);
   const drawn = {
     count: countDrawn,
-    options: drawOptions(random, coordinator, countDrawn),
+    options: coordinator === 'raft' ? withLongIntervals(options) : options,
     clientTimeoutMs: random.between(0, 1) === 0 ? CLIENT_TIMEOUT_MS : 500,
     // A quarter of the seeds stay at cluster version 1, which has no dispatcher. Workers then claim runs from the store
     // themselves.
@@ -266,6 +268,7 @@ function setup(random: Random, params: Plain, coordinator: Coordinator['name'], 
 export const schedulerRaftScenario: Scenario = schedulerScenario(raftCoordinator, {
   stores: [],
   faultPoints: RAFT_FAULT_POINTS,
+  swarm: { scripted: (setup, random) => drawShortIntervals(setup, random, FAULT_MS) },
 });
 
 /**

@@ -4,13 +4,15 @@ import { RUNNER_ACTOR } from '../../../scheduler/model/index.js';
 import type { NodePlan, PlannedFault, Scenario } from '../../../sim/index.js';
 import { withDurableProperties } from '../../scheduler/durable/properties.js';
 import { runningScripts } from '../../scheduler/durable/scripted-executor.js';
-import { drawDurableWork, DURABLE_CLIENT, durableClient } from '../../scheduler/durable/workload.js';
+import { drawDurableWork, DURABLE_CLIENT } from '../../scheduler/durable/workload.js';
 import { simulatedProperties, simulateTaskWork } from '../../scheduler/index.js';
 import { withSessionProperties } from '../../scheduler/remote/sessions.js';
 import { whileHistoryKeeps } from '../../scheduler/retention/recreated-runs.js';
 import { oneIn } from '../../scheduler/workloads/draws.js';
 import { withOptions } from './any-coordinator.js';
 import { schedulerRemoteEtcdScenario, schedulerRemoteLeaseScenario, schedulerRemoteRaftScenario } from './remote.js';
+import { durableClient } from '../../scheduler/durable/client.js';
+import { drawEagerCleanup } from '../../scheduler/drawn-options.js';
 
 const FAULT_MS = 10_000;
 const HEAL_MS = 20_000;
@@ -32,7 +34,7 @@ function drawLateAppends(random: Random): readonly PlannedFault[] {
   }));
 }
 
-/** Runs scripted durable functions on remote workers, and in most seeds also on the members. */
+/** Runs scripted durable functions on remote workers, and in half of the seeds also on the members. */
 function durableOn(remote: Scenario): Scenario {
   const { programs } = remote;
   const faults = remote.faults === 'none' ? {} : remote.faults;
@@ -47,7 +49,7 @@ function durableOn(remote: Scenario): Scenario {
     },
     setup(random) {
       const drawn = remote.setup(random, null);
-      const { nodes } = withOptions(drawn, { slots: oneIn(random, 3) ? 0 : 6 });
+      const { nodes } = withOptions(drawn, { slots: oneIn(random, 2) ? 0 : 6, ...drawEagerCleanup(random) });
       const members = nodes.filter(({ role }) => role === 'server').map(({ id }) => id);
       const client: NodePlan = { id: DURABLE_CLIENT, program: 'durable-client', role: 'client', params: members };
       const redeploys = drawn.workload.filter(({ message }) => message.type === 'redeploy');

@@ -6,7 +6,7 @@ import { slotsRevoked } from '../../scheduler/reachability.js';
 import { task } from '../../scheduler/workloads/tasks/default-tasks.js';
 import { schedulerLeaseScenario } from './basic.js';
 import type { Coordinator } from '../../../protocols/coordinator/index.js';
-import { lastInputRuns, maxWaitKept } from '../../scheduler/flow/debounce.js';
+import { debounceDelayKept, waitingRunsAreReused, lastInputRuns, maxWaitKept } from '../../scheduler/flow/debounce.js';
 import { sharesFair } from '../../scheduler/flow/fair-shares.js';
 import { drawDebounced, drawOrdered, drawTenants, RECOVERY_MS } from '../../scheduler/flow/flow-workload.js';
 import { orderPerKey } from '../../scheduler/flow/order.js';
@@ -16,6 +16,9 @@ import { pick } from '../../scheduler/workloads/draws.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
 import { simulateSnoozes } from '../../scheduler/workloads/tasks/stubborn-tasks.js';
 import { onAnyCoordinator, withOptions } from './any-coordinator.js';
+import { observingSubmissions } from '../../scheduler/flow/observing-submissions.js';
+import { drawEagerCleanup } from '../../scheduler/drawn-options.js';
+import { nothingIsLeftBehind } from '../../scheduler/retention/leftovers.js';
 
 /** By this time the cluster has upgraded. API actors can then reserve slots for tasks with a concurrency limit. */
 const EARLIEST_MS = 2_000;
@@ -65,7 +68,7 @@ function flowScenario(coordinator: Coordinator['name']): Scenario {
     coordinators: [coordinator],
     setup(random, idle) {
       const workload = [drawOrdered, drawDebounced, drawTenants].flatMap((draw) => draw(random, FAULT_MS));
-      return withItems(withOptions(idle, { slots: pick(random, [1, 2]) }), workload);
+      return withItems(withOptions(idle, { slots: pick(random, [1, 2]), ...drawEagerCleanup(random) }), workload);
     },
     properties(guarantees) {
       const { always, eventually } = simulatedProperties(guarantees);
@@ -75,9 +78,11 @@ function flowScenario(coordinator: Coordinator['name']): Scenario {
           'order-per-key': orderPerKey,
           'last-input-runs': lastInputRuns,
           'max-wait-kept': maxWaitKept,
+          'debounce-delay-kept': debounceDelayKept,
+          'waiting-runs-are-reused': waitingRunsAreReused,
           'shares-fair': (setup) => sharesFair(setup, FAULT_MS + RECOVERY_MS),
         },
-        eventually,
+        eventually: { ...eventually, 'nothing-is-left-behind': nothingIsLeftBehind },
         sometimes: {
           'attempt-retried': reachability.attemptRetried,
           'dispatcher-changed': reachability.dispatcherChanged,
@@ -87,6 +92,7 @@ function flowScenario(coordinator: Coordinator['name']): Scenario {
         },
       };
     },
+    member: observingSubmissions,
     simulateWork: simulateSnoozes,
   });
   return Object.freeze<Scenario>({ ...scenario, faultMs: FAULT_MS, healMs: HEAL_MS });

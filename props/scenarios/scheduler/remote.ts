@@ -45,6 +45,8 @@ function workerNode(random: Random, setup: Setup, id: string, given: Partial<Rem
     abortGraceMs,
     isBalanced: oneIn(random, 3),
     hasHealthChecks: false,
+    // A late copy arrives after its attempt, or even its session, has been cleaned up.
+    repeatMs: pick(random, [5, 300, 4_000]),
     ...given,
   };
   const { offer } = worker;
@@ -80,6 +82,15 @@ function drawClientFaults(random: Random): readonly PlannedFault[] {
     forMs: random.between(100, 6_000),
     params: {},
   }));
+}
+
+/** Cuts a worker off just after a renewal, so that its session has to last for the whole lease. */
+function drawLastRenewal(random: Random): readonly PlannedFault[] {
+  if (oneIn(random, 2)) return [];
+  const at = oneIn(random, 3)
+    ? { on: 'lease-confirmed', occurrence: random.between(1, 20) }
+    : { on: 'lease-confirmed-by-resume', occurrence: random.between(1, 2) };
+  return [{ name: 'last-renewal', fault: 'partition', at, target: { kind: 'observer' }, forMs: 5_000, params: {} }];
 }
 
 /** Holds back writes for longer than a lease: those of one member, so that its workers move, or those of all members. */
@@ -128,6 +139,7 @@ function remoteOn(world: Scenario, coordinator: 'raft' | 'lease' | 'etcd'): Scen
         ...faults.scripted(setup, random),
         ...drawClientFaults(random),
         ...drawLateWrites(setup, random),
+        ...drawLastRenewal(random),
       ],
     },
     simulateWork: simulateLongWork,

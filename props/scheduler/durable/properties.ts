@@ -1,103 +1,21 @@
 import { plainEqual } from '../../../protocols/store/index.js';
-import { observationReader, type ObservedRecord } from '../../../runtime/actor/observation.js';
-import { DURABLE_LIMITS } from '../../../scheduler/durable/index.js';
 import { isTerminal } from '../../../scheduler/index.js';
-import type { EndOfRun, Lookout, Monitor, Observer, Properties, Setup, Shared } from '../../../sim/index.js';
+import { taskIdOf } from '../../../scheduler/model/index.js';
+import type { Lookout, Properties } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
 import { DUE_BEFORE_END_MS } from '../progress.js';
-import { clockErrorMs, firstViolation, RunLog } from '../run-log.js';
-import { stepsToUndo, type Instruction, type ScriptRecord } from './script.js';
-import type { ScriptObservation } from './scripted-executor.js';
-import type { MessageObservation } from './workload.js';
-
-const read = observationReader<ScriptObservation | MessageObservation>();
-
-/** What one attempt saw and did. */
-interface ScriptedAttempt {
-  readonly token: number;
-  readonly scope: string;
-  readonly startedMs: number;
-  /** The records that the attempt read, followed by those that it was told it had appended. */
-  records: ScriptRecord[];
-  loaded?: { readonly length: number; readonly signals: readonly string[] };
-  readonly steps: Pick<ScriptRecord, 'kind' | 'index'>[];
-  /** Why a call was refused as invalid. */
-  refusal?: string;
-  wait?: { readonly atMs: number; readonly untilMs?: number; readonly childId?: string };
-}
-
-interface ScriptedRun {
-  readonly executionId: string;
-  /** Sorted by fencing token. */
-  readonly attempts: ScriptedAttempt[];
-  /** When each signal was first confirmed. */
-  readonly accepted: Map<string, number>;
-  /** When a signal or a cancellation was first sent. */
-  messagedMs: number;
-}
-
-const TYPES = Object.freeze([
-  'script-started',
-  'script-loaded',
-  'script-step-started',
-  'script-appended',
-  'script-suspended',
-  'script-refused',
-  'message-sent',
-  'signal-accepted',
-] as const);
-
-class ScriptLog implements Observer {
-  readonly watches = TYPES;
-  readonly runs = new Map<string, ScriptedRun>();
-
-  observe(record: ObservedRecord): void {
-    const fact = read(record, ...TYPES);
-    if (fact === undefined) return;
-    const { executionId } = fact;
-    const atMs = record.atUs / 1000;
-    const run: ScriptedRun = this.runs.get(executionId) ?? {
-      executionId,
-      attempts: [],
-      accepted: new Map(),
-      messagedMs: Infinity,
-    };
-    this.runs.set(executionId, run);
-    if (fact.type === 'message-sent') run.messagedMs = Math.min(run.messagedMs, atMs);
-    else if (fact.type === 'signal-accepted') run.accepted.set(fact.signal, run.accepted.get(fact.signal) ?? atMs);
-    else if (fact.type === 'script-started') {
-      run.attempts.push({ token: fact.token, scope: fact.scope, startedMs: atMs, records: [], steps: [] });
-      run.attempts.sort((left, right) => left.token - right.token);
-    } else {
-      const attempt = run.attempts.findLast(({ token }) => token === fact.token)!;
-      if (fact.type === 'script-loaded') {
-        attempt.records = [...fact.records];
-        attempt.loaded = { length: fact.records.length, signals: fact.signals };
-      } else if (fact.type === 'script-appended') attempt.records[fact.at] = fact.record;
-      else if (fact.type === 'script-step-started') attempt.steps.push(fact);
-      else if (fact.type === 'script-suspended') attempt.wait = { ...fact, atMs };
-      else if (fact.code === 'invalid') attempt.refusal = fact.message;
-    }
-  }
-}
-
-interface Evidence {
-  readonly log: RunLog;
-  readonly end: EndOfRun;
-}
-
-function ofEachRun(check: (run: ScriptedRun, evidence: Evidence) => string | undefined) {
-  return (_setup: Setup, shared: Shared): Monitor => {
-    const [log, { runs }] = [shared.the(RunLog), shared.the(ScriptLog)];
-    return {
-      end: (end) =>
-        firstViolation(runs.values(), (run) => {
-          const violation = log.wasReused(run.executionId) ? undefined : check(run, { log, end });
-          return violation && `${run.executionId}: ${violation}`;
-        }),
-    };
-  };
-}
+import { nothingIsLeftBehind } from '../retention/leftovers.js';
+import { CLOCK_SLACK_MS, clockErrorMs, firstViolation } from '../run-log.js';
+import { tasksOf } from '../workloads/workload.js';
+import { isLongAgo, ofEachRun, scriptOf, type ScriptedAttempt } from './script-log.js';
+import { childrenOf, isStepRetry, recordsToKeep, stepsToUndo } from './script.js';
+import {
+  signalsAreNotLost,
+  signalsArriveOnce,
+  signalsKeepTheirOrder,
+  submissionCreatesOneRun,
+  unreadSignalsAreHandled,
+} from './signals.js';
 
 /** Checks every pair of attempts that share a journal. */
 function ofEachPair(check: (earlier: ScriptedAttempt, later: ScriptedAttempt) => string | undefined) {
@@ -137,43 +55,9 @@ const journalsHaveOneWriter = ofEachRun(({ attempts }) =>
   }),
 );
 
-/** Lists the signal in each distinct record. */
-function receivedSignals({ attempts }: ScriptedRun): readonly string[] {
-  const received = attempts.flatMap(({ scope, records }) =>
-    records.flatMap(({ signal }, at) => (signal === undefined ? [] : [[`${scope} ${at}`, signal] as const])),
-  );
-  return [...new Map(received).values()];
-}
-
-/** A confirmed signal is in a journal, or in the inbox of every attempt that starts later. */
-const signalsAreNotLost = ofEachRun((run) => {
-  const received = receivedSignals(run);
-  return firstViolation(run.accepted, ([signal, acceptedMs]) => {
-    const blind = run.attempts.find(
-      ({ startedMs, loaded }) => startedMs > acceptedMs && loaded?.signals.includes(signal) === false,
-    );
-    // Until the last attempt has read the journal, the signal may be in a record that no attempt knows.
-    if (blind === undefined || received.includes(signal) || run.attempts.at(-1)!.loaded === undefined) return undefined;
-    return `signal ${signal} was confirmed at ${Math.round(acceptedMs)} ms, but token ${blind.token} did not find it`;
-  });
-});
-
-const signalsArriveOnce = ofEachRun((run, { log }) => {
-  // A clock that jumps this far makes the record of a signal expire while the client is still retrying.
-  if (clockErrorMs(log) > DURABLE_LIMITS.signalRetryMs) return undefined;
-  const lists = [
-    receivedSignals(run),
-    ...run.attempts.map(({ loaded, records }) => [
-      ...records.slice(0, loaded?.length).flatMap(({ signal }) => signal ?? []),
-      ...(loaded?.signals ?? []),
-    ]),
-  ];
-  const twice = lists.flatMap((list) => list.filter((signal, at) => list.indexOf(signal) !== at))[0];
-  return twice && `signal ${twice} was delivered twice`;
-});
-
 /** A run that has had no message does not start again before the time until which it suspended. */
-const sleepsNeverEndEarly = ofEachRun(({ executionId, attempts, messagedMs }, { log }) => {
+const sleepsNeverEndEarly = ofEachRun(({ executionId, attempts }, { log, ofTask }) => {
+  const messagedMs = Math.min(...ofTask.map((run) => run.messagedMs));
   const { states = [], works = [], snoozes = [] } = log.get(executionId) ?? {};
   const inputOf = (token: number) => [...works, ...snoozes].find(({ input }) => input.fencingToken === token)?.input;
   return firstViolation(attempts.entries(), ([at, { token, wait, records }]) => {
@@ -193,13 +77,11 @@ const sleepsNeverEndEarly = ofEachRun(({ executionId, attempts, messagedMs }, { 
 
 /** A run that fails or is cancelled has compensated all its recorded steps, and has waited for its child. */
 const compensationsAreComplete = ofEachRun(({ executionId, attempts }, { log }) => {
-  const { states = [], works = [], snoozes = [] } = log.get(executionId) ?? {};
+  const { states = [] } = log.get(executionId) ?? {};
   const state = states.at(-1)?.state;
-  const executor = [...works, ...snoozes][0]?.input.executor;
   const last = attempts.findLast(({ loaded }) => loaded !== undefined);
-  if ((state !== 'FAILED' && state !== 'CANCELLED') || executor?.kind !== 'function' || last === undefined)
-    return undefined;
-  const left = stepsToUndo({ script: executor.input as readonly Instruction[], records: last.records });
+  if ((state !== 'FAILED' && state !== 'CANCELLED') || last === undefined) return undefined;
+  const left = stepsToUndo({ script: scriptOf(executionId, log), records: last.records });
   if (left.length > 0) return `it is ${state}, but step ${left.at(-1)} was not compensated`;
   const openChild = attempts
     .map(({ wait }) => wait?.childId)
@@ -226,6 +108,99 @@ const runsWakeForMessages = ofEachRun(({ executionId, attempts, accepted }, { lo
   return `it has been waiting for ${wait.childId ?? 'a signal'} since ${Math.round(wait.atMs)} ms`;
 });
 
+/** A suspended run is stored as due at exactly the time that it asked for, until a message makes it due immediately. */
+const sleepsAreExact = ofEachRun(({ executionId, attempts }, { log }) => {
+  // After a clock correction, the dispatcher moves waiting runs.
+  if (clockErrorMs(log) > 2 * CLOCK_SLACK_MS) return undefined;
+  const { states = [] } = log.get(executionId) ?? {};
+  return firstViolation(attempts, ({ token, wait }) => {
+    const running = states.find((one) => one.state === 'RUNNING' && one.token === token);
+    if (wait?.untilMs === undefined || running === undefined) return undefined;
+    const wrong = states.find(
+      ({ state, version, snoozes, notBeforeMs, seenMs }) =>
+        state === 'PENDING' &&
+        version === running.version + 1 &&
+        snoozes !== running.snoozes &&
+        notBeforeMs !== wait.untilMs &&
+        notBeforeMs > seenMs + log.clockOffsetMs.max + CLOCK_SLACK_MS,
+    );
+    return wrong && `it suspended until ${wait.untilMs}, but is due at ${wrong.notBeforeMs}`;
+  });
+});
+
+/** A parent receives the state in which its child has really ended. */
+const childrenReportTheirEnd = ofEachRun(({ attempts }, { log }) =>
+  firstViolation(
+    attempts.flatMap(({ records }) => records.flatMap(({ child }) => child ?? [])),
+    ({ executionId, state }) => {
+      const last = log.get(executionId)?.states.at(-1)?.state;
+      return last && isTerminal(last) && last !== state
+        ? `its child ${executionId} is ${last}, but was reported as ${state}`
+        : undefined;
+    },
+  ),
+);
+
+/** The children of a fan-out that share an order key run one after the other. */
+const childrenKeepTheirOrder = ofEachRun(({ executionId, attempts }, { log }) => {
+  const scopes = [...new Set(attempts.map(({ scope }) => scope))];
+  const groups = scopes.flatMap((scope) =>
+    scriptOf(executionId, log).map((one, index) => childrenOf(one, index, scope)),
+  );
+  return firstViolation(groups, (children) => {
+    const ordered = children.flatMap((child) => (child.task.orderKey && log.get(child.executionId)) || []);
+    const early = ordered.find(({ states }, n) =>
+      states.some(
+        ({ state, revision }) => state === 'RUNNING' && revision <= (ordered[n - 1]?.states.at(-1)?.revision ?? 0),
+      ),
+    );
+    return early && `its child ${early.executionId} started before the previous one had ended`;
+  });
+});
+
+/** A cancelled run does not succeed in a later attempt, and does not go on waiting for a child that has not started. */
+const cancellationsTakeEffect = ofEachRun(({ executionId, attempts, cancelledMs = Infinity }, { log, end }) => {
+  const { wait, startedMs = 0 } = attempts.at(-1) ?? {};
+  if (startedMs > cancelledMs && log.get(executionId)?.states.at(-1)?.state === 'SUCCEEDED')
+    return 'it started again after its cancellation, and succeeded';
+  if (wait?.childId === undefined || !isLongAgo(Math.max(cancelledMs, wait.atMs), end)) return undefined;
+  const child = log.get(wait.childId)?.states.at(-1);
+  return child?.state === 'PENDING' && child.version === 1
+    ? `it was cancelled, but its child ${wait.childId} was not`
+    : undefined;
+});
+
+/** A retry from the failed step starts with the failed run's results, and with the signals that it had left unread. */
+const retriesKeepTheirJournal = ofEachRun(({ executionId, attempts }, { ofTask }) => {
+  const first = attempts.find(({ loaded }) => loaded !== undefined);
+  const failed = ofTask.find((run) => !isStepRetry(run.executionId) && run.attempts.length > 0);
+  if (!isStepRetry(executionId) || first?.loaded === undefined || failed === undefined) return undefined;
+  const records = first.records.slice(0, first.loaded.length);
+  const missing = recordsToKeep(failed.attempts.at(-1)!.records).findIndex(
+    (one, at) => !plainEqual(one, records[at] ?? null),
+  );
+  if (missing >= 0) return `it does not have record ${missing} of ${failed.executionId}`;
+  const known = new Set([...first.loaded.signals, ...records.map(({ signal }) => signal)]);
+  const lost = [...failed.accepted.keys()].find((signal) => !known.has(signal));
+  return lost && `it does not have signal ${lost} of ${failed.executionId}`;
+});
+
+/** At most one run with a `dedupeWhileOpen` key is open. Each task of the workload has only one key. */
+const keysHaveOneHolder = ofEachRun(({ executionId }, { log, end, ofTask }) => {
+  if (tasksOf(end.setup).get(taskIdOf(executionId))?.dedupeWhileOpen !== true) return undefined;
+  const openAt = log.get(executionId)?.states.find(({ state }) => !isTerminal(state))?.revision ?? 0;
+  const rival = ofTask.find((other) => {
+    const { states = [] } = log.get(other.executionId) ?? {};
+    return (
+      other.executionId !== executionId &&
+      states.length > 0 &&
+      states[0]!.revision <= openAt &&
+      openAt < states.at(-1)!.revision
+    );
+  });
+  return rival && `it was open at revision ${openAt}, while ${rival.executionId} held its key`;
+});
+
 /** A script makes only valid calls. */
 const callsAreAccepted = ofEachRun(({ attempts }) => firstViolation(attempts, ({ refusal }) => refusal));
 
@@ -250,14 +225,30 @@ export function withDurableProperties({ always, eventually }: Properties): Prope
       'journals-have-one-writer': journalsHaveOneWriter,
       'signals-are-not-lost': signalsAreNotLost,
       'signals-arrive-once': signalsArriveOnce,
+      'signals-keep-their-order': signalsKeepTheirOrder,
+      'submission-is-one-execution': submissionCreatesOneRun,
+      'keys-have-one-holder': keysHaveOneHolder,
+      'retries-keep-their-journal': retriesKeepTheirJournal,
+      'children-report-their-end': childrenReportTheirEnd,
+      'children-keep-their-order': childrenKeepTheirOrder,
+      'sleeps-are-exact': sleepsAreExact,
       'sleeps-never-end-early': sleepsNeverEndEarly,
       'compensations-are-complete': compensationsAreComplete,
       'journal-calls-are-accepted': callsAreAccepted,
     },
-    eventually: { ...eventually, 'runs-wake-for-messages': runsWakeForMessages },
+    eventually: {
+      ...eventually,
+      'runs-wake-for-messages': runsWakeForMessages,
+      'unread-signals-are-handled': unreadSignalsAreHandled,
+      'cancellations-take-effect': cancellationsTakeEffect,
+      'nothing-is-left-behind': nothingIsLeftBehind,
+    },
     sometimes: {
       'unrecorded-step-repeated': stepRepeated,
       'durable-step-compensated': stepCompensated,
+      'retried-from-failed-step': () => watching(['script-loaded'], ({ scope }) => isStepRetry(scope)),
+      'unread-signal-resubmitted': () =>
+        watching(['task-accepted'], ({ submissionId }) => submissionId.startsWith('signal-')),
     },
   };
 }

@@ -13,16 +13,19 @@ export type Instruction =
   /** Receives one signal. With `holdsSlot`, the attempt does not suspend. */
   | { readonly op: 'receive'; readonly timeoutMs?: number; readonly holdsSlot?: boolean }
   | { readonly op: 'call'; readonly task: TaskDefinition }
-  /** `continue` restarts the script as new, once. */
+  | { readonly op: 'fan-out'; readonly tasks: readonly TaskDefinition[] }
+  /** `continue` restarts the script as new, once. A retry from the failed step gets past `fail`. */
   | { readonly op: 'pause' | 'fail' | 'continue' };
 
 /** `index` is the instruction's position in the script, and `token` is the fencing token of the writer. */
 export type ScriptRecord = {
-  readonly kind: 'started' | 'ended' | 'undone' | 'failing' | 'cancelling';
+  readonly kind: 'started' | 'joined' | 'ended' | 'undone' | 'failing' | 'cancelling';
   readonly index: number;
   readonly token: number;
   readonly untilMs?: number;
   readonly signal?: string;
+  /** The child whose end was received. The record is `joined` if other children are left. */
+  readonly child?: { readonly executionId: string; readonly state: string };
 };
 
 type Changes = Pick<JournalCallOf<'append'>, 'consume' | 'children' | 'cancel'>;
@@ -54,10 +57,12 @@ export function nextAction(state: ScriptState, nowMs: number): Action {
   const started = records.find((record) => record.kind === 'started' && record.index === index);
   const stop = records.find(({ kind }) => kind === 'failing' || kind === 'cancelling');
   const instruction = script[index];
-  const child = instruction?.op === 'call' && started !== undefined ? instruction.task : undefined;
-  if (stop !== undefined) return child === undefined ? compensate(state, stop) : awaitChild(state, index, child);
+  const children = started === undefined ? [] : childrenLeft(state, index);
+  if (stop !== undefined) return children.length === 0 ? compensate(state, stop) : awaitChildren(state, index);
   if (inbox.some(({ body }) => body.kind === 'cancel')) {
-    const cancel = child === undefined ? [] : [{ step: String(index), taskId: child.id }];
+    // The conductor must cancel the children that are older than the request, so the script leaves those to it.
+    const areOlder = records.some((record) => record.kind === 'joined' && record.index === index);
+    const cancel = areOlder ? [] : children.map(({ step, task }) => ({ step, taskId: task.id }));
     return { kind: 'append', record: { kind: 'cancelling', index }, changes: { cancel } };
   }
   return instruction === undefined ? { kind: 'succeeded' } : follow(state, instruction, index, started, nowMs);
@@ -87,25 +92,58 @@ function follow(
       if (message === undefined) return timeoutMs === undefined ? { kind: 'wait', holdsSlot } : waitFor(timeoutMs);
       return { ...end, record: { ...end.record, signal: signalIn(message)! }, changes: { consume: [message.id] } };
     }
-    case 'call': {
-      if (started !== undefined) return awaitChild(state, index, instruction.task);
-      const children = [{ step: String(index), task: instruction.task }];
+    case 'call':
+    case 'fan-out': {
+      if (started !== undefined) return awaitChildren(state, index);
+      const children = childrenLeft(state, index).map(({ step, task }) => ({ step, task }));
       return { kind: 'append', record: { kind: 'started', index }, changes: { children } };
     }
     case 'pause':
       return { ...end, pauses: true };
     case 'fail':
-      return { kind: 'append', record: { kind: 'failing', index } };
+      return isStepRetry(state.scope) ? end : { kind: 'append', record: { kind: 'failing', index } };
     case 'continue':
       return state.scope.endsWith('.0') ? { kind: 'continued' } : end;
   }
 }
 
-function awaitChild({ scope, inbox }: ScriptState, index: number, task: TaskDefinition): Action {
-  const childId = childRunId(scope, String(index), task.id);
-  const message = inbox.find(({ body }) => body.kind === 'child-ended' && body.executionId === childId);
-  if (message === undefined) return { kind: 'wait', childId };
-  return { kind: 'append', record: { kind: 'ended', index }, changes: { consume: [message.id] } };
+export function isStepRetry(idOrScope: string): boolean {
+  return idOrScope.includes('=resumed-');
+}
+
+type Child = { readonly step: string; readonly task: TaskDefinition; readonly executionId: string };
+
+export function childrenOf(instruction: Instruction | undefined, index: number, scope: string): readonly Child[] {
+  const tasks =
+    instruction?.op === 'fan-out' ? instruction.tasks : instruction?.op === 'call' ? [instruction.task] : [];
+  return tasks.map((task, n) => {
+    const step = n === 0 ? String(index) : `${index}.${n}`;
+    return { step, task, executionId: childRunId(scope, step, task.id) };
+  });
+}
+
+function childrenLeft({ script, scope, records }: ScriptState, index: number): readonly Child[] {
+  const ended = new Set(records.map(({ child }) => child?.executionId));
+  return childrenOf(script[index], index, scope).filter(({ executionId }) => !ended.has(executionId));
+}
+
+function awaitChildren(state: ScriptState, index: number): Action {
+  const ids = childrenLeft(state, index).map(({ executionId }) => executionId);
+  for (const { id, body } of state.inbox) {
+    if (body.kind !== 'child-ended' || !ids.includes(body.executionId)) continue;
+    const child = { executionId: body.executionId, state: body.state };
+    return {
+      kind: 'append',
+      record: { kind: ids.length > 1 ? 'joined' : 'ended', index, child },
+      changes: { consume: [id] },
+    };
+  }
+  return { kind: 'wait', childId: ids[0]! };
+}
+
+/** The records that a retry from the failed step starts with: those of the completed instructions. */
+export function recordsToKeep(records: readonly ScriptRecord[]): readonly ScriptRecord[] {
+  return records.slice(0, records.findLastIndex(({ kind }) => kind === 'ended') + 1);
 }
 
 function compensate(state: ScriptState, stop: ScriptRecord): Action {

@@ -1,64 +1,151 @@
-import { actor, type ActorSpec } from '../../../runtime/actor/actor.js';
-import { addressOf } from '../../../runtime/actor/address.js';
-import type { Context } from '../../../runtime/actor/context.js';
 import type { Random } from '../../../runtime/ports.js';
-import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
-import {
-  SCHEDULER_ACTOR,
-  schedulerAnswers,
-  type SchedulerRequest,
-  type TaskDefinition,
-} from '../../../scheduler/index.js';
-import { executionIdOf, LIMITS, qualified } from '../../../scheduler/model/index.js';
+import type { SchedulerRequest, TaskDefinition } from '../../../scheduler/index.js';
+import { dedupedExecutionId, executionIdOf, LIMITS, qualified } from '../../../scheduler/model/index.js';
 import type { WorkItem } from '../../../sim/index.js';
 import { oneIn, pick } from '../workloads/draws.js';
 import { task } from '../workloads/tasks/default-tasks.js';
 import { TENANT } from '../workloads/tasks/routed-tasks.js';
 import { SCRIPTED_FUNCTION, type Instruction } from './script.js';
-
-/** The client is about to send a signal or a cancellation, or the cluster has confirmed a signal. */
-export type MessageObservation =
-  | { readonly type: 'message-sent'; readonly executionId: string }
-  | { readonly type: 'signal-accepted'; readonly executionId: string; readonly signal: string };
+import type { Signal } from '../../../scheduler/requests/durable.js';
 
 export const DURABLE_CLIENT = 'c3';
-const RUNS = 10;
+const RUNS = 6;
+const BRIEF = Object.freeze({ minDurationMs: 5, maxDurationMs: 60 });
 
-/** Draws scripted runs, enough signals for all their waits, and cancellations. */
+/** Draws scripted runs, enough signals for all their waits, cancellations and retries. */
 export function drawDurableWork(random: Random, faultMs: number): readonly WorkItem[] {
   const bursts = Array.from({ length: 3 }, () => random.between(1_000, faultMs - 3_000));
-  const items = Array.from({ length: RUNS }, (_, n) =>
-    drawRun(random, n, pick(random, bursts) + random.between(0, 20)),
-  );
-  return items.flat().sort((left, right) => left.atMs - right.atMs);
+  const draws = [
+    ...Array.from({ length: RUNS }, () => drawRun),
+    drawMailbox,
+    drawRetriedRun,
+    drawCancelledFanOut,
+    drawSignalBurst,
+  ];
+  const items = draws.flatMap((draw, n) => {
+    const startMs = pick(random, bursts) + random.between(0, 20);
+    const id = qualified(oneIn(random, 5) ? TENANT : '', `flow-${n}`);
+    return draw(random, id, n).map((item) => ({ ...item, atMs: startMs + item.atMs }));
+  });
+  // A late copy arrives after its signal has been consumed, or after its run has ended.
+  const copies = items
+    .filter(() => oneIn(random, 5))
+    .map((item) => ({ ...item, atMs: item.atMs + random.between(0, pick(random, [5, 5_000])) }));
+  return [...items, ...copies].sort((left, right) => left.atMs - right.atMs);
 }
 
-function drawRun(random: Random, n: number, startMs: number): readonly WorkItem[] {
-  const id = qualified(oneIn(random, 5) ? TENANT : '', `flow-${n}`);
+function request(atMs: number, executionId: string, fields: SchedulerRequest, retriesOn?: readonly string[]): WorkItem {
+  const message = { type: 'request', executionId, request: fields, ...(retriesOn && { retriesOn }) };
+  return { atMs, to: `${DURABLE_CLIENT}/client`, message };
+}
+
+function submission(n: number, definition: TaskDefinition): WorkItem {
+  return request(0, '', { type: 'submit', submissionId: `s${n}`, task: definition });
+}
+
+/** Each signal's value is unique. */
+function drawSignals(random: Random, n: number, count: number): readonly Signal[] {
+  return Array.from({ length: count }, (_, m) => {
+    const value = `m${n}.${m}`;
+    return { id: value, name: 'go', value, ...(oneIn(random, 3) && { key: value }) };
+  });
+}
+
+function drawRun(random: Random, id: string, n: number): readonly WorkItem[] {
   const script = drawScript(random, id, true);
   const keyed = oneIn(random, 3) && { dedupeKey: 'k' };
   const definition = { ...scriptedTask(random, id, script), ...keyed };
   const executionId = executionIdOf(definition, `s${n}`);
-  const to = `${DURABLE_CLIENT}/client`;
-  const request = (afterMs: number, fields: SchedulerRequest): WorkItem => ({
-    atMs: startMs + afterMs,
-    to,
-    message: { type: 'request', executionId, request: fields },
-  });
   const rounds = script.some(({ op }) => op === 'continue') ? 2 : 1;
   const waits = rounds * script.filter(({ op }) => op === 'receive').length;
-  const items = Array.from({ length: waits }, (_, m) => `m${n}.${m}`).flatMap((value) => {
-    const key = oneIn(random, 3) && { key: value };
-    const copies = key ? [`${value}a`, `${value}b`] : [value];
-    return copies.map((signalId) => {
-      const signal = { id: signalId, name: 'go', value, ...key };
-      const submit = { type: 'submit', submissionId: keyed ? signalId : `s${n}`, task: definition, signal } as const;
-      const afterMs = random.between(0, pick(random, [200, 3_000]));
-      return request(afterMs, oneIn(random, 3) ? submit : { type: 'signal', executionId, signal });
+  const items = drawSignals(random, n, waits)
+    .flatMap((signal) => (signal.key === undefined ? [signal] : [signal, { ...signal, id: `${signal.id}b` }]))
+    .map((signal) => {
+      const submit = { type: 'submit', submissionId: keyed ? signal.id : `s${n}`, task: definition, signal } as const;
+      const atMs = random.between(0, pick(random, [200, 3_000]));
+      return request(atMs, executionId, oneIn(random, 3) ? submit : { type: 'signal', executionId, signal });
     });
+  if (oneIn(random, 3)) items.push(request(random.between(0, 3_000), executionId, { type: 'cancel', executionId }));
+  return [submission(n, definition), ...items];
+}
+
+/** Short runs take turns at one key. Signals often arrive just as a run ends, and then have to start the next one. */
+function drawMailbox(random: Random, id: string, n: number): readonly WorkItem[] {
+  const receive = { op: 'receive', timeoutMs: 0 } as const;
+  const script = [receive, receive, { op: 'step', ms: pick(random, [0, 50, 300]) }] as const;
+  const definition = { ...scriptedTask(random, id, script), dedupeKey: 'k', dedupeWhileOpen: true };
+  const executionId = dedupedExecutionId(id, 'k');
+  const spanMs = pick(random, [5, 500, 2_000]);
+  return drawSignals(random, n, 8).flatMap((signal) => {
+    const submit = { type: 'submit', submissionId: signal.id, task: definition, signal } as const;
+    const atMs = random.between(0, spanMs);
+    if (!oneIn(random, 4)) return [request(atMs, executionId, submit, [])];
+    // The copies of this signal find different runs under the key.
+    return [0, 300, 600].map((ms) => request(atMs + ms, executionId, { type: 'signal', executionId, signal }, []));
   });
-  if (oneIn(random, 3)) items.push(request(random.between(0, 3_000), { type: 'cancel', executionId }));
-  return [{ atMs: startMs, to, message: { type: 'submit-task', submissionId: `s${n}`, task: definition } }, ...items];
+}
+
+/** The run fails halfway. Two callers retry it from the failed step, while signals for it keep arriving. */
+function drawRetriedRun(random: Random, id: string, n: number): readonly WorkItem[] {
+  const [step, receive] = [{ op: 'step', ms: 20 }, { op: 'receive' }] as const;
+  const script = [
+    step,
+    receive,
+    step,
+    step,
+    { op: 'fail' },
+    receive,
+    receive,
+    { op: 'sleep', ms: 300 },
+    receive,
+  ] as const;
+  const keyed = oneIn(random, 2) && { dedupeKey: 'k', dedupeWhileOpen: oneIn(random, 2) };
+  const definition = { ...scriptedTask(random, id, script), ...keyed };
+  const runId = executionIdOf(definition, `s${n}`);
+  const signals = drawSignals(random, n, 4).map((signal, m) => {
+    const executionId = keyed && oneIn(random, 2) ? dedupedExecutionId(id, 'k') : runId;
+    const atMs = random.between(0, m < 3 ? 100 : 3_000);
+    return request(atMs, executionId, { type: 'signal', executionId, signal }, ['unknown-run', 'ended']);
+  });
+  const retries = ['a', 'b'].map((submissionId) =>
+    request(random.between(0, 2_000), runId, {
+      type: 'retry-run',
+      executionId: runId,
+      submissionId,
+      fromFailedStep: true,
+    }),
+  );
+  return [submission(n, definition), ...signals, ...retries];
+}
+
+/** All children but the first are due only after the simulation, so only their cancellation lets the run end. */
+function drawCancelledFanOut(random: Random, id: string, n: number): readonly WorkItem[] {
+  const late = task(`${id}-late`, { schedule: { kind: 'delay', delayMs: LIMITS.delayMs } });
+  const tasks = [briefChild(id), ...Array.from({ length: random.between(2, 6) }, () => late)];
+  const definition = scriptedTask(random, id, [
+    { op: 'step', ms: 0 },
+    { op: 'fan-out', tasks },
+  ]);
+  const executionId = executionIdOf(definition, `s${n}`);
+  return [submission(n, definition), request(random.between(0, 3_000), executionId, { type: 'cancel', executionId })];
+}
+
+/** Concurrent signals are stored in groups, which race between the members. The run may leave some unread. */
+function drawSignalBurst(random: Random, id: string, n: number): readonly WorkItem[] {
+  const receive = { op: 'receive' } as const;
+  const rest = Array.from({ length: random.between(6, 9) }, () => receive);
+  // After the sleep, a new attempt reads the whole inbox.
+  const definition = scriptedTask(random, id, [receive, { op: 'sleep', ms: pick(random, [0, 300, 300]) }, ...rest]);
+  const executionId = executionIdOf(definition, `s${n}`);
+  const atMs = random.between(1_000, 3_000);
+  const signals = drawSignals(random, n, 10).map((signal) =>
+    request(atMs + random.between(0, 3), executionId, { type: 'signal', executionId, signal }),
+  );
+  return [submission(n, definition), ...signals];
+}
+
+function briefChild(id: string): TaskDefinition {
+  return task(`${id}-brief`, { schedule: { kind: 'now' }, simulate: BRIEF });
 }
 
 /** A quarter of the tasks do not say that they are durable. */
@@ -84,69 +171,14 @@ function drawScript(random: Random, id: string, isTop: boolean): readonly Instru
       ? task(`${id}-plain`, { schedule: { kind: 'now' } })
       : scriptedTask(random, `${id}-child`, drawScript(random, id, false)),
   });
-  const kinds = isTop ? [step, step, step, sleep, receive, receive, call] : [step, step, sleep];
+  const fanOut = (): Instruction => {
+    const child = oneIn(random, 3) ? briefChild(id) : { ...briefChild(`${id}-ordered`), orderKey: 'children' };
+    return { op: 'fan-out', tasks: Array.from({ length: random.between(2, 4) }, () => child) };
+  };
+  const kinds = isTop ? [step, step, step, sleep, receive, receive, call, fanOut] : [step, step, sleep];
   const script = Array.from({ length: random.between(2, isTop ? 7 : 3) }, () => pick(random, kinds)());
   for (const op of isTop ? (['pause', 'continue', 'fail'] as const) : (['fail'] as const)) {
     if (oneIn(random, 5)) script.splice(random.between(1, script.length), 0, { op });
   }
   return script;
-}
-
-const understood = combineMessages(
-  'durable-client',
-  messages('durable-client', {
-    'submit-task': { submissionId: t.string, task: t.plain },
-    request: { executionId: t.string, request: t.plain },
-  }),
-  schedulerAnswers,
-);
-type ClientMessage = MessageOf<typeof understood>;
-type ClientContext = Context<ClientMessage>;
-type Request = Extract<ClientMessage, { type: 'request' }>;
-
-const TIMEOUT_MS = 700;
-
-function send(context: ClientContext, members: readonly string[], message: Request): void {
-  const request = message.request as SchedulerRequest;
-  if (request.type === 'cancel' || 'signal' in request)
-    context.observe({ type: 'message-sent', executionId: message.executionId } satisfies MessageObservation);
-  const member = addressOf<SchedulerRequest>(pick(context.random('member'), members), SCHEDULER_ACTOR);
-  context.ask(member, request, { timeoutMs: TIMEOUT_MS, tag: message });
-}
-
-function retry(context: ClientContext, tag = context.answerTag): void {
-  context.setTimer(context.uniqueId(), context.random('pause').between(100, 400), tag as Request);
-}
-
-function confirm(context: ClientContext, _state: unknown, { executionId }: { readonly executionId: string }): void {
-  const request = (context.answerTag as Request).request as SchedulerRequest;
-  if (!('signal' in request) || request.signal === undefined) return;
-  const signal = request.signal.value as string;
-  context.observe({ type: 'signal-accepted', executionId, signal } satisfies MessageObservation);
-}
-
-const client = actor(understood, {
-  init: (members: readonly string[]) => ({ members }),
-  on: {
-    'submit-task': (context, { members }, { submissionId, task: definition }) =>
-      send(context, members, {
-        type: 'request',
-        executionId: '',
-        request: { type: 'submit', submissionId, task: definition },
-      }),
-    request: (context, { members }, message) => send(context, members, message),
-    accepted: confirm,
-    signalled: confirm,
-    'not-signalled': (context, _state, { code }) => (code === 'ended' ? undefined : retry(context)),
-    cancelled: () => undefined,
-    'not-cancelled': () => undefined,
-    rejected: (context) => retry(context),
-    'scheduler-failed': (context) => retry(context),
-  },
-  signals: { askTimedOut: (context, _state, { tag }) => retry(context, tag) },
-});
-
-/** A client that repeats each request, at random members, until the cluster has confirmed it. */
-export function durableClient(members: readonly string[]): ActorSpec {
-  return { name: 'client', definition: client, params: members };
 }

@@ -1,7 +1,9 @@
-import type { Monitor } from '../../../sim/properties/property.js';
+import type { Monitor, Shared } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
-import { noteSubmission, precedes, SUBMISSION_EVENTS, submissionsWhere } from './submission-times.js';
+import { noteSubmission, precedes, SUBMISSION_EVENTS, submissionsWhere, type Submitted } from './submission-times.js';
+import { CLOCK_SLACK_MS, firstViolation, RunLog } from '../run-log.js';
+import { submittedExecutionId } from '../../../scheduler/index.js';
 
 /**
  * Checks that a debounced run gets the last input that was accepted for it. The input of each submission must be its
@@ -24,6 +26,11 @@ export function lastInputRuns(setup: Setup): Monitor {
       for (const submission of submissions.values()) {
         const { submissionId, executionId } = submission;
         const ran = submissions.get(inputs.get(executionId) ?? '');
+        if (
+          ran !== undefined &&
+          (ran.task.dedupeKey !== submission.task.dedupeKey || ![executionId, ''].includes(ran.executionId))
+        )
+          return `${executionId} ran with the input of ${ran.submissionId}, which belongs to another run`;
         if (ran !== undefined && precedes(ran, submission))
           return `${executionId} ran with the input of ${ran.submissionId}, but ${submissionId} was accepted for it later`;
       }
@@ -49,3 +56,59 @@ export function maxWaitKept(setup: Setup): Monitor {
     return `${executionId} is due ${waitMs} ms after its first submission; the maximum is ${task.debounceMaxWaitMs} ms`;
   });
 }
+
+/** Builds a property that checks every debounced submission that an auditor saw being stored. */
+function ofEachStored(check: (submission: Submitted, all: readonly Submitted[], log: RunLog) => string | undefined) {
+  return (setup: Setup, shared: Shared): Monitor => {
+    const log = shared.the(RunLog);
+    const submissions = submissionsWhere(setup, ({ debounceMs }) => debounceMs !== undefined);
+    return {
+      ...watching(SUBMISSION_EVENTS, (_fact, record) => noteSubmission(submissions, record)),
+      end() {
+        const stored = [...submissions.values()].filter(({ storedAt }) => storedAt !== undefined);
+        return firstViolation(stored, (submission) => check(submission, stored, log));
+      },
+    };
+  };
+}
+
+function createdItsRun({ task, submissionId, executionId }: Submitted): boolean {
+  return executionId === submittedExecutionId(task.id, submissionId);
+}
+
+/** When the run was due just after this submission. NaN if no auditor saw that state. */
+function dueMsAfter({ executionId, storedAt }: Submitted, log: RunLog): number {
+  return log.get(executionId)?.states.find(({ revision }) => revision === storedAt)?.notBeforeMs ?? NaN;
+}
+
+/** The end of the maximum wait of the run that `creator` created. */
+function latestMsOf(creator: Submitted, log: RunLog): number {
+  const { debounceMs, debounceMaxWaitMs = Infinity } = creator.task;
+  return dueMsAfter(creator, log) - debounceMs! + debounceMaxWaitMs;
+}
+
+/** Each submission makes its run due `debounceMs` later, or exactly at the end of the maximum wait. */
+export const debounceDelayKept = ofEachStored((submission, all, log) => {
+  const { submissionId, executionId, task, sentUs, acceptedUs } = submission;
+  const creator = all.find((one) => one.executionId === executionId && createdItsRun(one));
+  if (creator === undefined) return undefined;
+  const expectedMs = (atMs: number): number => Math.min(atMs + task.debounceMs!, latestMsOf(creator, log));
+  const dueMs = dueMsAfter(submission, log);
+  const earlyMs = expectedMs(sentUs / 1000 + log.clockOffsetMs.min - CLOCK_SLACK_MS) - dueMs;
+  const lateMs = dueMs - expectedMs(acceptedUs / 1000 + log.clockOffsetMs.max + CLOCK_SLACK_MS);
+  if (earlyMs > 0) return `${submissionId} made ${executionId} due at least ${Math.ceil(earlyMs)} ms too early`;
+  return lateMs > 0 ? `${submissionId} made ${executionId} due at least ${Math.ceil(lateMs)} ms too late` : undefined;
+});
+
+/** A submission creates a run only if the previous run of its key has started, ended or reached its maximum wait. */
+export const waitingRunsAreReused = ofEachStored((submission, all, log) => {
+  const { submissionId, task, storedAt = 0, acceptedUs } = submission;
+  if (!createdItsRun(submission)) return undefined;
+  const waiting = all.find((other) => {
+    if (other.task.dedupeKey !== task.dedupeKey || other.storedAt! >= storedAt || !createdItsRun(other)) return false;
+    const start = log.get(other.executionId)?.states.find(({ state, version }) => state === 'RUNNING' && version === 2);
+    const mayWait = acceptedUs / 1000 + log.clockOffsetMs.max + CLOCK_SLACK_MS < latestMsOf(other, log);
+    return mayWait && start !== undefined && start.revision > storedAt;
+  });
+  return waiting && `${submissionId} created a run, although ${waiting.executionId} was waiting with the same key`;
+});

@@ -4,6 +4,7 @@ import type { Monitor } from '../../../sim/properties/property.js';
 import type { Setup } from '../../../sim/setup.js';
 import { watching } from '../../watching.js';
 import { tasksOf } from '../workloads/workload.js';
+import { firstViolation } from '../run-log.js';
 
 /** The dispatcher of a healthy cluster knows of a waiting run after this long. */
 const NOTICE_MS = 100;
@@ -15,6 +16,8 @@ interface Tenant {
   readonly name: string;
   readonly kind: 'fairness key' | 'namespace';
   weight: number;
+  /** The revision at which the tenant's first run was seen. */
+  firstAt: number;
   /** The simulated time at which each run was first seen waiting for its first attempt. */
   readonly waitingSinceMs: Map<string, number>;
   /** The revision of each run's first start. */
@@ -40,7 +43,15 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
     if (name === undefined) return undefined;
     const kind = namespace === '' ? 'fairness key' : 'namespace';
     const weight = task?.fairnessWeight ?? 1;
-    const fresh: Tenant = { name, kind, weight, waitingSinceMs: new Map(), startedAt: new Map(), starts: new Map() };
+    const fresh: Tenant = {
+      name,
+      kind,
+      weight,
+      firstAt: Infinity,
+      waitingSinceMs: new Map(),
+      startedAt: new Map(),
+      starts: new Map(),
+    };
     return tenants.get(`${kind} ${name}`) ?? tenants.set(`${kind} ${name}`, fresh).get(`${kind} ${name}`);
   };
   const weights = new Map<string, number>();
@@ -55,6 +66,7 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
         const task = tasks.get(fact.taskId);
         const tenant = tenantOf(task);
         if (tenant === undefined) return undefined;
+        tenant.firstAt = Math.min(tenant.firstAt, revision);
         // Ordered and debounced runs wait for other reasons. Their starts still count against their tenant.
         const isReady = state === 'PENDING' && version === 1 && (task?.orderKey ?? task?.debounceMs) === undefined;
         if (isReady && !tenant.waitingSinceMs.has(executionId)) tenant.waitingSinceMs.set(executionId, atUs / 1000);
@@ -72,7 +84,10 @@ export function sharesFair(setup: Setup, fromMs: number): Monitor {
       const revisions = [...seenMs].filter(([, atMs]) => atMs >= fromMs).sort(([left], [right]) => left - right);
       waitUntilDue(all, dueMs, new Map(revisions));
       const pairs = all.flatMap((ahead) => all.filter(({ kind }) => kind === ahead.kind).map((one) => [ahead, one]));
-      return pairs.map(([ahead, behind]) => findLead(ahead!, behind!, revisions)).find((lead) => lead !== undefined);
+      return firstViolation(
+        pairs,
+        ([ahead, behind]) => findLead(ahead!, behind!, revisions) ?? findOvertaking(ahead!, behind!, revisions),
+      );
     },
   };
 }
@@ -118,6 +133,25 @@ function findLead(
     }
   }
   return undefined;
+}
+
+/**
+ * A new tenant of weight 1 waits for a turn of each tenant that was already waiting. Otherwise a stream of new keys
+ * could starve a backlog, although no single key is ahead.
+ */
+function findOvertaking(
+  newcomer: Tenant,
+  behind: Tenant,
+  revisions: readonly (readonly [number, number])[],
+): string | undefined {
+  const [queuedAt, startedAt] = [newcomer.firstAt, Math.min(...newcomer.starts.keys())];
+  const earlier = revisions.filter(([revision]) => revision < queuedAt).at(-1);
+  // With equal weights, the two tenants can have the same virtual time.
+  if (newcomer.weight > 1 || behind.weight === 1 || newcomer.waitingSinceMs.size === 0 || earlier === undefined)
+    return undefined;
+  const hadTurn = [...behind.starts.keys()].some((revision) => revision >= queuedAt && revision <= startedAt);
+  if (hadTurn || !isWaiting(behind, startedAt, earlier[1])) return undefined;
+  return `the new ${newcomer.kind} ${newcomer.name} started at revision ${startedAt}, ahead of ${behind.name}, which was already waiting`;
 }
 
 /** Whether the tenant has a run that the dispatcher knew of at this revision, and that started only later. */

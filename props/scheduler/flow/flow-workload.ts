@@ -22,14 +22,34 @@ function submission(atMs: number, submissionId: string, definition: TaskDefiniti
   return { atMs, to: CLIENT, message: { type: 'submit-task', submissionId, task: definition } };
 }
 
-/** Returns ascending times before `endMs`, in bursts. Some times are equal. */
+/** A fifth of the submissions are sent again, often after their run has ended and their key has a new holder. */
+function drawSubmission(random: Random, atMs: number, id: string, definition: TaskDefinition): readonly WorkItem[] {
+  const delaysMs = oneIn(random, 5) ? [0, random.between(0, pick(random, [5, 4_000]))] : [0];
+  return delaysMs.map((delayMs) => submission(atMs + delayMs, id, definition));
+}
+
+function drawCancellation(random: Random, atMs: number, taskId: string, submissionId: string): readonly WorkItem[] {
+  const message = { type: 'cancel-execution', executionId: submittedExecutionId(taskId, submissionId) };
+  return oneIn(random, 8) ? [{ atMs: atMs + random.between(10, 400), to: CLIENT, message }] : [];
+}
+
+/** Returns ascending times before `endMs`, in bursts. In a dense burst, every member gets several concurrent calls. */
 function drawTimes(random: Random, count: number, endMs: number): readonly number[] {
+  const isDense = oneIn(random, 2);
+  const gapsMs = isDense ? [0, 0, 0, 1, 3] : [0, 0, 3, 40, 200];
   let atMs = 0;
   return Array.from({ length: count }, (_, index) => {
-    const startsBurst = index === 0 || oneIn(random, 5);
-    atMs = startsBurst ? random.between(EARLIEST_MS, endMs - 1_000) : atMs + pick(random, [0, 0, 3, 40, 200]);
+    const startsBurst = index === 0 || oneIn(random, isDense ? 12 : 5);
+    atMs = startsBurst ? random.between(EARLIEST_MS, endMs - 1_000) : atMs + pick(random, gapsMs);
     return atMs;
   }).sort((left, right) => left - right);
+}
+
+/** Returns a function that draws the key of the nth submission. Two keys are in use, and in some seeds they keep changing. */
+function drawKeys(random: Random): (index: number) => string {
+  const submissionsPerKey = pick(random, [3, Infinity, Infinity]);
+  // Each key is a prefix of the next one.
+  return (index) => 'k'.repeat(Math.floor(index / submissionsPerKey) + pick(random, [1, 1, 2]));
 }
 
 /** Tasks that can wait in different ways once they have started, and that would otherwise be in different queues. */
@@ -43,36 +63,39 @@ function orderedTasks(): readonly TaskDefinition[] {
     brief('urgent', { priority: 8 }),
     brief('limited', { limit: { key: 'ordered', atOnce: 2 }, fairnessKey: 'ordered' }),
     brief('acme:ordered'),
+    brief('single', { dedupeKey: 'k', dedupeWhileOpen: true }),
     brief('flow', { executor: { kind: 'workflow', steps: [step] }, retry: { ...retry, maxAttempts: 1 } }),
     { ...SNOOZING, simulate },
   ];
 }
 
-/** Submits runs under two order keys, and cancels a few of them. */
+/** Submits runs with order keys, and cancels a few of them. */
 export function drawOrdered(random: Random, faultMs: number): readonly WorkItem[] {
-  const tasks = orderedTasks();
+  const [tasks, keyOf] = [orderedTasks(), drawKeys(random)];
   return drawTimes(random, 16, faultMs).flatMap((atMs, index) => {
-    const definition = { ...pick(random, tasks), orderKey: pick(random, ['a', 'a', 'b']) };
+    const definition = { ...pick(random, tasks), orderKey: keyOf(index) };
     // Later submissions get lower ids, so that the ids cannot supply the order.
     const submissionId = `ordered-${99 - index}`;
-    const cancel = { type: 'cancel-execution', executionId: submittedExecutionId(definition.id, submissionId) };
-    const cancelled = oneIn(random, 8) ? [{ atMs: atMs + random.between(10, 400), to: CLIENT, message: cancel }] : [];
-    return [submission(atMs, submissionId, definition), ...cancelled];
+    return [
+      ...drawSubmission(random, atMs, submissionId, definition),
+      ...drawCancellation(random, atMs, definition.id, submissionId),
+    ];
   });
 }
 
-/** Submits one debounced task under two keys. The input of each submission is its id. */
+/** Submits one debounced task, and cancels a few of its runs. The input of each submission is its id. */
 export function drawDebounced(random: Random, faultMs: number): readonly WorkItem[] {
-  const debounceMs = pick(random, [20, 200, 800]);
-  const maxWait = oneIn(random, 3) ? {} : { debounceMaxWaitMs: debounceMs + random.between(0, 300) };
+  const debounceMs = pick(random, [20, 200, 800, 800]);
+  const maxWait = oneIn(random, 3) ? {} : { debounceMaxWaitMs: debounceMs + random.between(0, 600) };
   // The attempts take long enough for submissions to arrive while they run.
   const simulate = { ...brief('debounced').simulate, minDurationMs: 200, maxDurationMs: 600 };
   const id = pick(random, ['debounced', 'acme:debounced']);
-  return drawTimes(random, 14, faultMs).map((atMs, index) => {
+  const keyOf = drawKeys(random);
+  return drawTimes(random, 36, faultMs).flatMap((atMs, index) => {
     const input = `debounced-${index}`;
     const executor = { kind: 'function', name: 'simulated', input } as const;
-    const dedupeKey = pick(random, ['a', 'a', 'b']);
-    return submission(atMs, input, brief(id, { executor, simulate, dedupeKey, debounceMs, ...maxWait }));
+    const definition = brief(id, { executor, simulate, dedupeKey: keyOf(index), debounceMs, ...maxWait });
+    return [...drawSubmission(random, atMs, input, definition), ...drawCancellation(random, atMs, id, input)];
   });
 }
 
@@ -85,7 +108,16 @@ export function drawTenants(random: Random, faultMs: number): readonly WorkItem[
   const simulate = { ...brief('tenant').simulate, minDurationMs: 100, maxDurationMs: 250 };
   const limit = kind === 'limited keys' && { limit: { key: 'tenants', atOnce: 2 } };
   const startMs = faultMs + RECOVERY_MS;
-  return ['acme', 'bolt', 'crux'].flatMap((tenant, index) => {
+  // These tenants have one run each, and keep arriving while the backlogs are worked off.
+  const newcomers = Array.from({ length: pick(random, [0, 16]) }, (_, n) => {
+    const fields = { simulate, ...(kind !== 'namespaces' && { fairnessKey: `new-${n}`, ...limit }) };
+    return submission(
+      startMs + 300 + 30 * n,
+      `new-${n}`,
+      brief(kind === 'namespaces' ? `new-${n}:shared` : `new-${n}`, fields),
+    );
+  });
+  const backlogs = ['acme', 'bolt', 'crux'].flatMap((tenant, index) => {
     const weight = random.between(1, 3);
     const keyed = { fairnessKey: tenant, fairnessWeight: weight, ...limit };
     const definition = brief(kind === 'namespaces' ? `${tenant}:shared` : `shared-${tenant}`, {
@@ -100,4 +132,5 @@ export function drawTenants(random: Random, faultMs: number): readonly WorkItem[
       ...runs.map((atMs, n) => submission(atMs, `${tenant}-${n}`, definition)),
     ];
   });
+  return [...backlogs, ...newcomers];
 }

@@ -14,6 +14,7 @@ import {
 import { oneIn, pick } from '../workloads/draws.js';
 import { observingWork } from '../workloads/instrumented.js';
 import type { JournalCall } from '../../../scheduler/durable/index.js';
+import { batchLimit } from '../../../protocols/recipes/client/client.js';
 
 export type RemoteWorkerParams = {
   readonly members: readonly string[];
@@ -25,6 +26,15 @@ export type RemoteWorkerParams = {
   readonly isBalanced: boolean;
   /** If true, the load balancer uses only the members that responded to their last health check. */
   readonly hasHealthChecks: boolean;
+  /** The load balancer repeats a request within this time. Default: 300. */
+  readonly repeatMs?: number;
+};
+
+/** The worker will run attempts for `leftMs` without another heartbeat. It is 0 when the worker closes its session. */
+export type LeaseObservation = {
+  readonly type: 'lease-confirmed' | 'lease-confirmed-by-resume';
+  readonly session: string;
+  readonly leftMs: number;
 };
 
 const ownMessages = messages('remote-worker', {
@@ -32,6 +42,7 @@ const ownMessages = messages('remote-worker', {
   redeploy: {},
   wake: {},
   repeat: { request: t.plain },
+  'send-late': { member: t.string, request: t.plain, requestId: t.int },
   'check-health': {},
   close: {},
   /** From the executor of durable runs, as for a member's runner. */
@@ -55,6 +66,7 @@ interface State {
 }
 
 const PROGRESS_EVERY_MS = 400;
+const LATE_MS_MAX = 200;
 const HEALTH_CHECK_MS = 1_000;
 const TIMED_OUT: AttemptResult = Object.freeze({
   ok: false,
@@ -64,15 +76,19 @@ const TIMED_OUT: AttemptResult = Object.freeze({
 });
 
 function portOf(context: WorkerContext, state: State): client.RemoteWorkerPort {
-  const { members, isBalanced } = state.params;
+  const { members, isBalanced, repeatMs = 300 } = state.params;
   return {
     nowMs: () => context.nowMs(),
     random: () => context.random('worker').between(0, 999) / 1000,
     send(requestId, address, request) {
-      ask(context, state, isBalanced ? balance(context, state) : members[address]!, request, requestId);
+      const member = isBalanced ? balance(context, state) : members[address]!;
+      // While a poll is late, commands pile up at the member.
+      const lateMs = context.faultPoint('store.delay-request') ? context.random('late').between(1, LATE_MS_MAX) : 0;
+      if (lateMs > 0) context.setTimer(`late/${requestId}`, lateMs, { type: 'send-late', member, request, requestId });
+      else ask(context, state, member, request, requestId);
       const random = context.random('balancer');
       if (!isBalanced || !oneIn(random, request.type === 'resume' ? 2 : 20)) return;
-      context.setTimer(`repeat/${requestId}`, random.between(0, 300), { type: 'repeat', request });
+      context.setTimer(`repeat/${requestId}`, random.between(0, repeatMs), { type: 'repeat', request });
     },
     abandon: () => undefined,
     setTimer: (delayMs) => context.setTimer('wake', delayMs, { type: 'wake' }),
@@ -166,8 +182,14 @@ function connect(context: WorkerContext, state: State): void {
 
 function receive(context: WorkerContext, state: State, response: client.WorkerResponse): void {
   const tag = context.answerTag;
-  if (typeof tag === 'string') state.unhealthy.delete(tag);
-  else client.receiveResponse(portOf(context, state), state.machine!, tag as number, response);
+  if (typeof tag === 'string') return void state.unhealthy.delete(tag);
+  const machine = state.machine!;
+  const beforeMs = machine.confirmedMs;
+  client.receiveResponse(portOf(context, state), machine, tag as number, response);
+  const { session, confirmedMs, leaseMs } = machine;
+  if (confirmedMs <= beforeMs) return;
+  const type = response.type === 'session' && response.epoch > 1 ? 'lease-confirmed-by-resume' : 'lease-confirmed';
+  context.observe({ type, session, leftMs: confirmedMs + leaseMs - context.nowMs() } satisfies LeaseObservation);
 }
 
 const remoteWorker = actor(understood, {
@@ -197,10 +219,20 @@ const remoteWorker = actor(understood, {
     repeat(context, state, { request }) {
       ask(context, state, balance(context, state), request as client.WorkerRequest, 0);
     },
-    wake: (context, state) => client.wakeWorker(portOf(context, state), state.machine!),
+    'send-late': (context, state, { member, request, requestId }) =>
+      ask(context, state, member, request as client.WorkerRequest, requestId),
+    wake(context, state) {
+      const machine = state.machine!;
+      machine.resultsMax = batchLimit(context, machine.resultsMax);
+      client.wakeWorker(portOf(context, state), machine);
+    },
     redeploy: (context, state) =>
       client.configureWorker(portOf(context, state), state.machine!, { ...state.machine!.settings, slots: 0 }),
-    close: (context, state) => client.closeWorker(portOf(context, state), state.machine!),
+    close(context, state) {
+      const machine = state.machine!;
+      context.observe({ type: 'lease-confirmed', session: machine.session, leftMs: 0 } satisfies LeaseObservation);
+      client.closeWorker(portOf(context, state), machine);
+    },
     'report-progress'(context, state, message) {
       if (!state.running.has(message.workId)) return;
       client.reportProgress(portOf(context, state), state.machine!, message.workId, Math.floor(context.nowMs()));

@@ -1,7 +1,7 @@
 import { isIn } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { watching } from '../../watching.js';
-import { firstViolation, RunLog, type LoggedRun } from '../run-log.js';
+import { CLOCK_SLACK_MS, firstViolation, RunLog, type LoggedRun } from '../run-log.js';
 import { ofEachWork } from '../workers/real-work.js';
 import { offerOf } from '../workloads/tasks/routed-tasks.js';
 
@@ -62,6 +62,18 @@ function reportsNeedTheLease(_setup: Setup, shared: Shared): Monitor {
   };
 }
 
+/** A session lasts at least as long as its worker relies on it, whether or not an attempt is running. */
+function leasesLastAsConfirmed(): Monitor {
+  const [untilMs, endedMs] = [new Map<string, number>(), new Map<string, number>()];
+  return watching(['lease-confirmed', 'lease-confirmed-by-resume', 'session-deleted'], (fact, { atUs }) => {
+    const { session } = fact;
+    if (fact.type === 'session-deleted') endedMs.set(session, endedMs.get(session) ?? atUs / 1000);
+    else untilMs.set(session, fact.leftMs > 0 ? atUs / 1000 + fact.leftMs : 0);
+    const earlyMs = Math.round((untilMs.get(session) ?? 0) - (endedMs.get(session) ?? Infinity));
+    return earlyMs > CLOCK_SLACK_MS ? `${session} ended ${earlyMs} ms before its worker's lease did` : undefined;
+  });
+}
+
 /** A worker whose token is limited to a namespace runs only that namespace's tasks. */
 function sessionsKeepToTheirNamespace(setup: Setup): Monitor {
   return watching(['work-started'], ({ input: { executionId } }, { node }) => {
@@ -90,6 +102,7 @@ export function withSessionProperties({ always, eventually }: Properties): Prope
       ...always,
       'sessions-resume-once': sessionsResumeOnce,
       'session-writes-are-fenced': sessionWritesAreFenced,
+      'leases-last-as-confirmed': leasesLastAsConfirmed,
       'reports-need-the-lease': reportsNeedTheLease,
       'sessions-keep-to-their-namespace': sessionsKeepToTheirNamespace,
     },

@@ -19,7 +19,9 @@ import { submissionsOf, tasksOf } from '../workloads/workload.js';
 import { isStep } from '../workflows/workflows.js';
 
 /** These faults can prevent a node from stopping its work in time, or delay its report that the work has stopped. */
-const STALLS = /pause|slow-node|disk|sync/;
+const STALLS = /slow-node|disk|sync/;
+/** A healed node has worked off its backlog after this long. */
+const CATCH_UP_MS = 5_000;
 
 type Definition = Pick<TaskDefinition, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs'>;
 
@@ -61,7 +63,20 @@ function definitionOf(tasks: Evidence['tasks'], { input }: Work): Definition | u
   return isUndoId(input.executionId) ? step?.undo : step;
 }
 
-function hasStalled({ faults }: EndOfRun): boolean {
+/** A step must end by the deadline of its workflow. A compensation need not. */
+function hasDeadline(executionId: string): boolean {
+  return isStep(executionId) && !isUndoId(executionId);
+}
+
+/**
+ * Whether the attempt's node may have stalled while the attempt ran. Pauses are observed. The other faults are only
+ * counted, so they may have hit any member until it was healed.
+ */
+function hasStalled({ node, startedMs, endedMs }: Work, { log, end }: Evidence): boolean {
+  if (log.wasPaused(node, startedMs - CLOCK_SLACK_MS, endedMs)) return true;
+  const { setup, core, healedAtMs = Infinity, faults } = end;
+  const isRemote = setup.nodes.some(({ id, role }) => id === node && role === 'client');
+  if (isRemote || (core.includes(node) && startedMs > healedAtMs + CATCH_UP_MS)) return false;
   return Object.entries(faults).some(([name, times]) => times > 0 && STALLS.test(name));
 }
 
@@ -111,7 +126,7 @@ const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { 
   if (delay === undefined) return stored.state === 'FAILED' ? undefined : 'was retried although its policy forbids it';
   // A step also fails when its retry would miss the deadline of its workflow.
   if (stored.state !== 'PENDING')
-    return isStep(executionId) ? undefined : 'was not retried although its policy allows it';
+    return hasDeadline(executionId) ? undefined : 'was not retried although its policy allows it';
   // For a remote attempt, the backoff starts when a member receives the result.
   const lateMs = stored.notBeforeMs - log.clockOffsetMs.max - (work.receivedMs ?? work.endedMs) - delay.max;
   if (lateMs > CLOCK_SLACK_MS) return `was retried ${Math.round(lateMs)} ms later than its policy specifies`;
@@ -170,15 +185,17 @@ const workGetsItsDefinition = ofEachWork(({ input }, { executionId }, { tasks, d
   if (!executors.some((one) => plainEqual(withExpandedInput(input).executor, one)))
     return 'got a different executor or input than was submitted';
   if (input.heartbeatMs !== definition.heartbeatMs) return `got the heartbeat interval ${input.heartbeatMs}`;
-  const isCapped = isStep(executionId) && input.timeoutMs < definition.timeoutMs;
+  const isCapped = hasDeadline(executionId) && input.timeoutMs < definition.timeoutMs;
   return input.timeoutMs === definition.timeoutMs || isCapped ? undefined : `got a timeout of ${input.timeoutMs} ms`;
 });
 
 /** An attempt is aborted soon after its timeout, and abandoned after the grace period. */
-const overdueWorkIsStopped = ofEachWork(({ input, startedMs, abortedMs = Infinity, endedMs }, _run, { end }) => {
+const overdueWorkIsStopped = ofEachWork((work, _run, evidence) => {
+  const { input, startedMs, abortedMs = Infinity, endedMs } = work;
+  const { end } = evidence;
   const lastMs = Math.min(endedMs, end.simulatedMs);
   const allowedMs = OVERDUE_GRACE_MS + CLOCK_SLACK_MS;
-  if (hasStalled(end)) return undefined;
+  if (hasStalled(work, evidence)) return undefined;
   if (lastMs - abortedMs > (optionsOf(end.setup).abortGraceMs ?? 0) + allowedMs)
     return 'was not abandoned after its grace period';
   const tookMs = Math.round(Math.min(lastMs, abortedMs) - startedMs);
@@ -209,13 +226,15 @@ function snoozesWait(_setup: Setup, shared: Shared): Monitor {
 }
 
 /** A partitioned worker stops its work before another worker starts the next attempt, for any lease length. */
-const attemptsDoNotOverlap = ofEachWork(({ input, startedMs, endedMs }, { works }, { log, end, tasks }) => {
+const attemptsDoNotOverlap = ofEachWork((work, { works }, evidence) => {
+  const { input, startedMs, endedMs } = work;
+  const { log, end, tasks } = evidence;
   // A task with a short lease shortens the lease of its whole worker. Before cluster version 12, the dispatcher does
   // not know this, so attempts can overlap. If such a task exists, skip the attempts that started before the upgrade.
   const mixesLeases = [...tasks.values()].some(({ leaseMs }) => leaseMs < DEFAULT_LEASE_MS);
   if (mixesLeases && log.newestVersionMs(end.setup) > startedMs) return undefined;
   const next = works.find((other) => other.input.attempt > input.attempt);
-  if (next === undefined || endedMs <= next.startedMs + CLOCK_SLACK_MS || hasStalled(end)) return undefined;
+  if (next === undefined || endedMs <= next.startedMs + CLOCK_SLACK_MS || hasStalled(work, evidence)) return undefined;
   return `was still running when ${next.node} started attempt ${next.input.attempt} at ${Math.round(next.startedMs)} ms`;
 });
 

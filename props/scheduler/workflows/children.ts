@@ -13,6 +13,7 @@ export function withNestingProperties({ always, eventually, sometimes }: Propert
     always: {
       ...always,
       'children-keep-their-deadline': childrenKeepTheirDeadline,
+      'compensations-are-not-cut-short': compensationsAreNotCutShort,
       'all-shards-run': allShardsRun,
       'broadcasts-reach-workers-once': broadcastsReachWorkersOnce,
     },
@@ -65,7 +66,7 @@ function checkingChildren(setup: Setup, check: (child: Child, nowMs: number) => 
         return undefined;
       }
       const { executionId, notBeforeMs, createdMs = notBeforeMs, revision } = fact;
-      // Compensations are expected to run after the deadline.
+      // A compensation may run after the deadline. See `compensationsAreNotCutShort`.
       if (isUndoId(executionId) || notBeforeMs === 0) return undefined;
       for (const { branchId } of ancestryOf(tasks, fact).slice(0, -1)) {
         startedMs.set(branchId, Math.min(startedMs.get(branchId) ?? Infinity, createdMs));
@@ -109,6 +110,18 @@ function childrenEndAtTheirDeadline(setup: Setup): Monitor {
       ? `is ${state} ${nowMs - deadlineMs} ms after`
       : undefined,
   );
+}
+
+/** Neither a deadline nor the cancellation of its workflow takes an attempt away from a compensation. */
+function compensationsAreNotCutShort(setup: Setup): Monitor {
+  const tasks = tasksOf(setup);
+  return watching(['execution-changed'], (fact) => {
+    const { executionId, state, attempt, notBeforeMs } = fact;
+    if (!isUndoId(executionId) || notBeforeMs === 0) return undefined;
+    const { maxAttempts = 0 } = ancestryOf(tasks, fact).at(-1)?.step.undo?.retry ?? {};
+    const isCutShort = state === 'CANCELLED' || (state === 'FAILED' && attempt < maxAttempts);
+    return isCutShort ? `${executionId} is ${state} after ${attempt} of ${maxAttempts} attempts` : undefined;
+  });
 }
 
 /** In a successful run, a sharded step has succeeded for exactly its configured shards. */

@@ -57,22 +57,37 @@ function findIncomplete(
   const undos = [...seen].filter(([id]) => isUndoId(id));
   for (const [id, { newest }] of undos) {
     if (run.state === 'SUCCEEDED') return `${nameOf(id)} was compensated`;
-    const earlier = ancestryOf(tasks, newest).flatMap(({ step, workflowId }) =>
-      step.after.map((other) => `${stepExecutionId(workflowId, other)}+`),
-    );
-    const early = undos.find(
-      ([other, { first }]) => first <= newest.revision && earlier.some((prefix) => other.startsWith(prefix)),
-    );
+    const earlier = dependenciesOf(newest, tasks);
+    const endedAt = newest.state === 'SUCCEEDED' ? newest.revision : Infinity;
+    const early = undos.find(([other, { first }]) => first <= endedAt && isWithin(other, earlier));
     if (early !== undefined) return `${nameOf(early[0])} was compensated before ${nameOf(id)}, which depends on it`;
   }
-  if (run.state === 'SUCCEEDED' || undos.some(([, { newest }]) => newest.state !== 'SUCCEEDED')) return undefined;
+  if (run.state === 'SUCCEEDED') return undefined;
+  const blocked = undos.flatMap(([, { newest }]) =>
+    newest.state === 'SUCCEEDED' ? [] : dependenciesOf(newest, tasks),
+  );
   const succeeded = [...seen.keys()].filter((id) => seen.get(id)?.newest.state === 'SUCCEEDED');
-  const done = [...succeeded, ...effects].filter((id) => runIdOf(id) === runId && !isUndoId(id));
+  const done = [...succeeded, ...effects].filter(
+    (id) => runIdOf(id) === runId && !isUndoId(id) && !isWithin(id, blocked),
+  );
   const left = done.find(
     (executionId) =>
       ancestryOf(tasks, { executionId, taskId }).at(-1)?.step.undo !== undefined && !seen.has(undoId(executionId)),
   );
   return left === undefined ? undefined : `${nameOf(left)} took effect but was not compensated`;
+}
+
+/** The ids of the steps that a step, or a sub-workflow around it, depends on directly or indirectly. */
+function dependenciesOf(fact: ExecutionChanged, tasks: ReadonlyMap<string, TaskDefinition>): readonly string[] {
+  return ancestryOf(tasks, fact).flatMap(({ step, siblings, workflowId }) => {
+    const names = new Set(step.after);
+    for (const name of names) for (const other of siblings.find(({ id }) => id === name)?.after ?? []) names.add(other);
+    return [...names].map((name) => stepExecutionId(workflowId, name));
+  });
+}
+
+function isWithin(executionId: string, stepIds: readonly string[]): boolean {
+  return stepIds.some((stepId) => `${executionId}+`.startsWith(`${stepId}+`));
 }
 
 /** A `sometimes` property that is reached when a compensation succeeds. */

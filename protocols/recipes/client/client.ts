@@ -52,6 +52,30 @@ export const STORE_CLIENT_FAULT_POINTS = Object.freeze([
   'store.shorten-pages',
 ] as const);
 
+/**
+ * Fault points that give a small workload the batches, pages and races of a large one. No request fails.
+ * - `store.shrink-batch`: a batch has at most three items (see `batchLimit`)
+ * - `store.shrink-page`: a page has at most three keys
+ * - `store.delay-request`: a request is sent late, so that other writes come between a read and its write
+ */
+export const STORE_LOAD_FAULT_POINTS = Object.freeze([
+  'store.shrink-batch',
+  'store.shrink-page',
+  'store.delay-request',
+] as const);
+
+const SHRUNK_MAX = 3;
+const DELAY_MS_MAX = 150;
+
+/** The maximum size of the next batch or page. It is always `limit` in production. */
+export function batchLimit(
+  context: Pick<StoreContext, 'faultPoint' | 'random'>,
+  limit: number,
+  point: 'store.shrink-batch' | 'store.shrink-page' = 'store.shrink-batch',
+): number {
+  return context.faultPoint?.(point) === true ? Math.min(limit, context.random(point).between(1, SHRUNK_MAX)) : limit;
+}
+
 /** Runs `then` if all compares hold. Otherwise runs `else`, which usually reads the current values. */
 export interface Transaction {
   readonly compare: readonly Compare[];
@@ -308,12 +332,11 @@ export function readStore<C extends object>(
   continuation: NoInfer<C>,
 ): void {
   const isShortened = context.faultPoint?.('store.shorten-pages') === true;
-  start(
-    context,
-    client,
-    { kind: 'read', operations: isShortened ? operations.map(withShorterPage) : operations },
-    { continuation },
-  );
+  let reads = isShortened ? operations.map(withShorterPage) : operations;
+  const limit = batchLimit(context, Infinity, 'store.shrink-page');
+  if (limit < Infinity)
+    reads = reads.map((read) => (read.kind === 'range' && read.limit > limit ? { ...read, limit } : read));
+  start(context, client, { kind: 'read', operations: reads }, { continuation });
 }
 
 /** Abandons all requests in flight. Their responses are ignored, but the requests may still take effect. */
@@ -376,6 +399,10 @@ function start<C extends object>(
     triedMs: 0,
     mayHaveHappened: false,
   });
+  if (context.faultPoint?.('store.delay-request') === true) {
+    const lateMs = context.random('store-fault').between(1, DELAY_MS_MAX);
+    return context.setTimer(`retry/${requestId}`, lateMs, { type: 'retry-request', requestId });
+  }
   const mayHaveHappened = context.faultPoint?.('store.lose-response') === true;
   if (!mayHaveHappened && context.faultPoint?.('store.refuse-request') !== true) {
     return askOnce(context, client, requestId, request);

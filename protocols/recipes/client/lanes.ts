@@ -1,6 +1,7 @@
 import type { Operation, OperationResult } from '../../coordinator/index.js';
 import { plainSizeBytes } from '../../store/index.js';
 import {
+  batchLimit,
   transactBatch,
   type Batch,
   type Lane,
@@ -171,8 +172,9 @@ function sendWaiting(context: StoreContext, client: StoreClient, name: string, i
   const { waiting } = lane;
   isDue ||= lane.batchesInFlight === 0;
   while (waiting.length > 0 && lane.batchesInFlight < IN_FLIGHT_MAX && (isDue || fillsBatch(waiting))) {
-    const parts = takeBatch(waiting);
-    isDue &&= parts.length === TRANSACTIONS_MAX;
+    const limit = batchLimit(context, TRANSACTIONS_MAX);
+    const parts = takeBatch(waiting, limit);
+    isDue &&= parts.length === limit;
     start(context, client, name, groupsOf(parts));
   }
 }
@@ -200,14 +202,14 @@ function start<C extends object>(
 }
 
 /** Removes the next batch from the front of the queue. The batch has at least one transaction. */
-function takeBatch<C extends object>(waiting: Part<C>[]): readonly Part<C>[] {
+function takeBatch<C extends object>(waiting: Part<C>[], limit: number): readonly Part<C>[] {
   const parts: Part<C>[] = [];
   const keys = new Set<string>();
   let bytes = 0;
   for (const part of waiting) {
     const { then } = part.transaction;
     bytes += sizeOf(then);
-    const isFull = parts.length === TRANSACTIONS_MAX || (bytes > BATCH_BYTES && parts.length > 0);
+    const isFull = parts.length === limit || (bytes > BATCH_BYTES && parts.length > 0);
     if (isFull || then.some((operation) => 'key' in operation && keys.has(operation.key))) break;
     for (const operation of then) if ('key' in operation) keys.add(operation.key);
     parts.push(part);

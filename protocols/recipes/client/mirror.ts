@@ -2,6 +2,7 @@ import { renewed } from '../../../runtime/collections/short-lived-map.js';
 import { addKey, removeKey } from '../../store/index.js';
 import type { CoordinatorError, KeyValue, WatchEvent } from '../../coordinator/index.js';
 import {
+  batchLimit,
   askCoordinator,
   sendToCoordinator,
   type Mirror,
@@ -107,7 +108,7 @@ export function readOn(context: StoreContext, client: StoreClient, mirror: Mirro
   // Watch events can add keys during a load, so the cache may already have reached `limit`. Request at least one key
   // anyway, because the store treats a limit of 0 as unlimited.
   const left = limit === 0 ? Infinity : Math.max(1, limit - reading.found.size);
-  const asked = pageSize === 0 ? limit : Math.min(pageSize, left);
+  const asked = pageSize === 0 ? limit : batchLimit(context, Math.min(pageSize, left), 'store.shrink-page');
   askCoordinator(
     context,
     { type: 'read', operations: [{ kind: 'range', prefix, limit: asked, ...(from === undefined ? {} : { from }) }] },

@@ -147,6 +147,9 @@ function takeMessage<C extends object>(
       if (mirror === undefined) return [];
       const changes = mirrorEvents(mirror, message.revision, message.events);
       readOnIfLow(context, client, mirror);
+      // A reload that starts now is likely to race with further events.
+      if (mirror.reading === undefined && context.faultPoint?.('store.reload-early') === true)
+        readMirror(context, client, mirror);
       return changedEvent(mirror.name, changes);
     }
     case 'watch-ended': {

@@ -1,5 +1,5 @@
 import type { Compare, Operation, OperationResult } from '../../../protocols/coordinator/index.js';
-import type { Settled } from '../../../protocols/recipes/client/client.js';
+import { batchLimit, type Settled } from '../../../protocols/recipes/client/client.js';
 import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
@@ -12,7 +12,7 @@ import { hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, respond } from '../../requests/responses.js';
-import type { ExpiringKey } from '../../store/expiring-key.js';
+import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { messageIdOf, putMessage } from '../../store/inbox.js';
 import { inboxKey, openKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
@@ -32,12 +32,21 @@ const LONG = 'long';
 /** A larger submission is not stored beside its signal, so it cannot be repeated if the run ends first. */
 const SUBMISSION_BYTES = 512 * 1024;
 
+type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'signal' | 'submission'>;
+
 /**
- * The key that shows that a signal was stored. A request id is remembered under the id that the client used, so that a
- * resent request is recognised even if another run holds the dedupe key by then.
+ * The keys that can show that a signal was stored. A request id is remembered under the id that the client used, so
+ * that a resent request is recognised even if another run holds the dedupe key by then. A signal's own key belongs to
+ * one run.
  */
-export function receiptOf({ id, key = '' }: Signal, executionId: string, addressedTo: string): string {
-  return key === '' ? signalKey(addressedTo, `=${id}`) : signalKey(executionId, `~${hashOf(key)}`);
+export function receiptsOf({ signal: { id, key = '' }, executionId, addressedTo }: Addressed): readonly string[] {
+  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalKey(executionId, `~${hashOf(key)}`)])];
+}
+
+/** One receipt is enough if a resent request reaches the same run again, as a submission does. */
+function receiptsToWrite(request: Addressed): readonly string[] {
+  const isRedirected = request.addressedTo !== request.executionId && request.submission === undefined;
+  return receiptsOf(request).slice(isRedirected ? 0 : -1);
 }
 
 export function isLongSignal({ value, types = null }: Signal): boolean {
@@ -71,19 +80,16 @@ function idOf(signal: Signal, atMs: number, index: number): string {
   return (isLongSignal(signal) ? LONG : '') + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
 }
 
-function messageWrites(
-  { executionId, addressedTo, signal }: Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'signal'>,
-  atMs: number,
-  index = 0,
-): readonly Operation[] {
-  const { name, value, types, key = '' } = signal;
-  const keptMs = key === '' ? DURABLE_LIMITS.signalRetryMs : DURABLE_LIMITS.signalKeyMs;
-  const receipt: ExpiringKey = { executionId, untilMs: atMs + keptMs };
+function messageWrites(request: Addressed, atMs: number, index = 0): readonly Operation[] {
+  const { executionId, signal } = request;
+  const { name, value, types } = signal;
+  const [ofRequest] = receiptsOf(request);
+  const receipts = receiptsToWrite(request).map((key) => {
+    const keptMs = key === ofRequest ? DURABLE_LIMITS.signalRetryMs : DURABLE_LIMITS.signalKeyMs;
+    return put(key, { executionId, untilMs: atMs + keptMs } satisfies ExpiringKey);
+  });
   const body = { kind: 'signal', name, ...storedValue(value, types) } as const;
-  return [
-    ...putMessage(executionId, idOf(signal, atMs, index), { atMs, body }),
-    put(receiptOf(signal, executionId, addressedTo), receipt),
-  ];
+  return [...putMessage(executionId, idOf(signal, atMs, index), { atMs, body }), ...receipts];
 }
 
 /** The run may never turn out to be durable. Its inbox is then deleted when this record expires. */
@@ -137,27 +143,30 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
   const receipts: string[] = [];
   const then = [putSignalRecord(executionId, isDurable, atMs)];
   let bytes = 0;
-  for (const [index, request] of waiting.slice(0, Math.min(room, GROUP_MAX)).entries()) {
-    const receipt = receiptOf(request.signal, executionId, request.addressedTo);
+  let size = 0;
+  for (const [index, request] of waiting.slice(0, Math.min(room, batchLimit(context, GROUP_MAX))).entries()) {
+    const own = receiptsToWrite(request);
     const writes = [
       ...messageWrites(request, atMs, index),
       ...(keepsSubmissions ? submissionWrites(request, atMs, index) : []),
     ];
     for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
-    if (receipts.includes(receipt) || (index > 0 && (bytes > BATCH_BYTES || isLongSignal(request.signal)))) break;
-    receipts.push(receipt);
+    if (own.some((key) => receipts.includes(key))) break;
+    if (index > 0 && (bytes > BATCH_BYTES || isLongSignal(request.signal))) break;
+    size++;
+    receipts.push(...own);
     then.push(...writes);
     if (isLongSignal(request.signal)) break;
   }
   const open = openKey(executionId);
   const isCounted: Compare = { key: signalKey(executionId, ''), target: 'mod', operator: '<', operand: revision + 1 };
-  const reads = [open, ...receipts].map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
+  const reads = [open, ...receipts].map((key): Operation => ({ kind: 'get', key, keysOnly: key === open }));
   const transaction = {
     compare: [isPresent(open), isCounted, ...receipts.map(isAbsent)],
     then: [...then, ...countInbox(executionId)],
     else: [...reads, ...countInbox(executionId)],
   };
-  const group = waiting.splice(0, receipts.length);
+  const group = waiting.splice(0, size);
   transactTogether(context, state.store, 'signals', transaction, { kind: 'signal-group', executionId, group });
 }
 
@@ -176,8 +185,13 @@ export function settleGroup(
   } else {
     const { kind, results, revision } = settled;
     Object.assign(line, { ...countsIn(results.slice(-2)), revision });
-    const again = group.filter((_request, index) => kind === 'lost' && foundIn(results[index + 1]!) === undefined);
-    for (const request of group) if (!again.includes(request)) confirm(context, request, executionId, kind === 'lost');
+    const found = kind === 'lost' ? results.slice(1, -2).flatMap((result) => foundIn(result) ?? []) : [];
+    const again: SignalContinuation[] = [];
+    for (const request of group) {
+      const receipt = found.find(({ key }) => receiptsToWrite(request).includes(key));
+      if (kind === 'lost' && receipt === undefined) again.push(request);
+      else confirm(context, request, expiringKeyIn(receipt)?.executionId ?? executionId, kind === 'lost');
+    }
     line.waiting.unshift(...again);
     if (kind === 'lost' && foundIn(results[0]!) === undefined) late = line.waiting.splice(0);
   }

@@ -33,7 +33,7 @@ import { LARGE_BYTES } from '../../store/inputs.js';
 import { expiringKey, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
-import { confirm, countInbox, countsIn, isLongSignal, receiptOf, settleGroup, storeSignal } from './signal-lines.js';
+import { confirm, countInbox, countsIn, isLongSignal, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { isBlockedByVersion, needsDispatcher } from '../version-gate.js';
 
@@ -119,10 +119,10 @@ function validateSignal({ id, name, value, types = null, key = '' }: Signal): st
 }
 
 function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinuation, place?: string): void {
-  const { executionId, addressedTo, signal, submission, triesLeft } = request;
+  const { executionId, submission, triesLeft } = request;
   if (triesLeft === 0) return askToRetry(context, request);
   const reads: Operation[] = [
-    { kind: 'get', key: receiptOf(signal, executionId, addressedTo) },
+    ...receiptsOf(request).map((key): Operation => ({ kind: 'get', key })),
     { kind: 'get', key: expiringKey(submission?.execution.executionId ?? executionId) },
     { kind: 'get', key: successorKey(executionId) },
     ...countInbox(executionId),
@@ -134,22 +134,24 @@ function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinu
 export function signalSettled(context: ApiContext, state: ApiState, settled: Completed<SignalContinuation>): void {
   const {
     continuation: { isMeasuring, ...request },
-    results,
     revision,
   } = settled;
   if (isMeasuring) return state.store.isFull ? reject(context, request, NO_ROOM) : lookUp(context, state, request);
   const { executionId, submission } = request;
-  const [receipt, holder, successor] = results.slice(0, 3).map((result) => expiringKeyIn(foundIn(result)));
+  const receipts = settled.results.slice(0, receiptsOf(request).length);
+  const results = settled.results.slice(receipts.length);
+  const [receipt] = receipts.flatMap((result) => expiringKeyIn(foundIn(result)) ?? []);
+  const [holder, successor] = results.slice(0, 2).map((result) => expiringKeyIn(foundIn(result)));
   if (receipt !== undefined) return confirm(context, request, receipt.executionId, true);
-  const { open, done, execution, movedTo } = findExecution(results.slice(5));
+  const { open, done, execution, movedTo } = findExecution(results.slice(4));
   if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
   if (done === undefined && execution !== undefined) {
     const isDurable = execution.task.durable === true;
-    return storeSignal(context, state, request, { isDurable, ...countsIn(results.slice(3, 5)), revision });
+    return storeSignal(context, state, request, { isDurable, ...countsIn(results.slice(2, 4)), revision });
   }
   const own = submission?.execution;
   if (open === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)
-    return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[1]!) : undefined);
+    return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
   const isKey = executionId.startsWith(dedupedExecutionId(taskIdOf(executionId), ''));
   const next = (isKey ? holder : undefined) ?? successor;
   if (open === undefined && next !== undefined)

@@ -1,5 +1,11 @@
 import type { Compare, Operation } from '../../../protocols/coordinator/index.js';
-import { readStore, transact, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
+import {
+  batchLimit,
+  readStore,
+  transact,
+  type Completed,
+  type Settled,
+} from '../../../protocols/recipes/client/client.js';
 import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { namespaceOf, qualified } from '../../model/namespaces/names.js';
@@ -70,7 +76,7 @@ function admit(context: ApiContext, state: ApiState, queue: AdmissionQueue, { re
   const open = results[2]?.kind === 'range' ? results[2].count : undefined;
   if (open === undefined) return count(context, state, queue);
   const room = most - open;
-  const batch = firstBatch(queue.waiting, room > 0 ? Math.min(room, BATCH_MAX) : BATCH_MAX);
+  const batch = firstBatch(queue.waiting, room > 0 ? Math.min(room, batchLimit(context, BATCH_MAX)) : BATCH_MAX);
   const refusal = room > 0 ? null : quotaExceeded(namespace, open, most);
   const continuation = { kind: 'admission', namespace, step: 'admit', size: batch.length, refusal } as const;
   const parts = batch.map(({ transaction }) => ({ kind: 'txn', ...transaction }) as const);

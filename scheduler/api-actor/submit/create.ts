@@ -95,7 +95,7 @@ export function createQueued(
   const { inOrder } = submission;
   const queue = orderQueueOf(submission.execution.task);
   if (queue !== undefined && inOrder === undefined)
-    return createInOrder(context, state, joinLine(state, submission, schedule));
+    return createInOrder(context, state, joinLine(context, state, submission, schedule));
   const continuation = withStopped(submission, schedule.then);
   const { execution, signal } = submission;
   const isPlaced = options.assigns && isAssigning(store);

@@ -1,5 +1,5 @@
 import type { KeyValue, Operation } from '../../../protocols/coordinator/index.js';
-import { readStore, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
+import { batchLimit, readStore, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { Execution } from '../../model/execution/records.js';
@@ -46,9 +46,9 @@ function nextGroup(context: ApiContext, state: ApiState, key: string, conflicted
   }
   if (line.length === 0) return void state.debounceLines.delete(key);
   // A resent request waits for the next group, because a transaction cannot write its record twice.
-  const ids = line.slice(0, GROUP_MAX).map(({ submissionId }) => submissionId);
+  const ids = line.slice(0, batchLimit(context, GROUP_MAX)).map(({ submissionId }) => submissionId);
   const repeatedAt = ids.findIndex((id, index) => ids.indexOf(id) < index);
-  const group = line.splice(0, repeatedAt < 0 ? GROUP_MAX : repeatedAt);
+  const group = line.splice(0, repeatedAt < 0 ? ids.length : repeatedAt);
   read(context, state, { kind: 'debounce', step: 'read', key, group, lookupsLeft: LOOKUPS_MAX });
 }
 

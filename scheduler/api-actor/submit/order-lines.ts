@@ -1,11 +1,11 @@
-import type { Settled } from '../../../protocols/recipes/client/client.js';
+import { batchLimit, type Settled } from '../../../protocols/recipes/client/client.js';
 import { BATCH_BYTES } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { dueMsOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { orderQueueOf } from '../../store/order-keys.js';
 import type { CreateContinuation, FurtherWrites } from '../continuations.js';
-import type { ApiState, OrderLine } from '../state.js';
+import type { ApiContext, ApiState, OrderLine } from '../state.js';
 
 /*
  * Keeps the submissions with one order key in their order of arrival. The API actor writes one group of them at a time,
@@ -36,13 +36,14 @@ export function goFirst(state: ApiState, submission: CreateContinuation): Create
 
 /** Adds a submission to its line. Returns the submissions to write now. */
 export function joinLine(
+  context: ApiContext,
   state: ApiState,
   submission: CreateContinuation,
   further: FurtherWrites,
 ): readonly CreateContinuation[] {
   const line = lineOf(state, submission);
   line.waiting.push(Object.assign({}, submission, { inOrder: { fromMs: 0, isAlone: true, further } }));
-  return takeGroup(state, line);
+  return takeGroup(context, state, line);
 }
 
 /**
@@ -50,6 +51,7 @@ export function joinLine(
  * in use. `next` has the submissions to write now.
  */
 export function orderedWriteSettled(
+  context: ApiContext,
   state: ApiState,
   settled: Settled<CreateContinuation>,
 ): { readonly isSettled: boolean; readonly next: readonly CreateContinuation[] } {
@@ -63,10 +65,10 @@ export function orderedWriteSettled(
   const hasConflict = isNew && (last !== undefined || submission.slotFrom !== null);
   if (hasConflict) line.conflicted.push({ ...submission, slotFrom: null });
   line.nextMs = Math.max(line.nextMs, (last ? dueMsOf(last.key) : submission.execution.notBeforeMs) + 1);
-  return { isSettled: !hasConflict, next: takeGroup(state, line) };
+  return { isSettled: !hasConflict, next: takeGroup(context, state, line) };
 }
 
-function takeGroup({ orderLines }: ApiState, line: OrderLine): readonly CreateContinuation[] {
+function takeGroup(context: ApiContext, { orderLines }: ApiState, line: OrderLine): readonly CreateContinuation[] {
   const { waiting, conflicted } = line;
   if (line.inFlight > 0) return [];
   if (conflicted.length > 0)
@@ -78,7 +80,7 @@ function takeGroup({ orderLines }: ApiState, line: OrderLine): readonly CreateCo
     return [];
   }
   const fromMs = Math.max(line.nextMs, waiting[0].execution.createdMs);
-  const group = waiting.splice(0, groupSize(waiting));
+  const group = waiting.splice(0, batchLimit(context, groupSize(waiting)));
   line.inFlight = group.length;
   return group.map((submission, index) => ({
     ...submission,

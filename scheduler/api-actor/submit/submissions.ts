@@ -133,7 +133,7 @@ export function submissionSettled(context: ApiContext, state: ApiState, settled:
   countGiven(context, state, submission, settled);
   if (submission.isDebounced && !debouncedRunSettled(context, state, settled)) return;
   if (submission.inOrder) {
-    const { isSettled, next } = orderedWriteSettled(state, settled);
+    const { isSettled, next } = orderedWriteSettled(context, state, settled);
     if (isSettled) finishSubmission(context, state, submission, settled);
     return createInOrder(context, state, next);
   }

@@ -1,4 +1,4 @@
-import { readStore, type Outcome, type StoreClient } from '../../../protocols/recipes/client/client.js';
+import { batchLimit, readStore, type Outcome, type StoreClient } from '../../../protocols/recipes/client/client.js';
 import type { StoreContext } from '../../../protocols/recipes/client/client.js';
 import { isFilled, openMirror, type Change } from '../../../protocols/recipes/client/mirror.js';
 import type { JournalCallOf } from '../../model/durable/protocol.js';
@@ -66,8 +66,9 @@ export function messagesArrived(context: RunnerContext, state: RunnerState, runI
 
 /** Most inboxes are empty, so one read checks many of them. */
 function probe(context: RunnerContext, { store }: RunnerState, all: readonly InboxCall[]): void {
-  for (let from = 0; from < all.length; from += PROBES_PER_READ) {
-    const calls = all.slice(from, from + PROBES_PER_READ);
+  const limit = batchLimit(context, PROBES_PER_READ);
+  for (let from = 0; from < all.length; from += limit) {
+    const calls = all.slice(from, from + limit);
     const reads = calls.map(({ executionId, after }) => probeInbox(executionId, Math.max(0, after)));
     readStore(context, store, reads, { kind: 'journal', step: 'probe', calls });
   }

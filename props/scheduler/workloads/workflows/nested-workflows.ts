@@ -109,7 +109,7 @@ function drawLeaf({ random, canBeUndone, isCutShort }: Level, id: string): Step 
   const step: Step = { id, after: [], when: 'succeeded', ...WORK, retry, simulate: ending(10) };
   if (isCutShort && oneIn(random, 5)) return { ...step, route: { labels: ['nowhere'] } };
   const slow = isCutShort && oneIn(random, 4) ? { minDurationMs: 6_000, maxDurationMs: 6_000 } : {};
-  const undo = canBeUndone && !oneIn(random, 4) ? { undo: { ...WORK, simulate: ending(20) } } : {};
+  const undo = canBeUndone && !oneIn(random, 4) ? { undo: { ...WORK, simulate: ending(5) } } : {};
   return { ...step, simulate: { ...step.simulate, ...slow }, ...undo };
 }
 
