@@ -1,4 +1,3 @@
-import { RETRY_WINDOW_MS } from '../../../scheduler/api-actor/submit/reusable-keys.js';
 import { DURABLE_LIMITS } from '../../../scheduler/durable/index.js';
 import { isTerminal } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/model/index.js';
@@ -9,6 +8,9 @@ import { clockErrorMs, firstViolation } from '../run-log.js';
 import { submissionsOf, tasksOf } from '../workloads/workload.js';
 import { isLongAgo, ofEachRun, type ScriptedRun } from './script-log.js';
 import { optionsOf } from '../drawn-options.js';
+
+/** A resent submission stays a duplicate of the same run for this long. */
+const RETRY_WINDOW_MS = 120_000;
 
 /** Lists the signal in each distinct record. A record that was copied for a retry counts once. */
 function receivedSignals(runs: readonly ScriptedRun[]): readonly string[] {

@@ -6,7 +6,8 @@ import { oneIn, pick } from '../workloads/draws.js';
 import { task } from '../workloads/tasks/default-tasks.js';
 import { TENANT } from '../workloads/tasks/routed-tasks.js';
 import { SCRIPTED_FUNCTION, type Instruction } from './script.js';
-import type { Signal } from '../../../scheduler/requests/durable.js';
+
+type Signal = Extract<SchedulerRequest, { type: 'signal' }>['signal'];
 
 export const DURABLE_CLIENT = 'c3';
 const RUNS = 6;

@@ -1,10 +1,11 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
-import type { ApiState } from '../../../scheduler/api-actor/state.js';
 import { SCHEDULER_ACTOR } from '../../../scheduler/index.js';
 import { KEYS, openKey } from '../../../scheduler/store/index.js';
 import type { Monitor, Setup, Shared } from '../../../sim/index.js';
 import { auditedRecords } from '../places.js';
 import { firstViolation, RunLog } from '../run-log.js';
+
+type ApiState = Readonly<Record<'orderLines' | 'debounceLines' | 'signalLines', ReadonlyMap<string, unknown>>>;
 
 const IDLE_MS = 6_000;
 
