@@ -6,10 +6,12 @@ export interface Bug {
   readonly origin: 'published' | 'own' | 'gallery';
   /** How the bug must show itself, so that an unrelated failure does not count. */
   readonly symptom: RegExp;
-  /** The nodes besides the client. Default: one server. */
+  /** The nodes besides the client. Default: one server. `postgres` and `redis` are the real servers. */
   readonly roles?: Readonly<Record<string, Sim.NodePlan['role']>>;
   /** Set if the fix is a wrapper around the package, and not a later release. */
   readonly hasWorkaround?: true;
+  /** Default: `{}`, the standard set. */
+  readonly faults?: 'none';
 }
 
 export const BUGS: readonly Bug[] = [
@@ -58,14 +60,36 @@ export const BUGS: readonly Bug[] = [
   { name: 'wallClockDeadline', origin: 'gallery', symptom: /more than a minute/ },
 ];
 
+export const DATABASE_BUGS: readonly Bug[] = [
+  { name: 'knex', origin: 'published', symptom: /lock rows/, roles: { postgres: 'store' } },
+  { name: 'drizzle-orm', origin: 'published', symptom: /ran 2 times/, roles: { postgres: 'store' } },
+  {
+    name: 'graphile-worker',
+    origin: 'published',
+    symptom: /duplicate key|already exists/,
+    roles: { postgres: 'store' },
+  },
+  { name: 'bullmq', origin: 'published', symptom: /did not finish/, roles: { redis: 'store' } },
+  // A fault can rightly make a lock expire.
+  { name: 'redlock', origin: 'published', symptom: /already-expired/, roles: { redis: 'store' }, faults: 'none' },
+  { name: 'cacheAside', origin: 'gallery', symptom: /a later read returned/ },
+  { name: 'checkThenInsert', origin: 'gallery', symptom: /was booked by/ },
+  { name: 'deadlock', origin: 'gallery', symptom: /deadlock detected/ },
+  { name: 'pooledTransaction', origin: 'gallery', symptom: /the balances add up to/ },
+  { name: 'redisLock', origin: 'gallery', symptom: /issued twice/ },
+  { name: 'skippedEvent', origin: 'gallery', symptom: /the feed skipped/ },
+  { name: 'unknownCommit', origin: 'gallery', symptom: /added [4-9]0/ },
+  { name: 'writeSkew', origin: 'gallery', symptom: /no doctor/ },
+];
+
 /** @param dist The `dist/` folder of the build that will run the scenario. */
 export async function scenarioOf(bug: Bug, isFixed: boolean, dist: URL): Promise<Sim.Scenario> {
-  const { name, origin, roles = { server: 'server' }, hasWorkaround } = bug;
+  const { name, origin, roles = { server: 'server' }, hasWorkaround, faults = {} } = bug;
   if (origin === 'gallery') {
     const gallery = (await import(`${dist.href}examples/09-bug-gallery/scenarios.js`)) as Record<string, Sim.Scenario>;
     return gallery[isFixed ? `${name}Fixed` : name]!;
   }
-  const { scenario, nodeProcess } = (await import(`${dist.href}sim/user-index.js`)) as typeof Sim;
+  const sim = (await import(`${dist.href}sim/user-index.js`)) as typeof Sim;
   const env = isFixed ? { FIXED: 1, PACKAGE: hasWorkaround ? './workaround.cjs' : `${name}-fixed` } : { PACKAGE: name };
   const folder = new URL(`../../../bench/bugs/programs/${name}/`, import.meta.url);
   const nodes = Object.entries({ ...roles, client: 'client' as const }).map(([id, role]) => ({
@@ -73,10 +97,14 @@ export async function scenarioOf(bug: Bug, isFixed: boolean, dist: URL): Promise
     role,
     program: 'main',
   }));
-  return scenario({
+  return sim.scenario({
     name,
-    programs: { main: (id) => [nodeProcess(new URL(`${id}.cjs`, folder), { env })] },
+    programs: {
+      main: (id) => [
+        id === 'postgres' || id === 'redis' ? sim[id]() : sim.nodeProcess(new URL(`${id}.cjs`, folder), { env }),
+      ],
+    },
     setup: () => ({ nodes }),
-    faults: {},
+    faults,
   });
 }

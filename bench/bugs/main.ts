@@ -1,11 +1,11 @@
-// `npm run bench -- bugs` counts the seeds that a hunt needs to find 25 bugs in ordinary code.
+// `npm run bench -- bugs` counts the seeds that a hunt needs to find bugs in ordinary code.
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type * as Sim from '../../sim/user-index.js';
 import { processOutput, renderTable } from '../../terminal/output.js';
 import { wholeNumbers } from '../flags.js';
-import { BUGS, scenarioOf, type Bug } from './bugs.js';
+import { BUGS, DATABASE_BUGS, scenarioOf, type Bug } from './bugs.js';
 
 const RANGES = 5;
 const RANGE_SEEDS = 100;
@@ -17,9 +17,11 @@ const { values } = parseArgs({
     only: { type: 'string', multiple: true },
     'first-seed': { type: 'string', default: '1' },
     'fixed-seeds': { type: 'string', default: '300' },
+    databases: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
   },
 });
+const known = values.databases ? DATABASE_BUGS : BUGS;
 const firstSeed = wholeNumbers('first-seed', values['first-seed'], 0, 1e9)[0]!;
 const fixedSeeds = wholeNumbers('fixed-seeds', values['fixed-seeds'], 0, 1e6)[0]!;
 const dist = pathToFileURL(`${values.build}/dist/`);
@@ -40,17 +42,18 @@ async function seedsToFail(scenario: Sim.Scenario, first: number, count: number,
 }
 
 async function measure(bug: Bug): Promise<{ name: string; seeds: number[]; doesFixPass: boolean }> {
-  console.error(`${BUGS.indexOf(bug) + 1}/${BUGS.length} ${bug.name}`);
+  console.error(`${known.indexOf(bug) + 1}/${known.length} ${bug.name}`);
   const buggy = await scenarioOf(bug, false, dist);
   const seeds = [];
   for (let range = 0; range < RANGES; range++)
     seeds.push(await seedsToFail(buggy, firstSeed + range * RANGE_DISTANCE, RANGE_SEEDS, bug.symptom));
   const doesFixPass = (await seedsToFail(await scenarioOf(bug, true, dist), firstSeed, fixedSeeds)) === Infinity;
+  console.error(`  seeds needed: ${seeds.join(' ')}; the fix ${doesFixPass ? 'passes' : 'fails'}`);
   return { name: bug.name, seeds, doesFixPass };
 }
 
-const bugs = BUGS.filter(({ name }) => values.only?.includes(name) ?? true);
-if (bugs.length === 0) throw new Error(`--only must be one of ${BUGS.map(({ name }) => name).join(', ')}`);
+const bugs = known.filter(({ name }) => values.only?.includes(name) ?? true);
+if (bugs.length === 0) throw new Error(`--only must be one of ${known.map(({ name }) => name).join(', ')}`);
 const results = [];
 for (const bug of bugs) results.push(await measure(bug));
 const all = results.flatMap(({ seeds }) => seeds);

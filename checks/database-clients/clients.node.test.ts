@@ -13,7 +13,7 @@ const LIBRARIES = ['pg', 'postgres', 'knex', 'kysely', 'drizzle', 'typeorm', 'io
 describe.skipIf(!hasDatabases)('an unmodified client library', () => {
   beforeAll(() => {
     execFileSync('npm', ['install', '--no-save', '--ignore-scripts', '--no-audit', '--prefer-offline'], {
-      cwd: FOLDER,
+      cwd: `${FOLDER}/programs`,
     });
   });
 
