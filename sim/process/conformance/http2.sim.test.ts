@@ -50,7 +50,7 @@ const PROGRAMS = {
     const server = http2.createServer({ settings: { maxConcurrentStreams: 2, initialWindowSize: 20_000 } });
     await connected(server.on('stream', (stream) => {
       most = Math.max(most, ++open);
-      stream.on('finish', () => open--).pipe(stream);
+      stream.on('end', () => open--).pipe(stream);
     }), async (client) => {
       log((await once(client, 'remoteSettings'))[0]);
       const bytes = Buffer.alloc(700_000, 'abcdefg');
