@@ -1,7 +1,8 @@
-import { execFile } from 'node:child_process';
-
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { buildSync } from 'esbuild';
 import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
@@ -330,5 +331,24 @@ describe.skipIf(!hasPostgresql)('a remote producer', () => {
     const run = await committed((transaction) => scheduler.task('count').submit(null, { transaction }));
     expect([run.id, await run.result()]).toMatchObject([expect.stringMatching(/^acme:count=/), { sold: 2.5 }]);
     await relay.close();
+  });
+
+  test('loses and repeats nothing when the application or the relay is killed', async () => {
+    const outfile = `${temporaryFolder()}/killed.mjs`;
+    const banner = { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);" };
+    const entryPoints = ['service/outbox/killed-process.fixture.ts'];
+    buildSync({ entryPoints, outfile, banner, bundle: true, platform: 'node', format: 'esm' });
+    for (const fatal of ['after DELETE', 'before COMMIT', 'after COMMIT', 'before DELETE']) {
+      const flags = [outfile, server.folder, node.url().href, token, fatal];
+      const child = spawn(process.execPath, flags, { stdio: 'inherit', timeout: 60_000 });
+      expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
+    }
+    expect(await rows()).toHaveLength(2);
+    await expireClaims();
+    await connect().relay(pool).close();
+    const inputs: unknown[] = [];
+    for await (const { input } of connect(tokenOf('reader')).runs({ state: 'PENDING', task: 'killed' }))
+      inputs.push(input);
+    expect([inputs.sort(), await rows()]).toEqual([['after COMMIT', 'after DELETE', 'before DELETE'], []]);
   });
 });
