@@ -3,7 +3,9 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 
-const isSource = (name) => name.endsWith('.ts') && !name.endsWith('.test.ts') && !name.endsWith('.d.ts');
+// Some tests install packages into their own folder, after the build.
+const isSource = (name) =>
+  !name.includes('node_modules') && name.endsWith('.ts') && !name.endsWith('.test.ts') && !name.endsWith('.d.ts');
 const modifiedMs = (file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
 /** Whether the last build is newer than every source file in these folders. */
