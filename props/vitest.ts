@@ -292,7 +292,7 @@ function describeShrunk(found: RunResult, { best, violation, runs }: Minimiser):
     ...(entries.length > SHOWN_MAX ? [`      and ${entries.length - SHOWN_MAX} more`] : []),
   ];
   return [
-    `  still fails with ${faults}${requests} on ${nodes} (found in ${runs} runs${seed}):`,
+    `  still fails with ${faults}${requests} on ${nodes} (found in ${runs} ${runs === 1 ? 'run' : 'runs'}${seed}):`,
     `    ${violation.property} ${describePlace(violation)}: ${violation.message}`,
     ...listed('faults', plan.faults),
     ...listed('requests', setup.workload),
