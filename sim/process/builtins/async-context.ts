@@ -37,15 +37,13 @@ function forward(shared: DiagnosticsChannel.Channel, own: DiagnosticsChannel.Cha
   process.onDispose(() => shared.unsubscribe(listener));
 }
 
-let lastPrefix = 0;
-
 export function diagnosticsChannelModule(process: Process): Exports {
   const real = hostModule<typeof DiagnosticsChannel>('diagnostics_channel');
-  const prefix = `orrery-process-${++lastPrefix}:`;
   const channels = new Map<string | symbol, DiagnosticsChannel.Channel>();
   const channel = (name: string | symbol): DiagnosticsChannel.Channel => {
     if (!channels.has(name)) {
-      const own = real.channel(prefix + name.toString());
+      // Node 24 never frees the slot of a channel that is created with a string, and aborts when the slots run out.
+      const own = Object.assign(real.channel(Symbol('simulated')), { name: `orrery-process:${name.toString()}` });
       channels.set(name, own);
       if (NODE_CHANNELS.test(name.toString())) forward(real.channel(name), own, process);
     }
