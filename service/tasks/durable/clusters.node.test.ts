@@ -6,6 +6,7 @@ import { freePort } from '../../../testing/cluster/free-port.js';
 import { BACKENDS, temporaryFolder, testScheduler } from '../open-schedulers.fixture.js';
 
 const LEDGER = resolve('dist/service/tasks/durable/ledger-process.fixture.js');
+const WAIT = { timeout: 30_000, interval: 20 };
 
 type Step = { readonly name: string; readonly idempotencyKey: string; readonly fencingToken: number };
 
@@ -39,6 +40,25 @@ async function members(coordinator: string, nodes: readonly string[]) {
     return testScheduler({ config }).scheduler;
   });
 }
+
+test('in a Raft cluster, another member signals a run and continues it', async () => {
+  const [first, second, producer] = await members('raft', ['n1', 'n2', 'n3']);
+  const define = (scheduler: typeof first, node: string) =>
+    scheduler!.durable('hop', async (_input: null, run) => [
+      await run.step('before', () => node),
+      await run.waitFor('go'),
+      await run.step('after', () => node),
+    ]);
+  const hop = define(first, 'n1');
+  await Promise.all([first!.start(), second!.start(), producer!.start()]);
+  // A new cluster refuses durable functions until its members have agreed on a version.
+  const run = await vi.waitFor(() => hop.submit(null, { key: 'k' }), WAIT);
+  await expect.poll(() => run.heldBack(), WAIT).toBe('waiting for signal "go"');
+  await first!.close();
+  define(second, 'n2');
+  await producer!.task('hop').signal('k', 'go', 'n3');
+  expect(await producer!.run(run.id).result()).toEqual(['n1', 'n3', 'n2']);
+});
 
 test('a gossip cluster refuses durable functions with the reason', async () => {
   const [scheduler] = await members('gossip', ['n1']);
