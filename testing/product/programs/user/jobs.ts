@@ -9,7 +9,7 @@ import { Customer, waitUntil, type ValueOf } from './hosts.js';
 const WITHOUT_EFFECT: readonly Failure[] = ['unavailable', 'rejected'];
 export const TRANSIENT: readonly Failure[] = ['unavailable', 'unknown'];
 
-/** The paths of the runs whose ends the user has seen, by run id. */
+/** Maps run ids to paths, for each run that the user has seen finish. */
 export const endedRuns = new Map<string, string>();
 
 export async function runJob(job: Job): Promise<void> {
