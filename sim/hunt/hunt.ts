@@ -108,8 +108,13 @@ export interface ScenarioReport {
  * @throws BadInputError if a scenario or the plan is invalid.
  */
 export async function hunt(options: HuntOptions): Promise<readonly ScenarioReport[]> {
-  const { limits, scenarios } = options;
-  const pool = new HuntPool(options.workers, options.placement.kind === 'threads', limits.memoryMb);
+  const { workers, placement, limits } = options;
+  return huntOn(new HuntPool(workers, placement.kind === 'threads', limits.memoryMb), options);
+}
+
+/** Like `hunt`, on a pool that has already been started. Closes the pool. */
+export async function huntOn(pool: HuntPool, options: HuntOptions): Promise<readonly ScenarioReport[]> {
+  const { scenarios } = options;
   const endsMs = performance.now() + (options.timeBudgetMs ?? Infinity);
   const interrupt = (): void => pool.interrupt();
   options.signal?.addEventListener('abort', interrupt);

@@ -95,7 +95,7 @@ export function registerHuntCommand(program: Command): void {
         process.exitCode = runMerge(scenarios, flags.merge, flags);
         return;
       }
-      const { runHunt } = await import('./run-hunt.js');
-      process.exitCode = await runHunt(scenarios, flags);
+      const { startHunt } = await import('./start-hunt.js');
+      process.exitCode = await startHunt(scenarios, flags);
     });
 }

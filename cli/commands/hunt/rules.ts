@@ -5,16 +5,17 @@ import type { HuntIdentity } from '../../../sim/hunt/files/hunt-state.js';
 import type { HuntOptions } from '../../../sim/hunt/hunt.js';
 import { findStrategy, isSeedStrategy, type ExhaustiveBounds } from '../../../sim/exploration/choose-strategy.js';
 import { ROUND_STRATEGIES, SEED_STRATEGIES, type StrategyName } from '../../../sim/exploration/strategy.js';
-import { countSeeds, parseSeedRange } from '../../../sim/hunt/seed-range.js';
-import { parseShard, shardRange } from '../../../sim/hunt/shard.js';
+import { parseSeedRange } from '../../../sim/hunt/seed-range.js';
+import { parseShard } from '../../../sim/hunt/shard.js';
 import type { MadeBy } from '../../../sim/artifact/artifact.js';
 import type { RunSettings } from '../../../testing/simulate/failure-artifact.js';
 import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
-import { defaultWorkers, type HuntFlags } from './flags.js';
+import type { HuntFlags } from './flags.js';
 import type { OpenedScenario } from '../../../testing/simulate/open-scenario.js';
 import { checkOutputFile, checkOutputFolder } from '../../files/output-path.js';
 import { formatPlacement, parsePlacement } from '../../runs/placement.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { seedCountOf, workerCountOf } from './workers.js';
 
 /** The maximum number of seeds with `--json`. A limit is needed because the whole JSON result is built in memory. */
 const DOCUMENT_SEEDS_MAX = 1_000_000;
@@ -28,8 +29,7 @@ export type Rules = Omit<HuntOptions, 'scenarios'>;
 export function huntRules(flags: HuntFlags): Rules {
   const seeds = parseSeedRange(flags.seeds);
   const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
-  const count = countSeeds(shard === undefined ? seeds : shardRange(seeds, shard));
-  if (needsDocuments(flags) && count > DOCUMENT_SEEDS_MAX) {
+  if (needsDocuments(flags) && seedCountOf(flags) > DOCUMENT_SEEDS_MAX) {
     const option = flags.json === undefined ? '--report' : '--json';
     throw new UsageError(`${option} supports at most ${DOCUMENT_SEEDS_MAX} seeds. Split the hunt with --shard.`);
   }
@@ -50,7 +50,7 @@ export function huntRules(flags: HuntFlags): Rules {
     seeds,
     placement,
     ...(shard === undefined ? {} : { shard }),
-    workers: Math.max(1, Math.min(flags.workers ?? defaultWorkers(placement.kind === 'threads'), count)),
+    workers: workerCountOf(flags),
     ...(flags.plan === undefined ? {} : { plan: readPlan(flags.plan) }),
     explore,
     isByCause: flags.byCause === true,

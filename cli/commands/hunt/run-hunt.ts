@@ -1,7 +1,7 @@
 import { huntDocument, type HuntDocument } from '../../../sim/hunt/files/document.js';
 import { HuntState } from '../../../sim/hunt/files/hunt-state.js';
 import {
-  hunt,
+  huntOn,
   type HuntedScenario,
   type HuntOptions,
   type Progress,
@@ -36,6 +36,7 @@ import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { isUserError, userErrorMessage } from '../../user-error.js';
 import type { MadeBy } from '../../../sim/artifact/artifact.js';
+import type { HuntPool } from '../../../sim/hunt/pool.js';
 
 /** The maximum numbers of failures to print and to save as files. Further failures are only counted. */
 const FAILURES_SHOWN = 20;
@@ -45,7 +46,7 @@ const ARTIFACTS_MAX = 200;
 const MINIMISED_MAX = 10;
 
 /** Runs `orrery hunt` and returns the exit code. */
-export async function runHunt(names: readonly string[], flags: HuntFlags): Promise<number> {
+export async function runHunt(names: readonly string[], flags: HuntFlags, pool: HuntPool): Promise<number> {
   const { from: file, fromMs } = flags;
   if (names.length === 0 && file === undefined) {
     throw new UsageError('missing required argument: specify a scenario, or use --merge FILE...');
@@ -70,7 +71,7 @@ export async function runHunt(names: readonly string[], flags: HuntFlags): Promi
         branch === undefined
           ? new HuntSession(flags, rules, scenarios, output, files)
           : new HuntSession(flags, { ...rules, from: branch.from }, [branch.scenario], output, files);
-      const reports = await session.hunt(signal);
+      const reports = await session.hunt(pool, signal);
       session.writeDocument();
       if (flags.minimise === true) await session.minimise(signal);
       const code = exitCodeOf({
@@ -107,14 +108,14 @@ class HuntSession {
   ) {}
 
   /** Runs the hunt and prints results as they arrive. */
-  async hunt(signal: AbortSignal): Promise<readonly ScenarioReport[]> {
+  async hunt(pool: HuntPool, signal: AbortSignal): Promise<readonly ScenarioReport[]> {
     const { scenarios, rules } = this;
     const state = this.openState();
     const options: HuntOptions = { ...rules, scenarios, signal, ...(state === undefined ? {} : { state }) };
     // Hash the build while the workers are loading. By the first failure, it may have been rebuilt.
     setImmediate(() => this.madeBy);
     try {
-      return await hunt({
+      return await huntOn(pool, {
         ...options,
         onOutcome: (scenario, outcome) => this.takeOutcome(scenario, outcome),
         onProgress: (progress) => this.showProgress(progress),

@@ -1,6 +1,6 @@
 import { SEED_TIMEOUT_S } from '../../../testing/simulate/limits.js';
 import type { HuntFlags } from '../hunt/flags.js';
-import { runHunt } from '../hunt/run-hunt.js';
+import { startHunt } from '../hunt/start-hunt.js';
 import { openScenario } from '../../../testing/simulate/open-scenario.js';
 import { processOutput } from '../../../terminal/output.js';
 import { seedsNeeded } from '../../../testing/simulate/simulate-tasks.js';
@@ -15,7 +15,7 @@ export async function runSimulate(file: string, flags: SimulateFlags): Promise<n
   // Reserve stdout before loading the user's module, which may print.
   processOutput(flags.json);
   const seeds = flags.seeds ?? String(await seedsNeeded(await openScenario(file)));
-  return runHunt([file], {
+  return startHunt([file], {
     ...flags,
     seeds,
     placement: 'inline',

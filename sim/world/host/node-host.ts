@@ -365,7 +365,8 @@ export class NodeHost {
       ...machineFacts(world, this.plan),
       machine: undefined,
       timeAfterUs: (delayUs) => this.clock.nowUs + this.clock.untilUs(delayUs),
-      report: (activity, atUs) => world.activities.push({ ...activity, nodeIndex: this.index, atUs }),
+      // V8 is slow at spreading an object and then adding fields.
+      report: (activity, atUs) => world.activities.push({ nodeIndex: this.index, atUs, ...activity }),
       step: () => this.place().step,
       replaceRandom: world.hooks.machineRandom,
       diskFaults: () => this.diskFaults.current,
