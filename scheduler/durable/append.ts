@@ -4,7 +4,7 @@ import { packedText, plainSizeBytes } from '../../protocols/store/index.js';
 import { isPlain } from '../../runtime/schema/data.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
 import { childRunId } from '../model/durable/child-ids.js';
-import { scopeOf } from '../model/durable/durable-run.js';
+import { scopeOf, withStableKeys } from '../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import type { JournalCallOf } from '../model/durable/protocol.js';
 import { newExecution } from '../model/execution/execution.js';
@@ -76,7 +76,7 @@ export function appendTransaction(
   for (const { step, task, retryOf } of children) {
     const queue = orderQueueOf(task);
     let child = newChild(execution, step, isVersion13 ? withOpaqueInput(task) : task, nowMs);
-    if (retryOf !== undefined && isVersion13) child = { ...child, retryOf };
+    if (isVersion13) child = retryOf === undefined ? withStableKeys(child) : { ...child, retryOf };
     if (queue !== undefined) {
       child = { ...child, notBeforeMs: positions.get(queue) ?? positionMs };
       positions.set(queue, child.notBeforeMs + 1);

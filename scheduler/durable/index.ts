@@ -1,5 +1,5 @@
 export { validateInput } from '../definitions/validate/validate-definition.js';
-export { runIdOfScope, scopeOf, scopeOfRetry } from '../model/durable/durable-run.js';
+export { runIdOfScope, scopeOf, stableScope } from '../model/durable/durable-run.js';
 export { childRunId } from '../model/durable/child-ids.js';
 export { DURABLE_LIMITS } from '../model/durable/limits.js';
 export type {

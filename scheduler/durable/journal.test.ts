@@ -64,6 +64,24 @@ it('an invalid append is refused with the reason, and has no effect', () => {
   expect(member.read(KEYS.durable)).toEqual([]);
 });
 
+it.each([
+  { version: 12, scopeCount: 2 },
+  { version: 13, scopeCount: 1 },
+])(
+  'at version $version, a child that is created at two different times has $scopeCount scopes',
+  ({ version, scopeCount }) => {
+    const scopes = [0, 100].map((delayMs) => {
+      const member = new DurableMember(undefined, version);
+      const work = member.start('a');
+      member.passMs(delayMs);
+      member.call(work, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: ORDER }] });
+      member.passMs(100);
+      return member.attemptOf(childRunId(work.durable!.scope, 's', 'order'))!.durable!.scope;
+    });
+    expect(new Set(scopes).size).toBe(scopeCount);
+  },
+);
+
 it("a child must be in its parent's namespace", () => {
   const member = new DurableMember();
   member.start('a', { ...ORDER, id: 'acme:order' });

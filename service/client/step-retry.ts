@@ -1,7 +1,7 @@
 import {
   childRunId,
   scopeOf,
-  scopeOfRetry,
+  stableScope,
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
@@ -105,7 +105,7 @@ class JournalCopy {
     if (first.continued !== undefined)
       throw new NotPrepared(`its child ${runId} has continued as new; use a plain retry`);
     if (child.task.durable === true)
-      await this.fromFailedStep(child, childRunId(scopeOfRetry(parentId), step.id, taskId));
+      await this.fromFailedStep(child, childRunId(stableScope(parentId), step.id, taskId));
     return again;
   }
 

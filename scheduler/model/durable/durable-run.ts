@@ -82,16 +82,21 @@ export function requeued(execution: Execution, atMs: number, isVersion13: boolea
   return isVersion13 && isUnstarted(execution) ? unstarted(after) : after;
 }
 
-/** Includes the creation time, because a run with a dedupe key can reuse the id of a deleted run. */
-export function scopeOf({ executionId, createdMs, continued = 0, resumes, retryOf }: Execution): string {
-  if (resumes !== undefined) return resumes.scope;
-  return retryOf === undefined
-    ? `${executionId}.${createdMs.toString(36)}.${continued}`
-    : scopeOfRetry(executionId, continued);
+/** A restored cluster creates a child or a tick again, and its steps must get the same keys. Since cluster version 13. */
+export function withStableKeys(execution: Execution): Execution {
+  return execution.task.durable === true ? { ...execution, hasStableKeys: true } : execution;
 }
 
-/** The scope of a run with `retryOf` is known in advance, so that the journals of its children can be prepared. */
-export function scopeOfRetry(executionId: string, continued = 0): string {
+/** Usually includes the creation time, because a run with a dedupe key can reuse the id of a deleted run. */
+export function scopeOf({ executionId, createdMs, continued = 0, resumes, retryOf, hasStableKeys }: Execution): string {
+  if (resumes !== undefined) return resumes.scope;
+  return retryOf === undefined && hasStableKeys !== true
+    ? `${executionId}.${createdMs.toString(36)}.${continued}`
+    : stableScope(executionId, continued);
+}
+
+/** A scope that is known before the run exists. A retry needs that to prepare the journals of its children. */
+export function stableScope(executionId: string, continued = 0): string {
   return `${executionId}.0.${continued}`;
 }
 

@@ -166,6 +166,8 @@ export const executionType = t.object({
   lastStep: t.optional(t.oneOf('succeeded', 'failed')),
   /** For a retry from a failed step, or its child: the run whose idempotency keys it uses. Since cluster version 13. */
   retryOf: t.optional(t.string),
+  /** For a durable child or tick: its idempotency keys depend only on its id. Since cluster version 13. */
+  hasStableKeys: t.optional(t.bool),
 });
 export type Execution = Infer<typeof executionType>;
 

@@ -32,7 +32,7 @@ import {
   replacing,
   withoutEarly,
 } from './transaction.js';
-import { isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
+import { hasReached, isAssigning, isVersionUnchanged, recordFormOf } from '../../upgrade/cluster-version.js';
 import { readStore, transact, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../../store/keys.js';
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
@@ -40,6 +40,8 @@ import { foundIn } from '../../store/operations.js';
 import { decodePlaced, placeIn, type StoredPlaced } from '../../store/places.js';
 import { decodeCursor, type Cursor, type Execution, type Stored } from '../../model/execution/records.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
+import { withStableKeys } from '../../model/durable/durable-run.js';
+import { VERSION_13 } from '../../model/cluster-versions.js';
 
 /**
  * After this many consecutive rejections, the planner assumes that it has lost leadership, whatever the coordinator
@@ -210,7 +212,8 @@ function planOne(
     ...(plan.ticks.length === MAX_TICKS_PER_PLAN && plan.executions.length === 0 && { goesOnFrom: plan.cursor }),
   };
   const layout = { isAssigning: isPlaced, form: recordFormOf(state.store) };
-  const planned = planTransaction(cursor, plan, guards, isLastOpen, layout);
+  const executions = hasReached(state.store, VERSION_13) ? plan.executions.map(withStableKeys) : plan.executions;
+  const planned = planTransaction(cursor, { ...plan, executions }, guards, isLastOpen, layout);
   const transaction = withoutLast(planned, plan, cursor.value, last, planning, state);
   // A plan with many ticks fills a transaction on its own, so only single ticks are batched.
   if (isPlaced && plan.ticks.length === 1) transactTogether(context, state.store, LANE, transaction, continuation);
