@@ -14,6 +14,8 @@ export interface LogOptions {
   readonly step?: string;
   /** Starts with the last this many lines, 1 to 10,000. */
   readonly tail?: number;
+  /** Called once for each member whose logs cannot be read. Lines that only this member has are missing. */
+  readonly onGap?: (gap: { readonly member: string }) => void;
 }
 
 /** A line of a run's log. */
@@ -40,20 +42,27 @@ export async function* readRunLogs(
   runId: string,
   options: LogOptions,
 ): AsyncGenerator<RunLogLine, void> {
-  requireKnown(options, { follow: true, attempt: true, step: true, tail: true });
-  const { follow, attempt, step, tail } = options;
+  requireKnown(options, { follow: true, attempt: true, step: true, tail: true, onGap: true });
+  const { follow, attempt, step, tail, onGap } = options;
+  if (onGap !== undefined && typeof onGap !== 'function')
+    throw new TaskRejected(`onGap: expected a function, got ${String(onGap)}`);
   requireCount('attempt', attempt, Number.MAX_SAFE_INTEGER);
   requireCount('tail', tail, TAIL_MAX);
   const executionId = step === undefined ? runId : `${runId}+${step}`;
   const query = { executionId, ...(attempt !== undefined && { attempt }), ...(tail !== undefined && { tail }) };
   const wait = (delayMs: number): Promise<void> => new Promise((resolve) => clock.after(delayMs, resolve));
   let isFound = false;
-  for await (const { lines } of logPages(
+  const reported = new Set<string>();
+  for await (const { lines, unreachable } of logPages(
     (next) => client().readLogs(next),
     query,
     follow === true ? wait : undefined,
   )) {
     isFound = true;
+    for (const member of unreachable) {
+      if (!reported.has(member)) onGap?.({ member });
+      reported.add(member);
+    }
     yield* lines.map(runLogLineOf);
   }
   if (!isFound) throw new TaskRejected(`there is no run ${executionId}, or it has been removed from the history`);

@@ -1,0 +1,10 @@
+import { expect, test } from 'vitest';
+import { readRunLogs } from './run-logs.js';
+
+test('onGap is called once for each member whose logs are missing from any page', async () => {
+  const pages = [['n2'], [], ['n2', 'n3']];
+  const readLogs = async () => ({ lines: [], next: '', unreachable: pages.shift(), hasMore: pages.length > 0 });
+  const gaps: unknown[] = [];
+  await readRunLogs(() => ({ readLogs }) as never, {} as never, 'a=1', { onGap: (gap) => gaps.push(gap) }).next();
+  expect(gaps).toEqual([{ member: 'n2' }, { member: 'n3' }]);
+});
