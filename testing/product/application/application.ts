@@ -6,6 +6,8 @@ import type { ValueSpec } from './values.js';
 export const FAULT_MS = 10_000;
 /** The users start their last job before this time, so some jobs meet no fault. */
 export const WORKLOAD_MS = 13_000;
+/** A proxy that stops stays down for longer than the shorter `requestTimeoutMs` allows for a submission. */
+export const PROXY_DOWN_MS = 5_000;
 /** The delay that `RetryLater` and `Snooze` ask for. */
 export const POSTPONE_MS = 1_200;
 /** Faults cannot use up this many attempts. */
@@ -38,7 +40,15 @@ export interface ClusterSpec {
   /** The application's nodes that connect to the members themselves, and not through the proxy. */
   readonly direct: readonly string[];
   readonly driver: 'pool' | 'function' | 'camel-case';
-  readonly proxy: { readonly buffers: boolean; readonly maxBodyBytes: number; readonly failurePercent: number };
+  /** If true, the first rows that `app1` reads from the outbox arrive minutes late, after the store has forgotten their runs. */
+  readonly delaysRows: boolean;
+  readonly proxy: {
+    readonly buffers: boolean;
+    readonly maxBodyBytes: number;
+    readonly failurePercent: number;
+    /** The proxy goes down for a while after it has forwarded this many submissions. 0 means never. */
+    readonly stopsAfter: number;
+  };
 }
 
 export interface TaskSpec {
@@ -145,13 +155,17 @@ export interface Job {
 /** In `plain`, the durable functions are still plain handlers. `patched` replaces a step of `original`. */
 export type Release = 'plain' | 'original' | 'patched';
 
+/** What happens to a member's SQLite archive while the member is down. */
+export type ArchiveFate = 'kept' | 'deleted' | 'damaged';
+
 export type Operation =
   | { readonly kind: 'deploy'; readonly release: Release; readonly graceMs: number }
   | { readonly kind: 'pause'; readonly task: string; readonly forMs: number }
   | { readonly kind: 'cart'; readonly gapsMs: readonly number[]; readonly isPaused: boolean }
-  | { readonly kind: 'restart'; readonly member: string; readonly downMs: number; readonly losesArchive: boolean }
+  | { readonly kind: 'restart'; readonly member: string; readonly downMs: number; readonly archive: ArchiveFate }
   | { readonly kind: 'restore'; readonly cancelsFirst: boolean }
-  | { readonly kind: 'replace' }
+  | { readonly kind: 'replace'; readonly stopsFirst: boolean }
+  | { readonly kind: 'archive-lock'; readonly forMs: number }
   | { readonly kind: 'archive-outage'; readonly forMs: number; readonly restarted: readonly string[] }
   | { readonly kind: 'probe'; readonly probe: Probe };
 

@@ -41,17 +41,20 @@ export function drawApplication(dice: Dice, isCluster: boolean): Application {
 }
 
 function drawCluster(dice: Dice, hasSmallValues: boolean): ClusterSpec {
+  const driver = dice.pick(['pool', 'function', 'camel-case']);
   return {
     leaseMs: dice.pick([3_000, 6_000]),
     producers: dice.pick([[], [], ['app2']]),
     requestTimeoutMs: dice.pick([1_500, 20_000]),
     direct: dice.pick([[], ['app1']]),
     usesLightClient: dice.oneIn(3),
-    driver: dice.pick(['pool', 'pool', 'function', 'camel-case']),
+    driver,
+    delaysRows: hasSmallValues && driver !== 'pool' && dice.oneIn(2),
     proxy: {
       buffers: dice.oneIn(3),
       maxBodyBytes: hasSmallValues ? 100_000 : 8_000_000,
       failurePercent: dice.pick([0, 4, 15]),
+      stopsAfter: dice.pick([0, 0, 0, 1, 2]),
     },
   };
 }
@@ -120,10 +123,10 @@ export function drawOperations(dice: Dice, { tasks, members, settings, archive, 
     kind: 'restart',
     member: dice.pick(members),
     downMs: dice.pick([0, 4_000]),
-    losesArchive: dice.oneIn(2),
+    archive: archive === 'sqlite' ? dice.pick(['kept', 'deleted', 'damaged']) : 'kept',
   } as const;
   const operations: (Operation | undefined)[] = [
-    ...dice.list(0, 2, (): Operation => ({
+    ...dice.list(0, cluster?.delaysRows ? 0 : 2, (): Operation => ({
       kind: 'deploy',
       release: dice.pick(['plain', 'original', 'patched', 'patched']),
       graceMs: dice.pick([0, 300, 5_000]),
@@ -140,7 +143,7 @@ export function drawOperations(dice: Dice, { tasks, members, settings, archive, 
     }),
     { kind: 'probe', probe: dice.pick(PROBES) },
     cluster
-      ? dice.pick([undefined, restart, restore, { kind: 'replace' }])
+      ? dice.pick([undefined, restart, restore, { kind: 'replace', stopsFirst: dice.oneIn(3) }])
       : settings === 'config'
         ? dice.maybe(3, dice.pick([restore, restore, restart]))
         : undefined,
@@ -148,7 +151,11 @@ export function drawOperations(dice: Dice, { tasks, members, settings, archive, 
   if (cluster !== undefined) operations.push(...CLUSTER_PROBES.map((probe) => dice.maybe(3, { kind: 'probe', probe })));
   if (archive === 'postgres')
     operations.push(
-      dice.maybe(2, { kind: 'archive-outage', forMs: dice.between(1_000, 5_000), restarted: dice.pick([[], ['n1']]) }),
+      dice.pick<Operation | undefined>([
+        undefined,
+        { kind: 'archive-outage', forMs: dice.between(1_000, 5_000), restarted: dice.pick([[], ['n1']]) },
+        { kind: 'archive-lock', forMs: dice.between(5_000, 9_000) },
+      ]),
     );
   return operations.filter((operation) => operation !== undefined);
 }

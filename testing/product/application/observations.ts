@@ -32,7 +32,10 @@ export type ProductObservation =
   | { type: 'mismatch' | 'uncaught'; message: string }
   /** A call of the library has ended. `failure` is empty if it succeeded. */
   | { type: 'called'; call: string; path: string; tookMs: number; failure: '' | Failure; value: unknown }
-  | { type: 'phase'; phase: 'backup' | 'restored' | 'archive-deleted' | 'audit' }
+  /** A relay's query, which took `tookMs`, has returned the rows of these runs. */
+  | { type: 'rows-read'; runIds: readonly string[]; tookMs: number }
+  | { type: 'phase'; phase: 'backup' | 'restored' | 'archive-deleted' | 'proxy-down' | 'audit' | 'audited' }
+  | { type: 'clock-read'; wallMs: number }
   | { type: 'user-finished'; unfinished: readonly string[] };
 
 /** `rejected` and `unavailable` promise that nothing has happened. `unexpected` is an undocumented error. */

@@ -1,16 +1,18 @@
-// A load balancer. During the fault phase it also cuts and repeats requests, and responds with pages of its own.
+// A load balancer. During the fault phase it also cuts and repeats requests, responds with pages of its own, and restarts.
 import { randomInt } from 'node:crypto';
 import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { FAULT_MS } from '../application/application.js';
+import { FAULT_MS, PROXY_DOWN_MS } from '../application/application.js';
 import { API_PORT, application } from './environment.js';
+import { report } from '../application/observations.js';
 
-const { buffers, maxBodyBytes, failurePercent } = application.cluster!.proxy;
+const { buffers, maxBodyBytes, failurePercent, stopsAfter } = application.cluster!.proxy;
 const members = [...application.members, 'n4'];
 const FAILURES = ['page-before', 'page-after', 'cut', 'repeat'] as const;
 const STATUSES = [200, 302, 400, 401, 403, 404, 429, 500, 502, 503, 504];
 const AVOID_MS = 3_000;
 const avoidedUntilMs = new Map<string, number>();
+let submissionCount = 0;
 
 function sendPage(response: ServerResponse, status = STATUSES[randomInt(STATUSES.length)]!, isDeclined = false): void {
   if (response.headersSent) return void response.destroy();
@@ -48,6 +50,8 @@ async function serve(incoming: IncomingMessage, response: ServerResponse): Promi
   if (failure === 'page-before') return sendPage(response, undefined, randomInt(4) === 0);
   if (failure === 'repeat') (await forward(incoming, body, response)).destroy();
   const upstream = await forward(incoming, body, response);
+  const isSubmission = upstream.statusCode === 200 && body.includes('"submit"');
+  if (isSubmission && ++submissionCount === stopsAfter && performance.now() < FAULT_MS) return restart();
   if (failure === 'page-after' || failure === 'cut') {
     upstream.destroy();
     return failure === 'cut' ? void response.destroy() : sendPage(response);
@@ -59,6 +63,12 @@ async function serve(incoming: IncomingMessage, response: ServerResponse): Promi
   upstream.on('error', () => response.destroy()).pipe(response);
 }
 
-createServer((incoming, response) => void serve(incoming, response).catch(() => sendPage(response, 502))).listen(
-  API_PORT,
-);
+function restart(): void {
+  report({ type: 'phase', phase: 'proxy-down' });
+  server.close().closeAllConnections();
+  setTimeout(() => server.listen(API_PORT), PROXY_DOWN_MS);
+}
+
+const server = createServer(
+  (incoming, response) => void serve(incoming, response).catch(() => sendPage(response, 502)),
+).listen(API_PORT);

@@ -3,6 +3,7 @@ import type { EndOfRun, Monitor, Shared } from '../../../sim/properties/property
 import type { Setup } from '../../../sim/setup.js';
 import {
   FAULT_MS,
+  PROXY_DOWN_MS,
   rootOf,
   taskOf,
   type Application,
@@ -92,6 +93,12 @@ export class History {
     return this.all('phase').find((one) => one.phase === phase)?.atMs ?? Infinity;
   }
 
+  /** Converts a time that the scheduler has recorded to the time of the simulation. */
+  fromWallMs(wallMs: number): number {
+    const clock = this.all('clock-read')[0]!;
+    return wallMs - clock.wallMs + clock.atMs;
+  }
+
   hasLogged(...messages: readonly string[]): boolean {
     return this.all('logged').some(({ message }) => messages.includes(message));
   }
@@ -119,8 +126,11 @@ export class History {
   hasFault(fromMs: number, toMs: number): boolean {
     const { cluster } = this.application;
     const kinds = Object.keys(this.end.faults);
-    if (cluster !== undefined)
-      return (kinds.length > 0 || cluster.proxy.failurePercent > 0) && fromMs < FAULT_MS + 2 * cluster.leaseMs;
+    if (cluster !== undefined) {
+      const [downMs, recoveryMs] = [this.phaseMs('proxy-down'), 2 * cluster.leaseMs];
+      if (downMs <= toMs && downMs < Infinity && fromMs < downMs + PROXY_DOWN_MS + recoveryMs) return true;
+      return (kinds.length > 0 || cluster.proxy.failurePercent > 0) && fromMs < FAULT_MS + recoveryMs;
+    }
     const hasDelays = kinds.some((kind) => ['pause', 'slow-disk', 'stalled-disk'].includes(kind));
     return (hasDelays && fromMs < FAULT_MS + 1_000) || this.hasCrash(fromMs - 500, toMs);
   }
@@ -130,8 +140,14 @@ export class History {
     const recoveryMs = 2 * (this.application.cluster?.leaseMs ?? 500);
     return (
       !this.hasFault(fromMs, toMs) &&
-      !this.calls('configure').some(({ startMs, atMs }) => startMs <= toMs && atMs + recoveryMs >= fromMs)
+      ![...this.calls('configure'), ...this.calls('http', 'members')].some(
+        ({ startMs, atMs }) => startMs <= toMs && atMs + recoveryMs >= fromMs,
+      )
     );
+  }
+
+  get hasArchiveOutage(): boolean {
+    return this.calls('setArchiveFull').length + this.calls('lockArchive').length > 0;
   }
 
   /** Whether the user was warned that finished runs may be missing. */
@@ -164,8 +180,12 @@ export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<
 export class Recorder {
   readonly #seen = new Map<string, object[]>();
   #history: History | undefined;
+  #isAudited = false;
 
   observe({ observation, node, atUs }: ObservedRecord): void {
+    // What the operator does after the audit must not excuse anything.
+    this.#isAudited ||= observation['phase'] === 'audited';
+    if (this.#isAudited && observation.type !== 'user-finished') return;
     if (!this.#seen.has(observation.type)) this.#seen.set(observation.type, []);
     this.#seen.get(observation.type)!.push({ ...observation, node, atMs: atUs / 1000 });
   }

@@ -54,7 +54,12 @@ export const productProperties: Properties = {
     'order-holds': checking(flow.orderHolds),
     'delays-hold': checking(flow.delaysHold, flow.ticksRun),
     'cancellation-stops-starts': checking(flow.cancellationStopsStarts),
-    'history-is-true': checking(records.listsAreTrue, records.statisticsAreTrue, records.stepsAreListed),
+    'history-is-true': checking(
+      records.listsAreTrue,
+      records.statisticsAreTrue,
+      records.creationsAreTrue,
+      records.stepsAreListed,
+    ),
     'logs-are-true': checking(records.logsAreTrue),
     'store-shrinks': checking(records.storeShrinks),
   },

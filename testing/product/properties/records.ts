@@ -4,11 +4,14 @@ import type { Series, TaskStatsList } from '../../../service/http/api/history-ro
 import type { Search } from '../programs/host/calls.js';
 import type { ValueOf } from '../programs/user/hosts.js';
 import { groupBy, type Attempt, type History } from './history.js';
+import type { Execution } from '../../../scheduler/model/index.js';
 
 type Listed = ValueOf<'list'>['runs'][number];
 
 /** An attempt keeps a log of this many characters in full. */
 const LOG_LENGTH = 900_000;
+/** The cluster time lags by the delay of the clock readings. */
+const CLOCK_ERROR_MS = 1_000;
 /** What an idle store keeps: dedupe keys, schedules and the cluster's own records. */
 const IDLE_STORE_BYTES = 60_000;
 
@@ -38,9 +41,22 @@ function matches(history: History, search: Search, { runId, task, reason, endedM
   );
 }
 
+/** A shared archive keeps a run that was created after the backup, even if the restored cluster creates one with its id. */
+function isFromOldCluster(history: History, { runId, endedMs }: Listed, all: readonly Listed[]): boolean {
+  const [atMs, restoredMs] = [history.fromWallMs(endedMs), history.phaseMs('restored')];
+  return (
+    history.application.archive === 'postgres' &&
+    atMs > history.phaseMs('backup') - CLOCK_ERROR_MS &&
+    atMs < restoredMs &&
+    !history.told('submit').some(({ value }) => value.some((run) => run.runId === runId)) &&
+    all.some((other) => other.runId === runId && history.fromWallMs(other.endedMs) > restoredMs)
+  );
+}
+
 export function* listsAreTrue(history: History): Iterable<string> {
   const [all, ...searches] = auditedLists(history);
-  const listed = groupBy(all!.runs, ({ runId }) => runId);
+  const current = all!.runs.filter((run) => !isFromOldCluster(history, run, all!.runs));
+  const listed = groupBy(current, ({ runId }) => runId);
   for (const [runId, rows] of listed) if (rows.length > 1) yield `${runId} is listed ${rows.length} times`;
   for (const { value } of history.told('result'))
     if (!listed.has(value.runId) && !all!.hasGap && !history.hasLogged('archive-not-loaded'))
@@ -48,13 +64,13 @@ export function* listsAreTrue(history: History): Iterable<string> {
   for (const { search, runs, hasGap } of searches) {
     if (runs.some(({ endedMs }, index) => endedMs > (runs[index - 1]?.endedMs || Infinity)))
       yield `the search ${JSON.stringify(search)} is not sorted`;
-    for (const run of all!.runs.filter(({ endedMs }) => endedMs > 0)) {
-      const isFound = runs.some(({ runId }) => runId === run.runId);
+    for (const run of current.filter(({ endedMs }) => endedMs > 0)) {
+      const isFound = runs.some(({ runId, endedMs }) => runId === run.runId && endedMs === run.endedMs);
       if (matches(history, search, run) === !isFound && (isFound || !hasGap))
         yield `the search ${JSON.stringify(search)} ${isFound ? 'finds' : 'misses'} ${run.runId}`;
     }
   }
-  if (all!.hasGap && history.isCalm(0, Infinity) && history.calls('setArchiveFull').length === 0)
+  if (all!.hasGap && history.isCalm(0, Infinity) && !history.hasArchiveOutage)
     yield 'the history has a gap, although nothing has failed';
 }
 
@@ -72,6 +88,23 @@ export function* statisticsAreTrue(history: History): Iterable<string> {
     const field = search.state.toLowerCase() as 'succeeded' | 'failed' | 'cancelled';
     for (const count of rows.map((some) => some.reduce((sum, row) => sum + row[field], 0)))
       if (count !== runs.length) yield `the statistics count ${count} ${field} runs, and the list has ${runs.length}`;
+  }
+}
+
+/** A run is created by a call that can have had an effect, and its delay counts from that call. */
+export function* creationsAreTrue(history: History): Iterable<string> {
+  for (const { id, options } of history.jobs) {
+    const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
+    for (const { executionId, createdMs, task } of bodiesOf<Execution>(history, `${id} record`)) {
+      // A receipt has no creation time.
+      if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < calls[0]!.startMs)
+        yield `${id} was created by a call that promised to have had no effect`;
+      const reads = history.all('rows-read').filter(({ runIds }) => runIds.includes(executionId));
+      if (reads.length === 0 || task.schedule.kind !== 'delay') continue;
+      const waitedMs = Math.min(...reads.map(({ atMs, tookMs }) => atMs - tookMs)) - calls.at(-1)!.atMs;
+      if (task.schedule.delayMs > Math.ceil(options.delayMs! - waitedMs))
+        yield `${id} waited ${Math.round(waitedMs)} ms in the outbox, and then ${task.schedule.delayMs} ms of its ${options.delayMs} ms`;
+    }
   }
 }
 
@@ -115,7 +148,7 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
 export function* logsAreTrue(history: History): Iterable<string> {
   for (const {
     path,
-    value: { options, ranges, omitted },
+    value: { options, ranges, omitted, hasGap },
   } of history.told('logs')) {
     if (path === 'audit' || history.jobOf(path).story.kind === 'duplicates') continue;
     const own = history.attempts.filter(({ run }) => run === path);
@@ -143,7 +176,7 @@ export function* logsAreTrue(history: History): Iterable<string> {
       const isWhole =
         count === attempt.lines && parts.reduce((sum, part) => sum + part.length, 0) >= count * attempt.lineLength;
       // A follower stops soon after the run has ended, and can miss lines that a fault has delayed.
-      const isLate = options.follow === true && !history.isCalm(attempt.atMs, attempt.endMs + 3_000);
+      const isLate = options.follow === true && (hasGap || !history.isCalm(attempt.atMs, attempt.endMs + 3_000));
       if (!isWhole && !isLate && !mayLoseLines(history, attempt))
         yield `${attempt.path} logged ${attempt.lines} lines at ${Math.round(attempt.atMs)} ms, but logs(${JSON.stringify(options)}) has ${count}`;
     }
@@ -160,7 +193,7 @@ export function* storeShrinks(history: History): Iterable<string> {
       yield `no run is open, but the store uses ${capacity.used} of ${capacity.limit} bytes`;
     if (
       archiveStall !== undefined &&
-      history.calls('setArchiveFull').length === 0 &&
+      !history.hasArchiveOutage &&
       history.isCalm(history.phaseMs('audit') - 20_000, Infinity)
     )
       yield `the archive is still stalled: ${archiveStall.reason}`;

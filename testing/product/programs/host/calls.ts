@@ -21,6 +21,7 @@ import { inTransaction, throughDriver } from './database.js';
 import { collect, probes } from './probes.js';
 import { optionsOf, type Tasks } from './tasks.js';
 import { inputOf, type Input } from './work.js';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 type Accepted = { path: string; runId: string; isDuplicate: boolean };
 type Listed = { runId: string; task: string; attempts: number; reason: string; endedMs: number };
@@ -156,10 +157,13 @@ export class Calls {
   async logs(
     runId: string,
     options: LogOptions,
-  ): Promise<{ options: LogOptions; ranges: LineRange[]; omitted: number }> {
+  ): Promise<{ options: LogOptions; ranges: LineRange[]; omitted: number; hasGap: boolean }> {
+    let hasGap = false;
     const ranges: LineRange[] = [];
     let omitted = 0;
-    for await (const { text, stream, omittedBefore } of this.client.run(runId).logs(options)) {
+    for await (const { text, stream, omittedBefore } of this.client
+      .run(runId)
+      .logs({ ...options, onGap: () => (hasGap = true) })) {
       omitted += omittedBefore;
       const [, id, number] = /^(\w{8}) (\d+) я/.exec(text) ?? [];
       const last = ranges.at(-1);
@@ -170,7 +174,7 @@ export class Calls {
       }
       if (ranges.length > 0) ranges.at(-1)!.length += text.length;
     }
-    return { options, ranges, omitted };
+    return { options, ranges, omitted, hasGap };
   }
 
   /** Calls this member's HTTP API. A body that is not JSON is returned in base64. */
@@ -205,6 +209,15 @@ export class Calls {
         ? `CREATE OR REPLACE TRIGGER refuse BEFORE INSERT ON ${table} EXECUTE FUNCTION disk_full()`
         : `DROP TRIGGER IF EXISTS refuse ON ${table}`;
     for (const table of ['orrery_runs', 'orrery_logs']) await inTransaction((client) => client.query(change(table)));
+  }
+
+  /** Blocks the archive's writes, as building an index does. */
+  lockArchive(forMs: number): Promise<void> {
+    return inTransaction(async (client) => {
+      await client.query(`SET LOCAL idle_in_transaction_session_timeout = ${forMs + 1_000}`);
+      await client.query('LOCK TABLE orrery_logs IN SHARE MODE');
+      await sleep(forMs);
+    });
   }
 
   outboxSize(): Promise<number> {

@@ -1,5 +1,5 @@
 // A machine that runs a scheduler: a member, the application, or both. It takes the user's calls as lines of JSON.
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
@@ -8,12 +8,15 @@ import { Scheduler, SchedulerUnavailable, TaskRejected } from '../../../../servi
 import { compare, report, RESTART_CODE, type Failure } from '../../application/observations.js';
 import { application, CALL_PORT } from '../environment.js';
 import { Calls } from './calls.js';
-import { DatabaseFailure, pool, throughDriver } from './database.js';
+import { DatabaseFailure } from './database.js';
 import { CONFIG_FILE, CONNECTION, DATA_FOLDER, prepareSettings } from './settings.js';
 import { changeState, readState, type HostState } from './state.js';
 import { Tasks } from './tasks.js';
+import { deliverLateRows, hasLateRows, startRelay } from './relay.js';
 
 export type HostCalls = Calls & typeof administration;
+
+const ARCHIVE_FOLDER = `${DATA_FOLDER}/archive`;
 
 const booted = readState();
 let scheduler: Scheduler | undefined;
@@ -28,9 +31,13 @@ const administration = {
       prepareSettings();
       return void scheduler?.reload();
     }
+    deliverLateRows();
     await scheduler?.close({ graceMs });
     process.exit(RESTART_CODE);
   },
+
+  hasLateRows,
+  deliverLateRows,
 
   async repair(job: string, count: number): Promise<void> {
     changeState({ repairs: { ...readState().repairs, [job]: count } });
@@ -92,15 +99,19 @@ async function start(): Promise<void> {
   const light = cluster?.usesLightClient
     ? new (await import('../../../../service/tasks/remote/exports.js')).Client(CONNECTION)
     : undefined;
-  if (cluster !== undefined && readState().change === booted.change) (light ?? scheduler).relay(throughDriver(pool()));
+  if (cluster !== undefined && readState().change === booted.change) startRelay(light ?? scheduler);
   calls = new Calls(scheduler, tasks!, light ?? scheduler);
 }
 
 process.on('uncaughtExceptionMonitor', (error) => report({ type: 'uncaught', message: error.stack ?? String(error) }));
 if (booted.backup !== '') await restore(booted.backup);
-if (booted.deletesArchive) {
-  rmSync(`${DATA_FOLDER}/archive`, { recursive: true, force: true });
-  changeState({ deletesArchive: false });
+if (booted.archive !== 'kept') {
+  rmSync(ARCHIVE_FOLDER, { recursive: true, force: true });
+  if (booted.archive === 'damaged') {
+    mkdirSync(ARCHIVE_FOLDER, { recursive: true });
+    writeFileSync(`${ARCHIVE_FOLDER}/runs.sqlite`, Buffer.alloc(8_192, 'damaged'));
+  }
+  changeState({ archive: 'kept' });
 }
 createServer((socket) => {
   socket.on('error', () => undefined);

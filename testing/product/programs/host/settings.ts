@@ -16,9 +16,17 @@ export const CONNECTION = {
   allowPlaintext: true,
   ...(cluster && { requestTimeoutMs: cluster.requestTimeoutMs }),
 };
+const ARCHIVE_LIMITS = {
+  usual: { successDays: 7, failureDays: 30 },
+  age: {},
+  size: { successDays: 7, failureDays: 30, megabytes: 1 },
+};
 const retention = {
   ...(application.outlivesHistory && { history: { hours: 1 } }),
-  archive: { successDays: 7, failureDays: 30, ...(application.archive === 'postgres' && { url: DATABASE_URL }) },
+  archive: {
+    ...ARCHIVE_LIMITS[readState().archiveLimit ?? 'usual'],
+    ...(application.archive === 'postgres' && { url: DATABASE_URL }),
+  },
 };
 
 /** Returns this host's settings, and writes its configuration file if it has one. */

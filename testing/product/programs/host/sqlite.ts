@@ -6,18 +6,17 @@ import type * as Sqlite from 'node-sqlite3-wasm';
 
 const { Database } = createRequire(import.meta.url)('node-sqlite3-wasm') as typeof Sqlite;
 
+const SQLITE_NOTADB = 26;
+
 export class DatabaseSync {
   readonly #database: Sqlite.Database;
 
-  constructor(file: string) {
-    // This build locks with a folder, which a crash leaves behind. It has no shared memory, so WAL needs an exclusive lock.
+  #isPrepared = false;
+
+  constructor(private readonly file: string) {
+    // This build locks with a folder, which a crash leaves behind.
     rmSync(`${file}.lock`, { recursive: true, force: true });
     this.#database = new Database(file);
-    this.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; SELECT * FROM sqlite_schema');
-    // The native build syncs the folder when it creates the WAL.
-    const folder = openSync(dirname(file), 'r');
-    fsyncSync(folder);
-    closeSync(folder);
   }
 
   get isOpen(): boolean {
@@ -25,6 +24,7 @@ export class DatabaseSync {
   }
 
   exec(sql: string): void {
+    if (!this.#isPrepared) this.#prepareFile();
     this.#database.exec(sql);
   }
 
@@ -35,5 +35,21 @@ export class DatabaseSync {
 
   close(): void {
     this.#database.close();
+  }
+
+  /** Like the native build, reads the file only for the first statement. */
+  #prepareFile(): void {
+    try {
+      // This build has no shared memory, so WAL needs an exclusive lock.
+      this.#database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; SELECT * FROM sqlite_schema');
+    } catch (error) {
+      // Its errors have no code, and only a damaged file can fail here.
+      throw Object.assign(error as Error, { errcode: SQLITE_NOTADB });
+    }
+    // The native build syncs the folder when it creates the WAL.
+    const folder = openSync(dirname(this.file), 'r');
+    fsyncSync(folder);
+    closeSync(folder);
+    this.#isPrepared = true;
   }
 }

@@ -1,6 +1,6 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import type { Release } from '../../application/application.js';
+import type { ArchiveFate, Release } from '../../application/application.js';
 import { application } from '../environment.js';
 
 /** What the operator has set up on this machine. It survives crashes. */
@@ -11,7 +11,9 @@ export interface HostState {
   readonly isStopped: boolean;
   /** A backup, in base64, to restore before the next start. */
   readonly backup: string;
-  readonly deletesArchive: boolean;
+  readonly archive: ArchiveFate;
+  /** If set, the archive keeps runs for only an hour, or keeps only a megabyte of them. */
+  readonly archiveLimit?: 'age' | 'size';
   /** The number of the operator's latest change, so that a late duplicate is ignored. */
   readonly change: number;
 }
@@ -22,7 +24,7 @@ export function readState(): HostState {
   if (existsSync(FILE)) return JSON.parse(readFileSync(FILE, 'utf8')) as HostState;
   const { members, apps } = application;
   const isStopped = ![...members, ...apps].includes(hostname());
-  return { release: 'original', repairs: {}, peers: members, isStopped, backup: '', deletesArchive: false, change: 0 };
+  return { release: 'original', repairs: {}, peers: members, isStopped, backup: '', archive: 'kept', change: 0 };
 }
 
 export function changeState(changes: Partial<HostState>): void {

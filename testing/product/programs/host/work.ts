@@ -8,7 +8,7 @@ import {
   type HandlerContext,
   type RunningStepContext,
 } from '../../../../service/tasks/index.js';
-import { POSTPONE_MS, rootOf, type Program, type Work } from '../../application/application.js';
+import { POSTPONE_MS, rootOf, taskOf, type Program, type Work } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { valueOf } from '../../application/values.js';
 import { application } from '../environment.js';
@@ -91,7 +91,9 @@ export async function perform(
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
     const repairs = work.behaviour === 'broken' ? (readState().repairs[rootOf(path)] ?? 0) : Infinity;
     if (repairs < owner.program.repairs) throw new PermanentFailure('broken');
-    await misbehave(path, work, context);
+    // An attempt that never reached a worker has a number, but does not count against `maxAttempts`.
+    const isFirst = attempt === 1 || taskOf(application, owner.program).options.retry?.maxAttempts === 1;
+    await misbehave(path, work, isFirst, context);
     if (application.cluster === undefined) report({ type: 'effect', path, key, token });
     else await writeEffect({ path, key, token });
     if (work.behaviour === 'lingers') await sleep(3_600_000, undefined, { signal });
@@ -108,13 +110,14 @@ export async function perform(
 async function misbehave(
   path: string,
   { behaviour }: Work,
-  { attempt, signal, checkpoint, progress }: Context,
+  isFirst: boolean,
+  { signal, checkpoint, progress }: Context,
 ): Promise<void> {
   if (behaviour === 'rejects') throw new Rejection(path);
 
   if (behaviour === 'flaky' || behaviour === 'snoozes') progress(new Set([path]));
   if (behaviour === 'snoozes' && checkpoint === undefined) throw new Snooze({ ms: POSTPONE_MS });
-  if (behaviour === 'throws' || (behaviour === 'flaky' && attempt === 1)) throw new Error('unlucky', { cause: path });
-  if (behaviour === 'postpones' && attempt === 1) throw new RetryLater('busy', POSTPONE_MS);
-  if (behaviour === 'hangs' && attempt === 1) await sleep(3_600_000, undefined, { signal });
+  if (behaviour === 'throws' || (behaviour === 'flaky' && isFirst)) throw new Error('unlucky', { cause: path });
+  if (behaviour === 'postpones' && isFirst) throw new RetryLater('busy', POSTPONE_MS);
+  if (behaviour === 'hangs' && isFirst) await sleep(3_600_000, undefined, { signal });
 }

@@ -31,6 +31,7 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
   // Responses of the HTTP API can be a second old.
   await sleep(1_000);
   report({ type: 'phase', phase: 'audit' });
+  report({ type: 'clock-read', wallMs: Date.now() });
   const { runs } = await auditor.insist('list', {});
   const middle = runs[randomInt(runs.length || 1)];
   const searches: Search[] = [
@@ -58,12 +59,14 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
   ]);
   if (application.cluster !== undefined) await auditor.insist('effects');
   for (const route of ['history/tasks', 'history/series', 'status']) await get(route, route);
+  report({ type: 'phase', phase: 'audited' });
 }
 
 async function auditRun(runId: string, path: string, job: Job | undefined): Promise<void> {
   const reader = new Caller(path);
   await reader.insist('result', runId);
   if (job === undefined) return;
+  if (job.program.input.size < 1_000) await get(`${path} record`, `tasks/${encodeURIComponent(runId)}`);
   const log = await reader.retrying(TRANSIENT, 'logs', runId, {});
   if (log?.ranges.length)
     await reader.retrying(TRANSIENT, 'logs', runId, randomInt(2) === 0 ? { tail: 2 } : { attempt: 1 });

@@ -6,13 +6,16 @@ import { WORKLOAD_MS, type Job, type Operation } from '../../application/applica
 import { report } from '../../application/observations.js';
 import { application } from '../environment.js';
 import { audit, drain } from './audit.js';
-import { unfinished } from './hosts.js';
+import { Caller, unfinished } from './hosts.js';
 import { endedRuns, runJob } from './jobs.js';
 import { finishOperations, operate } from './operator.js';
+import { pruneArchive } from './pruning.js';
 
 /** The user gives up if no run has ended for this long. */
 const STALL_MS = 60_000;
 const HISTORY_MS = 63 * 60_000;
+/** A store that needs space can forget a run this long after its end. */
+const RECEIPT_MS = 62_000;
 
 const jobs: Job[] = [];
 const runningJobs: Promise<unknown>[] = [];
@@ -55,6 +58,17 @@ async function withinDeadline(work: () => Promise<void>): Promise<void> {
   clearInterval(timer);
 }
 
+async function deliverLateRows(): Promise<void> {
+  const host = new Caller('operator', 'app1');
+  if (!(await host.insist('hasLateRows'))) return;
+  await sleep(RECEIPT_MS);
+  await withinDeadline(async () => {
+    await drain();
+    await host.insist('deliverLateRows');
+    await drain();
+  });
+}
+
 await sleep(WORKLOAD_MS);
 await withinDeadline(async () => {
   await Promise.all(operations);
@@ -63,5 +77,7 @@ await withinDeadline(async () => {
   await drain();
 });
 if (application.outlivesHistory) await sleep(HISTORY_MS);
+if (application.cluster?.delaysRows) await deliverLateRows();
 await withinDeadline(() => audit(jobs));
+if (application.outlivesHistory) await pruneArchive();
 report({ type: 'user-finished', unfinished: [] });

@@ -52,7 +52,9 @@ export async function operate(operation: Operation): Promise<unknown> {
         await operator.insist('setArchiveFull', false);
       });
     case 'replace':
-      return inTurn(replaceMember);
+      return inTurn(() => replaceMember(operation.stopsFirst));
+    case 'archive-lock':
+      return operator.insist('lockArchive', operation.forMs);
     case 'restore':
       return inTurn(() => withoutCustomers(() => backUpAndRestore(operation.cancelsFirst)));
   }
@@ -75,7 +77,11 @@ function inTurn(procedure: () => Promise<void>): Promise<unknown> {
   return (lastProcedure = lastProcedure.then(procedure));
 }
 
-async function configure(hosts: readonly string[], changes: Partial<HostState>, graceMs: number | null): Promise<void> {
+export async function configure(
+  hosts: readonly string[],
+  changes: Partial<HostState>,
+  graceMs: number | null,
+): Promise<void> {
   const change = ++lastChange;
   await Promise.all(hosts.map((host) => new Caller(host, host).insist('configure', { ...changes, change }, graceMs)));
 }
@@ -85,19 +91,20 @@ async function deploy(release: Release, graceMs: number): Promise<void> {
   for (const host of application.apps) await configure([host], { release }, graceMs);
 }
 
-async function restart({ member, downMs, losesArchive }: Operation & { kind: 'restart' }): Promise<void> {
+async function restart({ member, downMs, archive }: Operation & { kind: 'restart' }): Promise<void> {
   if (downMs > 0) await configure([member], { isStopped: true }, 5_000).then(() => sleep(downMs));
-  if (losesArchive) report({ type: 'phase', phase: 'archive-deleted' });
-  await configure([member], { isStopped: false, deletesArchive: losesArchive }, 5_000);
+  if (archive !== 'kept') report({ type: 'phase', phase: 'archive-deleted' });
+  await configure([member], { isStopped: false, archive }, 5_000);
 }
 
-async function replaceMember(): Promise<void> {
+/** Without `stopsFirst`, the old member keeps running, and clients can still reach it. */
+async function replaceMember(stopsFirst: boolean): Promise<void> {
   const admin = new Caller('members', 'n1');
   const peers = [...members, 'n4'];
   // A new cluster needs all of its members once.
   await operator.insist('inspect', 'days=unknown');
-  await configure(['n3'], { isStopped: true }, 5_000);
-  await configure(['n1', 'n2'], { peers }, null);
+  if (stopsFirst) await configure(['n3'], { isStopped: true }, 5_000);
+  await configure(stopsFirst ? ['n1', 'n2'] : members, { peers }, null);
   await configure(['n4'], { peers, isStopped: false }, 0);
   members = ['n1', 'n2', 'n4'];
   await waitUntil(async () => {

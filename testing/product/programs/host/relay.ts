@@ -1,0 +1,37 @@
+// The application's outbox relay, with a log of its queries.
+import type { Queryable, Scheduler } from '../../../../service/tasks/index.js';
+import { hostname } from 'node:os';
+import { report } from '../../application/observations.js';
+import { application } from '../environment.js';
+import { pool, throughDriver } from './database.js';
+
+const RUN_ID = /(?<="run_id\\*": ?\\*")[^\\]+/g;
+
+let delaysRows = application.cluster?.delaysRows === true && hostname() === 'app1';
+let deliver: (() => void) | undefined;
+
+export function startRelay(client: Pick<Scheduler, 'relay'>): void {
+  client.relay(logged(throughDriver(pool())), delaysRows ? { pollMs: 300 } : {});
+}
+
+export function hasLateRows(): boolean {
+  return deliver !== undefined;
+}
+
+export function deliverLateRows(): void {
+  delaysRows = false;
+  deliver?.();
+}
+
+function logged(driver: Queryable): Queryable {
+  if (typeof driver !== 'function') return driver;
+  return async (text, values) => {
+    const startMs = performance.now();
+    const rows = await driver(text, values);
+    const runIds = [...(JSON.stringify(rows).match(RUN_ID) ?? [])];
+    if (runIds.length > 0) report({ type: 'rows-read', runIds, tookMs: performance.now() - startMs });
+    // The store remembers a run with a key for days.
+    if (delaysRows && runIds.some((id) => !id.includes('~'))) await new Promise<void>((resolve) => (deliver = resolve));
+    return rows;
+  };
+}

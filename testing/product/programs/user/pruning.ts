@@ -1,0 +1,40 @@
+// Lowers the limits of the archive after the audit, when all runs are an hour old, and checks what is left.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { compare } from '../../application/observations.js';
+import { application } from '../environment.js';
+import { Caller, type ValueOf } from './hosts.js';
+import { configure } from './operator.js';
+
+/** Runs can be pruned once they are a minute old, and a busy archive is pruned every minute. */
+const PRUNED_MS = 65_000;
+const FILLER_BYTES = 80_000;
+const FILLER_COUNT = 16;
+
+const operator = new Caller('pruning');
+
+export async function pruneArchive(): Promise<void> {
+  const ticks = ticksAmong(await operator.insist('list', {}));
+  await configure(application.members, { archiveLimit: 'size' }, 0);
+  const sinceMs = Date.now();
+  for (let count = 0; count < FILLER_COUNT; count++) await operator.insist('fill', FILLER_BYTES);
+  await sleep(PRUNED_MS);
+  await operator.insist('fill', FILLER_BYTES);
+  await sleep(PRUNED_MS);
+  const { runs: fillers } = await operator.insist('list', { sinceMs });
+  compare(`whether ${fillers.length} large runs fit into a megabyte`, fillers.length * FILLER_BYTES <= 1e6, true);
+  compare('whether the newest run was kept', fillers.length > 0, true);
+
+  await configure(application.members, { archiveLimit: 'age' }, 0);
+  await sleep(PRUNED_MS);
+  const old = await operator.insist('list', { untilMs: sinceMs });
+  compare("the schedules' last runs", ticksAmong(old), ticks);
+  compare(
+    'the number of expired runs',
+    old.runs.filter(({ task }) => !ticks.some((id) => id.startsWith(`${task}@`))).length,
+    0,
+  );
+}
+
+function ticksAmong({ runs }: ValueOf<'list'>): string[] {
+  return runs.map(({ runId }) => runId).filter((runId) => runId.includes('@'));
+}
