@@ -16,13 +16,15 @@ async function partOf(
   reached: Set<string>,
   voters: readonly string[] = [],
   ofPeers: readonly DiskProblem[] = [],
+  raft: object = { role: 'leader' },
 ) {
   const peers = { n2: at(2), n3: at(3), s1: at(4) };
   const whole = { node: 'n1', coordinator: 'raft', peers, stores: [], ...config } as unknown as NodeConfig;
   const part = quorumPart(whole, voters.length === 0 ? undefined : { voters }, { ofPeers });
   await part.started?.({
     isConnectedTo: (peer: string) => reached.has(peer),
-    stateOf: () => false,
+    stateOf: (_actor: string, select: (state: object) => unknown) =>
+      select({ identity: { isKnown: true }, parameters: { electionTimeoutMs: { max: 2_000 } }, ...raft }),
   } as unknown as RunningNode);
   return part;
 }
@@ -40,6 +42,19 @@ it('names the unreachable nodes once the quorum has been lost for a while', asyn
   vi.advanceTimersByTime(2_000);
   expect(part.outage?.()).toMatch(/^2 of 3 members are needed, and n2 and n3 do not answer/);
   reached.add('n2');
+  vi.advanceTimersByTime(500);
+  expect(part.outage?.()).toBeUndefined();
+  await part.close?.();
+});
+
+it('reports an outage on a member that reaches its peers but hears from no leader', async () => {
+  const raft = { role: 'follower', leaderHeardMs: 0 };
+  const part = await partOf({}, new Set(['n2', 'n3']), ['n1', 'n2', 'n3'], [], raft);
+  vi.advanceTimersByTime(9_000);
+  expect(part.outage?.()).toBeUndefined();
+  vi.advanceTimersByTime(2_000);
+  expect(part.outage?.()).toMatch(/^n1 hears from no leader/);
+  raft.leaderHeardMs = 11_000;
   vi.advanceTimersByTime(500);
   expect(part.outage?.()).toBeUndefined();
   await part.close?.();

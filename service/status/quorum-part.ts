@@ -10,6 +10,8 @@ import type { NodePart } from '../lifecycle/node-part.js';
 const POLL_MS = 500;
 /** A missing quorum counts as an outage after this long, which is enough for a member's restart or an election. */
 const OUTAGE_AFTER_MS = 5_000;
+/** A missing leader counts as an outage after this many election timeouts, if that is longer. */
+const OUTAGE_AFTER_ELECTIONS = 5;
 
 /** The nodes that count towards the quorum. Empty if the coordinator needs no quorum of nodes. */
 function votersOf(config: NodeConfig, membership: Pick<Membership, 'voters'> | undefined): readonly string[] {
@@ -21,13 +23,30 @@ function waitsToBeKnown({ identity, leader }: RaftState): boolean {
   return !identity.isKnown && leader === '';
 }
 
-/** Reports an outage when no quorum is reachable, so that clients fail immediately instead of timing out. */
+/** Detects a member that reaches a quorum but not the leader. A removed member is often never told of its removal. */
+class LeaderSilence {
+  isTooLong = false;
+  #heardMs = -Infinity;
+  /** This counts polls, so it excludes time in which the event loop was blocked. */
+  #silentMs = 0;
+
+  poll({ role, leaderHeardMs, parameters }: RaftState, expectsLeader: boolean): void {
+    const isSilent = expectsLeader && role !== 'leader' && leaderHeardMs === this.#heardMs;
+    this.#heardMs = leaderHeardMs;
+    this.#silentMs = isSilent ? this.#silentMs + POLL_MS : 0;
+    this.isTooLong =
+      this.#silentMs >= Math.max(OUTAGE_AFTER_MS, OUTAGE_AFTER_ELECTIONS * parameters.electionTimeoutMs.max);
+  }
+}
+
+/** Reports an outage when no quorum or no leader is reachable, so that clients fail immediately instead of timing out. */
 export function quorumPart(
   config: NodeConfig,
   membership?: Pick<Membership, 'voters'>,
   disks?: Pick<DiskProblems, 'ofPeers'>,
 ): NodePart {
   const voters = (): readonly string[] => votersOf(config, membership);
+  const silence = new LeaderSilence();
   let isNew = false;
   // The quorum size. On its first start, a node needs a majority of the other members to register its disk id.
   const needed = (): number => Math.floor((voters().length + Number(isNew)) / 2) + 1;
@@ -45,8 +64,11 @@ export function quorumPart(
     missing = voters().filter((voter) => voter !== config.node && !node.isConnectedTo(voter));
     uncounted = disks?.ofPeers.filter((peer) => voters().includes(peer.node) && !missing.includes(peer.node)) ?? [];
     if (isEnough()) reachedMs = performance.now();
+    const isOnlyVoter = voters().every((voter) => voter === config.node);
+    if (membership !== undefined)
+      node.stateOf(RAFT_ACTOR, (state: RaftState) => silence.poll(state, isEnough() && !isOnlyVoter));
     // The only voter cannot lose its quorum. A change of membership restarts the checks.
-    if (voters().every((voter) => voter === config.node)) stopChecks();
+    if (isOnlyVoter) stopChecks();
   };
   const startChecks = (): void => {
     if (running === undefined || timer !== undefined) return;
@@ -67,6 +89,8 @@ export function quorumPart(
       if (observation.type === 'raft-configured') startChecks();
     },
     outage() {
+      if (silence.isTooLong)
+        return `${config.node} hears from no leader; run "orrery status" on another member, to check that ${config.node} is still a member and can reach the leader`;
       if (isEnough() || performance.now() - reachedMs < OUTAGE_AFTER_MS) return undefined;
       const causes = uncounted.map((problem) => describeDiskProblem(problem, config.coordinator));
       if (missing.length > 0) causes.unshift(describeSilence(missing));
