@@ -15,7 +15,14 @@ function callKey({ fencingToken, callId }: JournalCall | JournalReply): string {
 
 export function addCall(worker: RemoteWorker, attempt: HeldAttempt, call: JournalCall): void {
   const key = callKey(call);
-  (attempt.callKeys ??= new Set()).add(key);
+  const keys = (attempt.callKeys ??= new Set());
+  // The member never replies to an `inbox` call that a later one has replaced.
+  for (const earlier of call.kind === 'inbox' ? keys : []) {
+    if (worker.calls.get(earlier)?.call.kind !== 'inbox') continue;
+    keys.delete(earlier);
+    forget(worker, earlier);
+  }
+  keys.add(key);
   worker.calls.set(key, { workId: attempt.workId, call });
   worker.unsentCalls.add(key);
 }

@@ -1,11 +1,31 @@
 import { describe, expect, test, vi } from 'vitest';
-import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { DURABLE_LIMITS, type InboxMessage } from '../../scheduler/durable/index.js';
 import { fail, ONCE } from '../../testing/durable/trial.fixture.js';
 import type { DurableContext } from './context.js';
 import { describeJournal } from './describe-journal.js';
 import { TestJournal } from './port.fixture.js';
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
+
+test.each([
+  { atMs: 990, result: 'yes' },
+  { atMs: 1_010, result: undefined },
+])('a timeout at 1000 ms waits for the inbox, and a signal from $atMs ms gives $result', async ({ atMs, result }) => {
+  let readMs = -Infinity;
+  let deliver: (message: InboxMessage) => void;
+  const outcome = await new TestJournal().execute((run) => run.waitFor('vote', { timeoutMs: 0 }), {
+    subscribe: (listener) => void (deliver = listener),
+    get inboxReadMs() {
+      return readMs;
+    },
+    async readInbox() {
+      await new Promise(setImmediate);
+      deliver({ id: 'a', sequence: 1, atMs, body: { kind: 'signal', name: 'vote', value: 'yes' } });
+      readMs = 1_020;
+    },
+  });
+  expect(outcome).toEqual({ type: 'returned', value: result });
+});
 
 describe('a deploy', () => {
   const old = async (run: DurableContext) => [await run.step('a', () => 1), await run.waitFor('b')];

@@ -22,6 +22,8 @@ export class TestJournal {
       log: new AttemptLogger(undefined),
       nowMs: () => 1_000,
       subscribe: () => undefined,
+      inboxReadMs: Infinity,
+      readInbox: () => Promise.resolve(),
       append: (append) => {
         if (fencingToken < this.#fencingToken) return Promise.reject(new Error('lost'));
         this.appends.push(append);
@@ -32,8 +34,8 @@ export class TestJournal {
         Promise.resolve({ runId: step, taskId: target.name, length: String(input).length }),
       progress: () => undefined,
       warn: () => undefined,
-      ...changes,
     };
+    Object.defineProperties(port, Object.getOwnPropertyDescriptors(changes));
     return runDurable((_input, run) => body(run), null, port, { abortGraceMs: 1_000 });
   }
 }

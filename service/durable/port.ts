@@ -56,6 +56,10 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   nowMs(): number;
   /** Calls `listener` with each pending message now, and with each new message later. Repeats are ignored. */
   subscribe(listener: (message: InboxMessage) => void): void;
+  /** Every message that was stored before this time has been passed to the listener. Later ones may still be on their way. */
+  readonly inboxReadMs: number;
+  /** Advances `inboxReadMs` to the time of this call. One read is in flight at a time. A rejection ends the execution. */
+  readInbox(): Promise<void>;
   /** Resolves when the write is durable. One append is in flight at a time. A rejection ends the execution. */
   append(append: Append<Child>): Promise<void>;
   /** Validates a child's input and builds its definition. A rejection fails the `run.call`. */

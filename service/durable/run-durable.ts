@@ -71,6 +71,7 @@ class Execution {
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
   #isWoundDown = false;
+  #isReadingInbox = false;
   #outcome: Outcome | undefined;
   /** A call that the function made while it was suspended. */
   #lateCall: Operation | undefined;
@@ -295,7 +296,8 @@ class Execution {
     this.#writer.flush();
     const dueMs = this.#waits.nextDueMs;
     const dueInMs = dueMs === undefined ? undefined : Math.ceil(dueMs - this.#port.nowMs());
-    if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
+    if (this.#isReadingInbox) await this.#changes.next(undefined);
+    else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory()) {
       await this.#changes.next(dueInMs === undefined ? undefined : Math.max(1, Math.min(dueInMs, LIMITS.timeoutMs)));
     } else if (this.#runnable.size > 0) this.#suspend(this.#port.nowMs(), 'waiting for another worker');
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
@@ -345,7 +347,8 @@ class Execution {
   #endReadyWaits(): void {
     const nowMs = this.#port.nowMs();
     // An earlier outcome may end the function or move it on, and a signal that it has not taken must stay buffered.
-    const next = (): ReadyWait | undefined => this.#waits.takeReady(nowMs, this.#ending.size === 0);
+    const next = (): ReadyWait | undefined =>
+      this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, this.#ending.size === 0);
     const gated: Operation[] = [];
     for (let ready = next(); ready !== undefined; ready = next()) {
       const { operation } = ready;
@@ -358,6 +361,24 @@ class Execution {
       else this.#launcher.recordStart(operation);
     }
     for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
+  }
+
+  /** Whether a deadline has passed, but a message that came before it may not have reached this worker yet. */
+  #mayLackMessage(nowMs: number): boolean {
+    const { nextDueMs = Infinity, awaitsMessages } = this.#waits;
+    return awaitsMessages && nextDueMs <= nowMs && nextDueMs > this.#port.inboxReadMs;
+  }
+
+  #readInbox(): undefined {
+    if (this.#isReadingInbox) return;
+    this.#isReadingInbox = true;
+    this.#port.readInbox().then(
+      () => {
+        this.#isReadingInbox = false;
+        this.#changes.notify();
+      },
+      (error: unknown) => this.#end({ type: 'interrupted', error }),
+    );
   }
 
   #launchRunnable(): void {

@@ -42,6 +42,10 @@ export class Waits {
     return this.#byChildRunId.size > 0 && this.size > 1;
   }
 
+  get awaitsMessages(): boolean {
+    return this.#byChildRunId.size + this.#bySignalName.size > 0;
+  }
+
   get nextDueMs(): number | undefined {
     return nextDue(this.#due);
   }
@@ -81,7 +85,10 @@ export class Waits {
     forgetDue(this.#due, id);
     const { request, started } = operation;
     if (started?.runId !== undefined) this.#byChildRunId.delete(started.runId);
-    if (request.kind === 'signal') this.#bySignalName.get(request.name)!.delete(operation);
+    if (request.kind !== 'signal') return;
+    const waiters = this.#bySignalName.get(request.name)!;
+    waiters.delete(operation);
+    if (waiters.size === 0) this.#bySignalName.delete(request.name);
   }
 
   /**

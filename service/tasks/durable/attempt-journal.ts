@@ -30,6 +30,9 @@ export class AttemptJournal {
   records: readonly JournalRecord[] = [];
   /** The highest sequence of the messages that have been read. */
   seen = 0;
+  /** When the last complete read of the inbox started. */
+  inboxReadMs = -Infinity;
+  #listener: ((message: InboxMessage) => void) | undefined;
   #recordCount = 0;
   readonly #loadedMessages: InboxMessage[] = [];
   /** The `reject` functions of the calls in flight, by call id. */
@@ -40,6 +43,7 @@ export class AttemptJournal {
   constructor(
     private readonly link: JournalLink,
     private readonly work: WorkInput,
+    readonly nowMs: () => number,
   ) {}
 
   /** Reads the journal after its first `from` records, which must end with an append, and all pending messages. */
@@ -62,6 +66,7 @@ export class AttemptJournal {
   }
 
   subscribe(listener: (message: InboxMessage) => void): void {
+    this.#listener = listener;
     for (const message of this.#loadedMessages.splice(0)) listener(message);
     if (this.#isClosed) return;
     this.#inboxCallId = this.link.call(this.work, { kind: 'inbox', after: this.seen, wait: true }, (reply) => {
@@ -70,6 +75,13 @@ export class AttemptJournal {
       this.#keep(reply.messages);
       this.subscribe(listener);
     });
+  }
+
+  /** The call that waits for messages cannot show that there are none, so this replaces it for a moment. */
+  async readInbox(): Promise<void> {
+    this.link.forget(this.#inboxCallId);
+    await this.#loadMessages();
+    this.subscribe(this.#listener!);
   }
 
   async append({ records, consume, children, cancel }: Append<Child>): Promise<void> {
@@ -123,17 +135,20 @@ export class AttemptJournal {
   }
 
   async #loadMessages(): Promise<void> {
+    const startedMs = this.nowMs();
     for (let hasMore = true; hasMore;) {
       const page = await this.#call<'messages'>({ kind: 'inbox', after: this.seen, wait: false });
       this.#keep(page.messages);
       hasMore = page.hasMore;
     }
+    this.inboxReadMs = startedMs;
   }
 
   #keep(messages: readonly InboxMessage[]): void {
     for (const message of messages) {
-      this.#loadedMessages.push(message);
       this.seen = Math.max(this.seen, message.sequence);
+      if (this.#listener === undefined) this.#loadedMessages.push(message);
+      else this.#listener(message);
     }
   }
 

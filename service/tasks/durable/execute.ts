@@ -67,7 +67,7 @@ export async function executeDurable(
   const attempt = context[DURABLE];
   // The producer did not know that the function is durable. The worker marks the run, and starts it again.
   if (attempt === undefined) throw attemptEnd('starting', { kind: 'suspended', seen: 0, untilMs: 0 });
-  const journal = new AttemptJournal(attempt.host.journal, attempt.work);
+  const journal = new AttemptJournal(attempt.host.journal, attempt.work, clockOf(attempt.work.durable));
   const close = (): void => journal.close();
   context.signal.addEventListener('abort', close);
   if (context.signal.aborted) close();
@@ -151,7 +151,11 @@ function portOf(
     closing: context[CLOSING],
     log: context.log,
     progress: context.progress,
-    nowMs: clockOf(durable),
+    nowMs: journal.nowMs,
+    get inboxReadMs() {
+      return journal.inboxReadMs;
+    },
+    readInbox: () => journal.readInbox(),
     subscribe: (listener) => journal.subscribe(listener),
     append: (append) => journal.append(append),
     prepareChild: (request) => prepareChild(handler, work, request),

@@ -23,7 +23,7 @@ export type ProductObservation =
   /** A request to a service that ignores repeated idempotency keys. A cluster writes to PostgreSQL instead. */
   | ({ type: 'effect' } & Effect)
   | { type: 'value-seen'; path: string; value: string }
-  | { type: 'wait-reached' | 'wait-elapsed'; path: string; ms: number }
+  | { type: 'wait-reached' | 'wait-elapsed'; path: string; ms: number; signal?: string }
   | { type: 'signal-read'; path: string; signal: string }
   | { type: 'plain-handler-called'; path: string }
   | { type: 'event-emitted'; event: string; runId: string; attempt: number; result: string }

@@ -4,6 +4,8 @@ import { groupBy, type Attempt, type History } from './history.js';
 
 /** Times are rounded to milliseconds in several places. */
 const ROUNDING_MS = 5;
+/** One member stores a due time, and another acts on it. Their cluster times differ by the latency of a write. */
+const MEMBERS_APART_MS = 50;
 /** A calm scheduler acts on a change within this time. */
 const REACTION_MS = 1_000;
 
@@ -87,11 +89,11 @@ function countOrderedChildren(statement: Statement): number {
 }
 
 export function* delaysHold(history: History): Iterable<string> {
+  const errorMs = history.application.cluster === undefined ? ROUNDING_MS : MEMBERS_APART_MS;
   for (const { path, atMs } of history.attempts) {
     const delayMs = history.jobOf(path).options.delayMs ?? history.taskOf(path).options.debounceMs ?? 0;
     const waitedMs = Math.round(atMs - history.submittedMs(path));
-    if (waitedMs + ROUNDING_MS < delayMs)
-      yield `${path} has a delay of ${delayMs} ms, but started after ${waitedMs} ms`;
+    if (waitedMs + errorMs < delayMs) yield `${path} has a delay of ${delayMs} ms, but started after ${waitedMs} ms`;
   }
   for (const { path, atMs, ms } of history.all('wait-elapsed')) {
     const waitedMs = Math.round(atMs - history.all('wait-reached').find((reached) => reached.path === path)!.atMs);
@@ -109,7 +111,7 @@ export function* delaysHold(history: History): Iterable<string> {
             ? Math.min(maxMs, initialMs * 2 ** (attempt - 1))
             : 0;
       if (
-        atMs - endMs + ROUNDING_MS < delayMs &&
+        atMs - endMs + errorMs < delayMs &&
         history.isCalm(startMs, atMs) &&
         history.calls('retry', rootOf(path)).length === 0
       )

@@ -42,7 +42,11 @@ export const productProperties: Properties = {
     'valid-calls-are-accepted': checking(outcomes.validCallsAreAccepted),
     'keys-deduplicate': checking(outcomes.keysDeduplicate),
     'replays-agree': checking(outcomes.replaysSeeTheSameValues),
-    'signals-are-read-or-reported': checking(outcomes.signalsAreReadOrReported, outcomes.lateSignalsAreNotRead),
+    'signals-are-read-or-reported': checking(
+      outcomes.signalsAreReadOrReported,
+      outcomes.lateSignalsAreNotRead,
+      outcomes.timelySignalsAreRead,
+    ),
     'ends-are-announced': checking(outcomes.failuresAreNotified, outcomes.eventsAreTrue),
     'effects-happen-once': checking(
       effects.effectsHappenOnce,

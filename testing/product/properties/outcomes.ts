@@ -151,6 +151,20 @@ export function* lateSignalsAreNotRead(history: History): Iterable<string> {
   }
 }
 
+/** A wait must not time out while a signal that was accepted before its deadline stays unread. */
+export function* timelySignalsAreRead(history: History): Iterable<string> {
+  for (const { path, ms, signal: name } of history.all('wait-elapsed')) {
+    const run = rootOf(path);
+    if (name === undefined || history.isRewound(path) || history.calls('retry', run).length > 0) continue;
+    const deadlineMs = history.all('wait-reached').find((reached) => reached.path === path)!.atMs + ms;
+    for (const { value: signal, atMs } of history.told('signal', run)) {
+      const isRead = history.all('signal-read').some((read) => read.signal === signal && read.path < path);
+      if (signal.split(' ')[1] === name && atMs < deadlineMs && !isRead)
+        yield `${path} timed out, although "${signal}" had been accepted`;
+    }
+  }
+}
+
 export function* failuresAreNotified(history: History): Iterable<string> {
   for (const {
     path,

@@ -177,7 +177,7 @@ export class Interpreter {
     report({ type: 'wait-reached', path, ms });
     const payload = await this.run.waitFor<Payload>(signal, timeoutMs === undefined ? {} : { timeoutMs });
     this.#see(path, payload?.id);
-    if (payload === undefined) return report({ type: 'wait-elapsed', path, ms });
+    if (payload === undefined) return report({ type: 'wait-elapsed', path, ms, signal });
     compare(`the payload of ${payload.id}`, payload.value, valueOf(payload.spec, payload.id));
     report({ type: 'signal-read', path, signal: payload.id });
   }
