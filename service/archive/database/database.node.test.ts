@@ -194,6 +194,15 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
       expect(await prunedIds(call, { count: 0, bytes: 0 })).toEqual(kept);
     });
 
+    it("the large log of a schedule's last run neither protects other runs nor pushes them out", async () => {
+      const call = opened(await locate());
+      const at = (minutes: number) => ({ task: 'a', id: `a=${minutes}`, endedMs: NOW_MS - minutes * MINUTE_MS });
+      await add(call, [{ ...at(20), task: 'n', id: 'n@1.1', cron: '@daily' }, ...[10, 11, 12].map(at)]);
+      const chunk = { executionId: 'n@1.1', token: 1, sequence: 1, atMs: NOW_MS - HOUR_MS, text: 'x'.repeat(9_999) };
+      await call('appendLogs', [chunk]);
+      expect(await prunedIds(call, { bytes: 400 })).toEqual(['a=10', 'n@1.1']);
+    });
+
     it.each([{ count: 6 }, { bytes: 1_650 }])(
       'with %o, successes and logs do not push out a few failures',
       async (limits) => {

@@ -3,7 +3,7 @@ import { MINUTES_KEPT_MS } from '../../client/node-archive.js';
 import { removeLogs } from './logs.js';
 import { dropGapsBefore } from './coverage.js';
 import { MINUTE_MS, ROLLUP_SIZES_MS } from './rollups.js';
-import { queryAmong, type Database } from './sql.js';
+import { queryAmong, usingIndex, type Database } from './sql.js';
 import { addToTotals, readTotals, type Kind, type Total } from './totals.js';
 
 /** One step deletes at most this many runs, so that queries and writes need not wait long. */
@@ -73,6 +73,8 @@ async function surplusRows(db: Database, limits: ArchiveLimits, nowMs: number): 
   const exceeded = (): 'count' | 'bytes' | undefined =>
     (['count', 'bytes'] as const).find((unit) => sumOf(totals, unit) > limits[unit]);
   if (exceeded() === undefined) return [];
+  const logs = totals.find(({ kind }) => kind === 'logs');
+  if (logs !== undefined) logs.bytes -= await keptLogBytes(db);
   const candidates = new Map<Kind, Row[]>();
   for (const kind of ['succeeded', 'unsuccessful'] as const) {
     candidates.set(kind, (await oldestRuns(db, kind, nowMs - LEAST_AGE_MS)).reverse());
@@ -88,6 +90,15 @@ async function surplusRows(db: Database, limits: ArchiveLimits, nowMs: number): 
     largest!.bytes -= row.bytes;
   }
   return surplus;
+}
+
+/** The logs of a schedule's last runs cannot be deleted, so they must not count against the limit. */
+async function keptLogBytes(db: Database): Promise<number> {
+  const [total] = await db.query<{ bytes: number | null }>(
+    `SELECT sum(bytes) AS bytes FROM orrery_logs WHERE execution_id IN (
+       SELECT id FROM orrery_runs ${usingIndex(db, 'orrery_runs_kept')} WHERE kind = 'kept')`,
+  );
+  return total!.bytes ?? 0;
 }
 
 function sumOf(totals: readonly Total[], unit: 'count' | 'bytes'): number {

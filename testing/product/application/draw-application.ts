@@ -119,6 +119,7 @@ function drawStep(dice: Dice, index: number): WorkflowStep {
 
 export function drawOperations(dice: Dice, { tasks, members, settings, archive, cluster }: Application): Operation[] {
   const restore = { kind: 'restore', cancelsFirst: !dice.oneIn(3) } as const;
+  const replace = { kind: 'replace', stopsFirst: cluster !== undefined && dice.oneIn(4) } as const;
   const restart = {
     kind: 'restart',
     member: dice.pick(members),
@@ -143,7 +144,7 @@ export function drawOperations(dice: Dice, { tasks, members, settings, archive, 
     }),
     { kind: 'probe', probe: dice.pick(PROBES) },
     cluster
-      ? dice.pick([undefined, restart, restore, { kind: 'replace', stopsFirst: dice.oneIn(3) }])
+      ? dice.pick([dice.maybe(3, replace), restart, restore, replace])
       : settings === 'config'
         ? dice.maybe(3, dice.pick([restore, restore, restart]))
         : undefined,
