@@ -5,6 +5,7 @@ import type { Failure } from '../story/failure.js';
 import type { ProcessDetails, TurnEvent } from '../story/story-event.js';
 import type { ProcessStep } from './process-steps.js';
 import { findOverlap, tasksOf, type Overlap, type Task } from './tasks.js';
+import type { Transfer } from './traffic.js';
 
 const STEPS_MAX = 14;
 /** The table of a conflict between transactions needs room too. */
@@ -13,6 +14,7 @@ const WRITES_MAX = 3;
 const EVIDENCE_STEPS_MAX = 3;
 const STEPS_OF_TASK_MAX = 4;
 const STEPS_OF_LOSS_MAX = 4;
+const LOST_MESSAGES_MAX = 20;
 /** A library that has received something passes it on to the user's code within this time. */
 const HAND_OVER_US = 1000;
 
@@ -51,6 +53,7 @@ export function chooseProcessSteps(
     ...history.stepsOfLosses(),
     ...interrupted,
     ...history.stepsAfter(faults),
+    ...history.stepsOfRetry(),
   ]);
   const room = failure.conflict === undefined ? STEPS_MAX : STEPS_WITH_CONFLICT_MAX;
   const chosen = history.withCauses(new Set([...needed, ...history.lastSocketEvents()]), room);
@@ -99,6 +102,21 @@ class History {
   /** What each of these nodes did next. */
   stepsAfter(moments: readonly Moment[]): readonly ProcessStep[] {
     return moments.flatMap(({ node, atUs }) => this.past.find((step) => step.node === node && step.atUs >= atUs) ?? []);
+  }
+
+  /** The last HTTP request that was sent again after its response was lost: both arrivals, and the code that resent it. */
+  stepsOfRetry(): readonly ProcessStep[] {
+    for (const responder of this.past.filter(hasLostMessage).slice(-LOST_MESSAGES_MAX).reverse()) {
+      const first = this.tasks.find(({ steps }) => steps.includes(responder))?.steps[0];
+      const lost = first?.received.findLast(({ request }) => request !== undefined);
+      if (first === undefined || lost === undefined) continue;
+      const isSame = ({ text, from }: Transfer): boolean => text === lost.text && from === lost.from;
+      const second = this.past.find(({ atUs, received }) => atUs > responder.atUs && received.some(isSame));
+      const sender = second && this.steps.get(second.received.find(isSame)!.sentAt);
+      if (second !== undefined && sender !== undefined)
+        return [first, responder, this.lastBefore(sender) ?? sender, second];
+    }
+    return [];
   }
 
   /** The last step that found something missing after a crash, and the last changes to those files. */
@@ -172,6 +190,10 @@ class History {
   private earlierOnNode(step: ProcessStep): readonly ProcessStep[] {
     return this.past.slice(0, this.past.indexOf(step)).filter(({ node }) => node === step.node);
   }
+}
+
+function hasLostMessage({ sent }: ProcessStep): boolean {
+  return sent.some(({ receivedAt }) => receivedAt === undefined);
 }
 
 /** Whether a step only logs in to a database, logs out, or the like. */

@@ -6,6 +6,7 @@ import { fromEventLoop } from '../../process/microtasks.js';
 import { processScenario, writeProject, type Mains } from '../../process/simulate.fixture.js';
 import { runInline } from '../../world/run-inline.js';
 import { explainRun, pointOfNoReturn, raceRemark, storyLines, tryOtherSeeds, type ExecuteRun } from '../index.js';
+import { isAimed } from '../../faults/aiming/activity.js';
 
 const calendar = createCalendar();
 
@@ -16,7 +17,11 @@ function explain(files: Record<string, string>, mains: Mains, faults: readonly P
   const execute: ExecuteRun = (runCase, options) => runInline(scenario, runCase, { ...options, calendar });
   return fromEventLoop(() => {
     for (let seed = 1; seed <= 30; seed++) {
-      const { setup, plan, violations } = runInline(scenario, { seed, plan: { faults } }, { calendar });
+      const { setup, plan, violations } = runInline(
+        scenario,
+        { seed, plan: { faults, ...(faults.some(isAimed) && { processes: {} }) } },
+        { calendar },
+      );
       if (violations[0] === undefined) continue;
       const [runCase, target] = [{ seed, setup, plan }, violations[0]];
       const { story } = explainRun(scenario, runCase, target, execute)!;
@@ -100,4 +105,29 @@ test('an explanation shows where a chunk was split', async () => {
 
 test('one other seed is too few to call a failure certain', () => {
   expect(pointOfNoReturn([{ atUs: 0, failed: 1, tried: 1 }])).toBeUndefined();
+});
+
+test('an explanation shows the retry of a request whose response was lost, long before the failure', async () => {
+  const { text } = await explain(
+    {
+      'server.cjs': `let count = 0;
+        require('http').createServer((request, response) => response.end(String(request.url === '/charge' ? ++count : count))).listen(80);`,
+      'client.mjs': `const get = async (path) => (await fetch('http://n1/' + path)).text();
+        await get('charge').catch(() => get('charge'));
+        for (let page = 0; page < 20; page++) await get('page' + page);
+        if ((await get('count')) !== '1') throw new Error('charged twice');`,
+    },
+    { n1: 'server.cjs', c1: 'client.mjs' },
+    [
+      {
+        name: 'reset',
+        fault: 'reset',
+        at: { on: 'socket:response', occurrence: 1, node: 'n1' },
+        target: { kind: 'links', from: ['n1'], to: ['c1'] },
+        forMs: 1,
+        params: {},
+      },
+    ],
+  );
+  expect(text.match(/n1 receives from c1: GET \/charge/g)).toHaveLength(2);
 });
