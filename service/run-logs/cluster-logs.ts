@@ -103,7 +103,7 @@ export class ClusterLogs {
   }
 
   get #database(): LogArchive | undefined {
-    return this.config.archive?.enabled === false ? undefined : this.archive;
+    return this.archive?.isAbsent === true ? undefined : this.archive;
   }
 
   async #readOwn(query: ExcerptQuery): Promise<MemberExcerpt> {
@@ -113,7 +113,7 @@ export class ClusterLogs {
     const database = this.#database;
     const archived = database && (await settledWithin(readExcerpt(database, query), READ_TIMEOUT_MS));
     const merged = mergeExcerpts([archived, waiting], query.limit);
-    return { ...merged, isComplete: database === undefined || archived !== undefined };
+    return { ...merged, isComplete: this.#database === undefined || archived !== undefined };
   }
 
   async #readPeer(member: string, query: ExcerptQuery): Promise<MemberExcerpt> {

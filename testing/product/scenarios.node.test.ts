@@ -18,7 +18,9 @@ test('an application with default settings continues a durable run after a power
         return 'shipped';
       });
       await scheduler.start();
-      console.log(await (await order.submit(null, { key: 'one' })).result());
+      const run = await order.submit(null, { key: 'one' });
+      console.log(await run.result());
+      await run.logs({ onGap: console.log }).next();
       await scheduler.close();`,
   });
   const crash = {

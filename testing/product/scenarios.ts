@@ -12,7 +12,10 @@ import { Dice } from './application/dice.js';
 import { drawApplication, drawOperations } from './application/draw-application.js';
 import { drawJob } from './application/draw-job.js';
 import { productProperties } from './properties/index.js';
+import { isInstalled } from './application/packages.js';
+import { InvalidRun } from '../../sim/world/inputs/prepared-run.js';
 
+const HAS_PG = isInstalled('pg');
 const NODE_FAULTS = ['crash', 'pause', 'slow-disk', 'stalled-disk', 'unsynced-lost', 'rename-lost', 'torn-sectors'];
 
 const NETWORK_FAULTS = ['partition', 'reset', 'hold', 'half-open', 'slow-link'];
@@ -43,6 +46,7 @@ function programOf(name: string): Program {
 }
 
 function drawSetup(random: Random, isCluster: boolean): Setup {
+  if (isCluster && !HAS_PG) throw new InvalidRun('this scenario needs the package pg; run "npm install pg"');
   const dice = new Dice(random);
   const application = drawApplication(dice, isCluster);
   const operations = drawOperations(dice, application);

@@ -10,6 +10,7 @@ import { Caller, unfinished } from './hosts.js';
 import { endedRuns, runJob } from './jobs.js';
 import { finishOperations, operate } from './operator.js';
 import { pruneArchive } from './pruning.js';
+import { isInstalled } from '../../application/packages.js';
 
 /** The user gives up if no run has ended for this long. */
 const STALL_MS = 60_000;
@@ -79,5 +80,5 @@ await withinDeadline(async () => {
 if (application.outlivesHistory) await sleep(HISTORY_MS);
 if (application.cluster?.delaysRows) await deliverLateRows();
 await withinDeadline(() => audit(jobs));
-if (application.outlivesHistory) await pruneArchive();
+if (application.outlivesHistory && isInstalled('node-sqlite3-wasm')) await pruneArchive();
 report({ type: 'user-finished', unfinished: [] });
