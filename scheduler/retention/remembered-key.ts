@@ -36,7 +36,10 @@ export function isToBeRemembered(executionId: string): boolean {
  * Builds the stub that replaces a deleted run, so that a repeated submission is still recognised. Nodes delete a stub
  * one day after its `finishedMs`, so that field is shifted to make the stub last `keepMs`.
  */
-export function rememberedKey({ executionId, task, state, finishedMs }: Execution, keepMs: number): Execution {
+export function rememberedKey(run: Execution, keepMs: number): Execution {
+  const { executionId, task, state, finishedMs } = run;
+  // A duplicate can still ask for the result, and would take null for the real one.
+  const hadResult = state === 'SUCCEEDED' && (run.result !== null || run.steps !== undefined);
   return {
     executionId,
     task: {
@@ -58,7 +61,7 @@ export function rememberedKey({ executionId, task, state, finishedMs }: Executio
     attempt: 0,
     claim: null,
     history: [],
-    result: null,
+    result: hadResult ? { notKept: 'the run has expired' } : null,
     finishedMs: finishedMs + keepMs - OLD_BUILDS_KEEP_MS,
   };
 }

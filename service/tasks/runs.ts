@@ -161,7 +161,9 @@ function executionIdOf(runId: string, step: string | undefined): string {
   return step === undefined ? runId : stepExecutionId(runId, step);
 }
 
-export function whyFailed({ history }: Execution): string {
+export function whyFailed({ history, createdMs }: Execution): string {
+  // Only a receipt or the marker of a dedupe key has no creation time.
+  if (createdMs === 0) return 'the reason is no longer stored';
   const last = history.at(-1);
   return last === undefined ? 'no attempt was made' : reasonOf(last);
 }

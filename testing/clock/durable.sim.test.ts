@@ -95,3 +95,15 @@ test('a long run that waits briefly is resumed without a replay, and leaves the 
   expect(executions).toBe(1);
   expect([await run.result(), executions]).toEqual([{ votes: ['yes'] }, 2]);
 });
+
+test('a run that is only remembered by its key says that its outcome is gone', async () => {
+  const scheduler = open({ history: { hours: 1 } });
+  const task = scheduler.durable('check', async (isValid: boolean) =>
+    isValid ? 'valid' : Promise.reject(new Error('invalid')),
+  );
+  await scheduler.start();
+  const [valid, invalid] = [await task.submit(true, { key: 'a' }), await task.submit(false, { key: 'b' })];
+  await scheduler.advance(2 * DAY_MS);
+  expect(await valid.result()).toEqual({ notKept: 'the run has expired' });
+  await expect(invalid.result()).rejects.toThrow('failed: the reason is no longer stored');
+});
