@@ -90,12 +90,13 @@ const listsAreComplete = ofEachResponse('list', (operation, evidence) => {
   const listed = pages.flatMap(({ open, done }) => [...open, ...done]);
   const misreported = firstViolation(listed, (run) => findMisreported(run, askedMs, evidence));
   // A list without a `state` filter returns at most `limit` unfinished runs, and its later pages contain only finished
-  // runs. If that limit was reached, missing runs are expected.
+  // runs. If that limit was reached, only the runs that had already finished must be listed.
   const isCutShort = request.state === undefined && pages[0]?.open.length === request.limit;
-  if (misreported !== undefined || isCutShort || !hasLastPage(operation)) return misreported;
+  if (misreported !== undefined || !hasLastPage(operation)) return misreported;
   const ids = new Set(listed.map(({ executionId }) => executionId));
   const missing = evidence.runs
     .all()
+    .filter((run) => !isCutShort || isTerminal(stateBefore(run, askedMs)?.state ?? 'PENDING'))
     .find((run) => !ids.has(run.executionId) && mustBeListed(run, operation, evidence));
   return missing && `omits ${missing.executionId}`;
 });

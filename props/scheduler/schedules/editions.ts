@@ -81,7 +81,7 @@ export function ticksFallToOneEdition(setup: Setup): Monitor {
           ms < last &&
           ms - beforeMs > periodMs &&
           !outdated.has(`${taskId} ${ms}`) &&
-          !editions.isPassedOver(taskId, beforeMs, ms);
+          !editions.isPassedOver(taskId, beforeMs + periodMs, ms - periodMs);
         const gap = nominals.findIndex((ms, n) => isGap(ms, nominals[n - 1] ?? ms));
         if (gap > 0) return `no edition of ${taskId} has the tick between ${nominals[gap - 1]} and ${nominals[gap]}`;
       }
@@ -206,12 +206,12 @@ class Editions {
   }
 
   /**
-   * True if the ticks between the two times are allowed to be missing. Either the planner skipped them because they
+   * True if the first and the last tick of a gap are allowed to be missing. Either the planner skipped them because they
    * were older than the retention period, or the schedule was paused or removed.
    */
-  isPassedOver(taskId: string, afterMs: number, beforeMs: number): boolean {
+  isPassedOver(taskId: string, firstMs: number, lastMs: number): boolean {
     const ranges = [...(this.passedOver.get(taskId) ?? []), ...this.inactiveRanges(taskId)];
-    return ranges.some(({ fromMs, toMs }) => fromMs < beforeMs && toMs > afterMs);
+    return [firstMs, lastMs].every((ms) => ranges.some(({ fromMs, toMs }) => fromMs <= ms && ms <= toMs));
   }
 
   private inactiveRanges(taskId: string): readonly { readonly fromMs: number; readonly toMs: number }[] {
