@@ -85,7 +85,10 @@ function drawFaultsAtWork({ nodes }: Setup, random: Random): PlannedFault[] {
     name: `at-work-${index + 1}`,
     at: dice.oneIn(4)
       ? { ms: dice.between(500, FAULT_MS - 1) }
-      : { on: dice.pick(['work-started', 'work-ended', 'work-ended', 'called']), occurrence: dice.between(1, 25) },
+      : {
+          on: dice.pick(['work-started', 'work-ended', 'effect', 'effect', 'called']),
+          occurrence: dice.between(1, 25),
+        },
     target: { kind: 'node', node: dice.pick(victims).id },
     forMs: dice.pick([20, 300, 1_500, 4_000]),
     ...(dice.oneIn(5)

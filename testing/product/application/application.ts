@@ -143,7 +143,8 @@ export interface Job {
   readonly followsLog: boolean;
   readonly story:
     | { readonly kind: 'await' | 'repeat' | 'repair' | 'repair-undo' }
-    | { readonly kind: 'cancel'; readonly afterMs: number; readonly force: boolean }
+    /** Without `afterMs`, the user cancels as soon as waiting for the result fails, as it does in a crash. */
+    | { readonly kind: 'cancel'; readonly afterMs?: number; readonly force: boolean }
     | { readonly kind: 'duplicates' | 'burst' | 'shards'; readonly count: number }
     | {
         readonly kind: 'schedule';

@@ -81,6 +81,8 @@ function drawStory(dice: Dice, task: TaskSpec): Job['story'] {
     return dice.pick([
       ...common,
       cancel,
+      { kind: 'cancel', force: false },
+      { kind: 'cancel', force: false },
       { kind: 'await' },
       { kind: 'repair' },
       { kind: 'repair-undo' },

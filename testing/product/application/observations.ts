@@ -20,7 +20,7 @@ export type ProductObservation =
       hasUndo: boolean;
     } & Effect)
   | { type: 'work-ended'; id: string; outcome: 'returned' | 'threw' | 'postponed' | 'aborted' }
-  /** A request to a service that ignores repeated idempotency keys. A cluster writes to PostgreSQL instead. */
+  /** A request to a service that ignores repeated idempotency keys. In a cluster, only the rows in PostgreSQL count. */
   | ({ type: 'effect' } & Effect)
   | { type: 'value-seen'; path: string; value: string }
   | { type: 'wait-reached' | 'wait-elapsed'; path: string; ms: number; signal?: string }

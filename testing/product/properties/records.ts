@@ -20,7 +20,18 @@ function auditedLists(history: History): ValueOf<'list'>[] {
 }
 
 /** Returns undefined if the user cannot know. */
-function matches(history: History, search: Search, { runId, task, reason, endedMs }: Listed): boolean | undefined {
+function matches(history: History, search: Search, run: Listed): boolean | undefined {
+  const { namespace, task } = search;
+  const filters = namespace && task?.includes(':') === false ? { ...search, task: `${namespace}:${task}` } : search;
+  const verdicts = Object.entries(filters).map(([name, value]) => matchesFilter(history, { [name]: value }, run));
+  return verdicts.includes(false) ? false : verdicts.includes(undefined) ? undefined : true;
+}
+
+function matchesFilter(
+  history: History,
+  search: Search,
+  { runId, task, reason, endedMs }: Listed,
+): boolean | undefined {
   if (search.namespace !== undefined) return runId.startsWith(`${search.namespace}:`);
   if (search.name !== undefined) return task.includes(search.name.toLowerCase());
   if (search.task !== undefined) return task === search.task;
@@ -84,7 +95,7 @@ export function* statisticsAreTrue(history: History): Iterable<string> {
     ...bodiesOf<Series>(history, 'history/series').map(({ buckets }) => buckets),
   ];
   for (const { search, runs } of history.hasGap ? [] : auditedLists(history)) {
-    if (search.state === undefined) continue;
+    if (search.state === undefined || Object.keys(search).length > 1) continue;
     const field = search.state.toLowerCase() as 'succeeded' | 'failed' | 'cancelled';
     for (const count of rows.map((some) => some.reduce((sum, row) => sum + row[field], 0)))
       if (count !== runs.length) yield `the statistics count ${count} ${field} runs, and the list has ${runs.length}`;

@@ -100,6 +100,7 @@ export class Tasks {
 
 function handleBatch(inputs: Input[], { runs, signal }: BatchContext): Promise<unknown>[] {
   compare('whether a batch is within its size', inputs.length <= 3, true);
+  compare('the number of aborted runs in a new batch', runs.filter((run) => run.signal.aborted).length, 0);
   signal.addEventListener('abort', () =>
     compare('the number of live runs in an aborted batch', runs.filter((run) => !run.signal.aborted).length, 0),
   );

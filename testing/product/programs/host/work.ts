@@ -94,8 +94,8 @@ export async function perform(
     // An attempt that never reached a worker has a number, but does not count against `maxAttempts`.
     const isFirst = attempt === 1 || taskOf(application, owner.program).options.retry?.maxAttempts === 1;
     await misbehave(path, work, isFirst, context);
-    if (application.cluster === undefined) report({ type: 'effect', path, key, token });
-    else await writeEffect({ path, key, token });
+    if (application.cluster !== undefined) await writeEffect({ path, key, token });
+    report({ type: 'effect', path, key, token });
     if (work.behaviour === 'lingers') await sleep(3_600_000, undefined, { signal });
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
     report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : 'returned' });

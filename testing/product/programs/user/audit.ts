@@ -43,12 +43,16 @@ export async function audit(jobs: readonly Job[]): Promise<void> {
     { key: jobs.find(({ options }) => options.key)?.options.key ?? 'none' },
     ...(middle ? [{ task: middle.task }, { sinceMs: middle.endedMs }, { untilMs: middle.endedMs }] : []),
   ];
+  const anySearch = (): Search => searches[randomInt(searches.length)]!;
+  const combined = Array.from({ length: 5 }, () => ({ ...anySearch(), ...anySearch() }));
   await Promise.all([
     ...runs
       .filter(({ task }) => task.endsWith('.on-failure'))
       .slice(0, 1)
       .map(({ runId }) => auditor.retrying(TRANSIENT, 'logs', runId, {})),
-    ...searches.map((search) => auditor.insist('list', search)),
+    ...[...searches, ...combined.filter(({ sinceMs, untilMs }) => !sinceMs || !untilMs)].map((search) =>
+      auditor.insist('list', search),
+    ),
     ...[...endedRuns].map(([runId, path]) =>
       auditRun(
         runId,

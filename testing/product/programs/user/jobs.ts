@@ -53,7 +53,10 @@ async function follow(job: Job, user: Customer, runId: string): Promise<void> {
     awaitResult(user, runId),
     sendSignals(job, user, runId),
     job.followsLog && story.kind !== 'burst' && user.retrying(TRANSIENT, 'logs', runId, { follow: true }),
-    story.kind === 'cancel' && sleep(story.afterMs).then(() => user.insist('cancel', runId, story.force)),
+    story.kind === 'cancel' &&
+      (story.afterMs === undefined ? user.once('result', runId) : sleep(story.afterMs)).then(() =>
+        user.insist('cancel', runId, story.force),
+      ),
   ]);
   if (story.kind === 'repeat') {
     const again = new Customer(`${job.id}~again`);
