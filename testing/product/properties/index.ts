@@ -64,7 +64,7 @@ export const productProperties: Properties = {
       records.creationsAreTrue,
       records.stepsAreListed,
     ),
-    'logs-are-true': checking(records.logsAreTrue),
+    'logs-are-true': checking(records.logsAreTrue, records.recordedAttemptsMayLog),
     'store-shrinks': checking(records.storeShrinks),
   },
   sometimes: {

@@ -156,6 +156,19 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
   return history.hasFault(atMs, endMs + 3_000) && (hasExited || history.hasCrash(atMs, Infinity, [node, ...members]));
 }
 
+/** A run's record names the worker of each attempt, unless the attempt has snoozed or belongs to a durable function. */
+export function* recordedAttemptsMayLog(history: History): Iterable<string> {
+  if (history.phaseMs('backup') < Infinity || history.application.capacityBytes !== undefined) return;
+  const refusals = history.all('logged').filter(({ message }) => message === 'logs-refused');
+  // The idempotency key of a plain handler is the id of its run.
+  for (const [runId, attempts] of groupBy(history.attempts, ({ key }) => key))
+    if (
+      attempts.every(({ outcome }) => outcome !== 'postponed') &&
+      refusals.some(({ fields }) => fields.includes(runId))
+    )
+      yield `a member refused the log of ${attempts[0]!.path}`;
+}
+
 export function* logsAreTrue(history: History): Iterable<string> {
   for (const {
     path,
