@@ -4,8 +4,8 @@ import { groupBy, type Attempt, type History } from './history.js';
 
 /** Times are rounded to milliseconds in several places. */
 const ROUNDING_MS = 5;
-/** One member stores a due time, and another acts on it. Their cluster times differ by the latency of a write. */
-const MEMBERS_APART_MS = 50;
+/** One member stores a due time, and another acts on it. A member's time can lag by 250 ms plus the latency of a write. */
+const MEMBERS_APART_MS = 300;
 /** A calm scheduler acts on a change within this time. */
 const REACTION_MS = 1_000;
 
