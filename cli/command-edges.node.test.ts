@@ -89,7 +89,12 @@ describe('cases that could be mistaken for success', () => {
   });
 
   it('reports a hunt whose time budget ran out before the first seed', async () => {
-    const { code, out } = await orrery('hunt', scenarioFile('late', ''), '--time-budget', '1ms');
+    // The hunt reads the scenario's name before it starts a seed.
+    const sleep = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5)';
+    scenarioFile('prompt', '');
+    const source = `import { mine } from './prompt.js'; export const late = { ...mine, get name() { ${sleep}; return 'late'; } };`;
+    writeFileSync(join(folder, 'late.ts'), source);
+    const { code, out } = await orrery('hunt', './late.ts', '--time-budget', '1ms');
     expect(out).toContain('no seeds were run, so nothing was tested');
     expect(code).toBe(4);
   });

@@ -28,7 +28,9 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     page.on('dialog', (dialog) => complaints.push(dialog.message()));
     page.on(
       'console',
-      (message) => /Content Security Policy|403/.test(message.text()) && complaints.push(message.text()),
+      (message) =>
+        /Content Security Policy|403/.test(message.text()) &&
+        complaints.push(`${message.text()} ${message.location().url}`),
     );
   });
   afterEach(async () => {
@@ -49,7 +51,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
   }
   async function switchTo(token: Parameters<typeof logIn>[1]): Promise<void> {
     // Leave the page first, so that it does not poll the previous token's routes with the new token.
-    await page.goto('/health/live');
+    await page.goto('about:blank');
     await logIn(page, token);
   }
   const text = (locator: Locator) => expect.poll(() => locator.innerText(), POLL);

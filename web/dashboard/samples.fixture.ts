@@ -38,7 +38,7 @@ const TASKS = [
     limit: { key: HOSTILE, breaker: { failures: 2, pause: '1h' } },
   },
   { id: 'greet', ...ECHO, attributes: { customer: 'c17' } },
-  { id: 'chatty', run: { function: 'chatty' } },
+  { id: 'chatty', run: { function: 'chatty' }, timeout: '1h' },
   { id: 'render', route: { labels: ['gpu'] }, ...ECHO },
   { id: 'annual', ...NEW_YEAR, ...FAIL },
   { id: 'obsolete', ...NEW_YEAR, ...ECHO },

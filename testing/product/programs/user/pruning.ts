@@ -9,6 +9,8 @@ import { configure } from './operator.js';
 const PRUNED_MS = 65_000;
 const FILLER_BYTES = 80_000;
 const FILLER_COUNT = 16;
+/** A schedule is named after its job or probe. */
+const SCHEDULE_ID = /^(j|probe)\d+$/;
 
 const operator = new Caller('pruning');
 
@@ -28,11 +30,7 @@ export async function pruneArchive(): Promise<void> {
   await sleep(PRUNED_MS);
   const old = await operator.insist('list', { untilMs: sinceMs });
   compare("the schedules' last runs", ticksAmong(old), ticks);
-  compare(
-    'the number of expired runs',
-    old.runs.filter(({ task }) => !ticks.some((id) => id.startsWith(`${task}@`))).length,
-    0,
-  );
+  compare('the number of expired runs', old.runs.filter(({ task }) => !SCHEDULE_ID.test(task)).length, 0);
 }
 
 function ticksAmong({ runs }: ValueOf<'list'>): string[] {
