@@ -7,10 +7,10 @@ import { packageFile } from '../../service/packaging/package-files.js';
 import type { PlannedFault } from '../../sim/faults/plan.js';
 import { nodeProcess } from '../../sim/process/node-process.js';
 import type { NodePlan, Scenario, Setup, WorkItem } from '../../sim/scenario.js';
-import { FAULT_MS, WORKLOAD_MS, type Application } from './application/application.js';
+import { FAULT_MS, WORKLOAD_MS, type Application, type Job, type Operation } from './application/application.js';
 import { Dice } from './application/dice.js';
 import { drawApplication, drawOperations } from './application/draw-application.js';
-import { drawJob } from './application/draw-job.js';
+import { drawJob, longJob } from './application/draw-job.js';
 import { productProperties } from './properties/index.js';
 import { isInstalled } from './application/packages.js';
 import { InvalidRun } from '../../sim/world/inputs/prepared-run.js';
@@ -45,6 +45,10 @@ function programOf(name: string): Program {
   };
 }
 
+function workItem(atMs: number, item: Job | Operation): WorkItem {
+  return { atMs, to: 'user/process' as WorkItem['to'], message: { type: 'message', value: JSON.stringify(item) } };
+}
+
 function drawSetup(random: Random, isCluster: boolean): Setup {
   if (isCluster && !HAS_PG) throw new InvalidRun('this scenario needs the package pg; run "npm install pg"');
   const dice = new Dice(random);
@@ -57,11 +61,14 @@ function drawSetup(random: Random, isCluster: boolean): Setup {
     dice.between(3_000, FAULT_MS - 2_000),
     dice.between(5_000, WORKLOAD_MS - 1_500),
   ];
-  const workload = [...jobs, ...operations].map((item): WorkItem => ({
-    atMs: dice.pick(wavesMs) + dice.between(0, 700) + (['job', 'pause', 'cart'].includes(item.kind) ? 0 : 500),
-    to: 'user/process' as WorkItem['to'],
-    message: { type: 'message', value: JSON.stringify(item) },
-  }));
+  const workload = [...jobs, ...operations].flatMap((item) => {
+    const atMs = dice.pick(wavesMs) + dice.between(0, 700) + (['job', 'pause', 'cart'].includes(item.kind) ? 0 : 500);
+    const longJobs =
+      isCluster && item.kind === 'restart'
+        ? [0, 1].map((index) => longJob(application, `j${jobs.length + index}`))
+        : [];
+    return [...longJobs.map((job) => workItem(atMs - 500, job)), workItem(atMs, item)];
+  });
   const node = (id: string, role: NodePlan['role'], program = id): NodePlan => ({
     id,
     role,

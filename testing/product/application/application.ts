@@ -8,6 +8,8 @@ export const FAULT_MS = 10_000;
 export const WORKLOAD_MS = 13_000;
 /** A proxy that stops stays down for longer than the shorter `requestTimeoutMs` allows for a submission. */
 export const PROXY_DOWN_MS = 5_000;
+/** Work of this length reports its progress halfway, and logs its end. */
+export const LONG_WORK_MS = 2_000;
 /** The delay that `RetryLater` and `Snooze` ask for. */
 export const POSTPONE_MS = 1_200;
 /** Faults cannot use up this many attempts. */

@@ -1,5 +1,6 @@
 import {
   hasFewAttempts,
+  LONG_WORK_MS,
   reusesKeys,
   type Application,
   type Job,
@@ -49,6 +50,22 @@ export function drawJob(dice: Dice, application: Application, id: string): Job {
     signals: drawer.signals,
     followsLog: dice.oneIn(6),
     story,
+  };
+}
+
+/** A job whose attempt can outlive the member that assigned it. */
+export function longJob({ tasks }: Application, id: string): Job {
+  const work: Work = { ms: LONG_WORK_MS, lines: 1, lineLength: 0, result: NO_VALUE, behaviour: 'succeeds' };
+  const program = { task: tasks[0]!.name, input: NO_VALUE, work: [work], statements: [], repairs: 0 };
+  return {
+    kind: 'job',
+    id,
+    program,
+    options: { priority: 9 },
+    via: 'task',
+    signals: [],
+    followsLog: false,
+    story: { kind: 'await' },
   };
 }
 

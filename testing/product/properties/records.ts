@@ -158,7 +158,7 @@ function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean
 
 /** A run's record names the worker of each attempt, unless the attempt has snoozed or belongs to a durable function. */
 export function* recordedAttemptsMayLog(history: History): Iterable<string> {
-  if (history.phaseMs('backup') < Infinity || history.application.capacityBytes !== undefined) return;
+  if (history.phaseMs('backup') < Infinity) return;
   const refusals = history.all('logged').filter(({ message }) => message === 'logs-refused');
   // The idempotency key of a plain handler is the id of its run.
   for (const [runId, attempts] of groupBy(history.attempts, ({ key }) => key))

@@ -8,7 +8,7 @@ import {
   type HandlerContext,
   type RunningStepContext,
 } from '../../../../service/tasks/index.js';
-import { POSTPONE_MS, rootOf, taskOf, type Program, type Work } from '../../application/application.js';
+import { LONG_WORK_MS, POSTPONE_MS, rootOf, taskOf, type Program, type Work } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
 import { valueOf } from '../../application/values.js';
 import { application } from '../environment.js';
@@ -89,6 +89,7 @@ export async function perform(
     log[line % 2 === 0 ? 'info' : 'warn']('%s', `${id} ${line} я`.padEnd(lineLength, '.'));
   try {
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
+    if (ms === LONG_WORK_MS) context.progress(new Set([path]));
     const repairs = work.behaviour === 'broken' ? (readState().repairs[rootOf(path)] ?? 0) : Infinity;
     if (repairs < owner.program.repairs) throw new PermanentFailure('broken');
     // An attempt that never reached a worker has a number, but does not count against `maxAttempts`.
@@ -98,6 +99,7 @@ export async function perform(
     report({ type: 'effect', path, key, token });
     if (work.behaviour === 'lingers') await sleep(3_600_000, undefined, { signal });
     if (ms > 0) await sleep(ms / 2, undefined, { signal });
+    if (ms === LONG_WORK_MS) log.info('done');
     report({ type: 'work-ended', id, outcome: signal.aborted ? 'aborted' : 'returned' });
     return valueOf(work.result, path);
   } catch (error) {
