@@ -52,11 +52,15 @@ function matchesFilter(
   );
 }
 
-/** A shared archive keeps a run that was created after the backup, even if the restored cluster creates one with its id. */
+/**
+ * The restored cluster may create a run that the old one had already finished. A shared archive still has the old run, and
+ * so does a backup if the run ended while the backup was being written.
+ */
 function isFromOldCluster(history: History, { runId, endedMs }: Listed, all: readonly Listed[]): boolean {
   const [atMs, restoredMs] = [history.fromWallMs(endedMs), history.phaseMs('restored')];
   return (
-    history.application.archive === 'postgres' &&
+    (history.application.archive === 'postgres' ||
+      history.told('http', 'backup').some((backup) => atMs <= backup.atMs)) &&
     atMs > history.phaseMs('backup') - CLOCK_ERROR_MS &&
     atMs < restoredMs &&
     !history.told('submit').some(({ value }) => value.some((run) => run.runId === runId)) &&
