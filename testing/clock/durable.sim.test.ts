@@ -107,3 +107,20 @@ test('a run that is only remembered by its key says that its outcome is gone', a
   expect(await valid.result()).toEqual({ notKept: 'the run has expired' });
   await expect(invalid.result()).rejects.toThrow('failed: the reason is no longer stored');
 });
+
+test("a scheduled run's idempotency keys do not depend on when it was created", async () => {
+  const keys: string[] = [];
+  for (const delayMs of [0, 5_000]) {
+    const scheduler = open();
+    const bill = scheduler.durable('bill', (_input: null, run) =>
+      run.step('charge', ({ idempotencyKey }) => keys.push(idempotencyKey)),
+    );
+    await scheduler.start();
+    await bill.schedule('monthly', { cron: '0 0 15 * *' }, null);
+    await scheduler.advance(delayMs);
+    await scheduler.schedules.backfill('monthly', { from: new Date('2029-12-10'), to: new Date('2029-12-20') });
+    await scheduler.advance(5_000);
+    await scheduler.close();
+  }
+  expect(keys).toEqual([expect.any(String), keys[0]]);
+});

@@ -88,7 +88,9 @@ export function* workIsNotRepeated(history: History): Iterable<string> {
       if (!history.isCalm(before.atMs, atMs)) continue;
       if (before.outcome === 'returned') yield `${path} ran again after it had returned`;
       if (token < before.token) yield `the fencing token of ${path} fell from ${before.token} to ${token}`;
-      if (before.outcome === 'threw' && attempt !== before.attempt + 1)
+      // A prefetched attempt that is handed back has used its number.
+      const maySkip = history.application.prefetch > 0 && kind !== 'durable';
+      if (before.outcome === 'threw' && (maySkip ? attempt <= before.attempt : attempt !== before.attempt + 1))
         yield `attempt ${attempt} of ${path} followed attempt ${before.attempt}`;
     }
   }

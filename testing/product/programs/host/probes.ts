@@ -1,6 +1,6 @@
 // Short conversations with the parts of the library that jobs do not use. `id` is new in each try.
 
-import { SchedulerUnavailable, type Scheduler } from '../../../../service/tasks/index.js';
+import { SchedulerUnavailable, TaskFailed, type Scheduler } from '../../../../service/tasks/index.js';
 import type { Probe } from '../../application/application.js';
 import { compare } from '../../application/observations.js';
 import { API_PORT, application, TOKEN } from '../environment.js';
@@ -127,7 +127,14 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
   },
 
   async broadcast(_scheduler, { hostName }) {
-    const results = await (await hostName.broadcast({ graceMs: 1_000 }).submit(null)).result();
+    const run = await hostName.broadcast({ graceMs: 1_000 }).submit(null);
+    let results;
+    try {
+      results = await run.result();
+    } catch (error) {
+      // A remote worker gets a new id when it restarts. If all workers have left, the user tries again.
+      throw error instanceof TaskFailed && application.cluster ? new SchedulerUnavailable(error.message, true) : error;
+    }
     for (const [worker, host] of Object.entries(results))
       compare(
         `whether ${worker} ran its own part of a broadcast`,
