@@ -44,8 +44,7 @@ test.each(upTo(sized(2, 100)))('the embedded product passes seed %i', async (see
   expect(result.reached['user-finished']).toBe(1);
 });
 
-// The second seed is half as long as the first.
-test.runIf(hasDatabases).each(sized([2], upTo(20)))('the cluster passes seed %i', async (seed) => {
+test.runIf(hasDatabases).each(upTo(sized(1, 20)))('the cluster passes seed %i', async (seed) => {
   const result = await runInlineAsync(productClusterScenario, { seed }, {});
   expect(result.violations).toEqual([]);
   expect(result.reached['user-finished']).toBe(1);

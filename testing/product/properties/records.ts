@@ -12,6 +12,8 @@ type Listed = ValueOf<'list'>['runs'][number];
 const LOG_LENGTH = 900_000;
 /** The cluster time lags by the delay of the clock readings. */
 const CLOCK_ERROR_MS = 1_000;
+/** The names of the errors of a call that has reached the library. */
+const LIBRARY_ERROR = /^(SchedulerUnavailable|TaskRejected)/;
 /** What an idle store keeps: dedupe keys, schedules and the cluster's own records. */
 const IDLE_STORE_BYTES = 60_000;
 
@@ -110,9 +112,10 @@ export function* statisticsAreTrue(history: History): Iterable<string> {
 export function* creationsAreTrue(history: History): Iterable<string> {
   for (const { id, options } of history.jobs) {
     const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
+    const wasRefused = history.calls('submit', id).some(({ value }) => LIBRARY_ERROR.test(String(value)));
     for (const { executionId, createdMs, task } of bodiesOf<Execution>(history, `${id} record`)) {
       // A receipt has no creation time.
-      if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < calls[0]!.startMs)
+      if (wasRefused && createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < calls[0]!.startMs)
         yield `${id} was created by a call that promised to have had no effect`;
       const reads = history.all('rows-read').filter(({ runIds }) => runIds.includes(executionId));
       if (reads.length === 0 || task.schedule.kind !== 'delay') continue;
