@@ -304,13 +304,16 @@ export class RequestQueue {
     }
     if (lane === this.#watches) return;
     // After each full timeout, a call moves to another member or expires. That can come before the silence above.
+    const { size } = calls;
     for (const call of calls.values()) {
       if (!Number.isInteger(this.#timeoutsSince(call))) continue;
       calls.delete(call.id);
       const error = this.#lastError ?? 'a request timed out';
       this.#retry(batch, call, { error, mayHaveHappened: request.mayHaveArrived });
-      if (calls.size === 0) this.#abandon(batch);
     }
+    // A request that is still connecting would later send the calls that were just reported as not sent.
+    if (calls.size < size && (calls.size === 0 || !request.mayHaveArrived))
+      for (const call of this.#abandon(batch)) this.#enqueue(call);
   }
 
   #expire(call: Call): boolean {

@@ -208,7 +208,9 @@ export function* logsAreTrue(history: History): Iterable<string> {
         count === attempt.lines && parts.reduce((sum, part) => sum + part.length, 0) >= count * attempt.lineLength;
       // A follower stops soon after the run has ended, and can miss lines that a fault has delayed.
       const isLate = options.follow === true && (hasGap || !history.isCalm(attempt.atMs, attempt.endMs + 3_000));
-      if (!isWhole && !isLate && !mayLoseLines(history, attempt))
+      // During an outage of the archive, a member keeps lines to itself. The reader is told if that member is gone.
+      const isReported = hasGap && history.hasArchiveOutage;
+      if (!isWhole && !isLate && !isReported && !mayLoseLines(history, attempt))
         yield `${attempt.path} logged ${attempt.lines} lines at ${Math.round(attempt.atMs)} ms, but logs(${JSON.stringify(options)}) has ${count}`;
     }
   }
