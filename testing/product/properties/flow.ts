@@ -4,8 +4,6 @@ import { groupBy, type Attempt, type History } from './history.js';
 
 /** Times are rounded to milliseconds in several places. */
 const ROUNDING_MS = 5;
-/** One member stores a due time, and another acts on it. A member's time can lag by 250 ms plus the latency of a write. */
-const MEMBERS_APART_MS = 300;
 /** A calm scheduler acts on a change within this time. */
 const REACTION_MS = 1_000;
 
@@ -89,11 +87,11 @@ function countOrderedChildren(statement: Statement): number {
 }
 
 export function* delaysHold(history: History): Iterable<string> {
-  const errorMs = history.application.cluster === undefined ? ROUNDING_MS : MEMBERS_APART_MS;
   for (const { path, atMs } of history.attempts) {
     const delayMs = history.jobOf(path).options.delayMs ?? history.taskOf(path).options.debounceMs ?? 0;
     const waitedMs = Math.round(atMs - history.submittedMs(path));
-    if (waitedMs + errorMs < delayMs) yield `${path} has a delay of ${delayMs} ms, but started after ${waitedMs} ms`;
+    if (waitedMs + ROUNDING_MS < delayMs)
+      yield `${path} has a delay of ${delayMs} ms, but started after ${waitedMs} ms`;
   }
   for (const { path, atMs, ms } of history.all('wait-elapsed')) {
     const waitedMs = Math.round(atMs - history.all('wait-reached').find((reached) => reached.path === path)!.atMs);
@@ -111,7 +109,7 @@ export function* delaysHold(history: History): Iterable<string> {
             ? Math.min(maxMs, initialMs * 2 ** (attempt - 1))
             : 0;
       if (
-        atMs - endMs + errorMs < delayMs &&
+        atMs - endMs + ROUNDING_MS < delayMs &&
         history.isCalm(startMs, atMs) &&
         history.calls('retry', rootOf(path)).length === 0
       )

@@ -138,15 +138,8 @@ export class History {
   /** Whether neither a fault nor the operator has disturbed a process in this period. */
   isCalm(fromMs: number, toMs: number): boolean {
     const recoveryMs = 2 * (this.application.cluster?.leaseMs ?? 500);
-    // The proxy has no health check, so it keeps sending workers to a removed member that still runs.
-    const isMisrouted =
-      this.calls('http', 'members').some(({ startMs }) => startMs <= toMs) &&
-      this.all('logged').some(
-        ({ message, atMs }) => message === 'worker-disconnected' && atMs >= fromMs && atMs <= toMs,
-      );
     return (
       !this.hasFault(fromMs, toMs) &&
-      !isMisrouted &&
       ![...this.calls('configure'), ...this.calls('http', 'members')].some(
         ({ startMs, atMs }) => startMs <= toMs && atMs + recoveryMs >= fromMs,
       )

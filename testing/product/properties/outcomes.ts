@@ -36,9 +36,8 @@ function isExplained(history: History, { path, atMs, value: { state, detail } }:
   if (state !== 'FAILED' || !hasFewAttempts(history.taskOf(path))) return false;
   const fromMs = history.submittedMs(path);
   if (history.hasFault(fromMs, atMs) || history.isRewound(path)) return true;
-  // A shutdown may abort an attempt that has started, but must not fail one that has not. The start of a thread is part of the attempt.
-  const isAborted =
-    history.taskOf(path).kind === 'thread' || history.attemptsOf(path).some(({ outcome }) => outcome !== 'returned');
+  // A shutdown may abort an attempt that has started, but must not fail one that has not.
+  const isAborted = history.attemptsOf(path).some(({ outcome }) => outcome !== 'returned');
   return (
     !history.isCalm(fromMs, atMs) &&
     (isAborted || history.application.cluster !== undefined || history.application.prefetch > 0)

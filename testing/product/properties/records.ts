@@ -12,8 +12,6 @@ type Listed = ValueOf<'list'>['runs'][number];
 const LOG_LENGTH = 900_000;
 /** The cluster time lags by the delay of the clock readings. */
 const CLOCK_ERROR_MS = 1_000;
-/** The names of the errors of a call that has reached the library. */
-const LIBRARY_ERROR = /^(SchedulerUnavailable|TaskRejected)/;
 /** What an idle store keeps: dedupe keys, schedules and the cluster's own records. */
 const IDLE_STORE_BYTES = 60_000;
 
@@ -54,26 +52,9 @@ function matchesFilter(
   );
 }
 
-/**
- * The restored cluster may create a run that the old one had already finished. A shared archive still has the old run, and
- * so does a backup if the run ended while the backup was being written.
- */
-function isFromOldCluster(history: History, { runId, endedMs }: Listed, all: readonly Listed[]): boolean {
-  const [atMs, restoredMs] = [history.fromWallMs(endedMs), history.phaseMs('restored')];
-  return (
-    (history.application.archive === 'postgres' ||
-      history.told('http', 'backup').some((backup) => atMs <= backup.atMs)) &&
-    atMs > history.phaseMs('backup') - CLOCK_ERROR_MS &&
-    atMs < restoredMs &&
-    !history.told('submit').some(({ value }) => value.some((run) => run.runId === runId)) &&
-    all.some((other) => other.runId === runId && history.fromWallMs(other.endedMs) > restoredMs)
-  );
-}
-
 export function* listsAreTrue(history: History): Iterable<string> {
   const [all, ...searches] = auditedLists(history);
-  const current = all!.runs.filter((run) => !isFromOldCluster(history, run, all!.runs));
-  const listed = groupBy(current, ({ runId }) => runId);
+  const listed = groupBy(all!.runs, ({ runId }) => runId);
   for (const [runId, rows] of listed) if (rows.length > 1) yield `${runId} is listed ${rows.length} times`;
   for (const { value } of history.told('result'))
     if (!listed.has(value.runId) && !all!.hasGap && !history.hasLogged('archive-not-loaded'))
@@ -81,7 +62,7 @@ export function* listsAreTrue(history: History): Iterable<string> {
   for (const { search, runs, hasGap } of searches) {
     if (runs.some(({ endedMs }, index) => endedMs > (runs[index - 1]?.endedMs || Infinity)))
       yield `the search ${JSON.stringify(search)} is not sorted`;
-    for (const run of current.filter(({ endedMs }) => endedMs > 0)) {
+    for (const run of all!.runs.filter(({ endedMs }) => endedMs > 0)) {
       const isFound = runs.some(({ runId, endedMs }) => runId === run.runId && endedMs === run.endedMs);
       if (matches(history, search, run) === !isFound && (isFound || !hasGap))
         yield `the search ${JSON.stringify(search)} ${isFound ? 'finds' : 'misses'} ${run.runId}`;
@@ -112,10 +93,9 @@ export function* statisticsAreTrue(history: History): Iterable<string> {
 export function* creationsAreTrue(history: History): Iterable<string> {
   for (const { id, options } of history.jobs) {
     const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
-    const wasRefused = history.calls('submit', id).some(({ value }) => LIBRARY_ERROR.test(String(value)));
     for (const { executionId, createdMs, task } of bodiesOf<Execution>(history, `${id} record`)) {
       // A receipt has no creation time.
-      if (wasRefused && createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < calls[0]!.startMs)
+      if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < calls[0]!.startMs)
         yield `${id} was created by a call that promised to have had no effect`;
       const reads = history.all('rows-read').filter(({ runIds }) => runIds.includes(executionId));
       if (reads.length === 0 || task.schedule.kind !== 'delay') continue;
