@@ -21,10 +21,12 @@ export async function restoreArchive(file: string, config: NodeConfig, store: St
   const call = ((name, ...args) =>
     (connection ??= new Connection(locationOf(config))).run(name, args, storeId)) as Call;
   let coverage: Coverage | undefined;
+  let takenMs = 0;
   try {
     // The backup may be older than the store's id. The restored store then gets a new one.
     if (hasOwner(config) && storeId === undefined) await call('disown');
     for (const record of readBackupFile(file).records as Iterable<BackupRecord>) {
+      if (record.kind === 'begin') takenMs = record.takenMs;
       if (record.kind !== 'archive') continue;
       const { archived } = record;
       if (archived.part === 'runs') await call('copy', archived.runs, Date.now());
@@ -32,7 +34,10 @@ export async function restoreArchive(file: string, config: NodeConfig, store: St
       else if (archived.failure === undefined)
         coverage = { revision: archived.revision, endedMs: archived.endedMs, gaps: archived.gaps };
     }
-    if (connection !== undefined || hasOwner(config)) await call('reopen', [...openRunsIn(store)], Date.now());
+    if (connection !== undefined || hasOwner(config)) {
+      await call('reopen', [...openRunsIn(store)], Date.now());
+      await call('noteRewind', { fromMs: takenMs, toMs: Date.now() });
+    }
     // This comes last, so that an interrupted restore is reported as a gap.
     if (coverage !== undefined) await call('setCoverage', coverage);
   } finally {

@@ -251,6 +251,24 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
       expect(await day()).toMatchObject([{ succeeded: 0, cancelled: 0, p50Ms: null }]);
     });
 
+    it.each([
+      ['a@1.1', NOW_MS, 1],
+      ['a=child', NOW_MS, 1],
+      ['a=reused', NOW_MS - 1, 2],
+      ['a~key', NOW_MS, 2],
+    ])('only a run that a restore has undone is replaced by a later run with the id %s', async (id, endedMs, count) => {
+      const call = opened(await locate());
+      const old = finishedRun({ task: 'a', id, endedMs });
+      const recreated = finishedRun({ task: 'a', id, endedMs: NOW_MS + 2_000 });
+      await call('copy', [archived(old)], NOW_MS);
+      await call('noteRewind', { fromMs: NOW_MS, toMs: NOW_MS + 1_000 });
+      // A peer may still send the old run.
+      for (const run of [recreated, old]) {
+        await call('copy', [archived(run)], NOW_MS);
+        expect((await call('search', { limit: 9 })).runs).toEqual([recreated, old].slice(0, count));
+      }
+    });
+
     it('logs are exported in pages, from a given time', async () => {
       const call = opened(await locate());
       const chunks = [1, 2, 3].map((n) => ({ executionId: 'a=1', token: 1, sequence: n, atMs: NOW_MS + n, text: '' }));

@@ -6,7 +6,7 @@ import { journalOf, readJournal } from './journals.js';
 import { appendLogs, exportLogs, listLogs, readLogs } from './logs.js';
 import { prune } from './pruning.js';
 import { executionOf, recordOf, withDetachedInput } from './records.js';
-import { findRun, insertRuns, reopenRuns } from './runs.js';
+import { findRun, insertRuns, noteRewind, reopenRuns } from './runs.js';
 import { disown } from './schema.js';
 import { readRuns, searchRuns } from './search.js';
 import { writeAcceptable, type Database } from './sql.js';
@@ -95,6 +95,7 @@ export const OPERATIONS = {
   append,
   copy,
   reopen: reopenRuns,
+  noteRewind,
   disown,
   coverage: readCoverage,
   setCoverage: (db: Database, coverage: Coverage): Promise<void> => db.transaction(() => writeCoverage(db, coverage)),

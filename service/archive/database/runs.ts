@@ -1,8 +1,9 @@
-import { runIdOf, type Execution } from '../../../scheduler/model/index.js';
-import type { ArchivedRun } from '../../client/node-archive.js';
+import { dedupedExecutionId, runIdOf, taskIdOf, type Execution } from '../../../scheduler/model/index.js';
+import type { ArchivedRun, TimeRange } from '../../client/node-archive.js';
 import { durationOf, searchedError } from '../../client/run-facts.js';
 import { executionOf, opaqueExecutionOf, tagsOf } from './records.js';
 import { addToRollups } from './rollups.js';
+import { readMeta, writeMeta } from './schema.js';
 import { insertRows, queryAmong, usingIndex, type Database } from './sql.js';
 import { addToTotals, type Kind } from './totals.js';
 
@@ -10,6 +11,8 @@ import { addToTotals, type Kind } from './totals.js';
 const KEPT_PER_SCHEDULE = 10;
 /** The estimated size of a row and its index entries, apart from its strings. */
 const ROW_BYTES = 120;
+/** The archive remembers this many restores. */
+const REWINDS_MAX = 100;
 
 const COLUMNS = [
   'id',
@@ -65,12 +68,46 @@ export async function insertRuns(db: Database, runs: readonly ArchivedRun[], now
   });
   await withdraw(db, outdated, nowMs);
   await insertNew(db, new Map(outdated.map(({ name }) => [name, rows.get(name)!])), nowMs);
+  await withdrawRecreated(db, runs, nowMs);
   return [...rows.values()].reduce((newestMs, { run }) => Math.max(newestMs, run.finishedMs), 0);
 }
 
 /** Removes the outcomes of runs that are open again in a restored store. Their logs stay. */
 export function reopenRuns(db: Database, runs: readonly RunIdentity[], nowMs: number): Promise<void> {
   return db.transaction(async () => withdraw(db, await findStored(db, runs), nowMs));
+}
+
+/** Records the period from the start of a backup to its restore. The store has forgotten the runs of that period. */
+export function noteRewind(db: Database, period: TimeRange): Promise<void> {
+  return db.transaction(async () => {
+    // Members that share a database restore the same backup.
+    const others = (await readRewinds(db)).filter(({ fromMs }) => fromMs !== period.fromMs);
+    await writeMeta(db, 'rewinds', [...others, period].slice(-REWINDS_MAX));
+  });
+}
+
+async function readRewinds(db: Database): Promise<readonly TimeRange[]> {
+  return (await readMeta<readonly TimeRange[]>(db, 'rewinds')) ?? [];
+}
+
+/**
+ * Removes the runs that a restored store has forgotten and then created again, such as ticks and children. Runs with a
+ * dedupe key stay, because different runs can share such an id.
+ */
+async function withdrawRecreated(db: Database, runs: readonly ArchivedRun[], nowMs: number): Promise<void> {
+  const rewinds = await readRewinds(db);
+  if (rewinds.length === 0) return;
+  const ids = new Set(runs.flatMap(({ id }) => (id.startsWith(dedupedExecutionId(taskIdOf(id), '')) ? [] : id)));
+  const repeated = await queryAmong<StoredRow>(
+    db,
+    `SELECT seq, ${NAME}, ended_ms, state FROM orrery_runs AS run
+     WHERE id IN (…) AND EXISTS (SELECT 1 FROM orrery_runs WHERE id = run.id AND created_ms > run.created_ms)`,
+    [...ids],
+  );
+  const forgotten = repeated.filter(({ ended_ms: ms }) =>
+    rewinds.some(({ fromMs, toMs }) => ms >= fromMs && ms < toMs),
+  );
+  await withdraw(db, forgotten, nowMs);
 }
 
 async function findStored(db: Database, runs: readonly RunIdentity[]): Promise<readonly StoredRow[]> {
