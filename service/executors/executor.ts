@@ -10,6 +10,8 @@ export interface Executor {
 }
 
 export interface RunningWork {
+  /** True while the work waits for its thread, and so cannot have had an effect. */
+  isUnstarted?: boolean;
   /** Stops the work on a best-effort basis. The caller no longer waits for `done`. */
   cancel(): void;
   /** Kills the work immediately, because this process is about to exit. */

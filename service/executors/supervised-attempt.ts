@@ -118,7 +118,7 @@ export class SupervisedAttempt implements AttemptOutput {
     this.#phase = 'leaving';
     this.#work.cancel();
     await this.#work.stopped?.();
-    this.#end(handedOver(this.cluster));
+    this.#end(handedOver(this.cluster, this.#work.isUnstarted !== true));
   }
 
   #workEnded(result: AttemptResult): void {
@@ -179,7 +179,7 @@ export class SupervisedAttempt implements AttemptOutput {
 }
 
 /** The result of an attempt that was interrupted because its node is stopping. */
-export function handedOver(cluster: ClusterLink): AttemptResult {
+export function handedOver(cluster: ClusterLink, mayHaveHappened: boolean): AttemptResult {
   const outcome = cluster.isUpgraded() ? 'handed-over' : 'lost';
-  return { ok: false, error: 'its worker was stopped', mayHaveHappened: true, outcome, classes: ['handed-over'] };
+  return { ok: false, error: 'its worker was stopped', mayHaveHappened, outcome, classes: ['handed-over'] };
 }

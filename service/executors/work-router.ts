@@ -47,7 +47,7 @@ export class WorkRouter implements WorkPort {
 
   start(workId: number, kind: string, input: Plain): void {
     if (this.#hasStopped) return;
-    if (this.#isLeaving) return void setImmediate(() => this.done(workId, handedOver(this.cluster)));
+    if (this.#isLeaving) return void setImmediate(() => this.done(workId, handedOver(this.cluster, false)));
     const error = workInputType.check(input, 'work');
     if (error !== undefined) {
       setImmediate(() => this.done(workId, { ok: false, error, mayHaveHappened: false }));

@@ -1,6 +1,6 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import { customOptionsOf, type Shard } from '../../scheduler/model/index.js';
-import { WORK } from '../executors/function/context-keys.js';
+import { HANDLER, WORK } from '../executors/function/context-keys.js';
 import type { FunctionContext, TaskFunction } from '../executors/function/function-executor.js';
 import { withSignal } from '../executors/function/lazy-signal.js';
 import type { ProgressContext } from '../executors/progress.js';
@@ -63,10 +63,11 @@ export function requireHandler(name: string, handler: unknown): void {
 }
 
 export function taskFunctionOf(handler: LoggingHandler<never, unknown, never>): TaskFunction {
-  return (input, context) => handler(input as never, taskContextOf(context) as HandlerContext<never>);
+  return (input, context) => handler(input as never, taskContextOf(context, handler) as HandlerContext<never>);
 }
 
-export function taskContextOf(context: FunctionContext): HandlerContext {
+export function taskContextOf(context: FunctionContext, handler: unknown): HandlerContext {
+  context[HANDLER] = handler;
   const { idempotencyKey, fencingToken, attempt, nominalMs } = context;
   const fields = {
     idempotencyKey,

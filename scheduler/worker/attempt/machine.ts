@@ -7,7 +7,14 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { VERSION_12, VERSION_13 } from '../../model/cluster-versions.js';
 import { withoutLastStep } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/execution/attempt-effect.js';
-import { attemptFailed, isSameEnd, lastOutcome, succeeded, withoutDetails } from '../../model/execution/execution.js';
+import {
+  attemptFailed,
+  givenBack,
+  isSameEnd,
+  lastOutcome,
+  succeeded,
+  withoutDetails,
+} from '../../model/execution/execution.js';
 import { withLastAttempt, type Execution, type Stored } from '../../model/execution/records.js';
 import { isSnoozing, snoozed } from '../../model/execution/snooze.js';
 import {
@@ -149,7 +156,11 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     // An endless run outlives any number of shutdowns, so they must not add to its history.
     if (outcome === 'handed-over' && attempt.execution.task.durable === true)
       return this.finish(context, state, attempt, snoozed(withoutLastStep(attempt.execution), atMs, 0));
-    const after = attemptFailed(attempt.execution, outcome, atMs, error, context.random('retry-jitter'), failure);
+    const random = context.random('retry-jitter');
+    const after =
+      outcome === 'handed-over' && !mayHaveHappened
+        ? givenBack(attempt.execution, atMs, random)
+        : attemptFailed(attempt.execution, outcome, atMs, error, random, failure);
     const isVersion12 = hasReached(state.store, VERSION_12);
     const marked = isVersion12 && isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;
     this.finish(context, state, attempt, withEffect(marked, mayHaveHappened, isVersion12));

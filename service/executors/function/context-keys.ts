@@ -6,3 +6,5 @@ export const WORK = Symbol('work');
 export const CLOSING = Symbol('closing');
 /** A durable run's `DurableAttempt`. */
 export const DURABLE = Symbol('durable attempt');
+/** The application's function that the library has called for the attempt. */
+export const HANDLER = Symbol('handler');

@@ -13,7 +13,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import type { DurableWork } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
-import { CLOSING, DURABLE, WORK } from './context-keys.js';
+import { CLOSING, DURABLE, HANDLER, WORK } from './context-keys.js';
 import {
   ClassifiedFailure,
   failure,
@@ -74,6 +74,8 @@ export interface FunctionContext extends ProgressContext {
   readonly [WORK]?: WorkInput;
   /** @internal */
   [CLOSING]?: AbortSignal;
+  /** @internal */
+  [HANDLER]?: unknown;
 }
 
 /**
@@ -197,6 +199,7 @@ function decodedSteps({ stepsBefore }: WorkInput): FunctionContext['steps'] {
 
 /** One call of a function. The call ends when the function returns, throws, or causes an uncaught error. */
 class FunctionAttempt implements CodeOwner, RunningWork {
+  isUnstarted = false;
   /**
    * Created lazily, because most functions never read their signal. Abort listeners run in `context`, the async context
    * in which the function first read it.

@@ -39,7 +39,7 @@ export function resultOfError(thrown: unknown): AttemptResult {
 }
 
 /** The result for a function whose thread crashed. The function's side effects may have happened. */
-export function resultOfCrash(reason: string): AttemptResult {
+export function resultOfCrash(reason: string): Failure {
   return failure(`ended by a thread crash: ${reason}`);
 }
 

@@ -46,7 +46,7 @@ export class ShellExecutor implements Executor {
     done: (result: AttemptResult) => void,
     beat: Beat,
     output: AttemptOutput | undefined,
-  ): Required<Omit<RunningWork, 'settled'>> {
+  ): Required<Omit<RunningWork, 'settled' | 'isUnstarted'>> {
     const { maxOutputBytes, killGraceMs } = this.options;
     const { cwd = '.', stdin } = optionsOf(input);
     const environment = this.#environment(input);

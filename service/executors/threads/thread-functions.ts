@@ -32,7 +32,7 @@ export async function withThreadFunctions(
       refuse(`exports "${name}", but this node already has a function with that name; rename one of them`);
     functions.set(
       name,
-      pausingDurableRuns(name, (input, context) => pool.call(name, [input], context)),
+      pausingDurableRuns(name, (input, context) => pool.call(name, [input], context, context)),
     );
   }
   return { functions, close: () => pool.close() };

@@ -4,7 +4,9 @@ import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { AttemptResult, StoredValue } from '../../../scheduler/model/index.js';
 import { packageFile } from '../../packaging/package-files.js';
 import { leaveUserCode, thrownText } from '../../process/user-code.js';
-import { FUNCTION_GRACE_MS } from '../function/function-executor.js';
+import type { RunningWork } from '../executor.js';
+import { sourceOf } from '../function/lazy-signal.js';
+import { FUNCTION_GRACE_MS, type FunctionContext } from '../function/function-executor.js';
 import { ClassifiedFailure, resultOfCrash } from '../function/function-result.js';
 import type { ProgressContext } from '../progress.js';
 import type { LogLevel } from '../../run-logs/lines.js';
@@ -36,24 +38,38 @@ export class ThreadPool {
 
   /** Returns the names of the exported functions. Rejects if the module cannot be loaded. */
   async names(): Promise<readonly string[]> {
-    return (await this.#request({ type: 'list' })) as readonly string[];
+    return (await this.#request(this.#takeIdle() ?? this.#create(), { type: 'list' })) as readonly string[];
   }
 
-  /** Calls the export `name` with `args`, followed by a copy of `context`. */
-  async call(name: string, args: readonly unknown[], context: CallContext): Promise<unknown> {
+  /**
+   * Calls the export `name` with `args`, followed by a copy of `context`. Pass `attempt` if this call is all that the
+   * attempt does. The attempt then counts as unstarted until a thread has loaded the module.
+   */
+  async call(
+    name: string,
+    args: readonly unknown[],
+    context: CallContext,
+    attempt?: FunctionContext,
+  ): Promise<unknown> {
+    const work = ((attempt && sourceOf(attempt)) ?? {}) as Pick<RunningWork, 'isUnstarted'>;
+    work.isUnstarted = true;
     context.signal.throwIfAborted();
     const data = Object.entries(context).filter(
       ([key, value]) => key !== 'signal' && key !== 'log' && typeof value !== 'function',
     );
-    return this.#request(
-      {
-        type: 'call',
-        name,
-        args: args.map(toThreadValue),
-        context: Object.fromEntries(data.map(([key, value]) => [key, toThreadValue(value)])),
-      },
-      context,
-    );
+    const call: Call = {
+      type: 'call',
+      name,
+      args: args.map(toThreadValue),
+      context: Object.fromEntries(data.map(([key, value]) => [key, toThreadValue(value)])),
+    };
+    const idle = this.#takeIdle();
+    // The caller may change the arguments while a new thread is loading.
+    const request = idle === undefined ? structuredClone(call) : call;
+    const thread = idle ?? (await this.#load(context));
+    context.signal.throwIfAborted();
+    work.isUnstarted = false;
+    return this.#request(thread, request, context);
   }
 
   /** Terminates the idle threads. Busy threads are terminated when their attempts are aborted. */
@@ -61,11 +77,27 @@ export class ThreadPool {
     for (const thread of this.#idle.splice(0)) thread.end();
   }
 
-  async #request(request: ToThread, context?: CallContext): Promise<unknown> {
+  #takeIdle(): Thread | undefined {
     let thread = this.#idle.pop();
     while (thread?.isUsable === false) thread = this.#idle.pop();
+    return thread;
+  }
+
+  #create(): Thread {
     // The thread outlives this attempt, so it must not inherit the attempt's async context.
-    thread ??= leaveUserCode(() => new Thread(this.#program, this.moduleUrl, this.heapMegabytes));
+    return leaveUserCode(() => new Thread(this.#program, this.moduleUrl, this.heapMegabytes));
+  }
+
+  async #load(context: CallContext): Promise<Thread> {
+    const thread = this.#create();
+    const result = await thread.send({ type: 'list' }, context);
+    if (!result.ok) throw new ClassifiedFailure(result);
+    // The thread can exit right after it has responded, and would then never respond to the call.
+    if (!thread.isUsable && !context.signal.aborted) throw new ClassifiedFailure(resultOfCrash('exited while loading'));
+    return thread;
+  }
+
+  async #request(thread: Thread, request: ToThread, context?: CallContext): Promise<unknown> {
     const result = await thread.send(request, context);
     if (thread.isUsable) this.#idle.push(thread);
     if (result.ok) return decodeValue(result.value, result.types);

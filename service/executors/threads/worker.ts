@@ -8,7 +8,7 @@ import { AttemptLogger } from '../run-logger.js';
 import { ThreadLog } from './thread-log.js';
 import { decodeValue } from '../../values/decode.js';
 
-/* The entry point of each pool thread. It runs one call at a time, using the functions of one module. */
+/* The entry point of each pool thread. The request `list` loads its module. It then runs one call at a time. */
 
 type Functions = ReadonlyMap<string, (...args: unknown[]) => unknown>;
 
@@ -42,9 +42,8 @@ class RunningCall implements CodeOwner {
     const progress = (value: unknown): void => this.#beat(encodeProgress(value));
     const heartbeat = (): void => this.#beat(undefined);
     try {
-      const found = (await loadModule()).get(this.name);
+      const found = loaded?.get(this.name);
       if (found === undefined) throw new Error(`${moduleUrl} exports no function "${this.name}"`);
-      signal.throwIfAborted();
       const fields = Object.fromEntries(Object.entries(context).map(([key, value]) => [key, fromThreadValue(value)]));
       const returned = await runUserCode(this, () =>
         found(...args.map(fromThreadValue), {
@@ -57,7 +56,7 @@ class RunningCall implements CodeOwner {
       );
       this.#end(resultOfReturnValue(returned), false);
     } catch (error) {
-      this.#end(resultOfError(error), loaded === undefined);
+      this.#end(resultOfError(error), false);
     }
   }
 
@@ -117,6 +116,8 @@ async function listFunctions(): Promise<void> {
 
 // An uncaught error from an earlier call must not fail the current call.
 process.on('uncaughtException', (thrown) => {
+  if (loaded === undefined)
+    return post({ type: 'ended', result: resultOfCrash(`uncaught error: ${thrownText(thrown)}`), isTainted: true });
   const owner = ownerOfRunningCode() ?? current;
   if (owner?.failed(thrownText(thrown)) === true) return;
   process.emitWarning(

@@ -78,7 +78,7 @@ export function functionPart(position: Position, work: TaskFunction, options: St
   const undoWork: TaskFunction = (input, context) => {
     const { [id]: own } = context.steps;
     const returned = own?.state === 'SUCCEEDED' && findNotKept(own.result) === undefined ? own.result : undefined;
-    return undo?.(input as never, returned as never, taskContextOf(context));
+    return undo?.(input as never, returned as never, taskContextOf(context, undo));
   };
   return {
     functions: (owner) => [

@@ -189,7 +189,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
       handler(
         requireKept(over, context.element ?? null) as ElementOf<StepResults[Over]>,
         input as Parsed,
-        taskContextOf(context),
+        taskContextOf(context, handler),
       );
     return this.#add(functionPart({ id, after: [over], forEach: { step: over, list: [], atOnce } }, work, taskOptions));
   }
@@ -322,7 +322,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     requireHandler(position.id, handler);
     const call = handler as LoggingStepHandler<unknown, unknown, unknown>;
     const work: TaskFunction = (input, context) =>
-      call(input, argumentOf(position.after, context), taskContextOf(context));
+      call(input, argumentOf(position.after, context), taskContextOf(context, handler));
     return this.#add(functionPart(position, work, options));
   }
 

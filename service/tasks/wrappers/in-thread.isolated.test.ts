@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { inThread, Scheduler, type Handler } from '../index.js';
 
 const WAIT = { timeout: 60_000 };
@@ -54,4 +54,37 @@ it('reports a missing export and an invalid heap size', async () => {
   await expect((await absent.submit(null)).result()).rejects.toThrow('exports no function "absent"');
   expect(() => inThread(module, undefined as never)).toThrow('the name of an exported function');
   expect(() => inThread(module, 'adds', { heapMegabytes: 1 })).toThrow('must be from 16 to');
+});
+
+it('a shutdown requeues a single attempt whose thread is still loading, unless a wrapper has run', async () => {
+  const slow = join(folder, 'slow.mjs');
+  writeFileSync(slow, `await new Promise((resolve) => setTimeout(resolve, 600000)); export default () => 'late';`);
+  const options = { folder: join(folder, 'restarted'), log: () => undefined };
+  const once = { retry: { maxAttempts: 1 } };
+  const threaded = inThread(slow, 'default', { heapMegabytes: 99 });
+  const first = new Scheduler(options);
+  const tasks = [
+    first.handle('direct', threaded, once),
+    first.workflow('steps').step('only', [], threaded, once),
+    first.handle('wrapped', (input, context) => threaded(input, context), once),
+  ];
+  let threadCount = 0;
+  process.on('worker', (thread: Worker) => {
+    if (thread.resourceLimits?.maxOldGenerationSizeMb === 99) threadCount++;
+  });
+  await first.start();
+  const runs = await Promise.all(tasks.map((task) => task.submit(null)));
+  await expect.poll(() => threadCount, WAIT).toBe(3);
+  await first.close({ graceMs: 0 });
+
+  const second = new Scheduler(options);
+  onTestFinished(() => second.close());
+  for (const name of ['direct', 'wrapped']) second.handle(name, () => 'ran', once);
+  second.workflow('steps').step('only', [], () => 'ran', once);
+  await second.start();
+  expect(await Promise.allSettled(runs.map(({ id }) => second.run(id).result()))).toMatchObject([
+    { value: 'ran' },
+    { value: { only: 'ran' } },
+    { reason: { message: expect.stringContaining('its worker was stopped') } },
+  ]);
 });

@@ -1,5 +1,8 @@
 import { pathToFileURL } from 'node:url';
 import { HEAP_MEGABYTES } from '../../config/executor-defaults.js';
+import { HANDLER } from '../../executors/function/context-keys.js';
+import type { FunctionContext } from '../../executors/function/function-executor.js';
+import { sourceOf } from '../../executors/function/lazy-signal.js';
 import { ThreadPool, type CallContext } from '../../executors/threads/thread-pool.js';
 
 export interface ThreadOptions {
@@ -33,10 +36,14 @@ export function inThread<Work extends (...args: never[]) => unknown = (...args: 
   }
   const url = typeof module === 'string' && !module.startsWith('file:') ? pathToFileURL(module) : module;
   const pool = new ThreadPool(String(url), heapMegabytes);
-  return (...args: unknown[]) => {
+  const handler = (...args: unknown[]): Promise<Awaited<ReturnType<Work>>> => {
     const context = args.pop() as Partial<CallContext> | undefined;
     if (context?.signal === undefined)
       throw new TypeError(`${name} runs in a thread; pass the attempt's context as its last argument`);
-    return pool.call(name, args, context as CallContext) as Promise<Awaited<ReturnType<Work>>>;
+    // A function that wraps this handler may already have had an effect.
+    const source = sourceOf(context) as FunctionContext | undefined;
+    const attempt = source?.[HANDLER] === handler ? source : undefined;
+    return pool.call(name, args, context as CallContext, attempt) as Promise<Awaited<ReturnType<Work>>>;
   };
+  return handler;
 }
