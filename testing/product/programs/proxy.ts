@@ -1,7 +1,8 @@
 // A load balancer. During the fault phase it also cuts and repeats requests, responds with pages of its own, and restarts.
 import { randomInt } from 'node:crypto';
-import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, get, request, type IncomingMessage, type ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { FAULT_MS, PROXY_DOWN_MS } from '../application/application.js';
 import { API_PORT, application } from './environment.js';
 import { report } from '../application/observations.js';
@@ -12,7 +13,24 @@ const FAILURES = ['page-before', 'page-after', 'cut', 'repeat'] as const;
 const STATUSES = [200, 302, 400, 401, 403, 404, 429, 500, 502, 503, 504];
 const AVOID_MS = 3_000;
 const avoidedUntilMs = new Map<string, number>();
+const CHECK_EVERY_MS = 1_000;
+/** The members that have responded with 503, and have not passed a health check since. */
+const unready = new Set<string>();
 let submissionCount = 0;
+
+async function avoidUntilReady(host: string): Promise<void> {
+  if (unready.has(host)) return;
+  unready.add(host);
+  while (!(await isReady(host))) await sleep(CHECK_EVERY_MS);
+  unready.delete(host);
+}
+
+function isReady(host: string): Promise<boolean> {
+  const options = { host, port: API_PORT, path: '/health/ready', signal: AbortSignal.timeout(CHECK_EVERY_MS) };
+  return new Promise((resolve) => {
+    get(options, (response) => resolve(response.resume().statusCode === 200)).on('error', () => resolve(false));
+  });
+}
 
 function sendPage(response: ServerResponse, status = STATUSES[randomInt(STATUSES.length)]!, isDeclined = false): void {
   if (response.headersSent) return void response.destroy();
@@ -26,13 +44,16 @@ async function forward(
   response: ServerResponse,
   tries = members.length,
 ): Promise<IncomingMessage> {
-  const healthy = members.filter((member) => (avoidedUntilMs.get(member) ?? 0) <= performance.now());
+  const healthy = members.filter(
+    (member) => !unready.has(member) && (avoidedUntilMs.get(member) ?? 0) <= performance.now(),
+  );
   const candidates = healthy.length > 0 ? healthy : members;
   const host = candidates[randomInt(candidates.length)]!;
   const { method, url: path, headers } = incoming;
   try {
     return await new Promise((resolve, reject) => {
       const upstream = request({ host, port: API_PORT, method, path, headers }, resolve).on('error', reject).end(body);
+      upstream.on('response', ({ statusCode }) => statusCode === 503 && void avoidUntilReady(host));
       response.on('close', () => response.writableFinished || upstream.destroy());
     });
   } catch (error) {
