@@ -11,6 +11,7 @@ import {
   recordClock,
   recordOwnReading,
   recordPeerReading,
+  isLagUnexplained,
   isMedianSure,
   newClusterTime,
   notePublished,
@@ -161,9 +162,11 @@ function settle(context: ClockContext, state: ClockState): void {
   const { time, memberCount, options, sinceMs } = state;
   const untilMs = time.epochMs === null ? (state.uncommittedSinceMs ?? context.nowMs()) : context.nowMs();
   const waitsForQuorum = untilMs - sinceMs < options.clockPatienceMs;
-  if (waitsForQuorum && (memberCount === 0 || (time.epochMs === null && !isMedianSure(time, memberCount)))) return;
+  const needsReadings =
+    time.epochMs === null && (!isMedianSure(time, memberCount) || isLagUnexplained(time, context.node));
+  if (waitsForQuorum && (memberCount === 0 || needsReadings)) return;
   const quorum = waitsForQuorum ? Math.floor(memberCount / 2) + 1 : 1;
-  if (!settleTime(time, quorum) || time.epochMs === null) return;
+  if (!settleTime(time, quorum, context.node, context.nowMs()) || time.epochMs === null) return;
   const { epochMs } = time;
   context.observe(observed.clusterTime(Math.floor(context.nowMs() + epochMs)));
   const update: TimeUpdate = { type: 'cluster-time', epochMs };

@@ -4,6 +4,8 @@ import {
   CLOCK_TOLERANCE_MS,
   CONFIRM_MS,
   forgetClocks,
+  isLagUnexplained,
+  LAG_TIMEOUT_MS,
   recordClock,
   recordOwnReading,
   recordPeerReading,
@@ -16,21 +18,21 @@ import {
 test('has no cluster time until a quorum of clocks is known', () => {
   const time = newClusterTime();
   recordClock(time, 'n1', 1_000, 0);
-  expect(settleTime(time, 2)).toBe(false);
+  expect(settleTime(time, 2, 'own', 0)).toBe(false);
   expect(time.epochMs).toBeNull();
   recordClock(time, 'n2', 1_010, 0);
-  expect(settleTime(time, 2)).toBe(true);
+  expect(settleTime(time, 2, 'own', 0)).toBe(true);
   expect(time.epochMs).toBe(1_000);
 });
 
 test('ignores latency and drift', () => {
   const time = newClusterTime();
   recordClock(time, 'n1', 50_000, 0);
-  settleTime(time, 1);
+  settleTime(time, 1, 'own', 0);
   recordClock(time, 'n1', 50_000 + CLOCK_TOLERANCE_MS, 0);
-  expect(settleTime(time, 1)).toBe(false);
+  expect(settleTime(time, 1, 'own', 0)).toBe(false);
   recordClock(time, 'n1', 50_001 + CLOCK_TOLERANCE_MS, 0);
-  expect(settleTime(time, 1)).toBe(true);
+  expect(settleTime(time, 1, 'own', 0)).toBe(true);
 });
 
 test('a minority of wrong clocks cannot move the time outside the range of the correct ones', () => {
@@ -42,7 +44,7 @@ test('a minority of wrong clocks cannot move the time outside the range of the c
       const time = newClusterTime();
       const clocks = [...right, ...wrong];
       clocks.forEach((ms, index) => recordClock(time, `n${index}`, 1_000_000_000 + ms, 0));
-      settleTime(time, clocks.length);
+      settleTime(time, clocks.length, 'own', 0);
       expect(Math.abs((time.epochMs ?? 0) - 1_000_000_000)).toBeLessThanOrEqual(100);
     }),
   );
@@ -55,7 +57,7 @@ describe('a clock that was an hour ahead when its node went silent', () => {
     recordClock(time, 'gone', 3_600_000, 0);
     for (const node of heard) recordClock(time, node, nowMs + (node === 'ahead' ? 3_600_000 : 0), nowMs);
     forgetClocks(time, 3, nowMs);
-    settleTime(time, 1);
+    settleTime(time, 1, 'own', 0);
     return time.epochMs;
   };
   test('does not help another wrong clock to outvote the correct one', () => {
@@ -66,7 +68,7 @@ describe('a clock that was an hour ahead when its node went silent', () => {
     for (const node of ['a', 'b']) recordClock(time, node, 0, 0);
     recordClock(time, 'own', nowMs + 3_600_000, nowMs);
     forgetClocks(time, 3, nowMs);
-    settleTime(time, 1);
+    settleTime(time, 1, 'own', 0);
     expect(time.epochMs).toBe(0);
   });
 });
@@ -74,12 +76,12 @@ describe('a clock that was an hour ahead when its node went silent', () => {
 test('with one of three members down, follows two clocks backwards but not one', () => {
   const time = newClusterTime();
   recordClock(time, 'away', 900_000, 0);
-  settleTime(time, 1);
+  settleTime(time, 1, 'own', 0);
   const epochWith = (...epochsMs: number[]): number | null => {
     const nowMs = 2 * SILENT_MS;
     for (const [n, epochMs] of epochsMs.entries()) recordClock(time, `n${n}`, epochMs + nowMs, nowMs);
     forgetClocks(time, 3, nowMs);
-    settleTime(time, 1);
+    settleTime(time, 1, 'own', 0);
     return time.epochMs;
   };
   expect([epochWith(900_000, 100_000), epochWith(100_000, 100_000)]).toEqual([900_000, 100_000]);
@@ -94,7 +96,7 @@ describe('readings that are behind', () => {
     const time = newClusterTime();
     return readings.map(([nowMs, behindMs]) => {
       recordPeerReading(time, 'n2', nowMs - behindMs, nowMs);
-      settleTime(time, 1);
+      settleTime(time, 1, 'own', 0);
       return time.epochMs;
     });
   }
@@ -117,7 +119,7 @@ describe('readings that are behind', () => {
       recordOwnReading(time, inFlight.shift()!);
       recordPeerReading(time, 'n2', publishedMs - behindMs, nowMs);
     }
-    settleTime(time, 1);
+    settleTime(time, 1, 'own', 0);
     return time.epochMs ?? NaN;
   }
 
@@ -161,5 +163,36 @@ describe('readings that are behind', () => {
 
   test('are accepted immediately from an unknown clock, so that a fast node does not follow only itself', () => {
     expect(epochsAfter([[0, 3_600_000]])).toEqual([-3_600_000]);
+  });
+});
+
+describe("the node's own clock", () => {
+  /** Returns the cluster time's offset after each step. A step gives the offsets of this node's clock and both peers'. */
+  function epochsAfter(steps: readonly (readonly [nowMs: number, ownMs: number, peersMs: number])[]) {
+    const time = newClusterTime();
+    return steps.map(([nowMs, ownMs, peersMs]) => {
+      recordClock(time, 'own', nowMs + ownMs, nowMs);
+      for (const peer of ['n2', 'n3']) recordClock(time, peer, nowMs + peersMs, nowMs);
+      if (time.epochMs !== null || !isLagUnexplained(time, 'own')) settleTime(time, 2, 'own', nowMs);
+      return time.epochMs;
+    });
+  }
+
+  test('is used exactly if it is correct and the readings are late', () => {
+    fc.assert(
+      fc.property(fc.array(fc.integer({ min: 0, max: 5_000 }), { maxLength: 14 }), (lagsMs) => {
+        const epochsMs = epochsAfter([...lagsMs, 10].map((lagMs, n) => [2_000 * n, 0, -lagMs]));
+        expect(new Set(epochsMs.filter((ms) => ms !== null))).toEqual(new Set([0]));
+      }),
+    );
+  });
+
+  test('is outvoted if it stays ahead, and used again once the median agrees', () => {
+    const steps = [0, LAG_TIMEOUT_MS - 1, LAG_TIMEOUT_MS].map((nowMs) => [nowMs, 800, -10] as const);
+    expect(epochsAfter([...steps, [60_000, 800, 790]])).toEqual([800, 800, -10, 800]);
+  });
+
+  test.each([-3_000, 300, 3_000, 60_000])('is outvoted immediately if it jumps by %i ms', (jumpMs) => {
+    expect(epochsAfter([0, jumpMs].map((ownMs, n) => [2_000 * n, ownMs, -10]))).toEqual([0, 0]);
   });
 });

@@ -11,6 +11,8 @@ export interface ClusterTime {
   readonly undelivered: { readonly wallMs: number; readonly sentMs: number }[];
   /** The offset to add to the monotonic clock, or null until enough members have published their clocks. */
   epochMs: number | null;
+  /** Monotonic time since which the median has been more than `CLOCK_TOLERANCE_MS` behind this node's clock, or null. */
+  laggingSinceMs: number | null;
 }
 
 interface ClockReading {
@@ -33,7 +35,7 @@ export const CONFIRM_MS = 1_000;
 const UNDELIVERED_MAX = 32;
 
 export function newClusterTime(): ClusterTime {
-  return { clocks: new Map(), unconfirmed: new Map(), undelivered: [], epochMs: null };
+  return { clocks: new Map(), unconfirmed: new Map(), undelivered: [], epochMs: null, laggingSinceMs: null };
 }
 
 /** Records a member's wall clock, received at local monotonic time `nowMs`. */
@@ -104,17 +106,51 @@ export function isMedianSure({ clocks }: ClusterTime, memberCount: number): bool
   return medianWith(Number.MAX_VALUE) - medianWith(-Number.MAX_VALUE) <= AGREEMENT_MS;
 }
 
+/** Delayed readings can put the median this far behind a correct clock. */
+const LAG_MAX_MS = 5_000;
+/** A lag that lasts this long is blamed on the node's own clock, and no longer on delays. */
+export const LAG_TIMEOUT_MS = 30_000;
+
+/** True if a starting node needs more readings to know whether its clock is ahead or the first readings were late. */
+export function isLagUnexplained(time: ClusterTime, node: string): boolean {
+  const lagMs = lagOfMedianMs(time, node);
+  return lagMs > CONFIRM_MS && lagMs <= LAG_MAX_MS;
+}
+
 /**
- * Sets the cluster time to the median once `quorum` clocks are known, and returns true if it changed. With an even
- * number of clocks the lower median is used, because a late tick can be caught up but an early one cannot be undone.
+ * Sets the cluster time once `quorum` clocks are known, and returns true if it changed. Readings take time to arrive,
+ * so the median lags behind correct clocks, and a delay that is counted from it would end early. The clock of `node`
+ * has no such error, so it is used while latency can explain the difference.
  */
-export function settleTime(time: ClusterTime, quorum: number): boolean {
+export function settleTime(time: ClusterTime, quorum: number, node: string, nowMs: number): boolean {
   if (time.clocks.size < Math.max(1, quorum)) return false;
-  const median = lowerMedian([...time.clocks.values()].map(({ epochMs }) => epochMs));
-  const { epochMs } = time;
-  if (epochMs !== null && Math.abs(median - epochMs) <= CLOCK_TOLERANCE_MS) return false;
-  time.epochMs = Math.floor(median);
+  const [median, lagMs] = [medianOf(time), lagOfMedianMs(time, node)];
+  time.laggingSinceMs = lagMs > CLOCK_TOLERANCE_MS ? (time.laggingSinceMs ?? nowMs) : null;
+  const ownMs = median + lagMs;
+  const epochMs = lagMs <= allowedLagMs(time, ownMs, nowMs) ? ownMs : median;
+  if (isNear(time, epochMs)) return false;
+  time.epochMs = Math.floor(epochMs);
   return true;
+}
+
+function allowedLagMs(time: ClusterTime, ownMs: number, nowMs: number): number {
+  if (time.epochMs === null) return CONFIRM_MS;
+  // A clock that has moved away from the cluster time needs the median's support.
+  const isTrusted = isNear(time, ownMs) && nowMs - (time.laggingSinceMs ?? nowMs) < LAG_TIMEOUT_MS;
+  return isTrusted ? LAG_MAX_MS : CLOCK_TOLERANCE_MS;
+}
+
+function isNear({ epochMs }: ClusterTime, otherMs: number): boolean {
+  return epochMs !== null && Math.abs(otherMs - epochMs) <= CLOCK_TOLERANCE_MS;
+}
+
+function lagOfMedianMs(time: ClusterTime, node: string): number {
+  return Math.max(0, (time.clocks.get(node)?.epochMs ?? -Infinity) - medianOf(time));
+}
+
+/** With an even number of clocks this is the lower median: a late tick can be caught up, but an early one cannot be undone. */
+function medianOf({ clocks }: ClusterTime): number {
+  return lowerMedian([...clocks.values()].map(({ epochMs }) => epochMs));
 }
 
 function lowerMedian(values: number[]): number {
