@@ -14,7 +14,8 @@ import { warnOfIgnoredHttpSettings } from '../executors/http/http-settings.js';
 import { FailureLog } from '../log/failure-log.js';
 import { instanceFinder } from '../executors/http/service-executor.js';
 import { WorkerOffer } from './worker-offer.js';
-import { withThreadFunctions, type ThreadFunctions } from '../executors/threads/thread-functions.js';
+import type { ThreadsConfig } from '../config/executors-config.js';
+import type { ThreadFunctions } from '../executors/threads/thread-functions.js';
 import { loadCoordinator } from './coordination-parts.js';
 import type { LogBuffer } from '../run-logs/log-buffer.js';
 import { RunnerLink } from './runner-link.js';
@@ -94,11 +95,20 @@ async function withConfiguredFunctions(
   given: ReadonlyMap<string, TaskFunction>,
   { functions: module, threads }: NodeConfig['executors'],
 ): Promise<ThreadFunctions> {
-  if (module === undefined) return withThreadFunctions(given, threads);
+  if (module === undefined) return withThreads(given, threads);
   const loaded = [...(await loadFunctions(module))].map(
     ([name, work]) => [name, pausingDurableRuns(name, work)] as const,
   );
-  return withThreadFunctions(new Map([...loaded, ...given]), threads);
+  return withThreads(new Map([...loaded, ...given]), threads);
+}
+
+async function withThreads(
+  functions: ThreadFunctions['functions'],
+  config: ThreadsConfig | undefined,
+): Promise<ThreadFunctions> {
+  if (config === undefined) return { functions, close: () => undefined };
+  const { withThreadFunctions } = await import('../executors/threads/thread-functions.js');
+  return withThreadFunctions(functions, config);
 }
 
 /** Warns if commands would run in the data directory. It is not an error, because 0.1.0 configurations rely on it. */

@@ -1,4 +1,5 @@
 import { Piscina } from 'piscina';
+import { heapLimitsOf } from '../../runtime/node/heap-limits.js';
 import { RunPosition, type Position } from '../placement/run-position.js';
 import type { Job, JobResult } from './job.js';
 
@@ -39,7 +40,7 @@ export class HuntPool {
       minThreads: workers,
       maxThreads: workers,
       atomics: placementUsesThreads ? 'disabled' : 'sync',
-      ...(memoryMb === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: memoryMb } }),
+      ...(memoryMb === undefined ? {} : { resourceLimits: heapLimitsOf(memoryMb) }),
     });
     // The pool replaces a thread that dies between jobs. A thread that dies during a job rejects that job.
     this.pool.on('error', () => undefined);

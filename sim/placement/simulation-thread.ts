@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { heapLimitsOf } from '../../runtime/node/heap-limits.js';
 import { NO_NODE, RunPosition } from './run-position.js';
 import type { ThreadResponse, ThreadRequest } from './thread-messages.js';
 
@@ -34,7 +35,7 @@ export class SimulationThread {
     this.position.enterNode(NO_NODE);
     this.worker = new Worker(new URL('./worker.js', import.meta.url), {
       workerData: { position: this.position.memory },
-      ...(memoryMb === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: memoryMb } }),
+      ...(memoryMb === undefined ? {} : { resourceLimits: heapLimitsOf(memoryMb) }),
     });
     this.worker.unref();
     this.worker.on('message', (response: ThreadResponse) => this.settle(response));

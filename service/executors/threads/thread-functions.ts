@@ -16,9 +16,8 @@ export interface ThreadFunctions {
  */
 export async function withThreadFunctions(
   others: ReadonlyMap<string, TaskFunction>,
-  config: ThreadsConfig | undefined,
+  config: ThreadsConfig,
 ): Promise<ThreadFunctions> {
-  if (config === undefined) return { functions: others, close: () => undefined };
   const pool = new ThreadPool(pathToFileURL(config.module).href, config.heapMegabytes);
   const refuse = (reason: string): never => {
     pool.close();

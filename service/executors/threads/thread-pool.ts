@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { heapLimitsOf } from '../../../runtime/node/heap-limits.js';
 import { PLAIN_DEPTH_MAX } from '../../../runtime/schema/data.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { AttemptResult, StoredValue } from '../../../scheduler/model/index.js';
@@ -126,7 +127,7 @@ class Thread {
   #call: { readonly context: CallContext | undefined; resolve(result: AttemptResult): void } | undefined;
 
   constructor(program: URL, moduleUrl: string, heapMegabytes: number) {
-    const resourceLimits = { maxOldGenerationSizeMb: heapMegabytes };
+    const resourceLimits = heapLimitsOf(heapMegabytes);
     this.#worker = new Worker(program, { workerData: moduleUrl, resourceLimits })
       .on('message', (message: FromThread | null) => this.#take(message))
       .on('error', (error) => this.#died({ ...resultOfCrash(thrownText(error)), ...adviceOfError(error) }))

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import type * as Library from 'piscina';
 import type { Piscina } from 'piscina';
+import { heapLimitsOf } from '../../../runtime/node/heap-limits.js';
 import { performance } from '../../../runtime/node/real-time.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { findPackageFile, missingFilesMessage } from '../../packaging/package-files.js';
@@ -78,7 +79,7 @@ function startPool(workerUrl: URL): Piscina {
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: IDLE_MS,
-    resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
+    resourceLimits: heapLimitsOf(HEAP_MB),
   });
   // Ignore the error of an idle thread. The pool starts a new thread for the next document.
   return pool.on('error', () => undefined);
