@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   chmodSync,
   lstatSync,
@@ -51,15 +52,12 @@ describe('writing a file atomically', () => {
 
   it('writes to a pipe, even if its reader opens it a little later', async () => {
     execFileSync('mkfifo', [at('pipe')]);
-    const reader = spawn('sh', ['-c', 'sleep 0.2; exec cat "$0"', at('pipe')]);
+    // The reader writes to a file, because this process cannot read its output while the write blocks.
+    const reader = spawn('sh', ['-c', 'sleep 0.2; exec cat "$0" > "$1"', at('pipe'), at('copy')]);
     const text = 'long enough for several rounds\n'.repeat(10_000);
-    const read = new Promise<string>((resolve) => {
-      const parts: Buffer[] = [];
-      reader.stdout.on('data', (part: Buffer) => parts.push(part));
-      reader.once('close', () => resolve(Buffer.concat(parts).toString()));
-    });
     writeAtomically(at('pipe'), text);
-    expect(await read).toBe(text);
+    await once(reader, 'close');
+    expect(readFileSync(at('copy'), 'utf8')).toBe(text);
     expect(statSync(at('pipe')).isFIFO()).toBe(true);
   });
 

@@ -14,7 +14,7 @@ beforeAll(() => {
 });
 afterAll(() => node.remove());
 
-it('the page shows the defaults of scaling', () => {
+it('the example uses the defaults of scaling', () => {
   expect(readConfig(join(node.folder, 'orrery.yaml')).scaling).toEqual(scalingSchema.parse({}));
 });
 
