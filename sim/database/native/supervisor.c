@@ -4,6 +4,7 @@
 // standard output (see server/frames.ts). When the simulator goes away for any reason, the supervisor kills the server
 // and removes the folder.
 #include "lockstep.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -304,6 +305,18 @@ static void handle(struct header request, void *body) {
   }
 }
 
+// Native code in the simulator's process may have opened files without close-on-exec. They would count against the
+// server's limit on open files.
+static void close_inherited_files(void) {
+  DIR *files = opendir("/proc/self/fd");
+  require(files, "opendir");
+  for (struct dirent *entry; (entry = readdir(files));) {
+    int fd = atoi(entry->d_name);
+    if (fd > STDERR_FILENO && fd != dirfd(files)) close(fd);
+  }
+  closedir(files);
+}
+
 int main(int argc, char **argv) {
   // Without arguments, it only shows that this build runs on this machine.
   if (argc < 3) return 0;
@@ -315,6 +328,7 @@ int main(int argc, char **argv) {
   }
   // Never adopt, and later remove, a folder that the simulator did not make.
   if (chdir(folder) || access("requests", F_OK)) return 1;
+  close_inherited_files();
   signal(SIGPIPE, SIG_IGN);
   // The children of a killed server become ours, so that `wait` sees the last of them end.
   prctl(PR_SET_CHILD_SUBREAPER, 1);
