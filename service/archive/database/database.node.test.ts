@@ -254,8 +254,9 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
     it.each([
       ['a@1.1', NOW_MS, 1],
       ['a=child', NOW_MS, 1],
-      ['a=reused', NOW_MS - 1, 2],
-      ['a~key', NOW_MS, 2],
+      ['a~key', NOW_MS, 1],
+      ['a~before', NOW_MS - 1, 2],
+      ['a~after', NOW_MS + 1_000, 2],
     ])('only a run that a restore has undone is replaced by a later run with the id %s', async (id, endedMs, count) => {
       const call = opened(await locate());
       const old = finishedRun({ task: 'a', id, endedMs });

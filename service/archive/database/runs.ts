@@ -1,4 +1,4 @@
-import { dedupedExecutionId, runIdOf, taskIdOf, type Execution } from '../../../scheduler/model/index.js';
+import { runIdOf, type Execution } from '../../../scheduler/model/index.js';
 import type { ArchivedRun, TimeRange } from '../../client/node-archive.js';
 import { durationOf, searchedError } from '../../client/run-facts.js';
 import { executionOf, opaqueExecutionOf, tagsOf } from './records.js';
@@ -90,14 +90,11 @@ async function readRewinds(db: Database): Promise<readonly TimeRange[]> {
   return (await readMeta<readonly TimeRange[]>(db, 'rewinds')) ?? [];
 }
 
-/**
- * Removes the runs that a restored store has forgotten and then created again, such as ticks and children. Runs with a
- * dedupe key stay, because different runs can share such an id.
- */
+/** Removes the runs that a restored store has forgotten and then created again, such as ticks and children. */
 async function withdrawRecreated(db: Database, runs: readonly ArchivedRun[], nowMs: number): Promise<void> {
   const rewinds = await readRewinds(db);
   if (rewinds.length === 0) return;
-  const ids = new Set(runs.flatMap(({ id }) => (id.startsWith(dedupedExecutionId(taskIdOf(id), '')) ? [] : id)));
+  const ids = new Set(runs.map(({ id }) => id));
   const repeated = await queryAmong<StoredRow>(
     db,
     `SELECT seq, ${NAME}, ended_ms, state FROM orrery_runs AS run
