@@ -34,7 +34,13 @@ export function callerOf(context: Pick<Context<never>, 'replyTo'>): Caller {
   return { replyTo: context.replyTo() };
 }
 
-export function respond(context: Responder, caller: Caller, answer: SchedulerAnswer): void {
+/** If `caller` is a store request that was made for a submission, the response ends that submission. */
+export function respond(
+  context: Responder,
+  caller: Caller & { readonly submission?: Caller },
+  answer: SchedulerAnswer,
+): void {
+  if (caller.submission !== undefined) return respond(context, caller.submission, answer);
   const { replyTo, inBatch } = caller;
   releaseLoad(caller);
   if (inBatch === undefined) return context.answer(replyTo, answer);

@@ -46,3 +46,12 @@ test('outboxes have separate markers and epochs', () => {
   node.request({ type: 'forget-rows', outbox: 'o2', rows: ['r'] });
   expect(node.request({ type: 'outbox-rows', outbox: 'o' })).toEqual({ type: 'outbox-rows', epoch: 0, rows: ['r'] });
 });
+
+test('rows with an outdated epoch do not count as in flight after their response', () => {
+  const node = new WholeNode();
+  node.request({ type: 'forget-rows', outbox: 'o', rows: [] });
+  const task = { ...taskOf('a'), executor: { kind: 'function', name: 'a', input: 'x'.repeat(400_000) } } as const;
+  // Together they exceed the limit on the bytes in flight.
+  for (let count = 0; count < 100; count++) expect(node.request({ ...ROW, task })).toEqual({ type: 'epoch-outdated' });
+  expect(node.request({ type: 'submit', submissionId: 's', task })).toMatchObject({ type: 'accepted' });
+});
