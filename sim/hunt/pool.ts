@@ -1,5 +1,5 @@
 import { Piscina } from 'piscina';
-import { heapLimitsOf } from '../../runtime/node/heap-limits.js';
+import { heapLimitsOf } from '../../runtime/heap-limits.js';
 import { RunPosition, type Position } from '../placement/run-position.js';
 import type { Job, JobResult } from './job.js';
 

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { heapLimitsOf } from '../../runtime/node/heap-limits.js';
+import { heapLimitsOf } from '../../runtime/heap-limits.js';
 import { NO_NODE, RunPosition } from './run-position.js';
 import type { ThreadResponse, ThreadRequest } from './thread-messages.js';
 

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { heapLimitsOf } from '../../../runtime/node/heap-limits.js';
+import { heapLimitsOf } from '../../../runtime/heap-limits.js';
 import { PLAIN_DEPTH_MAX } from '../../../runtime/schema/data.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { AttemptResult, StoredValue } from '../../../scheduler/model/index.js';

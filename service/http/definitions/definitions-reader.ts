@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import type * as Library from 'piscina';
 import type { Piscina } from 'piscina';
-import { heapLimitsOf } from '../../../runtime/node/heap-limits.js';
+import { heapLimitsOf } from '../../../runtime/heap-limits.js';
 import { performance } from '../../../runtime/node/real-time.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { findPackageFile, missingFilesMessage } from '../../packaging/package-files.js';

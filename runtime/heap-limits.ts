@@ -1,5 +1,3 @@
-import type { ResourceLimits } from 'node:worker_threads';
-
 /**
  * Node gives a thread that has reached its heap limit 16 MB more while it terminates. If one garbage collection promotes
  * more than that, the whole process aborts. A collection promotes up to a third of the young generation, which is
@@ -8,6 +6,6 @@ import type { ResourceLimits } from 'node:worker_threads';
 const YOUNG_GENERATION_MB = 48;
 
 /** The `resourceLimits` of a worker thread that may run out of memory. */
-export function heapLimitsOf(heapMb: number): ResourceLimits {
+export function heapLimitsOf(heapMb: number): { maxOldGenerationSizeMb: number; maxYoungGenerationSizeMb: number } {
   return { maxOldGenerationSizeMb: heapMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
 }
