@@ -37,18 +37,12 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'docs/simulation/checking.md': [/history\.jsonl\tillegal/, /skew\.jsonl\tillegal.*G-single/],
 };
 
-/** This page runs Node's own HTTP code, whose steps differ between Node versions. It shows those of Node 20. */
-const showsOtherNodeVersion = (path: SimulationPage) =>
-  path === 'docs/getting-started/express-race.md' && !process.version.startsWith('v20.');
-
 describe.each(SIMULATION_PAGES)('%s', (path) => {
   const page = read(path);
 
   it('shows the current listings and command output (`npm run docs` regenerates them)', () => {
-    const { text } = simulationDocument(root, path);
-    const compared = (one: string) => (showsOtherNodeVersion(path) ? withOutputs(one, () => '') : one);
-    expect(compared(page)).toBe(compared(text));
-    for (const pattern of DESCRIBED_OUTPUT[path]) expect(text).toMatch(pattern);
+    expect(page).toBe(simulationDocument(root, path).text);
+    for (const pattern of DESCRIBED_OUTPUT[path]) expect(page).toMatch(pattern);
   });
 
   it('has only TypeScript that is copied from an example or is type-checked', () => {
