@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -26,6 +26,15 @@ interface Document {
 }
 
 describe('orrery compare', () => {
+  it('prints the table before it reruns a seed in threads, and then shows both fingerprints', async () => {
+    writeFileSync(join(folder, 'one.yaml'), 'tasks: [{ id: a, schedule: now, run: { shell: "true" } }]');
+    const args = '--tasks one.yaml --coordinators gossip --seeds 1..1 --thread-seeds 1 --json -'.split(' ');
+    const { stderr } = await compare(...args);
+    expect(stderr).toMatch(
+      /\tgossip\n[^]*rerunning 1 seed[^]*\nscheduler-gossip\t1\t(\w+)\t\1\ndeterminism check passed/,
+    );
+  });
+
   it('reports the worst seed of each coordinator in its JSON output, with a replay command', async () => {
     const args = ['--seeds', sized('1..1', '1..2'), '--thread-seeds', '0', '--workers', '1', '--out', 'found'];
     const { stdout, stderr } = await compare(

@@ -1,16 +1,22 @@
-import type { Comparison, CoordinatorFigures } from '../../../web/report/comparison.js';
+import type { CoordinatorFigures, PlacementCheck } from '../../../web/report/comparison.js';
 import { SUMMARY_NOTES, SUMMARY_ROWS } from '../../../web/report/summary-rows.js';
 import { renderTable, type Output } from '../../../terminal/output.js';
 
 /** Prints the comparison as a table with one column per coordinator. */
-export function printComparison(output: Output, { figures, placements }: Comparison): void {
+export function printComparison(output: Output, figures: readonly CoordinatorFigures[]): void {
   const heads = ['', ...figures.map(({ coordinator }) => coordinator)];
   const rows = SUMMARY_ROWS.map(({ name, read }) => [name, ...figures.map((one: CoordinatorFigures) => read(one))]);
   output.print(renderTable(output, heads, rows));
   for (const note of SUMMARY_NOTES) output.print(output.colours.dim(note));
+}
+
+/** Prints whether the seeds had the same fingerprints with one thread per node. */
+export function printPlacementChecks(output: Output, placements: readonly PlacementCheck[]): void {
   if (placements.length === 0) return;
   const different = placements.filter(({ inline, threads }) => inline !== threads);
   if (different.length === 0) {
+    const rows = placements.map(({ scenario, seed, inline, threads }) => [scenario, String(seed), inline, threads]);
+    output.print(renderTable(output, ['scenario', 'seed', 'fingerprint inline', 'with one thread per node'], rows));
     const seeds = placements.map(({ scenario, seed }) => `${scenario} ${seed}`).join(', ');
     output.print(
       output.colours.green(

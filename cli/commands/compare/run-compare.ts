@@ -29,7 +29,7 @@ import { orreryCommand } from '../../../terminal/orrery-command.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 import { coordinatorFigures } from '../../../testing/compare/coordinator-figures.js';
 import { checkPlacements } from '../../../testing/compare/placement-check.js';
-import { printComparison } from './print-comparison.js';
+import { printComparison, printPlacementChecks } from './print-comparison.js';
 import { tasksTooLong } from './tasks-too-long.js';
 import { pictureWorstSeed } from './worst-seed.js';
 
@@ -63,9 +63,10 @@ export async function runCompare(flags: CompareFlags): Promise<number> {
     const files = new OutputFiles(output);
     const hunted = await huntAll(contestants, flags, output, files, signal);
     const figures = hunted.reports.map((report, index) => figuresOf(contestants[index]!, report, hunted));
+    printComparison(output, figures);
     const placements = signal.aborted ? [] : await checkAllPlacements(contestants, hunted, flags, output);
     const comparison = { ...comparisonOf(flags, figures), placements, worst: [] };
-    printComparison(output, comparison);
+    printPlacementChecks(output, placements);
     await writeResults(flags, comparison, contestants, hunted, output, files);
     const code = exitCodeOf({
       nondeterministic: placements.some(({ inline, threads }) => inline !== threads),
