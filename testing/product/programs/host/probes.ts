@@ -132,8 +132,10 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
     try {
       results = await run.result();
     } catch (error) {
+      if (!(error instanceof TaskFailed && application.cluster)) throw error;
       // A remote worker gets a new id when it restarts. If all workers have left, the user tries again.
-      throw error instanceof TaskFailed && application.cluster ? new SchedulerUnavailable(error.message, true) : error;
+      compare('why a broadcast failed', error.message.split(': ').at(-1), 'all its workers have left');
+      throw new SchedulerUnavailable(error.message, true);
     }
     for (const [worker, host] of Object.entries(results))
       compare(
