@@ -12,7 +12,7 @@ import { faultReference } from './fault-reference.js';
 import { papersPages } from './papers-document.js';
 import { faultScenarios } from './fault-scenarios.js';
 import { promisesPage } from './promises-document.js';
-import { simulationDocument, SIMULATION_PAGES } from './simulation-document.js';
+import { simulationDocuments, SIMULATION_PAGES } from './simulation-document.js';
 
 const PICTURES: Readonly<Record<string, readonly string[]>> = {
   'docs/images/raft-run.svg': [],
@@ -95,7 +95,7 @@ function main(): void {
   const root = process.cwd();
   for (const { path, text } of [
     faultsDocument(),
-    ...SIMULATION_PAGES.map((path) => simulationDocument(root, path)),
+    ...SIMULATION_PAGES.flatMap((path) => simulationDocuments(root, path)),
     ...explorationDocuments(root),
     ...papersDocuments(root),
     ...connectivityDocuments(root),

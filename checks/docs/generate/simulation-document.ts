@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 const COUNTER = 'examples/01-counter';
 const SEATS = 'examples/08-express-race';
@@ -29,6 +29,11 @@ const PAGES = Object.freeze({
 export type SimulationPage = keyof typeof PAGES;
 export const SIMULATION_PAGES = Object.freeze(Object.keys(PAGES) as SimulationPage[]);
 
+/** The pages show the output of this Node version. */
+const DOCUMENTED_NODE_MAJOR = 20;
+/** A simulated process runs Node's own HTTP code, so its step numbers and times depend on the Node version. */
+const PROCESS_PAGE: SimulationPage = 'docs/getting-started/express-race.md';
+
 const COMMAND = 'node_modules/.bin/orrery';
 const TIMEOUT_MS = 120_000;
 /** A command followed by its output. */
@@ -41,11 +46,14 @@ const LISTING = /(```ts\n\/\/ (examples\/\S+)\n|<!-- example: (\S+) -->\n\n```js
 /** Matches a listing of a file that exists only on the page, not in the repository. */
 const PAGE_FILE = /<!-- file: (\S+) -->\n\n```\w+\n([^]*?)```/g;
 
-/** Returns the page with current listings and command output. */
-export function simulationDocument(
+/**
+ * Returns the page with current listings and command output. If this Node version prints something other than the
+ * documented one, the page keeps its output, and a second file holds the output of this version.
+ */
+export function simulationDocuments(
   root: string,
   path: SimulationPage,
-): { readonly path: string; readonly text: string } {
+): readonly { readonly path: string; readonly text: string }[] {
   const page = readFileSync(join(root, path), 'utf8').replaceAll(
     LISTING,
     (_, opening: string, source?: string, json?: string) =>
@@ -54,7 +62,15 @@ export function simulationDocument(
   const text = inProject(root, [...PAGES[path], path], (folder) =>
     withOutputs(page, (args) => runOrrery(folder, args)),
   );
-  return { path, text };
+  const nodeMajor = Number.parseInt(process.versions.node);
+  if (path !== PROCESS_PAGE || nodeMajor === DOCUMENTED_NODE_MAJOR) return [{ path, text }];
+  return [
+    { path, text: page },
+    {
+      path: `checks/docs/generate/outputs/${basename(path, '.md')}.node-${nodeMajor}.txt`,
+      text: `${text.match(COMMAND_BLOCK)!.join('\n\n')}\n`,
+    },
+  ];
 }
 
 /**

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import {
   inProject,
   SIMULATION_PAGES,
-  simulationDocument,
+  simulationDocuments,
   withOutputs,
   withoutTimes,
   type SimulationPage,
@@ -41,8 +41,10 @@ describe.each(SIMULATION_PAGES)('%s', (path) => {
   const page = read(path);
 
   it('shows the current listings and command output (`npm run docs` regenerates them)', () => {
-    expect(page).toBe(simulationDocument(root, path).text);
-    for (const pattern of DESCRIBED_OUTPUT[path]) expect(page).toMatch(pattern);
+    for (const document of simulationDocuments(root, path)) {
+      expect(read(document.path)).toBe(document.text);
+      for (const pattern of DESCRIBED_OUTPUT[path]) expect(document.text).toMatch(pattern);
+    }
   });
 
   it('has only TypeScript that is copied from an example or is type-checked', () => {
