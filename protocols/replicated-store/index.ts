@@ -6,17 +6,8 @@ export { lessorConfirmed, lessorFailed, lessorProposed } from './raft-responses.
 export { applyNotice, applySummary } from './applying.js';
 export { propose, query, raftAddress } from './raft-requests.js';
 export { keepAlive, type KeepAliveReplies } from './keep-alive.js';
-export {
-  newLessor,
-  type KeepAlive,
-  type KnownStore,
-  type Lessor,
-  type LessorContext,
-  type LessorOptions,
-  type LessorContinuation,
-  type LessorRole,
-} from './lessor.js';
-export { replicatedStore, type QueryAnswer, type StoreNotice, type StoreQuery, type StoreSummary } from './machine.js';
+export { newLessor, type Lessor, type LessorOptions, type LessorContinuation } from './lessor.js';
+export { replicatedStore, type QueryAnswer, type StoreNotice, type StoreSummary } from './machine.js';
 export type { LessorObservation } from './observations.js';
 export { processDueLeases, handleStatus, pinLease, unpinLease } from './lease-clock.js';
 export { lessorTimerFields, onLessorTimers } from './timers.js';
