@@ -56,6 +56,7 @@ const LAYER_OPTIONS = {
     './checks/vitest/fixed-seed.ts',
     './checks/vitest/quick-equality.ts',
     './checks/vitest/async-context.ts',
+    './checks/vitest/source-maps.ts',
   ],
   tags: [{ name: 'long', description: 'Runs only in `npm run test:long`.', skip: sized(true, false) }],
 };

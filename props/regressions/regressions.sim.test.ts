@@ -13,7 +13,7 @@ const OVERLOAD_RUNS = [
   'repetitions-keep-the-store-overloaded',
 ];
 
-// cli/commands/regressions/regressions.isolated.test.ts checks the opposite. It reintroduces each bug and expects the
+// cli/commands/regressions/regressions.node.test.ts checks the opposite. It reintroduces each bug and expects the
 // saved simulation to fail.
 describe('fixed bugs stay fixed', () => {
   const all = readRegressions(fileURLToPath(new URL('.', import.meta.url)));

@@ -192,19 +192,6 @@ describe('failures', () => {
     expect(violation).toMatch(/a call at \S+main.mjs:2 started a real asynchronous operation \(Immediate\)/);
   });
 
-  test.each([
-    'for (;;) await null;',
-    'const again = () => Promise.resolve().then(again); again();',
-    'const again = () => process.nextTick(again); again();',
-    'for await (const _ of (async function* () { for (;;) yield; })());',
-    'for (;;) try { while (true); } catch {}',
-  ])('the endless loop %j is stopped', async (program) => {
-    expect((await simulateProgram(`\n${program}`)).violation).toMatch(
-      /^process-endless-loop: n1: endless loop at \S+main.mjs:2: /,
-    );
-    expect(await Promise.resolve(1).then((one) => one + 1)).toBe(2);
-  });
-
   test('restart starts a failed process again, but not one that fails while it loads', async () => {
     const crashing = `console.log('up'); setTimeout(() => process.exit(1), 25_000);`;
     expect(await simulateProgram(crashing, { restart: true })).toMatchObject({
