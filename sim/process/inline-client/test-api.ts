@@ -19,13 +19,21 @@ export function startClient(): void {
   hasClientStarted = true;
 }
 
-/** Builds `expect` from vitest's own matchers. The complete `expect` only works inside vitest's runner. */
-function loadAssertions(): NonNullable<typeof assertions> {
-  // These are dependencies of the user's vitest, and not of Orrery.
+/** Loads the chai of the user's vitest, with vitest's matchers. */
+function loadChai(): Chai {
   const requireFromVitest = createRequire(place.vitest);
+  const { version } = requireFromVitest('./package.json') as { version: string };
+  // From version 5 the matchers are bundled into vitest itself. The name `vitest` would resolve to this stand-in.
+  if (Number.parseInt(version) >= 5) return (requireFromVitest('./dist/index.js') as { chai: Chai }).chai;
   const matchers = requireFromVitest('@vitest/expect') as Record<string, unknown>;
   const chai = (matchers['chai'] ?? requireFromVitest('chai')) as Chai;
   for (const plugin of ['JestExtend', 'JestChaiExpect', 'JestAsymmetricMatchers']) chai.use(matchers[plugin]);
+  return chai;
+}
+
+/** Builds `expect` from vitest's own matchers. The complete `expect` only works inside vitest's runner. */
+function loadAssertions(): NonNullable<typeof assertions> {
+  const chai = loadChai();
   const expect = Object.assign((value: unknown, message?: string) => chai.expect(value, message), chai.expect);
   Object.assign(expect, {
     extend: (added: unknown) => chai.expect.extend(expect, added),

@@ -14,7 +14,7 @@ const FILES_MAX = 200;
 const CONTEXT_LINES = 3;
 /** Node's and the simulator's own frames do not start with a path. */
 const FRAME = /^\s+at (?:.*\(|async )?((?:\/|[A-Za-z]:\\)[^()\n]*?):(\d+):\d+/gm;
-const IN_PACKAGE = /[\\/]node_modules[\\/](?!orrery[\\/]|@vitest[\\/]|chai[\\/])(?!.*[\\/]node_modules[\\/])/;
+const IN_PACKAGE = /[\\/]node_modules[\\/](?!orrery[\\/]|@?vitest[\\/]|chai[\\/])(?!.*[\\/]node_modules[\\/])/;
 
 interface Frame {
   readonly file: string;

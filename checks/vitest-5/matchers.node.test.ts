@@ -1,0 +1,43 @@
+import { execFileSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { serversScenario } from '../../dist/sim/process/inline-client/servers-scenario.js';
+import { simulate, writeProject } from '../../dist/sim/process/simulate.fixture.js';
+
+const PROGRAMS = resolve('checks/vitest-5/programs');
+
+beforeAll(() => {
+  execFileSync('npm', ['ci', '--legacy-peer-deps', '--ignore-scripts', '--no-audit', '--prefer-offline'], {
+    cwd: PROGRAMS,
+  });
+});
+
+async function violationOf(client: string): Promise<string | undefined> {
+  const folder = writeProject({
+    'client.test.ts': `import { simulateServers } from 'orrery/vitest';
+      import { assert, expect } from 'vitest';
+      simulateServers('asserts', { servers: {}, async client() { ${client} } });`,
+  });
+  symlinkSync(join(PROGRAMS, 'node_modules'), join(folder, 'node_modules'));
+  const place = { file: join(folder, 'client.test.ts'), test: 'asserts', index: 0 };
+  return (await simulate(serversScenario(place, { servers: {}, faults: 'none', client() {} }))).violation;
+}
+
+test('an inline client has the matchers of vitest 5', async () => {
+  const client = `await expect(Promise.resolve({ a: 1 })).resolves.toEqual(expect.objectContaining({ a: 1 }));
+    await expect(Promise.reject(new Error('no'))).rejects.toThrow('no');
+    expect.extend({ toBeEven: (n) => ({ pass: n % 2 === 0, message: () => 'odd' }) });
+    expect(2).toBeEven();
+    assert.isTrue(true);
+    assert.isFunction(expect(1).toMatchSnapshot, 'the matchers of vitest 4 were loaded from a parent folder');`;
+  expect(await violationOf(client)).toBeUndefined();
+});
+
+test.each([
+  ['expect([201]).toContain(409)', /client\.test\.ts:3: AssertionError: expected \[ 201 \] to include 409/],
+  ['expect(1).toMatchSnapshot()', /toMatchSnapshot/],
+  ['expect.soft(1).toBe(2)', /expect\.soft\(\) is not available/],
+])('%s fails the run', async (client, message) => {
+  expect(await violationOf(client)).toMatch(message);
+});
