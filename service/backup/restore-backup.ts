@@ -31,8 +31,16 @@ export type Restored = {
 export async function restoreBackup(file: string, config: NodeConfig, options: RestoreOptions = {}): Promise<Restored> {
   const { node, dataDirectory, coordinator } = config;
   const members = membersOf(config);
-  if (coordinator !== 'raft' || !members.includes(node)) {
-    throw new NodeSetupError(`a backup can only be restored to a member of a raft cluster, and ${node} is not one`);
+  if (coordinator !== 'raft') {
+    throw new NodeSetupError(
+      `a backup can only be restored to a member of a raft cluster, and "coordinator" is ${coordinator}; set it to raft`,
+    );
+  }
+  if (!members.includes(node)) {
+    throw new NodeSetupError(
+      `a backup can only be restored to a member of a raft cluster, and "members" lists only ${members.join(', ')}; ` +
+        `add ${node} to "members" (ORRERY_MEMBERS) on every node, and restore all of them with that list`,
+    );
   }
   if (existsSync(dataDirectory) && readdirSync(dataDirectory).some((name) => !NO_DATA.has(name))) {
     throw new NodeSetupError(

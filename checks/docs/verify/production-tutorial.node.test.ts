@@ -34,6 +34,11 @@ it('ten commands turn a folder into a cluster that keeps its runs, even without 
   await expect.poll(status, WAIT).toMatchObject({ members: ['n1', 'n2', 'n3'], remoteWorkers: { count: 2 } });
   const read = (file: string) => readFileSync(join(site.folder, file), 'utf8').trim();
   await expect.poll(() => read('n2.log'), WAIT).toMatch(/archive-logs-copied.*"n1"/);
+  site.shell(`${source}; orrery backup a.backup`);
+  const restore = (members: string) =>
+    site.shell(`${source}; ${members} ORRERY_NODE=n2 ORRERY_DATA_DIRECTORY=restored orrery restore a.backup`);
+  expect(() => restore('')).toThrow('add n2 to "members" (ORRERY_MEMBERS)');
+  expect(restore(/`(ORRERY_MEMBERS=\S+)`/.exec(page)![1]!)).toContain('restored the backup');
   await site.kill(started[0]!);
   await expect(testScheduler({ folder: join(site.folder, 'data') }).scheduler.start()).rejects.toThrow(
     'a cluster of n1, n2, n3',
