@@ -28,3 +28,9 @@ it('keeps one week', () => {
   for (let minute = 0; minute < 11_000; minute++) history.record(minute * MINUTE_MS, { waiting: 0, running: 0 });
   expect(history.since(0, MINUTE_MS)).toHaveLength(7 * 24 * 60);
 });
+
+it('reports the time of the first sample, and not the start of its minute', () => {
+  const history = new DepthHistory();
+  for (const atMs of [110_000, 130_000]) history.record(atMs, { waiting: 1, running: 0 });
+  expect(history.oldestMs).toBe(110_000);
+});

@@ -40,8 +40,10 @@ type Bucket = QueueDepthResponse['buckets'][number];
 /** The highest queue depth of each minute of the last week. */
 export class DepthHistory {
   readonly #minutes: Bucket[] = [];
+  #firstSampleMs = Infinity;
 
   record(atMs: number, sample: Depth): void {
+    this.#firstSampleMs = Math.min(this.#firstSampleMs, atMs);
     // If the clock was set back, the buckets must stay in order.
     while ((this.#minutes.at(-1)?.atMs ?? 0) > atMs) this.#minutes.pop();
     addTo(this.#minutes, MINUTE_MS, { atMs, ...sample });
@@ -49,7 +51,8 @@ export class DepthHistory {
   }
 
   get oldestMs(): number | null {
-    return this.#minutes[0]?.atMs ?? null;
+    const [oldest] = this.#minutes;
+    return oldest === undefined ? null : Math.max(oldest.atMs, this.#firstSampleMs);
   }
 
   since(fromMs: number, bucketMs: number): Bucket[] {
