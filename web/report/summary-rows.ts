@@ -31,6 +31,7 @@ export const SUMMARY_ROWS: readonly SummaryRow[] = Object.freeze([
 /** Notes that are printed below the comparison table. They explain which rows indicate real harm and which do not. */
 export const SUMMARY_NOTES: readonly string[] = Object.freeze([
   'Only failed seeds, lost tasks and effects applied twice mean harm. Counts are totals over all seeds, and times are simulated.',
+  'The first two rows are guarantees, and the others are measurements. A schedule counts as one task. "never occurred" means that no seed gave a sample, for example because no node crashed.',
   'A task may be executed twice after a fault. The sink (the system that tasks write to) should then block the second effect by its fencing token or run id.',
   'Two would-be leaders: two nodes both believed that they were the leader, usually because the old one had not yet noticed its replacement. A linearizable coordinator rejects the writes of the old leader, so this does no harm. Under gossip, both can start the same task.',
 ]);

@@ -16,7 +16,13 @@ export function printPlacementChecks(output: Output, placements: readonly Placem
   const different = placements.filter(({ inline, threads }) => inline !== threads);
   if (different.length === 0) {
     const rows = placements.map(({ scenario, seed, inline, threads }) => [scenario, String(seed), inline, threads]);
-    output.print(renderTable(output, ['scenario', 'seed', 'fingerprint inline', 'with one thread per node'], rows));
+    output.print(
+      renderTable(
+        output,
+        ['scenario', 'seed', 'fingerprint (hash of all events) on one thread', 'with one thread per node'],
+        rows,
+      ),
+    );
     const seeds = placements.map(({ scenario, seed }) => `${scenario} ${seed}`).join(', ');
     output.print(
       output.colours.green(
