@@ -1,5 +1,7 @@
 import { Console } from 'node:console';
 import { fileURLToPath } from 'node:url';
+// esbuild keeps the working directory in which it was loaded, so it must not be loaded in a test's temporary folder.
+import 'esbuild';
 import { runCommandLine } from './command-line.js';
 
 /** A command's exit code and output. */

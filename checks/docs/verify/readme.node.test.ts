@@ -11,7 +11,7 @@ import { freePort } from '../../../testing/cluster/free-port.js';
 const root = new URL('../../..', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, root), 'utf8');
 
-// simulation-document.isolated.test.ts checks that the listings are current, and examples/12-postgres-race runs the race.
+// simulation-document.node.test.ts checks that the listings are current, and examples/12-postgres-race runs the race.
 describe('the README', () => {
   const readme = read('README.md');
   const shown = [...readme.matchAll(/```ts\n\/\/ (\S+)\n([\s\S]*?)\n```/g)].map(([, path, code]) => ({
