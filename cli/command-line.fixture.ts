@@ -1,7 +1,8 @@
 import { Console } from 'node:console';
 import { fileURLToPath } from 'node:url';
-// esbuild keeps the working directory in which it was loaded, so it must not be loaded in a test's temporary folder.
+// These modules keep the working directory in which they were loaded, which must not be a test's temporary folder.
 import 'esbuild';
+import '../sim/process/modules/source-places.js';
 import { runCommandLine } from './command-line.js';
 
 /** A command's exit code and output. */

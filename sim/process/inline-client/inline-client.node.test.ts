@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { writeProject } from '../simulate.fixture.js';
@@ -32,7 +33,8 @@ test('an inline client uses its file and expect, reaches both replicas, and is r
   const run = (program: string, ...args: string[]): string =>
     spawnSync(process.execPath, [resolve(program), ...args], { cwd, env: {}, encoding: 'utf8', timeout: 300_000 })
       .stdout;
-  const report = JSON.parse(/^\{.*/m.exec(run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json'))![0]);
+  run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json', '--outputFile=report.json');
+  const report = JSON.parse(readFileSync(join(cwd, 'report.json'), 'utf8'));
   const [one, two, waits, stuck] = report.testResults[0].assertionResults.map(({ failureMessages }) =>
     failureMessages.join(),
   );
