@@ -224,7 +224,7 @@ export default {
   options: {
     doNotFollow: { path: 'node_modules' },
     // These programs have their own package.json, which `npm ci` does not install.
-    exclude: { path: '^(dist|coverage|orrery-out|(bench/bugs|checks/database-clients|checks/vitest-5)/programs)/' },
+    exclude: { path: '^(dist|coverage|orrery-out|(bench/bugs|checks/database-clients|checks/newest-peers)/programs)/' },
     tsPreCompilationDeps: true,
     detectProcessBuiltinModuleCalls: true,
     skipAnalysisNotInRules: true,

@@ -1,4 +1,4 @@
-import type { MapField, Type } from 'protobufjs';
+import type { IMapField, MapField, Type } from 'protobufjs';
 import { hasFields, unpackAny } from './validate-message.js';
 
 /*
@@ -9,7 +9,25 @@ const JSON_FORM = Object.freeze({ longs: String, enums: String, bytes: String, d
 
 /** Throws if the bytes are not a message of this type. */
 export function decodeMessage(type: Type, bytes: Uint8Array): unknown {
-  return JSON.parse(JSON.stringify(withMapKeys(type, type.toObject(type.decode(bytes), JSON_FORM), decodedKey)));
+  const message = type.toObject(type.decode(bytes), JSON_FORM);
+  const isRaw = hasRawKeys(type.constructor as typeof Type);
+  return JSON.parse(JSON.stringify(isRaw ? withMapKeys(type, message, decodedKey) : message));
+}
+
+const rawKeysByLibrary = new WeakMap<typeof Type, boolean>();
+
+/**
+ * Whether this protobufjs returns a 64-bit map key as eight characters, one for each byte. Newer versions return decimal
+ * digits. A key such as "12345678" could be either, so this decodes a known one.
+ */
+function hasRawKeys(library: typeof Type): boolean {
+  if (!rawKeysByLibrary.has(library)) {
+    const map: IMapField = { id: 1, keyType: 'int64', type: 'bool' };
+    const probe = library.fromJSON('Probe', { fields: { map } });
+    const decoded = probe.toObject(probe.decode(probe.encode({ map: { 1: true } }).finish()), JSON_FORM);
+    rawKeysByLibrary.set(library, !('1' in decoded['map']));
+  }
+  return rawKeysByLibrary.get(library)!;
 }
 
 /** The message must have passed `validateMessage`. */
@@ -17,7 +35,7 @@ export function encodeMessage(type: Type, message: unknown): Buffer {
   return Buffer.from(type.encode(type.fromObject(withMapKeys(type, message, keyToEncode) as object)).finish());
 }
 
-/** Converts a map key after decoding. protobufjs decodes a 64-bit key to eight characters, one for each byte. */
+/** Converts a raw 64-bit map key to decimal digits. */
 function decodedKey(keyType: string, key: string): string {
   if (!keyType.endsWith('64') || key.length !== 8) return key;
   const bytes = Buffer.from(key, 'latin1');

@@ -1,16 +1,27 @@
 import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
+import { decodeMessage, encodeMessage } from '../../service/executors/grpc/message-codec.js';
 import { serversScenario } from '../../dist/sim/process/inline-client/servers-scenario.js';
 import { simulate, writeProject } from '../../dist/sim/process/simulate.fixture.js';
 
-const PROGRAMS = resolve('checks/vitest-5/programs');
+const PROGRAMS = resolve('checks/newest-peers/programs');
 
 beforeAll(() => {
   execFileSync('npm', ['ci', '--legacy-peer-deps', '--ignore-scripts', '--no-audit', '--prefer-offline'], {
     cwd: PROGRAMS,
   });
+});
+
+test('64-bit map keys of every length survive protobufjs 8', () => {
+  const protobuf = createRequire(`${PROGRAMS}/`)('protobufjs');
+  const { root } = protobuf.parse('syntax = "proto3"; message Stock { map<int64, string> names = 1; }');
+  const type = root.resolveAll().lookupType('Stock');
+  const keys = Array.from({ length: 19 }, (_, index) => '1'.repeat(index + 1)).flatMap((key) => [key, `-${key}`]);
+  const message = { names: Object.fromEntries(keys.map((key) => [key, key])) };
+  expect(decodeMessage(type, encodeMessage(type, message))).toEqual(message);
 });
 
 async function violationOf(client: string): Promise<string | undefined> {
