@@ -26,6 +26,8 @@ export interface NodePorts {
    * run's fingerprint.
    */
   diagnose?(failure: { readonly actor: string; readonly step: number; readonly error: unknown }): void;
+  /** Reports a problem that an actor can continue with. Like `diagnose`, it must not affect behaviour. */
+  warn?(warning: { readonly actor: string; readonly warning: string }): void;
   /** Reports a message that could not be delivered. `ActorNode.deadLetterCounts` has the totals. */
   deadLetter?(letter: DeadLetter): void;
   /**

@@ -16,10 +16,14 @@ export { JournalError, type Journal, type JournalHeader } from './journal/journa
 export { findLeaks } from './leaks/find-leaks.js';
 export type { Leak } from './leaks/leak.js';
 export { type Answered, type ClientMessage, type DeadLetterAnswer, type LocalClient } from './local-clients.js';
+export type { NodeEvent, NodeOptions, StartOptions, WorkHost } from './node-options.js';
 export type { RecordingEnded, RecordingOptions } from './recording/recorder.js';
+export { RequestError, type RequestErrorCode, type RequestOptions } from './request-error.js';
+export type { RunningNode } from './running-node.js';
 export { NodeSetupError } from './setup-error.js';
-export { startNode, type NodeEvent, type NodeOptions, type RunningNode, type WorkHost } from './start-node.js';
+export { startNode } from './start-node.js';
 export type { DropReason, TransportCounters, TransportEvent } from './transport/events.js';
 export { DEFAULT_LIMITS, type TransportLimits } from './transport/limits.js';
 export type { Endpoint } from './transport/outgoing-link.js';
 export { findInsecurity, type TlsOptions } from './transport/security.js';
+export type { WorkFunctions } from './work/functions.js';

@@ -7,7 +7,7 @@ import type { Plain } from '../schema/data.js';
 import type { WorkPort } from '../ports.js';
 import { messages, t } from '../schema/schema.js';
 import { readJournal } from './journal/journal-files.js';
-import { startNode, type NodeEvent, type NodeOptions, type RunningNode, type WorkHost } from './start-node.js';
+import { startNode, type NodeEvent, type NodeOptions, type RunningNode, type WorkHost } from './index.js';
 
 let directory: string;
 let node: RunningNode | undefined;

@@ -8,7 +8,7 @@ import type { ObservedRecord } from '../actor/observation.js';
 import { messages, t } from '../schema/schema.js';
 import { inCausalOrder } from './journal/causal-order.js';
 import { readJournal } from './journal/journal-files.js';
-import { startNode, type NodeEvent, type NodeOptions, type RunningNode } from './start-node.js';
+import { startNode, type NodeEvent, type NodeOptions, type RunningNode } from './index.js';
 
 let directory: string;
 const running: RunningNode[] = [];

@@ -1,196 +1,46 @@
+import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import type { ActorNode } from '../actor/actor-node.js';
-import type { ActorSpec } from '../actor/actor.js';
 import type { NodeId } from '../actor/address.js';
 import type { DeadLetterReason } from '../actor/dead-letter.js';
 import { deployedNode, type Deployment, type NodeEntrance } from '../actor/deployed-node.js';
 import type { Envelope } from '../actor/envelope.js';
-import type { ObservedRecord } from '../actor/observation.js';
-import type { NodePorts, WorkPort, WorkResult } from '../ports.js';
+import type { NodePorts } from '../ports.js';
+import type { Message } from '../schema/data.js';
 import { createCalendar } from './calendar.js';
 import { ClockWatch } from './clock-watch.js';
 import { systemClock } from './clock.js';
-import { DeadLetterNotices, type DeadLetterEvent } from './dead-letter-notices.js';
+import { DeadLetterNotices } from './dead-letter-notices.js';
+import { printEvent, printHalt } from './default-log.js';
 import { lockDirectory } from './directory-lock.js';
 import { checkOwner, recordOwner } from './directory-owner.js';
 import { openDirectoryDisk, type DirectoryDisk } from './disk.js';
 import { CURRENT_FILE } from './journal/journal-files.js';
 import { ObservationJournal } from './journal/journal-writer.js';
 import { watchActors } from './leaks/find-leaks.js';
-import { isHostableNodeId, LocalClients, type Answered, type LocalClient } from './local-clients.js';
+import {
+  isHostableNodeId,
+  LocalClients,
+  type Answered,
+  type ClientMessage,
+  type LocalClient,
+} from './local-clients.js';
+import type { NodeEvent, NodeOptions, StartOptions } from './node-options.js';
+import { PendingAsks } from './pending-asks.js';
 import { seededStreams } from './randomness.js';
-import { performance, setImmediate, setTimeout } from './real-time.js';
-import { Recorder, type RecordingEnded, type RecordingOptions } from './recording/recorder.js';
+import { performance, setTimeout } from './real-time.js';
+import { Recorder } from './recording/recorder.js';
+import { RequestError, type RequestOptions } from './request-error.js';
+import type { RunningNode } from './running-node.js';
 import { NodeSetupError } from './setup-error.js';
 import { FIRST_VERSION, StoredVersion } from './stored-version.js';
 import { SystemTimers } from './timers.js';
-import type { TransportCounters, TransportEvent } from './transport/events.js';
+import type { TransportCounters } from './transport/events.js';
 import type { Identity } from './transport/handshake.js';
-import type { TransportLimits } from './transport/limits.js';
-import type { Endpoint } from './transport/outgoing-link.js';
 import type { TlsOptions } from './transport/security.js';
 import { TcpTransport } from './transport/tcp-transport.js';
-import { checkedResult, noWork } from './work-results.js';
-
-/** Options for `startNode`. */
-export interface NodeOptions {
-  /** The node's id, unique in the cluster. It has up to 58 letters, digits, `.`, `_` or `-`. */
-  readonly node: NodeId;
-  /** The cluster's name. Nodes refuse connections from other clusters. */
-  readonly cluster: string;
-  /** The root actors, started in this order at every start. */
-  readonly actors: readonly ActorSpec[];
-  /** The host and port to listen on. Use port 0 to get a free port. */
-  readonly listen: Endpoint;
-  /** The address of every other node in the cluster, by node id. Connections from any other node are refused. */
-  readonly peers: Readonly<Record<NodeId, Endpoint>>;
-  /**
-   * The directory for the write-ahead log, the observation journal and the lock. It is created if needed. Each node
-   * needs its own.
-   */
-  readonly dataDirectory: string;
-  /**
-   * The durability of the journal, the file in which the node records its actors' observations. Default `synced`.
-   *
-   * With `synced`, outgoing messages and external operations wait until earlier observations are on disk, so the
-   * journal contains everything that another process has seen. With `written`, nothing waits for a sync, and a machine
-   * crash can lose the last few seconds. A process crash loses nothing in either mode.
-   */
-  readonly journal?: 'synced' | 'written';
-  /** Observation types to omit from the journal. They are still passed to `observed`. */
-  readonly notJournaled?: ReadonlySet<string>;
-  /**
-   * Whether messages between actors on this node are copied or shared. Default `copy`.
-   *
-   * `share` is faster. It is safe only if neither actors nor work handlers mutate values that they have sent, stored or
-   * received. Use the simulator's `freezeMessages` option to check that.
-   */
-  readonly isolation?: 'copy' | 'share';
-  /**
-   * Records all the node's inputs, so that its behaviour can be replayed. Off by default.
-   *
-   * The files are in the `recording` folder of the data directory, and only their owner can read them. They contain
-   * every message and all stored data, including secrets.
-   */
-  readonly recording?: RecordingOptions;
-  /** Mutual TLS. Required if any address is not a loopback address, unless `allowPlaintext` is true. */
-  readonly tls?: TlsOptions;
-  /**
-   * Allows connections between machines without TLS. Anyone on the network path can then read and forge messages.
-   * Default false.
-   */
-  readonly allowPlaintext?: boolean;
-  /**
-   * The newest cluster version that the actors understand. Default 1. Every cluster starts at version 1, and
-   * `RunningNode.raiseVersion` raises it.
-   */
-  readonly newestVersion?: number;
-  /** Network limits and timeouts. Omitted fields come from `DEFAULT_LIMITS`. */
-  readonly limits?: Partial<TransportLimits>;
-  /**
-   * Creates the executor that runs external operations (see `Context.startWork`). Without an executor, every such
-   * operation fails immediately.
-   */
-  work?(host: WorkHost): WorkPort;
-  /** Called with each observation after it has been written to the journal. */
-  observed?(record: ObservedRecord): void;
-  /**
-   * Lets this node report a problem to its peers. Return a code of up to 64 lower-case letters and dashes, or '' if
-   * there is no problem. The code is sent with every keep-alive. Peers get a `peer-condition` event when it changes.
-   */
-  condition?(): string;
-  /**
-   * Called when the wall clock has moved by more than 100 ms against the monotonic clock, as it does when the machine
-   * wakes from sleep. The node checks once a second, and before each timer, work result and local client's message.
-   */
-  clockJumped?(): void;
-  /** Called with connection changes, actor failures and other events, for logging. */
-  event?(event: NodeEvent): void;
-  /**
-   * Called when the node cannot continue, such as after a disk failure, a damaged log or an escalated actor failure.
-   * The node has stopped sending, and the process should exit.
-   */
-  halted?(reason: string): void;
-}
-
-/**
- * The argument of `NodeOptions.work`. Call `done` to report the result of an external operation (see
- * `Context.startWork`).
- */
-export interface WorkHost {
-  done(workId: number, result: WorkResult): void;
-  /**
-   * Returns the node's Lamport clock. Pass the value to the external operation, so that the operation's effects are
-   * ordered after its start.
-   */
-  lamport(): number;
-}
-
-/** An event for the node's log, discriminated by `type`. */
-export type NodeEvent =
-  | TransportEvent
-  | { readonly type: 'actor-failed'; readonly actor: string; readonly step: number; readonly error: unknown }
-  | { readonly type: 'work-not-cancelled'; readonly workId: number; readonly error: unknown }
-  | DeadLetterEvent
-  | RecordingEnded
-  | { readonly type: 'journal-repaired'; readonly tornBytes: number }
-  /** The cluster version was raised. Peers with an older version are now rejected. */
-  | { readonly type: 'version-raised'; readonly version: number };
-
-/** A handle to a node that runs in this process, returned by `startNode`. */
-export interface RunningNode {
-  readonly node: NodeId;
-  readonly incarnation: number;
-  /** The port that the node listens on. */
-  readonly port: number;
-  /** The version that the whole cluster has reached, as far as this node knows. */
-  readonly version: number;
-  /** Counts of messages and bytes sent, received and dropped since the node started. */
-  readonly transport: TransportCounters;
-  /** The current peers. */
-  readonly peers: NodeOptions['peers'];
-  /**
-   * Replaces the peers of the running node. Throws NodeSetupError, and changes nothing, if an address requires TLS but
-   * TLS is not configured.
-   */
-  setPeers(peers: NodeOptions['peers']): void;
-  /** Whether the connection to a peer is established. While there is no connection, messages to the peer are queued. */
-  isConnectedTo(peer: NodeId): boolean;
-  /** A peer's release of Orrery. Null before 0.4.0, and undefined until the peer is connected and has sent a keep-alive. */
-  releaseOf?(peer: NodeId): string | null | undefined;
-  /** Returns a copy of an actor's state, or undefined if the actor does not exist. */
-  stateOf(actorPath: string): unknown;
-  /**
-   * Returns a copy of the part of an actor's state that `pick` selects. Use it if the state is too large to copy.
-   * `pick` must not modify the state.
-   */
-  stateOf<State, Part>(actorPath: string, pick: (state: State) => Part): Part | undefined;
-  /** The number of undeliverable messages since the node started. */
-  readonly deadLetters: number;
-  /** The number of undeliverable messages by reason. Reasons that never occurred are omitted. */
-  readonly deadLetterCounts: ReadonlyMap<DeadLetterReason, number>;
-  /**
-   * Creates a client for talking to this node's actors. If you pass a `name`, actors can send messages to
-   * `NODE.local/name` without being asked first. Messages sent before the client connects are lost.
-   */
-  connect(answered: Answered, name?: string): LocalClient;
-  /**
-   * Raises the cluster version. Call this once all nodes understand `version`.
-   *
-   * The change is permanent: this node, and every node that learns of the change, rejects peers that do not understand
-   * the version. Does nothing if the version was already reached. Throws RangeError if `version` is greater than
-   * `newestVersion`.
-   */
-  raiseVersion(version: number): void;
-  /**
-   * Replaces the certificates of the running node. If `ca` changes, all connections are re-established. Throws
-   * NodeSetupError, and changes nothing, if the certificates are invalid or the node was started without TLS.
-   */
-  renewTls(tls: TlsOptions): void;
-  /** Stops the actors, sends their final messages, and closes all files and connections. */
-  stop(): Promise<void>;
-}
+import { workPort } from './work/port.js';
 
 /**
  * Starts a node that runs actors in real time, with a real disk and TCP. Resolves once the node has stored its new
@@ -199,7 +49,7 @@ export interface RunningNode {
  * Rejects if the data directory is in use, the log is damaged or the address is taken. All resources are released in
  * that case.
  */
-export async function startNode(options: NodeOptions): Promise<RunningNode> {
+export async function startNode(options: StartOptions): Promise<RunningNode> {
   if (!isHostableNodeId(options.node)) {
     throw new NodeSetupError(
       `${JSON.stringify(options.node)} is not a node id: use up to 58 letters, digits, ".", "_" or "-"`,
@@ -249,6 +99,10 @@ class NodeHost implements RunningNode {
   readonly #journal: ObservationJournal;
   readonly #transport: TcpTransport;
   readonly #clients: LocalClients;
+  readonly #asks: PendingAsks;
+  readonly #ended = new AbortController();
+  readonly signal = this.#ended.signal;
+  #isOpen = false;
   #clockWatch: ClockWatch | undefined;
   readonly #disk: DirectoryDisk;
   readonly #storedVersion: StoredVersion;
@@ -262,10 +116,12 @@ class NodeHost implements RunningNode {
   #isDiskClosed = false;
 
   constructor(
-    private readonly options: NodeOptions,
+    private readonly options: StartOptions,
     private readonly releases: Release[],
   ) {
     this.node = options.node;
+    // Every request in flight may listen to the signal.
+    setMaxListeners(0, this.signal);
     const clock = systemClock();
     const random = seededStreams();
     const calendar = createCalendar();
@@ -288,27 +144,51 @@ class NodeHost implements RunningNode {
     });
     this.#timers = new SystemTimers(clock, (token) => this.#afterClockCheck().timerFired(token));
     this.#clients = new LocalClients(options.node, (envelope) => this.#afterClockCheck().receive(envelope));
-    const notices = new DeadLetterNotices((event) => options.event?.(event));
+    this.#asks = this.#makeAsks();
+    const notices = new DeadLetterNotices((event) => this.#report(event));
     const ports: NodePorts = {
       clock,
       timers: this.#timers,
       network: { send: (envelope) => this.#send(envelope) },
       disk: this.#disk,
-      work: this.#makeWork(),
+      work: workPort(options, {
+        signal: this.signal,
+        done: (workId, result) => this.#afterClockCheck().workDone(workId, result),
+        lamport: () => this.#actorNode.lamport,
+        afterJournal: (callback) => this.#journal.afterDurable(callback),
+        event: (event) => this.#report(event),
+      }),
       calendar,
       random,
       observe: (record) => this.#journal.record(record),
-      diagnose: (failure) => options.event?.({ type: 'actor-failed', ...failure }),
+      diagnose: (failure) => this.#report({ type: 'actor-failed', ...failure }),
+      warn: (warning) => this.#report({ type: 'actor-warning', ...warning }),
       deadLetter: (letter) => {
         // Actors stop one after another, so dead letters between them are expected during shutdown.
         if (!this.#isStopping) notices.note(letter);
         this.#clients.returnToSender(letter);
+        this.#asks.returnToSender(letter);
       },
       halted: (reason) => this.#halt(reason),
     };
     [this.#actorNode, this.#entrance] = this.#deploy(ports);
     if (options.clockJumped !== undefined) this.#clockWatch = new ClockWatch(clock, () => options.clockJumped?.());
     releases.push(() => this.#clockWatch?.close());
+  }
+
+  #makeAsks(): PendingAsks {
+    return new PendingAsks({
+      node: this.node,
+      incarnation: () => this.#actorNode.incarnation,
+      lamport: () => this.#actorNode.lamport,
+      receive: (envelope) => this.#afterClockCheck().receive(envelope),
+      send: (envelope) => this.#transport.send(envelope),
+    });
+  }
+
+  #report(event: NodeEvent): void {
+    if (this.options.event === undefined) printEvent(this.node, event);
+    else this.options.event(event);
   }
 
   #afterClockCheck(): NodeEntrance {
@@ -329,7 +209,9 @@ class NodeHost implements RunningNode {
       findLoss: (incarnation) => this.#findLoss(incarnation),
       making: watched?.making,
     };
-    const recorder = options.recording && new Recorder(deployment, options.recording, options);
+    const { cluster, dataDirectory, recording } = options;
+    const event = (ended: NodeEvent): void => this.#report(ended);
+    const recorder = recording && new Recorder(deployment, recording, { cluster, dataDirectory, event });
     // Close the recorder last, because the disk and the network keep delivering inputs until they are closed.
     if (recorder !== undefined) releases.unshift(() => recorder.close());
     const actorNode = recorder?.actorNode ?? deployedNode(deployment);
@@ -358,12 +240,13 @@ class NodeHost implements RunningNode {
 
   async open(): Promise<void> {
     const { tornBytes } = this.#journal.tail;
-    if (tornBytes > 0) this.options.event?.({ type: 'journal-repaired', tornBytes });
+    if (tornBytes > 0) this.#report({ type: 'journal-repaired', tornBytes });
     this.#entrance.start();
     while (this.#actorNode.status === 'opening') await sleep(OPENING_POLL_MS);
     this.#throwIfHalted();
     await this.#transport.open();
     this.#throwIfHalted();
+    this.#isOpen = true;
   }
 
   get peers(): NodeOptions['peers'] {
@@ -387,13 +270,17 @@ class NodeHost implements RunningNode {
     return structuredClone(state === undefined || pick === undefined ? (state as Part) : pick(state as State));
   }
 
+  ask(to: string, message: Message, options?: RequestOptions): Promise<ClientMessage> {
+    return this.#asks.ask(to, message, options);
+  }
+
   connect(answered: Answered, name?: string): LocalClient {
     return this.#clients.connect(answered, name);
   }
 
   raiseVersion(version: number): void {
     if (!this.#storedVersion.raise(version)) return;
-    this.options.event?.({ type: 'version-raised', version });
+    this.#report({ type: 'version-raised', version });
     this.#transport.renewOutdated();
   }
 
@@ -409,11 +296,17 @@ class NodeHost implements RunningNode {
 
   async #stop(): Promise<void> {
     this.#isStopping = true;
+    this.#end(`node ${this.node} has stopped`);
     this.#entrance.stop();
     this.#timers.cancelAll();
     const untilMs = performance.now() + STOP_GRACE_MS;
     while (this.#actorNode.heldOutputs > 0 && performance.now() < untilMs) await sleep(STOP_POLL_MS);
-    await releaseAll(this.releases);
+    await releaseAll(this.releases).finally(() => this.#asks.failPending());
+  }
+
+  #end(reason: string): void {
+    this.#asks.close(reason);
+    this.#ended.abort(new RequestError('stopped', reason, true));
   }
 
   /**
@@ -422,7 +315,7 @@ class NodeHost implements RunningNode {
    */
   #send(envelope: Envelope): void {
     this.#journal.afterDurable(() => {
-      if (!this.#clients.take(envelope)) this.#transport.send(envelope);
+      if (!this.#asks.take(envelope) && !this.#clients.take(envelope)) this.#transport.send(envelope);
     });
   }
 
@@ -484,8 +377,8 @@ class NodeHost implements RunningNode {
       ...(allowPlaintext === undefined ? {} : { allowPlaintext }),
       ...(limits === undefined ? {} : { limits }),
       random,
-      received: (envelope) => this.#entrance.receive(envelope),
-      event: (event) => this.options.event?.(event),
+      received: (envelope) => void (this.#asks.take(envelope) || this.#entrance.receive(envelope)),
+      event: (event) => this.#report(event),
     });
   }
 
@@ -507,52 +400,17 @@ class NodeHost implements RunningNode {
     };
   }
 
-  /**
-   * Wraps the executor of `startWork` operations. If the executor throws, only that operation fails, and the node keeps
-   * running.
-   */
-  #makeWork(): WorkPort {
-    const done = (workId: number, result: WorkResult): void =>
-      this.#afterClockCheck().workDone(workId, checkedResult(result));
-    const work = this.options.work?.({ done, lamport: () => this.#actorNode.lamport }) ?? noWork(done);
-    const cancelled = new Set<number>();
-    const start: WorkPort['start'] = (workId, kind, input) => {
-      try {
-        work.start(workId, kind, input);
-      } catch (error) {
-        const reason = `the work could not be started: ${String(error)}`;
-        setImmediate(done, workId, { ok: false, error: reason, mayHaveHappened: true });
-      }
-    };
-    const end = (how: 'cancel' | 'abort', workId: number): void => {
-      try {
-        work[how]?.(workId);
-      } catch (error) {
-        this.options.event?.({ type: 'work-not-cancelled', workId, error });
-      }
-    };
-    return {
-      start: (workId, kind, input) =>
-        this.#journal.afterDurable(() => {
-          if (!cancelled.delete(workId)) start(workId, kind, input);
-        }),
-      cancel: (workId) => {
-        cancelled.add(workId);
-        this.#journal.afterDurable(() => {
-          if (cancelled.delete(workId)) end('cancel', workId);
-        });
-      },
-      abort: (workId) => this.#journal.afterDurable(() => end('abort', workId)),
-    };
-  }
-
   #halt(reason: string): void {
     if (this.#haltedBecause !== undefined || this.#isDiskClosed) return;
     this.#haltedBecause = reason;
     this.#journal.flush();
     this.#timers.cancelAll();
     void this.#transport.close(0);
-    this.options.halted?.(reason);
+    this.#end(`node ${this.node} has halted: ${reason}`);
+    this.#asks.failPending();
+    if (this.options.halted !== undefined) this.options.halted(reason);
+    // Until the node is open, `startNode` rejects with the reason.
+    else if (this.#isOpen) printHalt(this.node, reason);
   }
 
   #throwIfHalted(): void {

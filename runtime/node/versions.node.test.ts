@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePort } from '../../testing/cluster/free-port.js';
-import { startNode, type NodeEvent, type NodeOptions, type RunningNode } from './start-node.js';
+import { startNode, type NodeEvent, type NodeOptions, type RunningNode } from './index.js';
 
 const HOST = '127.0.0.1';
 const NOWHERE = { host: HOST, port: await freePort() };

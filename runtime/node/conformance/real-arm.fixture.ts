@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeId } from '../../actor/address.js';
 import type { ObservedRecord } from '../../actor/observation.js';
-import { startNode, type RunningNode } from '../start-node.js';
+import { startNode, type RunningNode } from '../index.js';
 import type { TransportLimits } from '../transport/limits.js';
 import { Relay } from './relay.fixture.js';
 import type { Disturbance, WorldCase } from './world-case.fixture.js';

@@ -90,13 +90,15 @@ export class OutgoingLink {
     return this.#isRenewing;
   }
 
-  send(envelope: Envelope): void {
-    if (this.#isClosed) return;
+  /** Returns the reason if the message was dropped immediately. */
+  send(envelope: Envelope): DropReason | undefined {
+    if (this.#isClosed) return undefined;
     const body = this.setting.codec.encodeForFrame(envelope, this.setting.limits.maxFrameBytes);
     if (body === undefined) return this.#drop('too-large', envelope.message.type);
     if (!this.#enqueue(encodeFrame(FRAME.envelope, body))) return this.#drop('queue-full', envelope.message.type);
     if (this.#dropping !== 'too-large') this.#dropping = undefined;
     this.#scheduleFlush();
+    return undefined;
   }
 
   /**
@@ -292,11 +294,12 @@ export class OutgoingLink {
     connection.socket.uncork();
   }
 
-  #drop(reason: DropReason, message: string): void {
+  #drop(reason: DropReason, message: string): DropReason {
     this.setting.counters.dropped[reason]++;
-    if (this.#dropping === reason) return;
+    if (this.#dropping === reason) return reason;
     this.#dropping = reason;
     this.setting.event({ type: 'message-dropped', peer: this.peer, reason, message });
+    return reason;
   }
 
   #reportFailure(event: Extract<TransportEvent, { type: 'peer-unreachable' | 'refused-by-peer' }>): void {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { startNode, type NodeOptions, type RunningNode } from '../start-node.js';
+import { startNode, type NodeOptions, type RunningNode } from '../index.js';
 
 const HOST = '127.0.0.1';
 const WAIT = { timeout: 30_000 };

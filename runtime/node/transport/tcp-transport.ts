@@ -7,7 +7,7 @@ import type { Network, Random } from '../../ports.js';
 import { clearTimeout, performance, setTimeout, sleep } from '../real-time.js';
 import { NodeSetupError } from '../setup-error.js';
 import { PlainCodec } from './codec.js';
-import { Counters, type TransportCounters, type TransportEvent } from './events.js';
+import { Counters, type DropReason, type TransportCounters, type TransportEvent } from './events.js';
 import { refusal, type Identity, type Introduction, type Refusal } from './handshake.js';
 import { IncomingConnection, type AcceptorRules } from './incoming-connection.js';
 import { DEFAULT_LIMITS, type TransportLimits } from './limits.js';
@@ -80,7 +80,7 @@ export class TcpTransport implements Network, AcceptorRules {
   }
 
   get peers(): Readonly<Record<NodeId, Endpoint>> {
-    return Object.fromEntries([...this.#links].map(([peer, { endpoint }]) => [peer, endpoint]));
+    return Object.fromEntries([...this.#links].map(([peer, { endpoint }]) => [peer, { ...endpoint }]));
   }
 
   /**
@@ -102,7 +102,7 @@ export class TcpTransport implements Network, AcceptorRules {
     }
     for (const [peer, endpoint] of wanted) {
       if (peer === identity.node || this.#links.has(peer)) continue;
-      const link = new OutgoingLink(this.#setting, peer, endpoint);
+      const link = new OutgoingLink(this.#setting, peer, { ...endpoint });
       this.#links.set(peer, link);
       if (this.#server?.listening === true) link.dial();
     }
@@ -160,14 +160,17 @@ export class TcpTransport implements Network, AcceptorRules {
     for (const link of this.#links.values()) link.dial();
   }
 
-  send(envelope: Envelope): void {
+  /** Returns the reason if the message was dropped immediately. */
+  send(envelope: Envelope): DropReason | undefined {
     const peer = nodeOf(envelope.to);
     const link = this.#links.get(peer);
     if (link !== undefined) return link.send(envelope);
     this.#counters.dropped['unknown-peer']++;
-    if (this.#unknownPeers.has(peer) || this.#unknownPeers.size >= UNKNOWN_PEERS_NAMED) return;
-    this.#unknownPeers.add(peer);
-    this.#setting.event({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
+    if (!this.#unknownPeers.has(peer) && this.#unknownPeers.size < UNKNOWN_PEERS_NAMED) {
+      this.#unknownPeers.add(peer);
+      this.#setting.event({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
+    }
+    return 'unknown-peer';
   }
 
   /**

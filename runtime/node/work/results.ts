@@ -1,6 +1,6 @@
-import type { WorkPort, WorkResult } from '../ports.js';
-import { findNotPlain, type Plain } from '../schema/data.js';
-import { setImmediate } from './real-time.js';
+import type { WorkPort, WorkResult } from '../../ports.js';
+import { findNotPlain, type Plain } from '../../schema/data.js';
+import { setImmediate } from '../real-time.js';
 
 /** The executor is external code, so its result is validated before an actor treats it as plain data. */
 export function checkedResult(result: WorkResult): WorkResult {

@@ -1,0 +1,61 @@
+import { RequestError, timeoutMsOf, type RequestOptions } from '../../runtime/node/request-error.js';
+
+/** What one attempt may use. Pass it to `RunningNode.ask`. */
+export interface AttemptOptions {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+const FIRST_BACKOFF_MS = 10;
+const BACKOFF_MAX_MS = 250;
+/** An attempt is repeated if it has no reply after this long, because the actor may have restarted and lost it. */
+const ATTEMPT_MAX_MS = 5000;
+
+/**
+ * Calls `attempt` until it succeeds, with backoff. A `RequestError` with the code `unavailable` or `timeout` is retried
+ * until the timeout. The final error has `mayHaveHappened` if any attempt's error had it, so all attempts must send the
+ * same request id.
+ * @param what Names the request in errors.
+ */
+export async function retry<T>(
+  what: string,
+  options: RequestOptions,
+  attempt: (options: AttemptOptions) => Promise<T>,
+): Promise<T> {
+  const { signal } = options;
+  const timeoutMs = timeoutMsOf(options);
+  const deadlineMs = performance.now() + timeoutMs;
+  const leftMs = (): number => Math.max(0, Math.ceil(deadlineMs - performance.now()));
+  let mayHaveHappened = false;
+  for (let backoffMs = FIRST_BACKOFF_MS; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MAX_MS)) {
+    try {
+      return await attempt({ timeoutMs: Math.min(leftMs(), ATTEMPT_MAX_MS), signal });
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      mayHaveHappened ||= error.mayHaveHappened;
+      if (error.code !== 'unavailable' && error.code !== 'timeout') {
+        if (error.mayHaveHappened === mayHaveHappened) throw error;
+        throw new RequestError(error.code, error.message, mayHaveHappened, { cause: error.cause ?? error });
+      }
+      // An attempt without time to get its reply would only make the outcome unknown.
+      const isLast = leftMs() < 2 * backoffMs;
+      await pause(isLast ? leftMs() : backoffMs, signal);
+      if (!isLast || signal?.aborted === true) continue;
+      const message = `${what} did not succeed within ${timeoutMs} ms: ${error.message}`;
+      throw new RequestError('timeout', message, mayHaveHappened, { cause: error });
+    }
+  }
+}
+
+/** Resolves early if the signal aborts. */
+function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = setTimeout(end, delayMs);
+    signal?.addEventListener('abort', end);
+  });
+}
