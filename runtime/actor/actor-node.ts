@@ -3,6 +3,7 @@ import type { ActorCell } from './actor-cell.js';
 import { isAddress, nodeOf, type AnyAddress, type NodeId } from './address.js';
 import type { DeadLetterReason } from './dead-letter.js';
 import { Dispatcher, type PickPolicy } from './run-queue.js';
+import type { Effect, StopEffect } from './effect.js';
 import type { Envelope, Lsn } from './envelope.js';
 import { callHandler, describeStrayHandlers } from './handler-call.js';
 import { Lifecycle } from './lifecycle.js';
@@ -12,7 +13,7 @@ import { Outputs } from './outputs.js';
 import type { NodePorts, WorkResult } from '../ports.js';
 import type { NodeStorage, RecoveredStorage, StorageFactory, StorageWrite } from '../storage/storage.js';
 import { PendingTable } from './pending-table.js';
-import { Turn, type Effect, type Isolation, type Making, type StopEffect, type TurnHost } from './turn.js';
+import { Turn, type Isolation, type Making, type TurnHost } from './turn.js';
 
 export interface ActorNodeOptions {
   readonly node: NodeId;
@@ -105,6 +106,7 @@ export class ActorNode implements TurnHost {
       cells: this.cells,
       node: this.node,
       pending: this.pending,
+      isolation: this.isolation,
       imageOf: (path) => this.storage.imageOf(path),
       nowUs: () => this.ports.clock.monotonicUs(),
       lastLsn: () => this.storage.lastLsn,

@@ -14,8 +14,8 @@ export interface Durable {
    */
   readonly log: { readonly firstIndex: number; readonly entries: readonly Plain[] };
   /**
-   * The last committed snapshot, if any. If a field of the snapshot holds a byte array of 1 MiB or more, that array is
-   * shared with the storage and must not be modified.
+   * The last committed snapshot, if any. With the node option `isolation: 'share'`, byte arrays of 1 MiB or more in its
+   * fields are shared with the storage.
    */
   readonly snapshot: Plain | undefined;
 }

@@ -150,7 +150,7 @@ export interface Context<M extends Message = Message> {
 
   /**
    * Stores the whole state, which may contain plain data, Maps and Sets. After a restart, an actor without `recover`
-   * resumes from the last saved state.
+   * resumes from the last saved state. Throws TypeError if a part would lose its contents, as a Date does.
    */
   save(state: unknown): void;
   /** This actor's durable storage. All writes of one handler call form one atomic record. */
@@ -244,7 +244,7 @@ export type ReplyTo = {
 /**
  * An actor's durable storage: small named values (cells), a log and a snapshot. All writes of one handler call become
  * durable atomically. A handler that writes more than 16 MiB, or a snapshot over 2 GiB, fails with `RecordTooLarge` and
- * writes nothing.
+ * writes nothing. A write throws TypeError if a part of the value would lose its contents, as a Map or a Date does.
  */
 export interface ActorStorage {
   /** Stores a small value under the name `cell`, replacing any previous value. */
@@ -266,7 +266,7 @@ export interface ActorStorage {
    * Starts writing a large snapshot (several megabytes or more) in the background. Once `preparedSnapshot` returns
    * `ready`, pass the same object to `snapshot` to commit it without writing it again.
    *
-   * The value is not copied, so do not modify it afterwards. An actor has at most one prepared snapshot. The prepared
+   * The snapshot holds the value as it is now. An actor has at most one prepared snapshot. The prepared
    * snapshot is discarded if the actor prepares or stores another one, or if the node crashes.
    */
   prepareSnapshot<T>(value: PlainInput<T>): void;

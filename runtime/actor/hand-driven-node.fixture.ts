@@ -74,6 +74,8 @@ export class HandDrivenNode {
   readonly works: { workId: number; kind: string; input: Plain }[] = [];
   readonly cancelledWorks: number[] = [];
   readonly abortedWorks: number[] = [];
+  readonly warnings: string[] = [];
+  readonly errors: string[] = [];
   halted = '';
   /** Fault points that fire the next time they are reached. */
   readonly faultPoints = new Set<string>();
@@ -108,6 +110,8 @@ export class HandDrivenNode {
       random: (name) => randomStream(name),
       observe: (record) => void this.observed.push(record),
       ...(options.isFollowed === true ? { narrate: (record) => void this.narrated.push(record) } : {}),
+      warn: ({ warning }) => void this.warnings.push(warning),
+      diagnose: ({ error }) => void this.errors.push(String(error)),
       halted: (reason) => void (this.halted = reason),
       faultPoint: (name) => this.faultPoints.delete(name),
     };

@@ -9,12 +9,13 @@ import type { Delivery, Signal } from './mailbox.js';
 import type { Observation } from './observation.js';
 import type { PendingTable } from './pending-table.js';
 import { stateFromPlain } from '../schema/state-image.js';
-import { SAVED_STATE } from './turn.js';
+import { SAVED_STATE, type Isolation } from './turn.js';
 
 export interface LifecycleHost {
   readonly cells: Map<AnyAddress, ActorCell>;
   readonly node: NodeId;
   readonly pending: PendingTable;
+  readonly isolation: Isolation;
   imageOf(path: string): Durable | undefined;
   nowUs(): number;
   signal(cell: ActorCell, signal: Signal): void;
@@ -54,7 +55,7 @@ export class Lifecycle {
         spec.name,
         spec.name,
         spec.definition,
-        spec.params as Plain,
+        copyPlain(spec.params) as Plain,
         undefined,
         supervision,
       );
@@ -176,7 +177,8 @@ export class Lifecycle {
     this.host.cells.set(cell.address, cell);
     try {
       const saved = durable?.cells.get(SAVED_STATE);
-      if (durable !== undefined && definition.recover !== undefined) cell.state = definition.recover(durable, params);
+      if (durable !== undefined && definition.recover !== undefined)
+        cell.state = definition.recover(this.own(durable), params);
       else cell.state = saved === undefined ? definition.init(params) : stateFromPlain(saved);
     } catch (error) {
       return this.failed(cell, error);
@@ -184,6 +186,11 @@ export class Lifecycle {
     cell.lastIndex = durable === undefined ? 0 : durable.log.firstIndex + durable.log.entries.length - 1;
     const isStartDue = cell.mailbox.first?.kind === 'start';
     if (definition.start !== undefined && !isStartDue) this.host.signalFirst(cell, { kind: 'start' });
+  }
+
+  /** Storage copies everything that it returns, except for a snapshot's large byte arrays. */
+  private own(durable: Durable): Durable {
+    return this.host.isolation === 'share' ? durable : { ...durable, snapshot: copyPlain(durable.snapshot) };
   }
 
   private dropPending(cell: ActorCell): void {

@@ -13,56 +13,16 @@ import {
   type Message,
   type Plain,
 } from '../schema/data.js';
+import type { Effect } from './effect.js';
 import type { Lsn } from './envelope.js';
 import type { Delivery } from './mailbox.js';
 import { findUnrecordable, type Observation } from './observation.js';
 import type { Calendar, NodePorts, Random } from '../ports.js';
-import { stateToPlain } from '../schema/state-image.js';
+import { assertStorable } from '../schema/lost-contents.js';
+import { imageOfState } from '../schema/state-image.js';
 import type { PreparedState } from '../storage/prepared-state.js';
 import type { NodeStorage, StorageWrite } from '../storage/storage.js';
-
-/** An effect that a handler requested through its context. It is applied after the handler returns. */
-export type Effect =
-  | {
-      readonly kind: 'send';
-      readonly to: AnyAddress;
-      readonly toIncarnation: number;
-      readonly correlation: number;
-      readonly message: Message;
-      readonly beforeDurable: boolean;
-    }
-  | {
-      readonly kind: 'ask';
-      readonly to: AnyAddress;
-      readonly questionId: number;
-      readonly timeoutMs: number;
-      readonly tag: Plain;
-      readonly message: Message;
-    }
-  | { readonly kind: 'set-timer'; readonly name: string; readonly delayMs: number; readonly message: Message }
-  | { readonly kind: 'cancel-timer'; readonly name: string }
-  | { readonly kind: 'spawn'; readonly name: string; readonly definition: AnyActorDefinition; readonly params: Plain }
-  | StopEffect
-  | { readonly kind: 'watch' | 'unwatch'; readonly actor: AnyAddress }
-  | { readonly kind: 'stash' }
-  | { readonly kind: 'unstash' }
-  | { readonly kind: 'prepare-snapshot'; readonly value: Plain }
-  | { readonly kind: 'observe'; readonly observation: Observation }
-  | { readonly kind: 'narrate'; readonly narration: Observation }
-  | {
-      readonly kind: 'start-work';
-      readonly workId: number;
-      readonly workKind: string;
-      readonly input: Plain;
-      readonly tag: Plain;
-    }
-  | { readonly kind: 'cancel-work' | 'abort-work'; readonly workId: number };
-
-/** A request to stop an actor. It is applied after all other effects of the same handler call. */
-export interface StopEffect {
-  readonly kind: 'stop';
-  readonly actor: AnyAddress;
-}
+import { WARN } from './warn.js';
 
 /**
  * How values passed between actors are isolated. `copy` copies each value. `share` passes it by reference, which suits
@@ -101,6 +61,9 @@ export class Turn implements Context<Message>, ActorStorage {
   private writes: StorageWrite[] = [];
   private narrator: Narrator | undefined;
   private pendingLastIndex = 0;
+  private readonly warned = new Set<string>();
+  /** The copy that storage got of each value that was passed to `prepareSnapshot`. */
+  private readonly preparedCopies = new WeakMap<object, Plain>();
 
   constructor(private readonly host: TurnHost) {}
 
@@ -135,6 +98,16 @@ export class Turn implements Context<Message>, ActorStorage {
     const { isolation } = this.host;
     if (isolation === 'share') return value;
     return isolation === 'freeze' ? deepFreeze(value) : copyPlain(value);
+  }
+
+  /** Like `own`, but throws if storage would lose a part of the value. */
+  private ownStored(value: Plain, path: string): Plain {
+    const { isolation } = this.host;
+    if (isolation === 'share') return value;
+    const copy = isolation === 'copy' ? copyIfPlain(value) : NOT_PLAIN;
+    if (copy !== NOT_PLAIN) return copy;
+    if (!isPlain(value)) assertStorable(value, path);
+    return this.own(value);
   }
 
   /**
@@ -331,7 +304,16 @@ export class Turn implements Context<Message>, ActorStorage {
 
   save(state: unknown): void {
     const actor = this.current().path;
-    this.write({ kind: 'put', actor, cell: SAVED_STATE, value: stateToPlain(state) });
+    const { image, warning } = imageOfState(state);
+    if (warning !== undefined) this[WARN]('save', `save(): ${warning}`);
+    this.write({ kind: 'put', actor, cell: SAVED_STATE, value: image });
+  }
+  [WARN](kind: string, warning: string): void {
+    const actor = this.current().path;
+    const key = `${kind} ${actor}`;
+    if (this.warned.has(key) || this.warned.size >= WARNINGS_MAX) return;
+    this.warned.add(key);
+    this.host.ports.warn?.({ actor, warning });
   }
   observe(observation: Observation): void {
     this.current();
@@ -373,15 +355,16 @@ export class Turn implements Context<Message>, ActorStorage {
     this.writes.push(write);
   }
   put(cell: string, value: Plain): void {
-    this.write({ kind: 'put', actor: this.current().path, cell, value: this.own(value) });
+    this.write({ kind: 'put', actor: this.current().path, cell, value: this.ownStored(value, 'put(): value') });
   }
   delete(cell: string): void {
     this.write({ kind: 'delete', actor: this.current().path, cell });
   }
   append(entry: Plain): number {
     const actor = this.current().path;
+    const owned = this.ownStored(entry, 'append(): entry');
     const index = ++this.pendingLastIndex;
-    this.write({ kind: 'append', actor, index, entry: this.own(entry) });
+    this.write({ kind: 'append', actor, index, entry: owned });
     return index;
   }
   truncate(fromIndex: number): void {
@@ -403,14 +386,20 @@ export class Turn implements Context<Message>, ActorStorage {
   snapshot(value: Plain): void {
     const actor = this.current().path;
     const isPrepared = this.preparedSnapshot(value) === 'ready';
-    this.write({ kind: 'snapshot', actor, value: isPrepared ? value : this.own(value) });
+    const owned = isPrepared ? this.preparedCopyOf(value) : this.ownStored(value, 'snapshot(): value');
+    this.write({ kind: 'snapshot', actor, value: owned });
   }
   prepareSnapshot(value: Plain): void {
     this.current();
-    this.effects.push({ kind: 'prepare-snapshot', value });
+    const owned = this.ownStored(value, 'prepareSnapshot(): value');
+    if (typeof value === 'object' && value !== null) this.preparedCopies.set(value, owned);
+    this.effects.push({ kind: 'prepare-snapshot', value: owned });
   }
   preparedSnapshot(value: Plain): PreparedState {
-    return this.host.storage.preparedSnapshot?.(this.current().path, value) ?? 'absent';
+    return this.host.storage.preparedSnapshot?.(this.current().path, this.preparedCopyOf(value)) ?? 'absent';
+  }
+  private preparedCopyOf(value: Plain): Plain {
+    return this.preparedCopies.get(value as object) ?? value;
   }
   lastIndex(): number {
     this.current();
@@ -423,6 +412,9 @@ export class Turn implements Context<Message>, ActorStorage {
     return this.host.storage.durableLsn;
   }
 }
+
+/** Limits the warnings of a node whose actors keep spawning children with the same problem. */
+const WARNINGS_MAX = 64;
 
 function isCount(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0;

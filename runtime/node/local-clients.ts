@@ -1,5 +1,6 @@
 import { isNodeId, localEdgeOf, nodeOf, type AnyAddress, type NodeId } from '../actor/address.js';
-import { copyPlain, type Message, type Plain, type PlainOf } from '../schema/data.js';
+import type { Isolation } from '../actor/turn.js';
+import { copyIfPlain, copyPlain, NOT_PLAIN, type Message, type Plain, type PlainOf } from '../schema/data.js';
 import type { DeadLetter, DeadLetterReason } from '../actor/dead-letter.js';
 import { SCHEMA_VERSION, type Envelope } from '../actor/envelope.js';
 import { nextTick, setImmediate } from './real-time.js';
@@ -59,6 +60,7 @@ export class LocalClients {
   constructor(
     private readonly host: NodeId,
     private readonly receive: (envelope: Envelope) => void,
+    private readonly isolation: Isolation = 'share',
   ) {
     this.#node = localEdgeOf(host);
   }
@@ -70,7 +72,8 @@ export class LocalClients {
       address,
       ask: (actorPath, message, lamport = 0) => {
         const questionId = ++this.#questions;
-        this.receive(this.#envelope(address, `${this.host}/${actorPath}`, message, questionId, lamport));
+        const owned = this.isolation === 'share' ? message : copyUnchecked(message);
+        this.receive(this.#envelope(address, `${this.host}/${actorPath}`, owned, questionId, lamport));
         return questionId;
       },
       close: () => void this.#clients.delete(address),
@@ -123,6 +126,17 @@ export class LocalClients {
       stamp: 0,
       message,
     };
+  }
+}
+
+/** Copies a message whose validation is still to come. A Date must stay a Date, so that the validation rejects it. */
+function copyUnchecked<T extends Message>(message: T): T {
+  const copy = copyIfPlain(message);
+  if (copy !== NOT_PLAIN) return copy;
+  try {
+    return structuredClone(message);
+  } catch {
+    return message;
   }
 }
 

@@ -143,7 +143,11 @@ class NodeHost implements RunningNode {
       return this.#disk.close();
     });
     this.#timers = new SystemTimers(clock, (token) => this.#afterClockCheck().timerFired(token));
-    this.#clients = new LocalClients(options.node, (envelope) => this.#afterClockCheck().receive(envelope));
+    this.#clients = new LocalClients(
+      options.node,
+      (envelope) => this.#afterClockCheck().receive(envelope),
+      options.isolation ?? 'copy',
+    );
     this.#asks = this.#makeAsks();
     const notices = new DeadLetterNotices((event) => this.#report(event));
     const ports: NodePorts = {

@@ -5,7 +5,7 @@ import type { ObservedRecord } from '../actor/observation.js';
 import { DiskError, type Disk, type DiskDone, type NodePorts } from '../ports.js';
 import type { DiskRequest } from '../storage/disk-script.js';
 import type { StorageWrite } from '../storage/storage.js';
-import type { Effect } from '../actor/turn.js';
+import type { Effect } from '../actor/effect.js';
 import { Digest } from './digest.js';
 import type { ReadValue, Input } from './events.js';
 

@@ -92,7 +92,7 @@ export function copyIfPlain<T>(value: T, depthLeft = PLAIN_DEPTH_MAX): T | typeo
   const copy = { ...value } as Record<string, unknown>;
   for (const key in copy) {
     const field = copy[key];
-    if (key === '__proto__') return NOT_PLAIN;
+    if (!isFieldName(key)) return NOT_PLAIN;
     if (typeof field !== 'object' || field === null) {
       if (!isPlain(field)) return NOT_PLAIN;
       continue;
@@ -140,7 +140,7 @@ function isPlainInside(value: object, depthLeft: number): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype !== Object.prototype && prototype !== null) return false;
   for (const key in value) {
-    if (key === '__proto__' || !isPlain((value as Record<string, unknown>)[key], depthLeft - 1)) return false;
+    if (!isFieldName(key) || !isPlain((value as Record<string, unknown>)[key], depthLeft - 1)) return false;
   }
   return true;
 }
@@ -174,9 +174,7 @@ function findNotPlainInside(value: object, path: string, depthLeft: number): str
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype !== Object.prototype && prototype !== null) return `${path}: ${className(prototype)} is not plain data`;
   for (const key in value) {
-    // The MessagePack decoder does not accept `__proto__` as a key, so the field would be lost on the network or on
-    // disk.
-    if (key === '__proto__') return `${path}: __proto__ is not allowed as a field name`;
+    if (!isFieldName(key)) return `${path}: ${JSON.stringify(key).slice(1, -1)} is not allowed as a field name`;
     const field = (value as Record<string, unknown>)[key];
     if (isPlain(field, depthLeft - 1)) continue;
     return findNotPlain(field, `${path}.${key}`, depthLeft - 1);
@@ -184,8 +182,13 @@ function findNotPlainInside(value: object, path: string, depthLeft: number): str
   return undefined;
 }
 
+/** MessagePack changes the name `__proto__` and lone surrogates, so such a field would not come back. */
+export function isFieldName(name: string): boolean {
+  return name !== '__proto__' && name.isWellFormed();
+}
+
 /** Describes an object by its class, such as Map or Date. */
-function className(prototype: object): string {
+export function className(prototype: object): string {
   const maker = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value as unknown;
   return typeof maker === 'function' && maker.name !== ''
     ? `an instance of ${maker.name}`

@@ -1,7 +1,30 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { RecordCodec } from '../storage/format/record-codec.js';
 import { isPlain } from './data.js';
-import { stateFromPlain, stateToPlain } from './state-image.js';
+import { imageOfState, stateFromPlain, stateToPlain } from './state-image.js';
+import { anyValue, plainValue } from './values.fixture.js';
+
+const codec = new RecordCodec();
+
+class Point {
+  x = 1;
+}
+
+class Secret {
+  readonly #value = 1;
+  reveal() {
+    return this.#value;
+  }
+}
+
+/** Leaves out the two differences that lose nothing: undefined fields, and the sign of zero. */
+function comparable(value) {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value === 0 ? 0 : value;
+  const entries =
+    Symbol.iterator in value ? [...value.entries()] : Object.entries(value).filter(([, v]) => v !== undefined);
+  return [Object.prototype.toString.call(value), entries.map((entry) => entry.map(comparable))];
+}
 
 const { tie } = fc.letrec((self) => ({
   tie: fc.oneof(
@@ -38,7 +61,69 @@ describe('a saved state', () => {
     expect(stateFromPlain(image)).toMatchObject({ bytes: Uint8Array.of(1) });
   });
 
-  it('rejects a typed array that cannot be stored', () => {
-    expect(() => stateToPlain({ big: new BigInt64Array(1) })).toThrow('state holds a BigInt64Array');
+  it('comes back from storage with any keys and values, or is refused', () => {
+    fc.assert(
+      fc.property(anyValue, (state) => {
+        let bytes: Uint8Array;
+        try {
+          bytes = codec.encodePlain(stateToPlain([state]));
+        } catch (error) {
+          return void expect(String(error)).toMatch(/cannot be stored|lose its contents|too large/);
+        }
+        expect(comparable(stateFromPlain(codec.decodePlain(bytes)))).toEqual(comparable([state]));
+      }),
+      { numRuns: 1000 },
+    );
+  });
+
+  it('never refuses plain data', () => {
+    fc.assert(
+      fc.property(plainValue, (state) => void expect(stateFromPlain(stateToPlain(state))).toEqual(state)),
+      { numRuns: 500 },
+    );
+  });
+
+  it('has the image of release 0.4.0 for everything that came back there', () => {
+    const others = { $object: 1, nan: NaN, big: 5n, holes: [undefined] };
+    const state = { ...others, point: new Point(), ints: Int8Array.of(1) };
+    const image = { ...others, point: { x: 1 }, ints: { $array: 'Int8Array', items: [1] } };
+    expect(stateToPlain(state)).toStrictEqual(image);
+  });
+
+  it.each([{ $set: { paid: true } }, { $map: { input: '$a' } }, { $map: [1] }, { $array: 'x' }, { $set: [1], n: 1 }])(
+    'reads %j as release 0.4.0 stored it',
+    (stored) => expect(stateFromPlain({ stored })).toEqual({ stored }),
+  );
+
+  const cycle = { next: [] };
+  cycle.next.push(cycle);
+
+  it.each([
+    [new Date(0), 'state.users["a b"][0]: an instance of Date would lose its contents'],
+    [/x/, 'RegExp would lose'],
+    [Object.assign(new Error('x'), { code: 1 }), 'Error would lose'],
+    [new URL('http://a/'), 'URL would lose'],
+    [new ArrayBuffer(1), 'ArrayBuffer would lose'],
+    [new Secret(), 'Secret would lose'],
+    [new BigInt64Array(1), 'a BigInt64Array cannot be stored'],
+    [() => 1, 'a function cannot be stored'],
+    ['\ud83d', 'lone surrogate'],
+    [cycle, '[0].next[0]: a cycle'],
+  ])('refuses %o, and names its place', (value, message) => {
+    expect(() => stateToPlain({ users: new Map([['a b', [value]]]) })).toThrow(message);
+  });
+
+  it('copies a Buffer', () => {
+    const bytes = Buffer.of(1);
+    const image = stateToPlain(bytes);
+    bytes[0] = 2;
+    expect(image).toEqual(Uint8Array.of(1));
+  });
+
+  it('warns about an object that comes back as two, unless it is frozen, and about a class instance', () => {
+    const indexed = (user) => ({ byId: new Map([[1, user]]), byName: new Map([['ann', user]]) });
+    expect(imageOfState(indexed({})).warning).toMatch(/^state.byName.ann: .* two separate copies/);
+    expect(imageOfState(indexed(Object.freeze({}))).warning).toBeUndefined();
+    expect(imageOfState([new Point()]).warning).toMatch(/^state\[0]: an instance of Point comes back without methods/);
   });
 });

@@ -1,22 +1,11 @@
-import type { Plain, PlainObject } from './data.js';
+import { className, isFieldName, type Plain, type PlainObject } from './data.js';
+import { isInstance, whyLost } from './lost-contents.js';
 
-/**
- * Converts an actor's state to plain data. The state may also contain Maps, Sets and typed arrays. They become objects
- * with the key `$map`, `$set` or `$array`, so plain objects in the state must not use those keys.
+/*
+ * A state's image is plain data. A Map becomes `{ $map: entries }`, a Set `{ $set: items }`, and a typed array
+ * `{ $array: 'Int32Array', items }`. An object with one of these keys, or with a key that storage would change, becomes
+ * `{ $array: 'Object', items: entries }`.
  */
-export function stateToPlain(value: unknown): Plain {
-  if (value === null || typeof value !== 'object') return value as Plain;
-  if (value instanceof Uint8Array) return value.slice();
-  if (Array.isArray(value)) return value.map(stateToPlain);
-  if (value instanceof Map) {
-    return { $map: [...value].map(([key, item]) => [stateToPlain(key), stateToPlain(item)]) };
-  }
-  if (value instanceof Set) return { $set: [...value].map(stateToPlain) };
-  if (ArrayBuffer.isView(value)) return typedArrayToPlain(value);
-  const image: Record<string, Plain> = {};
-  for (const [key, field] of Object.entries(value)) if (field !== undefined) image[key] = stateToPlain(field);
-  return image;
-}
 
 const TYPED_ARRAYS = Object.freeze({
   Int8Array,
@@ -28,26 +17,127 @@ const TYPED_ARRAYS = Object.freeze({
 });
 type TypedArrayName = keyof typeof TYPED_ARRAYS;
 
-function typedArrayToPlain(view: ArrayBufferView): Plain {
-  const name = view.constructor.name;
-  if (!(name in TYPED_ARRAYS)) throw new TypeError(`state holds a ${name}, which cannot be stored; use a plain array`);
-  return { $array: name, items: Array.from(view as unknown as ArrayLike<number>) };
+/** A state as plain data. `warning` describes the first part that comes back with its contents, but not as it was. */
+export interface StateImage {
+  readonly image: Plain;
+  readonly warning: string | undefined;
 }
 
+/** Converts a state to plain data. Throws TypeError, with the path, if a part would lose its contents. */
+export function imageOfState(state: unknown): StateImage {
+  const writer = new ImageWriter();
+  return { image: writer.imageOf(state), warning: writer.warning };
+}
+
+/**
+ * Converts an actor's state to plain data. The state may also contain Maps, Sets and typed arrays. Throws TypeError if
+ * a part would lose its contents, as a Date does.
+ */
+export function stateToPlain(value: unknown): Plain {
+  return imageOfState(value).image;
+}
+
+class ImageWriter {
+  warning: string | undefined;
+  /** Every object met so far. The value is true while the object's fields are being written. */
+  readonly #isOpen = new Map<object, boolean>();
+  readonly #path: unknown[] = [];
+
+  imageOf(value: unknown): Plain {
+    if (typeof value !== 'object' || value === null) {
+      this.#refuse(whyLost(value));
+      return value as Plain;
+    }
+    const isOpen = this.#isOpen.get(value);
+    if (isOpen === true) this.#refuse('a cycle cannot be stored');
+    if (isOpen === false && !Object.isFrozen(value))
+      this.#warn('this object is also elsewhere in the state, and comes back as two separate copies');
+    this.#isOpen.set(value, true);
+    const image = this.#contentsOf(value);
+    this.#isOpen.set(value, false);
+    return image;
+  }
+
+  #contentsOf(value: object): Plain {
+    // `slice` would not copy a Buffer.
+    if (value instanceof Uint8Array) return new Uint8Array(value);
+    if (Array.isArray(value)) return value.map((item, index) => this.#at(index, item));
+    if (value instanceof Map)
+      return { $map: Array.from(value, ([key, item]) => [this.#at(key, key), this.#at(key, item)]) };
+    if (value instanceof Set) return { $set: Array.from(value, (item, index) => this.#at(index, item)) };
+    if (ArrayBuffer.isView(value)) {
+      const { name } = value.constructor;
+      if (!Object.hasOwn(TYPED_ARRAYS, name)) this.#refuse(`a ${name} cannot be stored`);
+      return { $array: name, items: Array.from(value as unknown as ArrayLike<number>) };
+    }
+    if (isInstance(value)) {
+      this.#refuse(whyLost(value));
+      this.#warn(`${className(Object.getPrototypeOf(value) as object)} comes back without methods and private fields`);
+    }
+    const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+    if (fields.some(([name]) => name === '$map' || name === '$set' || name === '$array' || !isFieldName(name)))
+      return { $array: 'Object', items: fields.map(([name, field]) => [this.#at(name, name), this.#at(name, field)]) };
+    const image: Record<string, Plain> = {};
+    for (const [name, field] of fields) image[name] = this.#at(name, field);
+    return image;
+  }
+
+  #at(key: unknown, value: unknown): Plain {
+    this.#path.push(key);
+    const image = this.imageOf(value);
+    this.#path.pop();
+    return image;
+  }
+
+  #warn(problem: string): void {
+    this.warning ??= `${describePath('state', this.#path)}: ${problem}`;
+  }
+
+  #refuse(problem: string | undefined): void {
+    if (problem === undefined) return;
+    const remedy = 'a state can hold plain data, Maps and Sets';
+    throw new TypeError(`${describePath('state', this.#path)}: ${problem}; ${remedy}`);
+  }
+}
+
+const SHOWN_KEYS_MAX = 12;
+const SHOWN_KEY_LENGTH_MAX = 40;
+
+/** Formats the keys that lead to a value, such as `state.users["ann@example.com"].tags[0]`. */
+export function describePath(root: string, keys: readonly unknown[]): string {
+  const steps = keys.slice(-SHOWN_KEYS_MAX).map((key) => {
+    if (typeof key !== 'string') return typeof key === 'number' ? `[${key}]` : '[…]';
+    const shown = key.slice(0, SHOWN_KEY_LENGTH_MAX);
+    return /^[A-Za-z_$][\w$]*$/.test(shown) ? `.${shown}` : `[${JSON.stringify(shown)}]`;
+  });
+  return `${root}${keys.length > SHOWN_KEYS_MAX ? '…' : ''}${steps.join('')}`;
+}
+
+/** Converts the result of `stateToPlain` back to the state. */
 export function stateFromPlain(image: Plain): unknown {
   if (image === null || typeof image !== 'object') return image;
-  if (image instanceof Uint8Array) return image.slice();
+  if (image instanceof Uint8Array) return new Uint8Array(image);
   if (Array.isArray(image)) return (image as readonly Plain[]).map(stateFromPlain);
-  const object = image as PlainObject;
-  if ('$map' in object) {
-    const entries = object['$map'] as readonly (readonly [Plain, Plain])[];
-    return new Map(entries.map(([key, item]) => [stateFromPlain(key), stateFromPlain(item)]));
-  }
-  if ('$set' in object) return new Set((object['$set'] as readonly Plain[]).map(stateFromPlain));
-  if ('$array' in object) {
-    return TYPED_ARRAYS[object['$array'] as TypedArrayName].from(object['items'] as readonly number[]);
+  // Release 0.4.0 stored objects with these keys unchanged, so only the exact shape counts as a collection.
+  const { $map, $set, $array, items } = image as PlainObject;
+  const fields = Object.entries(image);
+  if (fields.length === 1 && areEntries($map)) return new Map(entriesFromPlain($map));
+  if (fields.length === 1 && Array.isArray($set)) return new Set($set.map(stateFromPlain));
+  if (fields.length === 2 && typeof $array === 'string' && Array.isArray(items)) {
+    if ($array === 'Object' && areEntries(items)) return Object.fromEntries(entriesFromPlain(items));
+    if (Object.hasOwn(TYPED_ARRAYS, $array)) return TYPED_ARRAYS[$array as TypedArrayName].from(items as number[]);
   }
   const state: Record<string, unknown> = {};
-  for (const [key, field] of Object.entries(object)) state[key] = stateFromPlain(field);
+  for (const [name, field] of fields) state[name] = stateFromPlain(field as Plain);
   return state;
+}
+
+type Entries = readonly (readonly [Plain, Plain])[];
+
+function areEntries(value: Plain | undefined): value is Entries {
+  return Array.isArray(value) && value.every((entry) => Array.isArray(entry) && entry.length === 2);
+}
+
+function entriesFromPlain(entries: Entries): (readonly [unknown, unknown])[] {
+  return entries.map(([key, item]) => [stateFromPlain(key), stateFromPlain(item)]);
 }

@@ -1,4 +1,4 @@
-import { stateToPlain } from '../../../runtime/schema/state-image.js';
+import { plainDocument } from '../../runs/plain-document.js';
 import { toJson } from '../../../sim/artifact/plain-json.js';
 import { pointOfNoReturn } from '../../../sim/explanation/index.js';
 import type { Explanation } from './report.js';
@@ -32,5 +32,5 @@ export function documentOf(
     pointOfNoReturnMs: noReturn === undefined ? undefined : noReturn.atUs / 1000,
     processorMs: Math.round((user + system) / 1000),
   };
-  return `${JSON.stringify(toJson(stateToPlain(document)), null, 1)}\n`;
+  return `${JSON.stringify(toJson(plainDocument(document)), null, 1)}\n`;
 }

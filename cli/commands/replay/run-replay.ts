@@ -3,7 +3,7 @@ import { readPlan } from '../../../sim/artifact/plan-file.js';
 import { runSpecOf } from '../../../sim/artifact/regressions.js';
 import { toJson } from '../../../sim/artifact/plain-json.js';
 import { asPlain } from '../../../runtime/schema/data.js';
-import { stateToPlain } from '../../../runtime/schema/state-image.js';
+import { plainDocument } from '../../runs/plain-document.js';
 import type { Story } from '../../../sim/explanation/index.js';
 import { PlacedRun, type GuardedResult, type PlacedOptions } from '../../../sim/placement/placed-run.js';
 import type { RunLimits } from '../../../sim/hunt/job.js';
@@ -297,7 +297,7 @@ function documentOf(
   const { narration = [], recordings: _recordings, ...fields } = result;
   const lines = consoleOf(narration);
   const printed = lines.length === 0 ? {} : { console: lines };
-  const led = story === undefined ? {} : { story: stateToPlain(story.events) };
+  const led = story === undefined ? {} : { story: plainDocument(story.events) };
   const document = { schemaVersion: 1, scenario, ...fields, escapes, ...compared, ...led, ...printed };
   return `${JSON.stringify(toJson(asPlain(document)), null, 1)}\n`;
 }

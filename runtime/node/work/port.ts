@@ -1,4 +1,5 @@
 import type { WorkPort, WorkResult } from '../../ports.js';
+import { copyPlain } from '../../schema/data.js';
 import type { NodeEvent, StartOptions, WorkHost } from '../node-options.js';
 import { setImmediate } from '../real-time.js';
 import { functionExecutor } from './functions.js';
@@ -17,7 +18,10 @@ interface WorkingNode extends WorkHost {
  * running.
  */
 export function workPort(options: StartOptions, node: WorkingNode): WorkPort {
-  const done = (workId: number, result: WorkResult): void => node.done(workId, checkedResult(result));
+  const done = (workId: number, result: WorkResult): void => {
+    const checked = checkedResult(result);
+    node.done(workId, options.isolation === 'share' ? checked : copyPlain(checked));
+  };
   const work =
     typeof options.work === 'object' && options.work !== null
       ? functionExecutor(options.work, done, node.signal)

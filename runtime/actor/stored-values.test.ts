@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import { messages } from '../schema/schema.js';
+import { actor } from './actor.js';
+import { HandDrivenNode } from './hand-driven-node.fixture.js';
+
+/** Runs each handler in a turn of its own. */
+function run(handlers, options = {}) {
+  const definition = actor(messages('test', { go: {} }), {
+    init: () => ({}),
+    on: { go: (context) => handlers.shift()(context) },
+  });
+  const driven = new HandDrivenNode([{ name: 'a', definition, params: null }], options);
+  while (handlers.length > 0) driven.tell('n1/a', { type: 'go' });
+  return driven;
+}
+
+const WRITES = {
+  put: (context, value) => context.storage.put('cell', value),
+  append: (context, value) => context.storage.append(value),
+  snapshot: (context, value) => context.storage.snapshot(value),
+  prepareSnapshot: (context, value) => context.storage.prepareSnapshot(value),
+};
+
+describe.each(Object.keys(WRITES))('storage.%s', (name) => {
+  it.each([
+    [{ at: new Date(0) }, '.at: an instance of Date would lose its contents'],
+    [[new Map([[1, 2]])], '[0]: an instance of Map would lose its contents'],
+    [JSON.parse('{"__proto__":1}'), '"__proto__" cannot be stored as a field name'],
+    [{ '\ud800': 1 }, 'cannot be stored as a field name'],
+    [{ text: '\ud800' }, '.text: a string with a lone surrogate'],
+  ])('refuses %o, which would not come back', (value, message) => {
+    for (const isolation of ['copy', 'freeze']) {
+      const driven = run([(context) => WRITES[name](context, value)], { isolation });
+      expect(driven.errors).toEqual([expect.stringContaining(message)]);
+      expect([driven.storage.records, driven.storage.prepared.size]).toEqual([[], 0]);
+    }
+  });
+
+  it('accepts values that are not plain data but come back', () => {
+    const value = { nan: NaN, missing: undefined, big: 1n };
+    expect(run([(context) => WRITES[name](context, value)]).errors).toEqual([]);
+  });
+});
+
+it('a prepared snapshot holds the value as it was when it was prepared', () => {
+  const value = { items: [1] };
+  const driven = run([
+    (context) => context.storage.prepareSnapshot(value),
+    (context) => {
+      value.items.push(2);
+      context.observe({ type: context.storage.preparedSnapshot(value) });
+    },
+  ]);
+  expect(driven.types()).toEqual(['under-way']);
+  expect(driven.storage.prepared.get('a').value).toEqual({ items: [1] });
+});
+
+it('save warns once about an object that comes back as two', () => {
+  const user = {};
+  const save = (context) => context.save({ first: user, second: user });
+  expect(run([save, save]).warnings).toEqual([expect.stringContaining('save(): state.second: this object is also')]);
+});
+
+it('a restarted actor gets the params that it first started with', () => {
+  const params = { items: [1] };
+  const definition = actor(messages('test', { fail: {} }), {
+    init: (given) => given,
+    on: { fail: () => void JSON.parse('') },
+  });
+  const driven = new HandDrivenNode([{ name: 'a', definition, params }]);
+  params.items.push(2);
+  driven.tell('n1/a', { type: 'fail' });
+  expect(driven.node.stateOf('a')).toEqual({ items: [1] });
+});
