@@ -1,30 +1,43 @@
-const DEPTH_MAX = 256;
+import { isDate } from '../../runtime/schema/lost-contents.js';
+import { setField } from '../../runtime/schema/set-field.js';
 
 /**
- * Deep-copies an actor's state, which can contain plain data, Map, Set and typed arrays. Throws an error that names the
- * actor if it contains anything else.
+ * Deep-copies an actor's state, which can contain plain data, Maps, Sets, Dates and typed arrays. Shared objects and
+ * cycles stay as they are. Throws an error that names the actor if the state contains a function or a symbol.
  */
 export function copyState(state: unknown, node: string, actorPath: string): unknown {
-  return copyValue(state, `${node}/${actorPath}`, DEPTH_MAX);
+  const copies = new Map<object, object>();
+  const copyOf = (value: unknown): unknown => {
+    if (typeof value === 'function' || typeof value === 'symbol') {
+      const remedy = 'state can only contain plain data, Map, Set and typed arrays';
+      throw new TypeError(`${node}/${actorPath}: its state contains a ${typeof value}; ${remedy}`);
+    }
+    if (typeof value !== 'object' || value === null) return value;
+    let copy = copies.get(value);
+    if (copy === undefined) copies.set(value, (copy = shellOf(value)));
+    return copy;
+  };
+  const root = copyOf(state);
+  // The loop also visits the objects that it adds to the Map, so depth does not matter.
+  for (const [source, copy] of copies) fill(copy, source, copyOf);
+  return root;
 }
 
-function copyValue(value: unknown, place: string, depthLeft: number): unknown {
-  if (typeof value === 'function' || typeof value === 'symbol') throw notCopyable(place, `a ${typeof value}`);
-  if (typeof value !== 'object' || value === null) return value;
-  if (depthLeft === 0) throw notCopyable(place, `more than ${DEPTH_MAX} levels, or a cycle`);
-  const copy = (inner: unknown): unknown => copyValue(inner, place, depthLeft - 1);
-  if (Array.isArray(value)) return value.map(copy);
-  if (value instanceof Map) return new Map(Array.from(value, ([key, item]) => [copy(key), copy(item)]));
-  if (value instanceof Set) return new Set(Array.from(value, copy));
-  if (ArrayBuffer.isView(value)) return structuredClone(value);
-  const source = value as Record<string, unknown>;
-  const target: Record<string, unknown> = {};
-  for (const key in source) target[key] = copy(source[key]);
-  return target;
+/** Returns an empty collection or object of the same kind, or the whole copy of a value that holds no other. */
+function shellOf(value: object): object {
+  if (Array.isArray(value)) return [];
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype) return {};
+  if (value instanceof Map) return new Map();
+  if (value instanceof Set) return new Set();
+  return ArrayBuffer.isView(value) || isDate(value) ? structuredClone(value) : {};
 }
 
-function notCopyable(place: string, what: string): TypeError {
-  return new TypeError(
-    `${place}: its state contains ${what}; state can only contain plain data, Map, Set and typed arrays`,
-  );
+function fill(copy: object, source: object, copyOf: (value: unknown) => unknown): void {
+  if (Array.isArray(copy)) for (const item of source as unknown[]) copy.push(copyOf(item));
+  else if (copy instanceof Map)
+    for (const [key, item] of source as Map<unknown, unknown>) copy.set(copyOf(key), copyOf(item));
+  else if (copy instanceof Set) for (const item of source as Set<unknown>) copy.add(copyOf(item));
+  else if (!ArrayBuffer.isView(copy))
+    for (const name in source) setField(copy, name, copyOf((source as Record<string, unknown>)[name]));
 }

@@ -1,3 +1,5 @@
+import { isDate } from '../../../runtime/schema/lost-contents.js';
+
 const TEXT_MAX = 90;
 const ITEMS_MAX = 5;
 const FIELDS_MAX = 14;
@@ -30,6 +32,7 @@ class Writer {
     if (typeof value === 'number' && Math.abs(value) > 1) return String(Number(value.toFixed(DECIMALS)));
     if (typeof value !== 'object' || value === null) return String(value);
     if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`;
+    if (isDate(value)) return value.toJSON() ?? 'Invalid Date';
     if (Array.isArray(value) || value instanceof Set)
       return this.list([...value], ['[', ']'], depthLeft, (item) => this.write(item, depthLeft - 1));
     const entries = value instanceof Map ? [...value] : Object.entries(value);

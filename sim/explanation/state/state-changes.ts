@@ -1,3 +1,6 @@
+import { isDate } from '../../../runtime/schema/lost-contents.js';
+import { shortValue } from '../format/short-value.js';
+
 /** A change that a handler made to one path in its actor's state. */
 export interface StateChange {
   /** Such as `jobs.job-7.owner`. */
@@ -9,25 +12,30 @@ export interface StateChange {
 }
 
 const DEPTH_MAX = 64;
+const KEY_LENGTH_MAX = 200;
 
-/** Lists the deepest paths at which two states differ. Lists are compared item by item. */
+/**
+ * Lists the deepest paths at which two states differ. Lists are compared item by item. An object that is in the state
+ * several times is compared only at the first of its paths, so cycles end.
+ */
 export function changesBetween(before: unknown, after: unknown): readonly StateChange[] {
   const changes: StateChange[] = [];
-  compare(before, after, '', changes, DEPTH_MAX);
+  const compared = new Map<unknown, unknown>();
+  const compare = (earlier: unknown, later: unknown, path: string, depthLeft: number): void => {
+    if (Object.is(earlier, later) || (compared.has(earlier) && compared.get(earlier) === later)) return;
+    const [old, now] = [partsOf(earlier), partsOf(later)];
+    if (old === undefined || now === undefined || depthLeft === 0) {
+      if (!hasSameContents(earlier, later)) changes.push({ path, before: earlier, after: later });
+      return;
+    }
+    compared.set(earlier, later);
+    const at = (name: string): string => (path === '' ? name : `${path}.${name}`);
+    for (const [name, value] of old) compare(value, now.get(name), at(name), depthLeft - 1);
+    for (const [name, value] of now)
+      if (!old.has(name)) changes.push({ path: at(name), before: undefined, after: value });
+  };
+  compare(before, after, '', DEPTH_MAX);
   return changes;
-}
-
-function compare(before: unknown, after: unknown, path: string, changes: StateChange[], depthLeft: number): void {
-  if (Object.is(before, after)) return;
-  const [old, now] = [partsOf(before), partsOf(after)];
-  if (old === undefined || now === undefined || depthLeft === 0) {
-    if (!isSameBytes(before, after)) changes.push({ path, before, after });
-    return;
-  }
-  const at = (name: string): string => (path === '' ? name : `${path}.${name}`);
-  for (const [name, value] of old) compare(value, now.get(name), at(name), changes, depthLeft - 1);
-  for (const [name, value] of now)
-    if (!old.has(name)) changes.push({ path: at(name), before: undefined, after: value });
 }
 
 /** The children of a value by name, or undefined if it is not compound. */
@@ -35,9 +43,9 @@ function partsOf(value: unknown): ReadonlyMap<string, unknown> | undefined {
   return isCompound(value) ? new Map(entriesOf(value).map(([key, item]) => [nameOfKey(key), item])) : undefined;
 }
 
-/** Whether a value has children. A byte array counts as a single value. */
+/** Whether a value has children. A byte array or a Date counts as a single value. */
 export function isCompound(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !ArrayBuffer.isView(value);
+  return typeof value === 'object' && value !== null && !ArrayBuffer.isView(value) && !isDate(value);
 }
 
 /** The children of a value by key. Each item of a Set maps to `true`. */
@@ -47,10 +55,17 @@ export function entriesOf(value: object): readonly (readonly [unknown, unknown])
 }
 
 export function nameOfKey(key: unknown): string {
-  return typeof key === 'string' ? key : JSON.stringify(key);
+  if (typeof key === 'string') return key;
+  try {
+    return JSON.stringify(key) ?? 'undefined';
+  } catch {
+    // The key is or holds a BigInt or a cycle.
+    return shortValue(key, KEY_LENGTH_MAX);
+  }
 }
 
-function isSameBytes(before: unknown, after: unknown): boolean {
+function hasSameContents(before: unknown, after: unknown): boolean {
+  if (isDate(before) && isDate(after)) return Object.is(before.getTime(), after.getTime());
   if (!(before instanceof Uint8Array) || !(after instanceof Uint8Array)) return false;
   return before.length === after.length && before.every((byte, index) => byte === after[index]);
 }

@@ -1,4 +1,5 @@
 import { shortValue } from '../../../sim/explanation/format/short-value.js';
+import { nameOfKey } from '../../../sim/explanation/state/state-changes.js';
 
 export const PARTS_PER_PAGE = 50;
 const TEXT_MAX = 110;
@@ -24,7 +25,7 @@ export interface Outline {
 export function outlineOf(value: unknown, path: string, expanded: Expanded, name = ''): Outline {
   const entries = entriesOf(value);
   const parts = entries.slice(0, expanded.get(path) ?? 0).map(([key, part]) => {
-    const partName = typeof key === 'string' ? key : JSON.stringify(key);
+    const partName = nameOfKey(key);
     return outlineOf(part, `${path}.${partName}`, expanded, partName);
   });
   const text = typeof value === 'string' ? JSON.stringify(value) : shortValue(value, TEXT_MAX);
