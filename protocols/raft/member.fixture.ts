@@ -85,10 +85,10 @@ export class MemberUnderTest {
   }
 
   /** Returns the member after a crash and restart. The original member must have started with an empty disk. */
-  crashed(): MemberUnderTest {
+  crashed(members = this.members): MemberUnderTest {
     const before = isWritten(this.found) ? this.found : [];
     const written = [...before, ...this.driven.storage.durableWrites()];
-    return new MemberUnderTest(this.members, written, this.options, false, this.machine);
+    return new MemberUnderTest(members, written, this.options, false, this.machine);
   }
 
   get state(): RaftState {

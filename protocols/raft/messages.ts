@@ -138,7 +138,7 @@ const clientMessages = {
    * must be sent to the leader and is not forwarded. Reply: `leadership-transferred` or `transfer-failed`.
    */
   'transfer-leadership': { to: t.string },
-  /** Subscribes a local actor to `raft-status` and `raft-applied`. */
+  /** Subscribes a local actor or client to `raft-status` and `raft-applied`. */
   subscribe: {},
 };
 
@@ -162,8 +162,15 @@ const answers = {
   },
   /** The result reflects the log up to `index`, which includes everything acknowledged before the read was sent. */
   'read-done': { index: t.int, result: t.plain },
-  /** `reason` has the same meaning as in `propose-failed`. */
-  'read-failed': { error: t.oneOf('unavailable'), reason: t.optional(t.oneOf('disk-unknown')), detail: t.string },
+  /**
+   * With `invalid`, the query threw or its result is not plain data. `reason` has the same meaning as in
+   * `propose-failed`.
+   */
+  'read-failed': {
+    error: t.oneOf('unavailable', 'invalid'),
+    reason: t.optional(t.oneOf('disk-unknown')),
+    detail: t.string,
+  },
   'leadership-transferred': { to: t.string },
   /** With `unavailable` or `invalid`, nothing happened. With `unknown`, the target may still be elected. */
   'transfer-failed': { error: t.oneOf('unavailable', 'unknown', 'invalid'), detail: t.string },

@@ -6,7 +6,7 @@ export interface RaftParameters extends PlainObject {
   /**
    * The initial voters: 1 to 15 node ids, each running a Raft actor at the same path. This list never changes and must
    * be the same on all nodes, including those added later, because later configurations are in the log. A node that is
-   * not listed waits to be added.
+   * not listed waits to be added. A member stores the list, and ignores a later change with a warning.
    */
   readonly members: readonly NodeId[];
   /** The range of the randomised election timeout. */

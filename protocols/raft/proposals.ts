@@ -4,6 +4,7 @@ import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import { digestedBytes } from './log/digest.js';
 import { appendEntries } from './log/durability.js';
 import { lastIndex, type LogEntry } from './log/log.js';
+import { packCommand } from './machine-calls.js';
 import type { RaftMessageOf } from './messages.js';
 import { mayForward, refusalOfUnknown } from './identity/identity.js';
 import { answerOf } from './replication/commit.js';
@@ -31,9 +32,11 @@ const CALLERS_MAX = 16;
  * to the leader. The proposer gets a reply when the entry is applied or the leader steps down.
  */
 export function onPropose(turn: RaftTurn, proposed: RaftMessageOf<'propose'>): void {
-  const { state, machine } = turn;
-  const packed = machine.pack?.(state.replica.machine, proposed.command);
-  const message = packed === undefined ? proposed : { ...proposed, command: packed };
+  const { context, state } = turn;
+  const packed = packCommand(turn, proposed.command);
+  if (packed?.ok === false)
+    return failProposal(turn, context.replyTo(), proposed.requestId, { error: 'invalid', detail: packed.reason });
+  const message = packed === undefined ? proposed : { ...proposed, command: packed.value };
   const { requestId, command, session } = message;
   const bytes = sizeOf(requestId, command);
   const { maxCommandBytes } = state.parameters;
@@ -114,7 +117,7 @@ export function admitProposal(turn: RaftTurn, message: Request, bytes: number, r
   }
   const known = findKnown(state, message);
   const waiting = state.proposals.get(requestId);
-  if (known !== undefined) context.answer(replyTo, answerOf(requestId, known));
+  if (known !== undefined) context.answer(replyTo, answerOf(turn, requestId, known));
   else if (state.role !== 'leader') forward(turn, message, bytes, replyTo);
   else if (waiting !== undefined) joinWaiting(turn, waiting, requestId, replyTo);
   else {

@@ -1,5 +1,5 @@
 import { actor, type Actor, type ActorSpec } from '../../runtime/actor/actor.js';
-import type { Address } from '../../runtime/actor/address.js';
+import { isWithin, type Address } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { onElectionDue, onVotesDue } from './election/election.js';
 import { hasTopPriority } from './election/priorities.js';
@@ -7,10 +7,13 @@ import { isStaleRound } from './election/roles.js';
 import { onTimeoutNow, onTransferLeadership } from './election/transfer.js';
 import { hasRecentLeader, onPreVote, onRequestPreVote, onRequestVote, onVote } from './election/votes.js';
 import { observeConfiguration } from './configuration/active.js';
+import { recordFounders } from './configuration/founders.js';
 import { onChangeConfiguration } from './configuration/membership.js';
+import { extensionOf, type RaftActor } from './extension.js';
 import { introduce, onIntroduce, onIntroduced, onIntroductionsDue } from './identity/identity.js';
 import { advanceDurableIndex } from './log/durability.js';
 import type { AnyStateMachine } from './machine.js';
+import { summaryOf } from './machine-calls.js';
 import { raftMessages, type RaftAnswer, type RaftMessage } from './messages.js';
 import { narrateDurable, narrateReceipt, narrateStart, narrateTurn } from './narration/narration.js';
 import { raftParameters, type RaftParameters } from './parameters.js';
@@ -38,6 +41,11 @@ import { statusOf } from './status.js';
  * `ask`; see `messages.ts` and README.md.
  */
 export function raft(machine: AnyStateMachine): Actor<RaftState, RaftMessage, RaftParameters> {
+  const member = raftActor(machine);
+  return extensionOf(machine)?.extend(member) ?? member;
+}
+
+function raftActor(machine: AnyStateMachine): RaftActor {
   const turnOf = (context: Context<RaftMessage>, state: RaftState): RaftTurn => {
     narrateTurn(context, state);
     return { context, state, machine };
@@ -51,7 +59,7 @@ export function raft(machine: AnyStateMachine): Actor<RaftState, RaftMessage, Ra
   return actor(raftMessages, {
     init: (params: RaftParameters) => initialState(params, machine),
     recover: (durable, params) => recoverState(durable, params, machine),
-    start: (context, state) => start(turnOf(context, state)),
+    start: (context, state, params) => start(turnOf(context, state), params),
     on: {
       'request-vote': (context, state, message) => onRequestVote(turnFor(context, state, message), message),
       vote: (context, state, message) => onVote(turnFor(context, state, message), message),
@@ -93,13 +101,14 @@ export function raft(machine: AnyStateMachine): Actor<RaftState, RaftMessage, Ra
   });
 }
 
-function start(turn: RaftTurn): void {
+function start(turn: RaftTurn, given: RaftParameters): void {
   identify(turn.context, turn.state);
   narrateStart(turn.context, turn.state);
   turn.state.hasTopPriority = hasTopPriority(turn.state);
   observeRecovery(turn);
   observeConfiguration(turn);
   honourLeaseAfterRestart(turn);
+  recordFounders(turn, given);
   introduce(turn);
   postponeElection(turn);
   armElectionTimer(turn);
@@ -122,15 +131,15 @@ function willProcess(turn: RaftTurn, message: RaftMessage): boolean {
   return sendingMember(context, state) !== '';
 }
 
-function subscribe({ context, state, machine }: RaftTurn): void {
-  if (!context.sender.startsWith(`${state.self}/`)) return;
+function subscribe(turn: RaftTurn): void {
+  const { context, state } = turn;
+  if (!isWithin(state.self, context.sender)) return;
   const subscriber: Address<RaftAnswer> = context.sender;
   state.subscribers.add(subscriber);
   context.send(subscriber, statusOf(state));
   const index = state.applied;
   if (index === 0) return context.send(subscriber, { type: 'raft-applied', index, notices: [] });
-  const summary = machine.summary?.(state.replica.machine) ?? null;
-  context.send(subscriber, { type: 'raft-restored', index, summary });
+  context.send(subscriber, { type: 'raft-restored', index, summary: summaryOf(turn) });
 }
 
 /** The default path of the Raft actor. */
@@ -148,7 +157,7 @@ export function raftMember(
   return {
     name,
     definition: raft(machine),
-    params: raftParameters(parameters),
+    params: raftParameters({ ...extensionOf(machine)?.defaults, ...parameters }),
     supervision: { strategy: 'escalate', maxRestarts: 0, withinMs: 0 },
   };
 }

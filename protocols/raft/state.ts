@@ -104,6 +104,8 @@ export interface RaftState {
   /** The other members of `configuration`. */
   peers: readonly NodeId[];
   wasRecovered: boolean;
+  /** Whether `parameters.members` is in storage. */
+  areFoundersStored?: boolean;
   readonly identity: Identity;
 
   term: number;

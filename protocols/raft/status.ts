@@ -1,6 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import { isVoter, membersOf } from './configuration/configuration.js';
 import { HEARTBEAT_TIMER } from './election/election-timer.js';
+import { summaryOf } from './machine-calls.js';
 import { sleepsWhenIdle } from './parameters.js';
 import type { RaftState, RaftTurn } from './state.js';
 
@@ -10,9 +11,10 @@ export function notifyStatus({ context, state }: RaftTurn): void {
 }
 
 /** Notifies subscribers that the state machine was restored from a snapshot. */
-export function notifyRestored({ context, state, machine }: RaftTurn): void {
+export function notifyRestored(turn: RaftTurn): void {
+  const { context, state } = turn;
   if (state.subscribers.size === 0) return;
-  const summary = machine.summary?.(state.replica.machine) ?? null;
+  const summary = summaryOf(turn);
   for (const subscriber of state.subscribers) {
     context.send(subscriber, { type: 'raft-restored', index: state.applied, summary });
   }

@@ -1,3 +1,4 @@
+import { NEVER_MUTATES } from '../../runtime/schema/never-mutates.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import type { KeyValue, Operation, OperationResult, StoreUsage, WatchEvent } from '../coordinator/index.js';
 import type { ImageInParts, StateMachine } from '../raft/index.js';
@@ -99,6 +100,7 @@ export interface ReplicatedStoreOptions {
  */
 export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMachine<Store> {
   return Object.freeze({
+    [NEVER_MUTATES]: true,
     init: () => emptyStore(options.limits),
     toImage(store: Store) {
       const image = imageOfStore(store);

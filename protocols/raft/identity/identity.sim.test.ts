@@ -98,6 +98,15 @@ describe('a member with an empty disk', () => {
     expect(member.state.identity.isKnown).toBe(true);
   });
 
+  it('that was added later is recognised by the only voter left, even if it replied before the others were removed', () => {
+    const member = new BlankMember(['n2', 'n3', 'n4']);
+    recognise(member, 'n2');
+    const configuration = { voters: ['n2'], outgoing: [], learners: ['n1'], learnersNext: [], autoLeave: false };
+    member.from('n2', { ...append, entries: [{ term: 1, requestId: 'a', command: null, configuration }] });
+    member.driven.advance(20_000);
+    expect(member.state.identity.isKnown).toBe(true);
+  });
+
   it('accepts entries meanwhile, and marks its responses as unknown', () => {
     const member = new BlankMember(FIVE);
     member.from('n2', append);

@@ -76,7 +76,10 @@ export function askForRecognition({ context, state }: RaftTurn): void {
 
 export function onIntroductionsDue(turn: RaftTurn): void {
   const { context } = turn;
-  if (context.sender === context.self) askForRecognition(turn);
+  if (context.sender !== context.self) return;
+  // The configuration may have shrunk since the last reply, so that the peers who replied are a majority now.
+  noteMajority(turn);
+  askForRecognition(turn);
 }
 
 /**
@@ -152,6 +155,14 @@ export function onIntroduced(turn: RaftTurn, { disk }: RaftMessageOf<'introduced
   if (node === '' || identity.isKnown || identity.isDisowned) return;
   if (disk !== identity.disk) return disown(turn, disk, node);
   identity.knownBy.add(node);
+  noteMajority(turn);
+}
+
+/** Lets this member vote if a majority of its peers has recorded its disk id. */
+function noteMajority(turn: RaftTurn): void {
+  const { context, state } = turn;
+  const { identity } = state;
+  if (identity.isKnown || identity.isDisowned) return;
   const others = introducesTo(state);
   const known = others.filter((other) => identity.knownBy.has(other)).length;
   if (2 * known <= others.length) return;

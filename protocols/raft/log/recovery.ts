@@ -1,6 +1,7 @@
 import type { Durable } from '../../../runtime/actor/actor.js';
 import { assert } from '../../../runtime/assert.js';
 import { activateConfigurations, replaceConfigurations } from '../configuration/active.js';
+import { storedFounders } from '../configuration/founders.js';
 import { wholeOf } from '../snapshots/image-in-parts.js';
 import { withoutBase } from '../snapshots/log-replacement.js';
 import { HARD_STATE_CELL } from './durability.js';
@@ -20,11 +21,15 @@ const OBSERVED_ENTRIES_MAX = 128;
  * applying the log again as the commit index becomes known.
  */
 export function recoverState(durable: Durable, parameters: RaftParameters, machine: AnyStateMachine): RaftState {
-  const state = initialState(parameters, machine);
-  state.wasRecovered = true;
   const hardState = durable.cells.get(HARD_STATE_CELL) as
     | { readonly term: number; readonly votedFor: string }
     | undefined;
+  const hasRaftState = hardState !== undefined || durable.snapshot !== undefined;
+  // A member that has never been in a term has promised nothing, so a mistake in `members` can still be corrected.
+  const members = hasRaftState ? storedFounders(durable) : undefined;
+  const state = initialState(members === undefined ? parameters : { ...parameters, members }, machine);
+  state.wasRecovered = true;
+  state.areFoundersStored = String(storedFounders(durable)) === String(state.parameters.members);
   state.term = hardState?.term ?? 0;
   state.votedFor = hardState?.votedFor ?? '';
   if (durable.snapshot === undefined) {
@@ -43,7 +48,7 @@ export function recoverState(durable: Durable, parameters: RaftParameters, machi
     `the log has an entry of term ${last}, which is higher than the current term ${state.term}`,
   );
   state.durableIndex = lastIndex(state.log);
-  recoverIdentity(state.identity, durable.cells, hardState !== undefined || durable.snapshot !== undefined);
+  recoverIdentity(state.identity, durable.cells, hasRaftState);
   return state;
 }
 

@@ -3,6 +3,7 @@ import type { ReplyTo } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { mayForward, refusalOfUnknown } from '../identity/identity.js';
 import { hasCommittedInTerm } from '../replication/commit.js';
+import { runQuery } from '../machine-calls.js';
 import type { RaftMessageOf } from '../messages.js';
 import { isQuorum } from '../configuration/configuration.js';
 import { heartbeatToAll } from '../replication/sending.js';
@@ -123,9 +124,11 @@ export function answerAppliedReads(turn: RaftTurn): void {
   awaitingApply.splice(0, awaitingApply.length, ...still);
 }
 
-function answerRead({ context, state, machine }: RaftTurn, read: WaitingRead): void {
-  const result = machine.query(state.replica.machine, read.query ?? null);
-  context.answer(read.replyTo, { type: 'read-done', index: state.applied, result });
+function answerRead(turn: RaftTurn, read: WaitingRead): void {
+  const { context, state } = turn;
+  const result = runQuery(turn, read.query ?? null);
+  if (result.ok) context.answer(read.replyTo, { type: 'read-done', index: state.applied, result: result.value });
+  else context.answer(read.replyTo, { type: 'read-failed', error: 'invalid', detail: result.reason });
 }
 
 function failRead({ context }: RaftTurn, read: WaitingRead, detail: string): void {

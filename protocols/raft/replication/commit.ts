@@ -4,6 +4,7 @@ import type { ReplyTo } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { entryAt, lastIndex, prefixHashAt, requestBytesAt, termAt, type LogEntry } from '../log/log.js';
+import { applyCommand, storedResult } from '../machine-calls.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { configurationIndex } from '../configuration/active.js';
@@ -84,7 +85,7 @@ function applyCommitted(turn: RaftTurn): void {
     const waiting = state.proposals.get(requestId);
     if (waiting === undefined) continue;
     state.proposals.delete(requestId);
-    const answer = answerOf(requestId, outcome);
+    const answer = answerOf(turn, requestId, outcome);
     for (const replyTo of waiting) answers.push({ replyTo, answer });
   }
   const { role, uncommittedBytes } = state;
@@ -103,11 +104,12 @@ function applyCommitted(turn: RaftTurn): void {
 
 /** Converts a request's outcome to the reply for its client. */
 export function answerOf(
+  turn: RaftTurn,
   requestId: string,
   outcome: Applied | Refusal,
 ): RaftMessageOf<'proposed'> | RaftMessageOf<'propose-failed'> {
   if ('error' in outcome) return { type: 'propose-failed', requestId, ...outcome };
-  return { type: 'proposed', requestId, ...outcome };
+  return { type: 'proposed', requestId, index: outcome.index, result: storedResult(turn, outcome.result) };
 }
 
 /**
@@ -163,14 +165,14 @@ function applyInSession(
   return 'first' in admitted ? admitted.first : admitted.refusal;
 }
 
-function effectOf({ state, machine }: RaftTurn, entry: LogEntry, index: number, notices: Plain[]): Plain {
-  const { replica } = state;
+function effectOf(turn: RaftTurn, entry: LogEntry, index: number, notices: Plain[]): Plain {
+  const { replica } = turn.state;
   if (entry.configuration !== undefined) return entry.configuration;
   if (entry.session?.kind === 'register') {
     registerSession(replica.sessions, index, entry.session.idleEntries);
     return index;
   }
-  const { result, notice } = machine.apply(replica.machine, entry.command, index, state.originals.get(index));
+  const { result, notice } = applyCommand(turn, entry.command, index);
   if (notice !== undefined) notices.push(notice);
   return result;
 }

@@ -1,7 +1,8 @@
 import { assert } from '../../../runtime/assert.js';
 import { Digest } from '../log/digest.js';
-import { observeRaft } from '../observations.js';
+import { imagePartsOf } from '../machine-calls.js';
 import type { RaftTurn } from '../state.js';
+import { failSnapshot, unlessUnstorable } from './failure.js';
 import { startImage, continueImage, type ImageWriting } from './image-writing.js';
 import { firstToKeep, replaceLog, storedAt, withoutBase } from './log-replacement.js';
 import { imageWithoutMachine, makeSnapshot, sessionOf, UNNAMED } from './snapshot.js';
@@ -37,7 +38,10 @@ const JOINED_BYTES = 512 * 1024;
 export function startBackgroundSnapshot(turn: RaftTurn, head: BackgroundSnapshot['head']): void {
   const { context, state, machine } = turn;
   const { replica } = state;
-  if (machine.inParts === undefined) {
+  const inParts = imagePartsOf(machine);
+  if (inParts === undefined) {
+    const snapshot = unlessUnstorable(turn, head.index, () => makeSnapshot(machine, replica, head, context));
+    if (snapshot === undefined) return;
     const taking: BackgroundSnapshot = {
       head,
       writing: { sections: [], pieces: [], size: 0, shared: undefined },
@@ -46,9 +50,11 @@ export function startBackgroundSnapshot(turn: RaftTurn, head: BackgroundSnapshot
       dueMs: 0,
     };
     state.taking = taking;
-    return prepare(turn, taking, makeSnapshot(machine, replica, head));
+    return prepare(turn, taking, snapshot);
   }
-  const { image, list, length } = machine.inParts.begin(replica.machine);
+  const begun = unlessUnstorable(turn, head.index, () => inParts.begin(replica.machine));
+  if (begun === undefined) return inParts.end(replica.machine);
+  const { image, list, length } = begun;
   const writing = startImage(image, { name: list, length }, imageWithoutMachine(replica));
   state.taking = { head, writing, joining: undefined, stored: undefined, dueMs: context.nowMs() + PAUSE_MS };
   context.setTimer(TIMER, PAUSE_MS, { type: 'snapshot-due' });
@@ -73,10 +79,12 @@ export function onSnapshotDue(turn: RaftTurn): void {
   if (joining === undefined) {
     const untilMs = sinceMs + Math.max(STEP_MS, (sinceMs - taking.dueMs) * STEP_PER_DELAY);
     const isTimeOver = (): boolean => context.nowMs() >= untilMs;
-    if (continueImage(writing, machine, state.replica.machine, state.parameters.snapshotStepBytes, isTimeOver)) {
-      machine.inParts?.end(state.replica.machine);
-      taking.joining = startJoining(writing.size);
-    }
+    const isComplete = unlessUnstorable(turn, taking.head.index, () =>
+      continueImage(writing, machine, state.replica.machine, state.parameters.snapshotStepBytes, isTimeOver),
+    );
+    if (isComplete !== false) machine.inParts?.end(state.replica.machine);
+    if (isComplete === undefined) return;
+    if (isComplete) taking.joining = startJoining(writing.size);
   } else if (joinPieces(writing, joining)) {
     return prepare(turn, taking, snapshotOf(taking, joining));
   }
@@ -126,12 +134,7 @@ function awaitDisk(turn: RaftTurn, stored: StoredSnapshot): void {
   const { context, state } = turn;
   const { head, baseIndex } = stored;
   const progress = context.storage.preparedSnapshot(stored);
-  if (progress === 'absent') {
-    // The write failed or the snapshot is too large. Keep the log and retry later.
-    state.taking = undefined;
-    state.nextSnapshotIndex = state.applied + state.parameters.compactAfterEntries;
-    return observeRaft(context, { type: 'raft-snapshot-failed', index: head.index, size: head.size });
-  }
+  if (progress === 'absent') return failSnapshot(turn, head, 'the disk is full or failing, or the state exceeds 2 GiB');
   // A follower may still be receiving the previous snapshot. It will then need the log entries that follow, so delay
   // the compaction.
   const isWanted = firstToKeep(turn, head.index) <= baseIndex;

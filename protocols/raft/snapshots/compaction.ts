@@ -1,6 +1,7 @@
 import { assert } from '../../../runtime/assert.js';
 import { prefixHashAt, termAt } from '../log/log.js';
 import type { RaftState, RaftTurn } from '../state.js';
+import { unlessUnstorable } from './failure.js';
 import { firstToKeep, replaceLog, storedAt } from './log-replacement.js';
 import { makeSnapshot } from './snapshot.js';
 import { estimatedStateBytes, isFull } from './state-size.js';
@@ -15,6 +16,13 @@ export function compactWhenDue(turn: RaftTurn): void {
   const { applied } = state;
   state.fullSinceMs = isFull(state) && state.taking === undefined ? (state.fullSinceMs ?? context.nowMs()) : null;
   if (state.taking !== undefined || !isDue(turn) || state.durableIndex < applied) return;
+  takeSnapshot(turn);
+}
+
+/** Takes a snapshot at the applied index. A large one is written in the background, unless the actor is stopping. */
+export function takeSnapshot(turn: RaftTurn, { inOneTurn = false } = {}): void {
+  const { context, state } = turn;
+  const { applied } = state;
   const { index, configuration } = configurationAt(state, applied);
   const term = termAt(state.log, applied);
   assert(term !== undefined, `the applied entry ${applied} must be in the log`);
@@ -22,9 +30,10 @@ export function compactWhenDue(turn: RaftTurn): void {
   state.appliedBytes = 0;
   state.fullSinceMs = null;
   const head = { index: applied, term, prefixHash, configurationIndex: index, configuration };
-  if (estimatedStateBytes(state) > state.parameters.snapshotStepBytes) return startBackgroundSnapshot(turn, head);
-  const snapshot = makeSnapshot(turn.machine, state.replica, head);
-  replaceLog(turn, snapshot, storedAt(state.log, snapshot, firstToKeep(turn, applied) - 1));
+  if (!inOneTurn && estimatedStateBytes(state) > state.parameters.snapshotStepBytes)
+    return startBackgroundSnapshot(turn, head);
+  const snapshot = unlessUnstorable(turn, applied, () => makeSnapshot(turn.machine, state.replica, head, context));
+  if (snapshot !== undefined) replaceLog(turn, snapshot, storedAt(state.log, snapshot, firstToKeep(turn, applied) - 1));
 }
 
 /**

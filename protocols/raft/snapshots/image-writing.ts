@@ -4,6 +4,7 @@ import { listHead, objectHead } from '../../../runtime/codec/message-pack-header
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { AnyStateMachine } from '../machine.js';
+import { imagePartsOf } from '../machine-calls.js';
 
 /**
  * A section of the snapshot that has not been encoded yet. A `read` section stands for items that the state machine
@@ -181,7 +182,7 @@ function encodeNext(
       // A snapshot can reference the state machine's encoded items instead of copying them, but only for the whole
       // list. So decide at the first items.
       const mayShare = section.left === section.length && machine.inParts?.restoring !== undefined;
-      const items = section.left === 0 ? [] : (machine.inParts?.next(state, most) ?? []);
+      const items = section.left === 0 ? [] : (imagePartsOf(machine)?.next(state, most) ?? []);
       section.left -= items.length;
       assert(
         section.left >= 0 && (section.left === 0 || items.length > 0),

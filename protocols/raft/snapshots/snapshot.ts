@@ -1,7 +1,8 @@
 import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
-import { stateFromPlain, stateToPlain } from '../../../runtime/schema/state-image.js';
+import { stateFromPlain } from '../../../runtime/schema/state-image.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { AnyStateMachine } from '../machine.js';
+import { imageOf, imagePartsOf } from '../machine-calls.js';
 import { Digest } from '../log/digest.js';
 import { imageOfSessions, sessionsOfImage, type SessionsImage } from '../sessions/session-image.js';
 import type { Replica } from '../state.js';
@@ -9,12 +10,14 @@ import { withoutParts } from './image-in-parts.js';
 import { splitImage } from './image-reading.js';
 import type { Snapshot, SnapshotHead } from './types.js';
 
+/** Throws if the state cannot be stored. Warnings go to `context`. */
 export function makeSnapshot(
   machine: AnyStateMachine,
   replica: Replica,
   head: Omit<SnapshotHead, 'size' | 'session'>,
+  context?: object,
 ): Snapshot {
-  const plain = { machine: (machine.toImage ?? stateToPlain)(replica.machine), ...imageWithoutMachine(replica) };
+  const plain = { machine: imageOf(machine, replica.machine, context), ...imageWithoutMachine(replica) };
   const image = new RecordCodec().encodePlain(plain);
   // On Node 20, a spread followed by new fields creates new hidden classes on every call.
   return { head: Object.assign({}, head, { size: image.length, session: sessionOf(head, digestOf(image)) }), image };
@@ -37,7 +40,7 @@ export function sessionOf({ index, term }: Pick<SnapshotHead, 'index' | 'term'>,
 
 /** Decodes the replica in a snapshot. Returns undefined if the bytes are invalid. */
 export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 }: Snapshot): Replica | undefined {
-  const restoring = machine.inParts?.restoring;
+  const restoring = imagePartsOf(machine)?.restoring;
   const split =
     parts === undefined
       ? restoring && splitImage(image, restoring.list)
@@ -55,7 +58,7 @@ export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 
     machine:
       restoring && split
         ? restoring.restore(decoded.machine, split.parts)
-        : (machine.ofImage ?? stateFromPlain)(decoded.machine),
+        : (machine.ofImage ?? stateFromPlain).call(machine, decoded.machine),
     requests: new Map(decoded.requests.map(([requestId, index, result]) => [requestId, { index, result }])),
     // Set explicitly, so that installing this replica clears the member's old ring buffer.
     requestRing: undefined,

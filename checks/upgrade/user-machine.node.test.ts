@@ -1,0 +1,115 @@
+// Users' nodes do not follow the scheduler's cluster version, so they must work beside the last release at any time.
+import { execFileSync, spawnSync } from 'node:child_process';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
+import { expect, it, onTestFinished } from 'vitest';
+import { raftMember } from '../../protocols/raft/index.js';
+import { startNode } from '../../runtime/node/index.js';
+import { temporaryFolder } from '../../service/tasks/open-schedulers.fixture.js';
+import { freePort } from '../../testing/cluster/free-port.js';
+
+const RELEASE = '0a1b1c1d';
+const root = resolve(import.meta.dirname, '../..');
+const hasRelease = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: root }).status === 0;
+if (!hasRelease) console.warn(`skipped: a cluster mixed with ${RELEASE}, because the git history lacks that commit`);
+
+/** Builds the release's runtime and Raft from the git history. */
+async function loadRelease() {
+  const folder = temporaryFolder();
+  const sources = execFileSync('git', ['archive', RELEASE, 'runtime', 'protocols'], { cwd: root, maxBuffer: 2 ** 28 });
+  execFileSync('tar', ['-x', '-C', folder], { input: sources });
+  const contents = `export { startNode } from './runtime/node/index.js'; export { raftMember } from './protocols/raft/index.js';`;
+  const outfile = join(folder, 'release.cjs');
+  const nodePaths = [join(root, 'node_modules')];
+  await build({ stdin: { contents, resolveDir: folder }, outfile, nodePaths, bundle: true, platform: 'node' });
+  return import(pathToFileURL(outfile).href);
+}
+
+const MEMBERS = ['n1', 'n2', 'n3'];
+
+/** A machine that is correct on the release too. With `withDate`, that release's snapshots would damage it. */
+const ledger = (withDate: boolean) => ({
+  init: () => ({
+    entries: new Map(),
+    tags: new Set(),
+    big: 1n,
+    $object: [undefined],
+    at: withDate ? new Date(7) : [7],
+  }),
+  apply(state, { id }) {
+    state.entries.set(id, { id, bytes: Uint8Array.of(state.entries.size) });
+    state.tags.add(id % 3);
+    return { result: state.entries.size };
+  },
+  query: ({ entries, tags, big, at }) => [
+    [...entries.values()].map(({ id, bytes }) => [id, bytes[0]]),
+    tags.size,
+    `${big} ${+at}`,
+  ],
+});
+
+it.skipIf(!hasRelease).each([false, true])(
+  "a user's machine is upgraded node by node and rolled back (with a Date: %s)",
+  async (withDate) => {
+    const builds = { old: await loadRelease(), new: { startNode, raftMember } };
+    const folder = temporaryFolder();
+    const peers = {};
+    for (const id of MEMBERS) peers[id] = { host: '127.0.0.1', port: await freePort() };
+    const nodes = new Map();
+    const seen = new Set();
+    const start = async (id, name) => {
+      const compactAfterEntries = withDate && name === 'old' ? 10_000 : 4;
+      const fast = { electionTimeoutMs: { min: 300, max: 600 }, heartbeatMs: 30, forwardTimeoutMs: 500 };
+      const member = builds[name].raftMember(ledger(withDate), {
+        members: MEMBERS,
+        compactAfterEntries,
+        keepEntries: 0,
+        ...fast,
+      });
+      const node = await builds[name].startNode({
+        ...{ node: id, cluster: 'mixed', listen: peers[id], peers, dataDirectory: join(folder, id), actors: [member] },
+        limits: { minBackoffMs: 5, maxBackoffMs: 50, maxQueuedMs: 1 },
+        observed: ({ observation }) => seen.add(`${name} ${observation.type}`),
+        event: () => undefined,
+        halted: (reason) => seen.add(`halted: ${reason}`),
+      });
+      nodes.set(id, node);
+      onTestFinished(() => node.stop());
+    };
+    const insist = async (id, message) => {
+      let reply;
+      const attempt = () =>
+        new Promise((done) => {
+          nodes
+            .get(id)
+            .connect((_question, answer) => done((reply = answer).type))
+            .ask('raft', message);
+        });
+      await expect.poll(attempt).toMatch(/^(proposed|read-done)$/);
+      return reply.result;
+    };
+    let count = 0;
+    for (const id of MEMBERS) await start(id, 'old');
+    for (const id of MEMBERS) await insist(id, { type: 'read', query: null });
+
+    for (const name of ['new', 'old']) {
+      for (const [place, id] of MEMBERS.entries()) {
+        await nodes.get(id).stop();
+        // The member misses enough to need a snapshot.
+        for (let n = 0; n < 9; n++) {
+          const propose = { type: 'propose', requestId: `r${count}`, command: { id: count } };
+          expect(await insist(MEMBERS[(place + 1) % 3], propose)).toBe(++count);
+        }
+        await start(id, name);
+        const expected = [Array.from({ length: count }, (_, n) => [n, n]), 3, '1 7'];
+        for (const reader of MEMBERS) expect(await insist(reader, { type: 'read', query: null })).toEqual(expected);
+      }
+    }
+    const snapshots = withDate
+      ? ['new raft-snapshot-failed']
+      : ['new raft-snapshot-installed', 'old raft-snapshot-installed'];
+    expect([...seen]).toEqual(expect.arrayContaining(snapshots));
+    expect([...seen].filter((event) => event.startsWith('halted'))).toEqual([]);
+  },
+);

@@ -1,0 +1,110 @@
+import { warn } from '../../runtime/actor/warn.js';
+import { copyPlain, isPlain, type Plain } from '../../runtime/schema/data.js';
+import { assertStorable } from '../../runtime/schema/lost-contents.js';
+import { NEVER_MUTATES } from '../../runtime/schema/never-mutates.js';
+import { imageOfState } from '../../runtime/schema/state-image.js';
+import { messageOfThrown, toPlain, type Converted } from '../../runtime/schema/to-plain.js';
+import type { AnyStateMachine, Applied, ImageInParts } from './machine.js';
+import type { RaftTurn } from './state.js';
+
+/*
+ * Every call into the state machine goes through this module. A user's machine may keep, change and return any value,
+ * so it gets copies, and the log, the deduplication table and the snapshots get copies of what it returns.
+ */
+
+export function isOwnMachine(machine: AnyStateMachine): boolean {
+  return NEVER_MUTATES in machine;
+}
+
+/** Applies a committed command. An exception stops the member, because the state may be half changed. */
+export function applyCommand(turn: RaftTurn, command: Plain, index: number): Applied {
+  const { state, machine } = turn;
+  const original = state.originals.get(index);
+  if (isOwnMachine(machine)) return machine.apply(state.replica.machine, command, index, original);
+  const applied: Partial<Applied> | undefined = machine.apply(
+    state.replica.machine,
+    copyPlain(command),
+    index,
+    copyPlain(original),
+  );
+  const result = plainOrNull(turn, applied?.result, 'result');
+  return applied?.notice === undefined ? { result } : { result, notice: plainOrNull(turn, applied.notice, 'notice') };
+}
+
+/** Returns a result that may come from a snapshot of an earlier release, which stored results without validating them. */
+export function storedResult(turn: RaftTurn, result: Plain): Plain {
+  return isOwnMachine(turn.machine) || isPlain(result) ? result : plainOrNull(turn, result, 'result');
+}
+
+export function runQuery({ state, machine }: RaftTurn, query: Plain): Converted {
+  if (isOwnMachine(machine)) return { ok: true, value: machine.query(state.replica.machine, query) };
+  return attempt('query', () => machine.query(state.replica.machine, copyPlain(query)));
+}
+
+/** Returns the packed command, or undefined if the machine leaves the command as it is. */
+export function packCommand({ state, machine }: RaftTurn, command: Plain): Converted | undefined {
+  if (machine.pack === undefined) return undefined;
+  if (isOwnMachine(machine)) {
+    const value = machine.pack(state.replica.machine, command);
+    return value === undefined ? undefined : { ok: true, value };
+  }
+  let packed: Plain | undefined = null;
+  const converted = attempt('pack', () => (packed = machine.pack?.(state.replica.machine, copyPlain(command))));
+  return packed === undefined ? undefined : converted;
+}
+
+export function summaryOf({ context, state, machine }: RaftTurn): Plain {
+  if (isOwnMachine(machine)) return machine.summary?.(state.replica.machine) ?? null;
+  const summary = attempt('summary', () => machine.summary?.(state.replica.machine));
+  if (summary.ok) return summary.value;
+  warn(context, 'summary', `subscribers get null as the summary: ${summary.reason}`);
+  return null;
+}
+
+/** Returns the state as plain data. Throws if a part of it would lose its contents. */
+export function imageOf(machine: AnyStateMachine, state: unknown, context?: object): Plain {
+  if (machine.toImage === undefined) {
+    const { image, warning } = imageOfState(state);
+    if (warning !== undefined && context !== undefined)
+      warn(context, 'image', `replicas can diverge after a snapshot: ${warning}; define toImage and ofImage`);
+    return image;
+  }
+  const image = machine.toImage(state);
+  return isOwnMachine(machine) ? image : storable(image, 'toImage(): result');
+}
+
+export function imagePartsOf(machine: AnyStateMachine): ImageInParts<unknown> | undefined {
+  const { inParts } = machine;
+  if (inParts === undefined || isOwnMachine(machine)) return inParts;
+  const { restoring } = inParts;
+  return {
+    begin: (state) => copyPlain(storable(inParts.begin(state), 'inParts.begin(): result')),
+    next: (state, most) => copyPlain(storable(inParts.next(state, most), 'inParts.next(): result')),
+    end: (state) => inParts.end(state),
+    ...(restoring && {
+      restoring: { list: restoring.list, restore: (image, parts) => restoring.restore(image, copyPlain(parts)) },
+    }),
+  };
+}
+
+function storable<T>(value: T, path: string): T {
+  if (!isPlain(value)) assertStorable(value, path);
+  return value;
+}
+
+/** The command has taken effect, so a value that cannot be sent must not fail the request or stop the member. */
+function plainOrNull({ context }: RaftTurn, value: unknown, name: 'result' | 'notice'): Plain {
+  const converted = toPlain(value, name);
+  if (converted.ok) return converted.value;
+  warn(context, name, `apply() returned a ${name} that cannot be sent, so null is sent instead: ${converted.reason}`);
+  return null;
+}
+
+/** Calls a method that does not change the state, so its failure need not stop the member. */
+function attempt(method: string, call: () => unknown): Converted {
+  try {
+    return toPlain(call(), `${method}(): result`);
+  } catch (error) {
+    return { ok: false, reason: `${method}() threw: ${messageOfThrown(error)}` };
+  }
+}
