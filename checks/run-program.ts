@@ -20,6 +20,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'remote-drill': 'bench/remote/drill',
     schedules: 'bench/schedules',
     sessions: 'bench/remote/idle',
+    'state-machine': 'bench/state-machine',
     'task-cost': 'bench/task-cost/main',
     ticks: 'bench/ticks',
   },

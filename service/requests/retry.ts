@@ -1,3 +1,5 @@
+// Actors import the modules that use this one, so it must not load real-time.js, which needs Node's modules.
+/* oxlint-disable no-restricted-globals */
 import { RequestError, timeoutMsOf, type RequestOptions } from '../../runtime/node/request-error.js';
 
 /** What one attempt may use. Pass it to `RunningNode.ask`. */
@@ -20,7 +22,7 @@ const ATTEMPT_MAX_MS = 5000;
 export async function retry<T>(
   what: string,
   options: RequestOptions,
-  attempt: (options: AttemptOptions) => Promise<T>,
+  attempt: (options: AttemptOptions, mayHaveHappened: boolean) => Promise<T>,
 ): Promise<T> {
   const { signal } = options;
   const timeoutMs = timeoutMsOf(options);
@@ -29,7 +31,7 @@ export async function retry<T>(
   let mayHaveHappened = false;
   for (let backoffMs = FIRST_BACKOFF_MS; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MAX_MS)) {
     try {
-      return await attempt({ timeoutMs: Math.min(leftMs(), ATTEMPT_MAX_MS), signal });
+      return await attempt({ timeoutMs: Math.min(leftMs(), ATTEMPT_MAX_MS), signal }, mayHaveHappened);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       mayHaveHappened ||= error.mayHaveHappened;
@@ -44,6 +46,20 @@ export async function retry<T>(
       const message = `${what} did not succeed within ${timeoutMs} ms: ${error.message}`;
       throw new RequestError('timeout', message, mayHaveHappened, { cause: error });
     }
+  }
+}
+
+/** Like `retry`, for a request that changes nothing. Its error never has `mayHaveHappened`. */
+export async function retryRead<T>(
+  what: string,
+  options: RequestOptions,
+  attempt: (options: AttemptOptions) => Promise<T>,
+): Promise<T> {
+  try {
+    return await retry(what, options, attempt);
+  } catch (error) {
+    if (!(error instanceof RequestError) || !error.mayHaveHappened) throw error;
+    throw new RequestError(error.code, error.message, false, { cause: error.cause });
   }
 }
 

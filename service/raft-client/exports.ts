@@ -1,26 +1,26 @@
-// The exports of `orrery/raft`. The supported API comes from `user-index.ts`. The other exports are internals, kept
+// The exports of `orrery/raft`. The supported API comes from `index.ts`. The other exports are internals, kept
 // only for backward compatibility. Code in this repository imports them from their own modules.
-export * from './user-index.js';
+export * from './index.js';
 export {
   /** @deprecated */ changeSimply,
   /** @deprecated */ CONFIGURATION_FAULTS,
   /** @deprecated */ enterJoint,
   /** @deprecated */ leaveJoint,
   /** @deprecated */ type ConfigurationFault,
-} from './configuration/changer.js';
+} from '../../protocols/raft/configuration/changer.js';
 export {
   /** @deprecated */ committedIndex,
   /** @deprecated */ configurationType,
   /** @deprecated */ isQuorum,
   /** @deprecated */ voteResult,
-} from './configuration/configuration.js';
+} from '../../protocols/raft/configuration/configuration.js';
 export {
   /** @deprecated */ quorumIndex,
   /** @deprecated */ quorumOf,
   /** @deprecated */ voteOfMajority,
   /** @deprecated */ type VoteResult,
-} from './configuration/majority.js';
-export { /** @deprecated */ Digest } from './log/digest.js';
+} from '../../protocols/raft/configuration/majority.js';
+export { /** @deprecated */ Digest } from '../../protocols/raft/log/digest.js';
 export {
   /** @deprecated */ appendEntry,
   /** @deprecated */ compactTo,
@@ -31,7 +31,7 @@ export {
   /** @deprecated */ requestBytesAt,
   /** @deprecated */ resetLog,
   /** @deprecated */ truncateFrom,
-} from './log/log.js';
-export { /** @deprecated */ NO_ROUND, /** @deprecated */ raftAnswerFields } from './messages.js';
-export { /** @deprecated */ observeRaft } from './observations.js';
-export { /** @deprecated */ SESSION_REQUEST_PREFIX } from './sessions/client-session.js';
+} from '../../protocols/raft/log/log.js';
+export { /** @deprecated */ NO_ROUND, /** @deprecated */ raftAnswerFields } from '../../protocols/raft/messages.js';
+export { /** @deprecated */ observeRaft } from '../../protocols/raft/observations.js';
+export { /** @deprecated */ SESSION_REQUEST_PREFIX } from '../../protocols/raft/sessions/client-session.js';

@@ -1,0 +1,62 @@
+import { isDeepStrictEqual } from 'node:util';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { isPlain } from '../../../runtime/schema/data.js';
+import { anyValue } from '../../../runtime/schema/values.fixture.js';
+import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
+import { fromGraph, toGraph } from './graph.js';
+import { decode, encode } from './requests.js';
+
+const codec = new RecordCodec();
+const stored = (value) => fromGraph(codec.decodePlain(codec.encodePlain(toGraph(value, 'state'))));
+
+describe('a value of a stateMachine', () => {
+  it('is plain data on the way, and comes back equal', () => {
+    fc.assert(
+      fc.property(anyValue, (value) => {
+        expect(isPlain(encode(value, 'input'))).toBe(true);
+        expect(isDeepStrictEqual(decode(encode(value, 'input')), value)).toBe(true);
+        expect(isDeepStrictEqual(stored(value), value)).toBe(true);
+      }),
+      { numRuns: 500 },
+    );
+  });
+
+  it.each([
+    [Buffer.from('text')],
+    [Object.assign(Object.create(null), { a: 1 })],
+    [Object.assign([], { 1_000_000_000: 'far' })],
+    [Float64Array.of(1, 2, 3).subarray(1)],
+    [BigUint64Array.of(2n ** 63n)],
+  ])('keeps its kind (%#)', (value) => {
+    expect(isDeepStrictEqual(stored(value), value)).toBe(true);
+    expect(isDeepStrictEqual(decode(encode({ value }, 'input')), { value })).toBe(true);
+  });
+
+  it('keeps shared objects and cycles', () => {
+    const user = { friends: new Set() };
+    user.friends.add(user);
+    const { byId, byUser } = stored({ byId: new Map([[1, user]]), byUser: new Map([[user, 1]]) });
+    expect(byUser.has(byId.get(1))).toBe(true);
+    expect(byId.get(1).friends.has(byId.get(1))).toBe(true);
+  });
+
+  it('can be nested to any depth', () => {
+    let list = null;
+    for (let n = 1; n <= 100_000; n++) list = { n, next: list };
+    let length = 0;
+    for (let item = stored(list); item !== null; item = item.next) length++;
+    expect(length).toBe(100_000);
+  });
+
+  it.each([
+    [new (class Cart {})(), 'state.carts.ann[0]: an instance of Cart cannot be stored'],
+    [new (class Counts extends Map {})(), 'an instance of Counts cannot'],
+    [/x/, 'an instance of RegExp cannot'],
+    [Promise.resolve(), 'an instance of Promise cannot'],
+    [{ total: () => 1 }, 'state.carts.ann[0].total: a function cannot'],
+    [Object.defineProperty({}, 'total', { get: () => 1, enumerable: true }), '[0].total: a getter or setter cannot'],
+  ])('is refused with its place if it is %o', (value, message) => {
+    expect(() => toGraph({ carts: new Map([['ann', [value]]]) }, 'state')).toThrow(message);
+  });
+});

@@ -1,0 +1,145 @@
+import type { Actor, AnyActorDefinition } from '../../../runtime/actor/actor.js';
+import type { Context } from '../../../runtime/actor/context.js';
+import type { Message } from '../../../runtime/schema/data.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
+import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
+import { mostUpToDate } from '../election/transfer.js';
+import type { RaftActor } from '../extension.js';
+import { lastIndex } from '../log/log.js';
+import type { AnyStateMachine } from '../machine.js';
+import { raftMessages, type RaftMessage, type RaftMessageOf } from '../messages.js';
+import type { RaftParameters } from '../parameters.js';
+import { hasCommittedInTerm, REQUEST_WINDOW } from '../replication/commit.js';
+import { takeSnapshot } from '../snapshots/compaction.js';
+import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
+import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
+import { isProvisional, ownState } from './replica.js';
+import { isCall } from './requests.js';
+import {
+  isUpgradeDue,
+  needsUpgrade,
+  replicaOfMember,
+  unconfirmedPeers,
+  writeNextPart,
+  type Upgrade,
+} from './upgrade.js';
+
+const upgradeMessages = messages('raft', {
+  'upgrade-due': {},
+  /** A leader asks a peer whether it runs this definition. Only a peer that does responds. */
+  'confirm-definition': { signature: t.plain },
+  'definition-confirmed': {},
+});
+type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
+
+interface MemberState extends RaftState {
+  readonly upgrade: Upgrade;
+  /** The `agreedAt` of the last upgrade after which this member took a snapshot. */
+  snapshotAfter: number;
+}
+
+const TIMER = 'upgrade';
+/** How often the leader checks whether it can append the next part of its state. */
+const WRITING_POLL_MS = 5;
+
+/** Adds to a Raft actor what a `stateMachine` needs: upgrades, the admission of commands, and a clean stop. */
+export function extendMember(raft: RaftActor, machine: AnyStateMachine, definition: AnyDefinition): RaftActor {
+  const own = signatureOf(definition);
+  const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
+  const extend = (state: RaftState): MemberState => {
+    const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
+    const upgrade: Upgrade = { first, confirmedMs: new Map(), writing: undefined, hasFailed: false };
+    return Object.assign(state, { upgrade, snapshotAfter: 0 });
+  };
+  const member: Actor<MemberState, MemberMessage, RaftParameters> = {
+    ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
+    messages: combineMessages('raft', raftMessages, upgradeMessages),
+    init: (params) => extend(raft.init(params)),
+    recover: (durable, params) => extend(raft.recover!(durable, params)),
+    start(context, state, params) {
+      raft.start!(context, state, params);
+      context.setTimer(TIMER, params.heartbeatMs, { type: 'upgrade-due' });
+    },
+    on: {
+      ...raft.on,
+      propose(context, state, message) {
+        const refusal = findRefusal(turnOf(context, state), state.upgrade, own, message);
+        if (refusal === undefined) raft.on.propose!(context, state, message);
+        else context.reply({ type: 'propose-failed', requestId: message.requestId, ...refusal });
+      },
+      'upgrade-due'(context, state) {
+        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), state, own);
+      },
+      'confirm-definition'(context, _state, { signature }) {
+        if (plainEqual(signature, own)) context.reply({ type: 'definition-confirmed' });
+      },
+      'definition-confirmed'(context, state) {
+        const peer = sendingMember(context, state);
+        if (state.peers.includes(peer)) state.upgrade.confirmedMs.set(peer, context.nowMs());
+      },
+    },
+    signals: { ...raft.signals, stopping: (context, state) => onStopping(turnOf(context, state), own) },
+  };
+  return member as AnyActorDefinition as RaftActor;
+}
+
+function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, state: MemberState, own: Signature): void {
+  const { upgrade } = state;
+  const replica = replicaOfMember(state);
+  const isDue = isUpgradeDue(turn, upgrade, own);
+  if (isDue) writeNextPart(turn, upgrade, own);
+  else upgrade.writing = undefined;
+  if (!isDue && needsUpgrade(state, own)) {
+    for (const peer of state.peers)
+      context.send(`${peer}/${state.actorPath}`, { type: 'confirm-definition', signature: own });
+  }
+  if (replica.agreed !== null) upgrade.first = null;
+  // Once the entries before an upgrade are in a snapshot, later code need not be able to replay them.
+  const isCovered = Math.max(state.snapshotAfter, state.snapshot?.head.index ?? 0) >= replica.agreedAt;
+  const isIdle = state.taking === undefined && state.durableIndex >= state.applied;
+  if (!isCovered && isIdle && !isProvisional(replica, own.version)) {
+    state.snapshotAfter = replica.agreedAt;
+    takeSnapshot(turn);
+  }
+  context.setTimer(TIMER, isDue ? WRITING_POLL_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
+}
+
+type Refusal = Pick<RaftMessageOf<'propose-failed'>, 'error' | 'detail'>;
+
+/**
+ * Returns why a command must not be appended. A refusal by `apply` would be stored as the request's result, so a retry
+ * under the same id could never succeed.
+ */
+function findRefusal(
+  turn: RaftTurn,
+  upgrade: Upgrade,
+  own: Signature,
+  { requestId, command }: RaftMessageOf<'propose'>,
+): Refusal | undefined {
+  const { state } = turn;
+  if (!isCall(command)) return { error: 'invalid', detail: 'command: expected { name, value }, or use raftClient()' };
+  const isDuplicate = state.replica.requests.has(requestId) || state.proposals.has(requestId);
+  if (state.role !== 'leader' || isDuplicate) return undefined;
+  const { name, after } = command;
+  const { agreed } = replicaOfMember(state);
+  const unavailable = (detail: string): Refusal => ({ error: 'unavailable', detail });
+  if (!hasCommittedInTerm(state) || agreed === null) return unavailable(`${state.self} has just become the leader`);
+  if (isUpgradeDue(turn, upgrade, own)) return unavailable(`the group is upgrading to version ${own.version}`);
+  if (!own.commands.includes(name)) return unavailable(`the leader ${state.self} has no command named ${name}`);
+  if (!agreed.commands.includes(name)) {
+    const missing = unconfirmedPeers(turn, upgrade).join(', ');
+    return unavailable(`the command ${name} is available once every member has it; waiting for ${missing}`);
+  }
+  if (after !== undefined && lastIndex(state.log) - after >= REQUEST_WINDOW)
+    return unavailable(`${REQUEST_WINDOW} commands came after this one was first sent, so it could be a duplicate`);
+  return undefined;
+}
+
+/** Hands over leadership, and takes a snapshot so that the next version migrates the latest state. */
+function onStopping(turn: RaftTurn, own: Signature): void {
+  const { context, state } = turn;
+  const successor = state.role === 'leader' ? mostUpToDate(state) : '';
+  if (successor !== '') context.send(memberAddress(state, successor), { type: 'timeout-now', term: state.term });
+  const isNewer = state.applied > (state.snapshot?.head.index ?? 0);
+  if (isNewer && !isProvisional(replicaOfMember(state), own.version)) takeSnapshot(turn, { inOneTurn: true });
+}

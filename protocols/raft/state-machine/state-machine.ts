@@ -1,0 +1,41 @@
+import { EXTENSION, type MemberExtension } from '../extension.js';
+import type { AnyStateMachine } from '../machine.js';
+import {
+  signatureOf,
+  validateDefinition,
+  type AnyDefinition,
+  type Commands,
+  type MachineDefinition,
+  type Queries,
+} from './definition.js';
+import { extendMember } from './member.js';
+import { replicate } from './replica.js';
+
+/** The result of `stateMachine`. Pass it to `raftMember` and to `raftClient`. */
+export interface TypedMachine<C = unknown, Q = unknown> extends AnyStateMachine {
+  readonly commands: C;
+  readonly queries: Q;
+}
+
+/**
+ * Defines a replicated state machine from ordinary functions. The state, inputs, results and notices can hold
+ * primitives, plain objects, arrays, Maps, Sets, Dates and typed arrays, with any keys, shared objects and cycles.
+ * Inputs, results and notices are copied. Throws TypeError if the definition is invalid.
+ */
+export function stateMachine<
+  State extends object,
+  C extends Commands<State>,
+  Q extends Queries<State> = Record<never, never>,
+>(definition: MachineDefinition<State, C & Commands<State>, Q & Queries<State>>): TypedMachine<C, Q> {
+  const given = definition as AnyDefinition;
+  const problem = validateDefinition(given);
+  if (problem !== undefined) throw new TypeError(`stateMachine: ${problem}`);
+  const machine = replicate(given, signatureOf(given).version);
+  const extension: MemberExtension = {
+    // Followers serve notices, so they must not wait for the next heartbeat to learn of a commit.
+    defaults: { announceCommit: true },
+    extend: (raft) => extendMember(raft, machine, given),
+  };
+  const { commands, queries = {} as Q } = definition;
+  return Object.assign(machine, { commands, queries, [EXTENSION]: extension });
+}

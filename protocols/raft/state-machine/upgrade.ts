@@ -1,0 +1,88 @@
+import type { NodeId } from '../../../runtime/actor/address.js';
+import { warn } from '../../../runtime/actor/warn.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
+import { messageOfThrown } from '../../../runtime/schema/to-plain.js';
+import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
+import { lastIndex } from '../log/log.js';
+import { onPropose } from '../proposals.js';
+import { hasCommittedInTerm } from '../replication/commit.js';
+import type { RaftState, RaftTurn } from '../state.js';
+import type { Signature } from './definition.js';
+import { toGraph } from './graph.js';
+import type { MachineReplica, UpgradePart } from './replica.js';
+
+/*
+ * A member with new code migrates its last snapshot, and replays the rest of its log with the new commands. Members take
+ * snapshots at different indexes, so their results can differ. Once all members run the same definition, the leader
+ * therefore writes its own state into the log, and every member adopts it. A new group gets its first state in the same
+ * way.
+ */
+
+/** The volatile state of an upgrade. */
+export interface Upgrade {
+  /** The result of `init`, until the group has a state. */
+  first: unknown;
+  /** Leader: when each peer last confirmed that it runs the same definition. */
+  readonly confirmedMs: Map<NodeId, number>;
+  /** Leader: the state that it is writing into the log in `term`. No command is accepted meanwhile. */
+  writing: { readonly term: number; readonly bytes: Uint8Array; parts: number } | undefined;
+  /** True if the state could not be encoded. The leader does not try again, because encoding blocks it. */
+  hasFailed: boolean;
+}
+
+const PART_BYTES_MAX = 512 * 1024;
+
+export function replicaOfMember({ replica }: RaftState): MachineReplica {
+  return replica.machine as MachineReplica;
+}
+
+export function isWritingState(state: RaftState, { writing }: Upgrade): boolean {
+  return state.role === 'leader' && writing?.term === state.term;
+}
+
+/** Whether this member leads a group that has not agreed on the definition `own` yet. */
+export function needsUpgrade(state: RaftState, own: Signature): boolean {
+  return state.role === 'leader' && hasCommittedInTerm(state) && !plainEqual(replicaOfMember(state).agreed, own);
+}
+
+/** The peers that have not recently confirmed that they run this member's definition. */
+export function unconfirmedPeers({ context, state }: RaftTurn, { confirmedMs }: Upgrade): readonly NodeId[] {
+  const sinceMs = context.nowMs() - state.parameters.electionTimeoutMs.max;
+  return state.peers.filter((peer) => (confirmedMs.get(peer) ?? -Infinity) < sinceMs);
+}
+
+/** Whether the leader may upgrade the group. It then accepts no commands, so that its log drains. */
+export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade, own: Signature): boolean {
+  const { state } = turn;
+  if (upgrade.hasFailed || !needsUpgrade(state, own)) return false;
+  const isNew = replicaOfMember(state).agreed === null;
+  return isNew || isWritingState(state, upgrade) || unconfirmedPeers(turn, upgrade).length === 0;
+}
+
+/** Leader: appends the next part of its state, once the whole log is applied. */
+export function writeNextPart(turn: RaftTurn, upgrade: Upgrade, own: Signature): void {
+  const { context, state } = turn;
+  const endIndex = lastIndex(state.log);
+  if (state.applied < endIndex) return;
+  if (!isWritingState(state, upgrade)) startWriting(turn, upgrade);
+  const { writing } = upgrade;
+  if (writing === undefined) return;
+  const partBytes = Math.min(PART_BYTES_MAX, Math.ceil(state.parameters.maxCommandBytes / 2));
+  const end = (writing.parts + 1) * partBytes;
+  const bytes = writing.bytes.subarray(end - partBytes, end);
+  const command: UpgradePart = { upgrade: own, part: writing.parts, isLast: end >= writing.bytes.length, bytes };
+  onPropose(turn, { type: 'propose', requestId: `upgrade-${context.uniqueId()}`, command });
+  if (lastIndex(state.log) > endIndex) writing.parts++;
+}
+
+function startWriting({ context, state }: RaftTurn, upgrade: Upgrade): void {
+  const { agreed, data } = replicaOfMember(state);
+  upgrade.writing = undefined;
+  try {
+    const bytes = new RecordCodec().encodePlain(toGraph(agreed === null ? upgrade.first : data, 'state'));
+    upgrade.writing = { term: state.term, bytes, parts: 0 };
+  } catch (error) {
+    upgrade.hasFailed = true;
+    warn(context, 'upgrade', `the group cannot be upgraded: ${messageOfThrown(error)}`);
+  }
+}

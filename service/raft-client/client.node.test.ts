@@ -1,0 +1,235 @@
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { startNode } from '../../runtime/node/index.js';
+import { freePort } from '../../testing/cluster/free-port.js';
+import { temporaryFolder } from '../tasks/open-schedulers.fixture.js';
+import { raftClient, raftMember, stateMachine } from './index.js';
+
+const definition = {
+  init: () => ({ total: 0, kept: null }),
+  commands: {
+    add(state, amount, { notify }) {
+      notify({ total: (state.total += amount) });
+      return state.total;
+    },
+    keep: (state, value) => (state.kept = value),
+    refuse() {
+      throw Object.assign(new RangeError('the seat is taken'), { code: 'TAKEN', socket: new WeakMap() });
+    },
+    leak: () => ({ pattern: /x/ }),
+  },
+  queries: { total: (state) => state.total, kept: (state) => state.kept, broken: (state) => state.missing.field },
+};
+const counter = stateMachine(definition);
+
+const PATIENT = { timeoutMs: 120_000 };
+const failure = (code, mayHaveHappened, text = '') => ({
+  name: 'RequestError',
+  code,
+  mayHaveHappened,
+  message: expect.stringContaining(text),
+});
+
+/** Returns a function that starts one of the nodes `ids`. The first `founders` of them found the group. */
+async function cluster(ids, parameters = {}, founders = ids.length) {
+  const folder = temporaryFolder();
+  const peers = {};
+  for (const id of ids) peers[id] = { host: '127.0.0.1', port: await freePort() };
+  const fast = { members: ids.slice(0, founders), electionTimeoutMs: { min: 300, max: 600 }, heartbeatMs: 30 };
+  return async (id, machine = counter) => {
+    const warnings = [];
+    const node = await startNode({
+      node: id,
+      cluster: 'test',
+      listen: peers[id],
+      peers,
+      dataDirectory: join(folder, id),
+      actors: [raftMember(machine, { ...fast, ...parameters })],
+      journal: 'written',
+      limits: { minBackoffMs: 5, maxBackoffMs: 50, maxQueuedMs: 1 },
+      event: ({ warning }) => void (warning !== undefined && warnings.push(warning)),
+    });
+    onTestFinished(() => node.stop());
+    return { node, group: raftClient(node, machine), warnings };
+  };
+}
+
+const THREE = ['n1', 'n2', 'n3'];
+const startAll = async (start) => Promise.all(THREE.map((id) => start(id)));
+const startOne = async (parameters) => (await cluster(['n1'], parameters))('n1');
+
+describe('a call', () => {
+  it('takes effect once for each request id, on any member, with values of any kind', async () => {
+    const members = await startAll(await cluster(THREE));
+    const totals = await Promise.all(members.map(({ group }) => group.add(5, { requestId: 'same', ...PATIENT })));
+    expect(totals).toEqual([5, 5, 5]);
+    const value = { at: new Date(5), bytes: Buffer.alloc(900_000, 1), sizes: new Map([[1n, undefined]]) };
+    expect(await members[0].group.keep(value, { requestId: 'same', ...PATIENT })).toStrictEqual(value);
+    for (const { group } of members) expect(await group.kept(undefined, PATIENT)).toStrictEqual(value);
+  });
+
+  it('rejects with what the command or query threw, and the member goes on', async () => {
+    const { group } = await startOne();
+    const cause = { name: 'RangeError', code: 'TAKEN' };
+    await expect(group.refuse(undefined, PATIENT)).rejects.toMatchObject({
+      ...failure('failed', true, 'taken'),
+      cause,
+    });
+    await expect(group.broken()).rejects.toMatchObject(failure('failed', false, 'field'));
+    await expect(group.leak()).rejects.toMatchObject(failure('failed', true, 'result.pattern: an instance of RegExp'));
+    expect(await group.add(1)).toBe(1);
+  });
+
+  it('is refused before any effect if its input or options are invalid', async () => {
+    const { node, group } = await startOne();
+    await group.total(undefined, PATIENT);
+    await expect(group.keep({ f() {} })).rejects.toMatchObject(failure('invalid', false, 'input.f: a function'));
+    await expect(group.keep('x'.repeat(2e6))).rejects.toMatchObject(failure('invalid', false, 'the limit is'));
+    await expect(group.add(1, { requestId: 7 })).rejects.toMatchObject(failure('invalid', false, 'requestId'));
+    const raw = await node.ask('raft', { type: 'propose', requestId: 'raw', command: { upgrade: {} } });
+    expect(raw).toMatchObject({ type: 'propose-failed', error: 'invalid' });
+    await node.stop();
+    await expect(group.add(1)).rejects.toMatchObject(failure('stopped', false));
+  });
+
+  it('says whether it may have happened when there is no quorum', async () => {
+    const alone = await (await cluster(THREE))('n1');
+    await expect(alone.group.add(1, { timeoutMs: 200 })).rejects.toMatchObject(
+      failure('timeout', false, 'add did not'),
+    );
+
+    const members = await startAll(await cluster(THREE, { checkQuorum: false }));
+    await members[0].group.add(1, PATIENT);
+    await expect.poll(() => members.filter(({ group }) => group.status().role === 'leader')).toHaveLength(1);
+    const leader = members.find(({ group }) => group.status().role === 'leader');
+    await Promise.all(members.filter((member) => member !== leader).map(({ node }) => node.stop()));
+    await expect(leader.group.add(1, { timeoutMs: 200 })).rejects.toMatchObject(failure('timeout', true));
+    await expect(leader.group.total(undefined, { timeoutMs: 200 })).rejects.toMatchObject(failure('timeout', false));
+  });
+
+  it('is not applied again when its retry comes after the group has forgotten the request', async () => {
+    const { node, group } = await startOne();
+    await group.total(undefined, PATIENT);
+    let isFirst = true;
+    // The first reply is lost, and 10,000 other commands come before the retry.
+    const ask = async (...request) => {
+      const reply = await node.ask(...request);
+      if (!isFirst) return reply;
+      isFirst = false;
+      await Promise.all(Array.from({ length: 10_000 }, () => group.keep(null, PATIENT)));
+      return { type: 'propose-failed', error: 'unknown', detail: 'lost' };
+    };
+    const controller = new AbortController();
+    const abortAfterRetry = (...request) =>
+      isFirst ? ask(...request) : ask(...request).finally(() => controller.abort());
+    const lossy = raftClient({ signal: node.signal, stateOf: node.stateOf.bind(node), ask: abortAfterRetry }, counter);
+    await expect(lossy.add(1, { ...PATIENT, signal: controller.signal })).rejects.toMatchObject(
+      failure('aborted', true),
+    );
+    expect(await group.total()).toBe(1);
+  });
+});
+
+describe('notices', () => {
+  it('reach every stream on every member in order, until the node stops', async () => {
+    const members = await startAll(await cluster(THREE));
+    const streams = [...members, members[0]].map(({ group }) => group.notices());
+    for (const { group } of members) await group.add(1, PATIENT);
+    for (const { group } of members) await group.total(undefined, PATIENT);
+    await Promise.all(members.map(({ node }) => node.stop()));
+    for (const stream of streams) {
+      const totals = [];
+      for await (const notice of stream) totals.push(notice.total++);
+      expect(totals).toEqual([1, 2, 3]);
+    }
+  });
+
+  it('end on return and on abort, and leave one subscriber behind', async () => {
+    const { node, group } = await startOne();
+    const returned = group.notices();
+    const waiting = returned.next();
+    await returned.return();
+    expect(await waiting).toEqual({ done: true, value: undefined });
+    await expect(group.notices({ signal: AbortSignal.timeout(1) }).next()).rejects.toMatchObject({ code: 'aborted' });
+    expect(node.stateOf('raft', ({ subscribers }) => subscribers.size)).toBe(1);
+  });
+
+  it('report a gap when the member catches up from a snapshot, but not at its start', async () => {
+    const start = await cluster(THREE, { compactAfterEntries: 5, keepEntries: 0 });
+    const [first, , third] = await startAll(start);
+    const addMany = () => Promise.all(Array.from({ length: 20 }, () => first.group.add(1, PATIENT)));
+    await third.group.total(undefined, PATIENT);
+    await third.node.stop();
+    for (let round = 0; round < 2; round++) await addMany();
+    const { node, group } = await start('n3');
+    const stream = group.notices();
+    expect(await group.add(1, PATIENT)).toBe(41);
+    for (let notice; notice?.total !== 41;) notice = (await stream.next()).value;
+
+    const { peers } = node;
+    node.setPeers({});
+    for (let round = 0; round < 2; round++) await addMany();
+    node.setPeers(peers);
+    const drain = async () => {
+      for await (const { total } of stream) if (total === 81) return;
+    };
+    await expect(drain()).rejects.toMatchObject(failure('unavailable', false, 'notices were missed'));
+  });
+});
+
+it('adds and removes members', async () => {
+  const start = await cluster(['n1', 'n2'], {}, 1);
+  const first = await start('n1');
+  await first.group.add(7, PATIENT);
+  await expect(first.group.addMember('n9')).rejects.toMatchObject(failure('invalid', false, 'n9 is not a peer'));
+  await expect(first.group.addMember('n2', { timeoutMs: 1500 })).rejects.toMatchObject(failure('timeout', true));
+  const second = await start('n2');
+  for (let round = 0; round < 2; round++) await first.group.addMember('n2', PATIENT);
+  expect(first.group.status()).toMatchObject({ voters: ['n1', 'n2'], learners: [], version: 1 });
+  await second.group.removeMember('n1', PATIENT);
+  await first.node.stop();
+  expect(await second.group.add(1, PATIENT)).toBe(8);
+  expect(second.group.status()).toMatchObject({ role: 'leader', leader: 'n2', voters: ['n2'] });
+});
+
+describe('new code', () => {
+  it('can use a new command only once every member has it, under the same request id', async () => {
+    const start = await cluster(THREE);
+    const extended = stateMachine({ ...definition, commands: { ...definition.commands, reset: (s) => (s.total = 0) } });
+    const members = await startAll(start);
+    await members[0].group.add(1, PATIENT);
+    for (const { node } of members.slice(1)) await node.stop();
+    const [{ group }] = await Promise.all([start('n2', extended), start('n3', extended)]);
+    expect(await group.add(1, PATIENT)).toBe(2);
+    const early = group.reset(undefined, { requestId: 'r', timeoutMs: 1000 });
+    await expect(early).rejects.toMatchObject({ code: 'timeout' });
+    await members[0].node.stop();
+    await start('n1', extended);
+    expect(await group.reset(undefined, { requestId: 'r', ...PATIENT })).toBe(0);
+  });
+
+  it('migrates the state that the old code had when it stopped', async () => {
+    const start = await cluster(['n1']);
+    const before = await start('n1');
+    await before.group.add(3, PATIENT);
+    await before.node.stop();
+    const inCents = stateMachine({
+      version: 2,
+      migrate: ({ total }, from) => ({ cents: 100 * total, from }),
+      init: () => ({ cents: 0, from: 0 }),
+      commands: {},
+      queries: { all: (state) => state },
+    });
+    expect(await (await start('n1', inCents)).group.all(undefined, PATIENT)).toEqual({ cents: 300, from: 1 });
+  });
+});
+
+it.each([
+  [{ ...definition, comands: {} }, 'comands is not a field'],
+  [{ ...definition, version: 0 }, 'version must be an integer'],
+  [{ ...definition, commands: { status() {} } }, 'status is a method of raftClient'],
+  [{ ...definition, commands: { total() {} } }, 'total is both a command and a query'],
+  [{ ...definition, commands: { async pay() {} } }, 'pay must be synchronous'],
+])('stateMachine refuses an invalid definition (%#)', (invalid, message) => {
+  expect(() => stateMachine(invalid)).toThrow(message);
+});

@@ -1,0 +1,215 @@
+import type { RaftMessage, RaftMessageOf } from '../../protocols/raft/messages.js';
+import { RAFT_ACTOR } from '../../protocols/raft/raft.js';
+import type { RaftState, Role } from '../../protocols/raft/state.js';
+import type { CommandContext } from '../../protocols/raft/state-machine/definition.js';
+import { decode, encode, type Call, type Outcome } from '../../protocols/raft/state-machine/requests.js';
+import type { TypedMachine } from '../../protocols/raft/state-machine/state-machine.js';
+import { replicaOfMember } from '../../protocols/raft/state-machine/upgrade.js';
+import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
+import type { RunningNode } from '../../runtime/node/running-node.js';
+import { retry, retryRead, type AttemptOptions } from '../requests/retry.js';
+import { streamNotices } from './notices.js';
+
+/** The options of a command. */
+export interface CommandOptions extends RequestOptions {
+  /**
+   * Calls of one command with the same id take effect once and get the same result, on any member, within the last
+   * 10,000 commands. At most 200 characters. Default: a random id.
+   */
+  readonly requestId?: string | undefined;
+}
+
+/** What one member currently knows about its group. */
+export interface GroupStatus {
+  readonly role: Role;
+  readonly term: number;
+  /** Undefined while this member knows no leader. */
+  readonly leader: string | undefined;
+  readonly voters: readonly string[];
+  /** The members that receive the log but do not vote yet. */
+  readonly learners: readonly string[];
+  /** The index of the last log entry that this member has applied. */
+  readonly appliedIndex: number;
+  /** The `version` that the whole group has reached. Undefined until this member has the group's state. */
+  readonly version: number | undefined;
+}
+
+/** The methods that every `raftClient` has. */
+export interface GroupMethods<Notice> {
+  /** Returns this member's view of the group. It sends no message, so it works without a quorum. */
+  status(): GroupStatus;
+  /**
+   * Yields the notices of the commands that this member applies from now on, in log order. After a crash, the member
+   * applies the commands since its last snapshot again. The loop ends when the node stops. It throws a `RequestError` if
+   * the signal aborts or notices were missed.
+   */
+  notices(options?: Pick<RequestOptions, 'signal'>): AsyncIterableIterator<Notice>;
+  /**
+   * Adds a running node as a learner, and makes it a voter once it has caught up. The node must be in every member's
+   * `peers`. If the call times out, repeat it.
+   */
+  addMember(node: string, options?: RequestOptions): Promise<void>;
+  /** Removes a voter or learner, which may be down. */
+  removeMember(node: string, options?: RequestOptions): Promise<void>;
+}
+
+/** The client's method for a command or query: it takes the function's input, and resolves with its result. */
+export type Method<F, Options> = F extends (state: never, ...rest: infer Rest) => infer Result
+  ? Rest extends readonly []
+    ? (input?: undefined, options?: Options) => Promise<Result>
+    : undefined extends Rest[0]
+      ? (input?: Rest[0], options?: Options) => Promise<Result>
+      : (input: Rest[0], options?: Options) => Promise<Result>
+  : never;
+
+/** The type of the notices that a command sends. */
+export type NoticeOf<F> = F extends (state: never, input: never, ...rest: infer Rest) => unknown
+  ? Rest extends readonly [CommandContext<infer Notice>]
+    ? Notice
+    : never
+  : never;
+
+/** The result of `raftClient`: one method for each command and query, and the `GroupMethods`. */
+export type RaftClient<M extends TypedMachine> = GroupMethods<NoticeOf<M['commands'][keyof M['commands']]>> & {
+  readonly [K in keyof M['commands']]: Method<M['commands'][K], CommandOptions>;
+} & { readonly [K in keyof M['queries']]: Method<M['queries'][K], RequestOptions> };
+
+/**
+ * Returns a client for the member of `machine` that runs on `node`. Commands and queries are linearizable. A call is
+ * retried until its timeout, and a command takes effect at most once. Failures are a `RequestError`.
+ * @param name The member's actor name, if you passed one to `raftMember`.
+ */
+export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M, name = RAFT_ACTOR): RaftClient<M> {
+  if (typeof machine?.commands !== 'object') throw new TypeError('raftClient needs the result of stateMachine()');
+  if (!node.signal.aborted && node.stateOf(name, (state: object) => 'upgrade' in state) !== true)
+    throw new TypeError(
+      `node ${node.node} has no stateMachine named ${name}; add raftMember(machine, …) to its actors`,
+    );
+  const member = new Member(node, name);
+  const methodsOf = (functions: unknown, kind: 'command' | 'query'): object =>
+    Object.fromEntries(Object.keys(functions as object).map((call) => [call, member[kind].bind(member, call)]));
+  const group: GroupMethods<unknown> = {
+    status: () => member.status(),
+    notices: (options) => streamNotices(node, name, options?.signal),
+    addMember: (added, options = {}) => member.add(added, options),
+    removeMember: (removed, options = {}) => member.remove(removed, options),
+  };
+  return {
+    ...methodsOf(machine.commands, 'command'),
+    ...methodsOf(machine.queries, 'query'),
+    ...group,
+  } as RaftClient<M>;
+}
+
+const REQUEST_ID_LENGTH_MAX = 200;
+
+type Reply = RaftMessageOf<'proposed' | 'propose-failed' | 'read-done' | 'read-failed'>;
+
+/** Sends requests to the Raft actor on one node. */
+class Member {
+  constructor(
+    private readonly node: RunningNode,
+    private readonly actor: string,
+  ) {}
+
+  status(): GroupStatus {
+    const status = this.node.stateOf(this.actor, statusOf);
+    if (status !== undefined && !this.node.signal.aborted) return status;
+    throw new RequestError('stopped', (this.node.signal.reason as Error).message, false);
+  }
+
+  async command(name: string, input: unknown, options: CommandOptions = {}): Promise<unknown> {
+    const { requestId: id = crypto.randomUUID() } = options;
+    if (typeof id !== 'string' || id === '' || id.length > REQUEST_ID_LENGTH_MAX)
+      throw new RequestError(
+        'invalid',
+        `requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`,
+        false,
+      );
+    const call = callOf(name, input);
+    const requestId = `${name}:${id}`;
+    let after = 0;
+    const outcome = await retry(name, options, (attempt, mayHaveHappened) => {
+      if (!mayHaveHappened) after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
+      return this.#ask({ type: 'propose', requestId, command: { after, ...call } }, attempt);
+    });
+    return resultOf(outcome, true);
+  }
+
+  async query(name: string, input: unknown, options: RequestOptions = {}): Promise<unknown> {
+    const query = callOf(name, input);
+    const outcome = await retryRead(name, options, async (attempt) => {
+      const read = await this.#ask({ type: 'read', query }, attempt);
+      if (read.notReady !== undefined) throw new RequestError('unavailable', read.notReady, false);
+      return read;
+    });
+    return resultOf(outcome, false);
+  }
+
+  async add(added: string, options: RequestOptions): Promise<void> {
+    if (added !== this.node.node && !Object.hasOwn(this.node.peers, added))
+      throw new RequestError(
+        'invalid',
+        `${added} is not a peer; add its address on every node, with setPeers()`,
+        false,
+      );
+    await retry(`addMember(${added})`, options, async (attempt) => {
+      // A stale view could turn a voter back into a learner.
+      await this.#catchUp(attempt);
+      const { voters, learners } = this.status();
+      const isMember = voters.includes(added) || learners.includes(added);
+      await this.#change(isMember ? 'add-voter' : 'add-learner', added, attempt);
+      if (!isMember) throw new RequestError('unavailable', `${added} is a learner, and is catching up`, true);
+    });
+  }
+
+  async remove(removed: string, options: RequestOptions): Promise<void> {
+    const requestId = crypto.randomUUID();
+    await retry(`removeMember(${removed})`, options, (attempt) => this.#change('remove', removed, attempt, requestId));
+  }
+
+  async #catchUp(attempt: AttemptOptions): Promise<void> {
+    await this.#ask({ type: 'read', query: null }, attempt);
+  }
+
+  async #change(
+    change: 'add-learner' | 'add-voter' | 'remove',
+    node: string,
+    attempt: AttemptOptions,
+    requestId: string = crypto.randomUUID(),
+  ): Promise<void> {
+    const changes = [{ change, node }];
+    await this.#ask({ type: 'change-configuration', requestId, changes, transition: 'simple' }, attempt);
+  }
+
+  async #ask(request: RaftMessage, attempt: AttemptOptions): Promise<Outcome> {
+    const reply = (await this.node.ask(this.actor, request, attempt)) as Reply;
+    if ('result' in reply) return reply.result as Outcome;
+    throw new RequestError(
+      reply.error === 'invalid' ? 'invalid' : 'unavailable',
+      reply.detail,
+      reply.error === 'unknown',
+    );
+  }
+}
+
+function statusOf(state: RaftState): GroupStatus {
+  const { role, term, leader, configuration, applied } = state;
+  const { voters, learners } = configuration;
+  const version = replicaOfMember(state).agreed?.version;
+  return { role, term, leader: leader === '' ? undefined : leader, voters, learners, appliedIndex: applied, version };
+}
+
+function callOf(name: string, input: unknown): Call {
+  try {
+    return { name, ...encode(input, 'input') };
+  } catch (error) {
+    throw new RequestError('invalid', `${name} was not sent: ${(error as Error).message}`, false, { cause: error });
+  }
+}
+
+function resultOf(outcome: Outcome, isCommand: boolean): unknown {
+  if (outcome.thrown === undefined) return decode(outcome);
+  const { message, fields } = outcome.thrown;
+  throw new RequestError('failed', message, isCommand, { cause: Object.assign(new Error(message), fields) });
+}
