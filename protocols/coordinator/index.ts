@@ -38,3 +38,4 @@ export {
   type OperationResult,
   type Sort,
 } from './operations.js';
+export { watchClient } from './watch-client.js';

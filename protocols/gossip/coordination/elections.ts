@@ -1,6 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import type { NodeId } from '../../../runtime/actor/address.js';
-import type { Compare } from '../../coordinator/index.js';
+import { watchClient, type Compare } from '../../coordinator/index.js';
 import { observe } from '../observations.js';
 import { compareNames } from '../peers.js';
 import { startBatch, liveAt, liveWithPrefix, type Batch, type Change } from '../registers/replica.js';
@@ -16,15 +16,7 @@ import {
   type LeaderRecord,
 } from './keys.js';
 import type { Received } from './messages.js';
-import {
-  watchClient,
-  isLive,
-  reply,
-  notify,
-  type CoordinatorContext,
-  type CoordinatorState,
-  type LocalCandidate,
-} from './state.js';
+import { isLive, reply, notify, type CoordinatorContext, type CoordinatorState, type LocalCandidate } from './state.js';
 
 /**
  * Elections without a quorum. Each candidacy is stored in a register. Another register, the leader record, names the
@@ -84,7 +76,7 @@ export function onCampaign(
     depose(context, election, former);
   }
   state.stands.set(election, { candidate, client: context.sender, token: 0 });
-  watchClient(context, state, context.sender);
+  watchClient(context, context.sender);
   const value = { candidate, incarnation: context.incarnation };
   write(context, state, batch, { key: keyOfCandidacy(election, state.node), value });
   return commit(context, state, batch);

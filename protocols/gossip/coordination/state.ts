@@ -1,4 +1,4 @@
-import { nodeOf, type AnyAddress, type NodeId } from '../../../runtime/actor/address.js';
+import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
@@ -118,12 +118,4 @@ export function notify(context: CoordinatorContext, client: AnyAddress, answer: 
 
 export function reply(context: CoordinatorContext, answer: CoordinatorAnswer): void {
   context.reply(answer);
-}
-
-/**
- * Asks to be notified when a local client actor terminates. That is not possible for remote clients, which must
- * unsubscribe themselves.
- */
-export function watchClient(context: CoordinatorContext, state: CoordinatorState, client: AnyAddress): void {
-  if (nodeOf(client) === state.node) context.watch(client);
 }

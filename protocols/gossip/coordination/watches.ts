@@ -1,7 +1,8 @@
 import type { AnyAddress } from '../../../runtime/actor/address.js';
+import { watchClient } from '../../coordinator/index.js';
 import { eventsUnder } from './applying.js';
 import type { Received } from './messages.js';
-import { watchClient, isLive, reply, notify, type CoordinatorContext, type CoordinatorState } from './state.js';
+import { isLive, reply, notify, type CoordinatorContext, type CoordinatorState } from './state.js';
 import { compareNames } from '../peers.js';
 
 const WATCHES_MAX = 10_000;
@@ -33,7 +34,7 @@ export function onWatch(context: CoordinatorContext, state: CoordinatorState, wa
   }
   const firstRevision = fromRevision === 0 ? state.replica.revision + 1 : fromRevision;
   state.watches.set(name, { client, watchId, prefix, firstRevision });
-  watchClient(context, state, client);
+  watchClient(context, client);
   reply(context, { type: 'watch-started', watchId, revision: firstRevision });
   if (fromRevision === 0) return;
   for (const past of state.history) {
@@ -58,7 +59,7 @@ export function onWatchMembers(context: CoordinatorContext, state: CoordinatorSt
     }
     state.memberWatchers.push(context.sender);
   }
-  watchClient(context, state, context.sender);
+  watchClient(context, context.sender);
   notifyMembers(context, state, context.sender);
 }
 

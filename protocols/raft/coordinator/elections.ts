@@ -1,6 +1,6 @@
-import { nodeOf } from '../../../runtime/actor/address.js';
+import { isWithin } from '../../../runtime/actor/address.js';
 import type { ReplyTo } from '../../../runtime/actor/context.js';
-import type { Compare, KeyValue, WatchEvent } from '../../coordinator/index.js';
+import { watchClient, type Compare, type KeyValue, type WatchEvent } from '../../coordinator/index.js';
 import { propose } from '../../replicated-store/index.js';
 import type { Outcome } from '../../store/index.js';
 import { answerClient } from './replies.js';
@@ -21,7 +21,7 @@ const ELECTIONS_MAX = 1000;
  */
 export function onCampaign(turn: CoordinatorTurn, message: CoordinatorMessageOf<'campaign'>): void {
   const { context, state } = turn;
-  if (nodeOf(context.sender) !== context.node) {
+  if (!isWithin(context.node, context.sender)) {
     const detail = 'a candidate must send campaign to the coordinator on its own node';
     return context.reply({ type: 'failed', requestId: '', error: 'invalid', detail });
   }
@@ -34,7 +34,7 @@ export function onCampaign(turn: CoordinatorTurn, message: CoordinatorMessageOf<
   const client: Client = context.sender;
   const position = election.candidates.findIndex((candidate) => candidate.client === client);
   if (position >= 0) election.candidates.splice(position, 1);
-  else context.watch(client);
+  else watchClient(context, client);
   election.candidates.push({ client, candidate: message.candidate });
   if (election.held?.client === client) return notifyElected(turn, message.election, election);
   advanceElection(turn, message.election);

@@ -1,3 +1,4 @@
+import { watchClient } from '../../coordinator/index.js';
 import { coordinatorAddress, type Client, type CoordinatorMessageOf, type CoordinatorTurn } from './state.js';
 
 const VIEW_TIMER = 'member-view';
@@ -11,7 +12,7 @@ export function onWatchMembers(turn: CoordinatorTurn): void {
   const { context, state } = turn;
   const client: Client = context.sender;
   state.memberViewers.add(client);
-  if (client.startsWith(`${context.node}/`)) context.watch(client);
+  watchClient(context, client);
   context.reply(membersOf(turn));
 }
 

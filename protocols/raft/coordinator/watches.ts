@@ -1,6 +1,6 @@
-import { nodeOf } from '../../../runtime/actor/address.js';
+import { isWithin } from '../../../runtime/actor/address.js';
 import type { ReplyTo } from '../../../runtime/actor/context.js';
-import type { CoordinatorError, WatchEvent } from '../../coordinator/index.js';
+import { watchClient, type CoordinatorError, type WatchEvent } from '../../coordinator/index.js';
 import { query } from '../../replicated-store/index.js';
 import { addWatch, isCompacted, removeWatch, takeBatch, watchesOf } from '../../store/index.js';
 import { answerClient } from './replies.js';
@@ -20,7 +20,7 @@ export function onWatch(turn: CoordinatorTurn, message: CoordinatorMessageOf<'wa
   const { watchId, prefix, fromRevision } = message;
   const replyTo = context.replyTo();
   const client = context.sender;
-  if (nodeOf(client) !== context.node || fromRevision < 0 || state.watchers.size >= WATCHES_MAX) {
+  if (!isWithin(context.node, client) || fromRevision < 0 || state.watchers.size >= WATCHES_MAX) {
     return answerClient(turn, replyTo, { type: 'watch-ended', watchId, error: 'invalid' });
   }
   if (fromRevision > 0) return startWatch(turn, replyTo, client, watchId, prefix, fromRevision);
@@ -47,7 +47,7 @@ export function startWatch(
     return answerClient(turn, replyTo, { type: 'watch-ended', watchId, error: 'compacted' });
   }
   state.watchers.set(key, { client, watchId });
-  context.watch(client);
+  watchClient(context, client);
   answerClient(turn, replyTo, {
     type: 'watch-started',
     watchId,

@@ -1,6 +1,7 @@
 import { actor, type Actor } from '../../../runtime/actor/actor.js';
-import { nodeOf } from '../../../runtime/actor/address.js';
+import { isWithin } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
+import { watchClient } from '../../coordinator/index.js';
 import { transact } from '../client/client.js';
 import { isFilled, openMirror } from '../client/mirror.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../client/routing.js';
@@ -72,9 +73,9 @@ export const shardedLocks: Actor<LocksState, LocksMessage, LocksParams> = actor(
     },
     'lock-of': (context, state, { key }) => context.reply(lockOf(state, key)),
     'locks-follow'(context, state) {
-      if (nodeOf(context.sender) !== context.node) return;
+      if (!isWithin(context.node, context.sender)) return;
       state.followers.add(context.sender);
-      context.watch(context.sender);
+      watchClient(context, context.sender);
       context.reply<LocksAnswer>({ type: 'locks-changed', held: heldShards(state) });
     },
     'locks-leave'(context, state) {

@@ -1,4 +1,5 @@
-import { nodeOf } from '../../../runtime/actor/address.js';
+import { isWithin } from '../../../runtime/actor/address.js';
+import { watchClient } from '../../coordinator/index.js';
 import type { Change } from '../client/mirror.js';
 import type { ViewAnswer, ViewChange } from './messages.js';
 import { tooLarge } from './reads.js';
@@ -10,14 +11,13 @@ const SUBSCRIBERS_MAX = 1000;
 export function subscribe(context: ViewContext, state: ViewState): void {
   const { sender, node } = context;
   if (state.subscribers.has(sender)) return;
-  const error =
-    nodeOf(sender) !== node
-      ? `${sender} is not on ${node}; subscribe to a view of your own node`
-      : state.subscribers.size >= SUBSCRIBERS_MAX &&
-        `the view already has ${SUBSCRIBERS_MAX} subscribers, which is the maximum`;
+  const error = !isWithin(node, sender)
+    ? `${sender} is not on ${node}; subscribe to a view of your own node`
+    : state.subscribers.size >= SUBSCRIBERS_MAX &&
+      `the view already has ${SUBSCRIBERS_MAX} subscribers, which is the maximum`;
   if (error !== false) return context.reply<ViewAnswer>({ type: 'view-refused', error: 'invalid', detail: error });
   state.subscribers.set(sender, false);
-  context.watch(sender);
+  watchClient(context, sender);
   if (state.isTooLarge) context.send(sender, tooLarge(state));
   else publishSnapshot(context, state);
 }
