@@ -16,8 +16,11 @@ export const watchEventType = t.object({
 export type WatchEvent = Infer<typeof watchEventType>;
 
 /**
- * The requests that a client (an actor on the same node) sends to a coordinator. Send them with `ask`; the reply is one
+ * The requests that a client sends to the coordinator on its own node. Send them with `ask`; the reply is one
  * of `coordinatorAnswers`. The exceptions are `campaign` and `unwatch`, which are one-way messages.
+ *
+ * A client is an actor or comes from `node.connect`. The coordinator does not notice when the latter closes, so send
+ * `resign` and `unwatch` first.
  *
  * Notifications that can arrive much later or repeatedly are separate messages, not replies: `watch-events`,
  * `watch-ended`, `elected`, `deposed`, and every `members` after the first.
@@ -39,8 +42,12 @@ export const coordinatorRequests = messages('coordinator-request', {
   },
   /** Reads with the consistency given in the coordinator's `guarantees`. */
   read: { operations: t.array(operationType) },
-  /** Sends the caller `watch-events` for keys under `prefix`, starting at `fromRevision` (0 means from now on). */
-  watch: { watchId: t.string, prefix: t.string, fromRevision: t.int },
+  /**
+   * Sends the caller `watch-events` for keys under `prefix`, starting at `fromRevision` (0 means from now on). It
+   * replaces the caller's watch with the same id. With `ifMissing`, such a watch continues and there is no reply, so
+   * you can repeat the request on a timer in case the coordinator actor restarts.
+   */
+  watch: { watchId: t.string, prefix: t.string, fromRevision: t.int, ifMissing: t.optional(t.bool) },
   unwatch: { watchId: t.string },
   'lease-grant': { requestId: t.string, ttlMs: t.int },
   /**

@@ -18,6 +18,7 @@ export function onWatch(context: CoordinatorContext, state: CoordinatorState, wa
   const { watchId, prefix, fromRevision } = watch;
   const client = context.sender;
   const name = nameOfWatch(client, watchId);
+  if (watch.ifMissing === true && state.watches.has(name)) return;
   if (fromRevision < 0) {
     const detail = `fromRevision: ${fromRevision} is negative; use 0 to watch from now on`;
     reply(context, { type: 'failed', requestId: watchId, error: 'invalid', detail });

@@ -58,7 +58,7 @@ import {
   type MemberMessage,
   type MemberWatch,
 } from './state.js';
-import { endWatch, sendRound, acceptBatch, notifyProgress } from './watches.js';
+import { endWatch, findClientWatch, sendRound, acceptBatch, notifyProgress } from './watches.js';
 
 /** The parameters of the member actor. */
 export type MemberParams = {
@@ -114,7 +114,8 @@ function onClient(): Handlers {
       executeForClient(context, member, 'txn', { kind: 'txn', requestId, compare, then, else: otherwise });
     },
     read: (context, member, message) => readForClient(context, member, message),
-    watch(context, member, { watchId, prefix, fromRevision }) {
+    watch(context, member, { watchId, prefix, fromRevision, ifMissing }) {
+      if (ifMissing === true && findClientWatch(member, context.sender, watchId) !== undefined) return;
       watchForClient(context, member, { watchId, prefix, fromRevision });
     },
     'watch-range'(context, member, { type: _type, ...asked }) {

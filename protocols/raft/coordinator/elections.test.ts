@@ -107,6 +107,20 @@ describe('an election on the Raft leader', () => {
     expect(member.ask(campaign('me', 'more'))).toMatchObject([{ type: 'failed', error: 'invalid' }]);
     expect(member.heard()).toHaveLength(1);
   });
+
+  it('does not count towards that limit once it has ended', () => {
+    const member = new CoordinatorUnderTest();
+    for (let n = 0; n < 1000; n++) member.ask(campaign('me', `e${n}`));
+    member.end('c1');
+    member.lead();
+    expect(member.ask(campaign('me', 'more'), 'c2')).toMatchObject([{ type: 'elected' }]);
+  });
+
+  it.each([null, 7, 'text'])('survives a key under the election prefix whose value is %j', (value) => {
+    const member = new CoordinatorUnderTest().follow('n2', put(KEY, value)).lead();
+    expect(member.node.halted).toBe('');
+    expect(member.ask(campaign())).toMatchObject([{ type: 'elected', token: 2 }]);
+  });
 });
 
 describe('an election on a Raft follower', () => {
@@ -155,6 +169,25 @@ describe('an election on a Raft follower', () => {
     expect(member.heard()).toMatchObject([{ type: 'elected', token: before + 1 }]);
     member.passMs(TAKEOVER_MS + 20);
     expect(forwarded(member)).toEqual([]);
+  });
+
+  it.each([
+    ['is free', [], 1],
+    ['has a holder', [held('n3')], 0],
+  ])('that %s is claimed immediately or not at all by a client from node.connect', (_, commands, claims) => {
+    const member = new CoordinatorUnderTest().follow('n2', ...commands);
+    member.tell('n1.local', campaign());
+    expect(forwarded(member)).toHaveLength(claims);
+  });
+
+  it.each([
+    ['n1.local/client-1', 1],
+    ['n3.local/client-1', 0],
+  ])('is vacated only by the node of its holder %s, once that client no longer campaigns', (candidate, deletions) => {
+    const member = new CoordinatorUnderTest().follow('n2', put(KEY, { candidate, node: candidate.slice(0, 2) }));
+    member.passMs(TAKEOVER_MS + 20);
+    const command = { compare: [{ key: KEY, operand: 1 }], then: [{ kind: 'delete', key: KEY }] };
+    expect(member.taken('n2/raft', 'propose')).toMatchObject(Array(deletions).fill({ message: { command } }));
   });
 
   it('is taken over if its holder becomes unreachable while a candidate waits', () => {

@@ -1,10 +1,10 @@
-import { isWithin } from '../../../runtime/actor/address.js';
+import { isWithin, localEdgeOf, nodeOf } from '../../../runtime/actor/address.js';
 import type { ReplyTo } from '../../../runtime/actor/context.js';
-import { watchClient, type Compare, type KeyValue, type WatchEvent } from '../../coordinator/index.js';
+import { watchClient, type Compare, type KeyValue, type Operation, type WatchEvent } from '../../coordinator/index.js';
 import { propose } from '../../replicated-store/index.js';
 import type { Outcome } from '../../store/index.js';
 import { answerClient } from './replies.js';
-import type { Client, CoordinatorMessageOf, CoordinatorTurn, Election } from './state.js';
+import type { Client, Continuation, CoordinatorMessageOf, CoordinatorTurn, Election } from './state.js';
 
 /** The prefix of election keys. Each value names the election's leader. */
 export const ELECTION_PREFIX = 'election/';
@@ -26,7 +26,7 @@ export function onCampaign(turn: CoordinatorTurn, message: CoordinatorMessageOf<
     return context.reply({ type: 'failed', requestId: '', error: 'invalid', detail });
   }
   const known = state.elections.get(message.election);
-  if (known === undefined && state.elections.size >= ELECTIONS_MAX) {
+  if (known === undefined && !hasRoom(turn)) {
     const detail = `more than ${ELECTIONS_MAX} elections on this member`;
     return context.reply({ type: 'failed', requestId: '', error: 'invalid', detail });
   }
@@ -40,10 +40,26 @@ export function onCampaign(turn: CoordinatorTurn, message: CoordinatorMessageOf<
   advanceElection(turn, message.election);
 }
 
+/** Whether the member can track another election. At the limit, it forgets the elections that have ended. */
+function hasRoom({ state: { elections } }: CoordinatorTurn): boolean {
+  if (elections.size < ELECTIONS_MAX) return true;
+  for (const [name, { candidates, held, isProposing, modRevision }] of elections) {
+    if (candidates.length === 0 && held === undefined && !isProposing && modRevision === 0) elections.delete(name);
+  }
+  return elections.size < ELECTIONS_MAX;
+}
+
 function electionOf({ state }: CoordinatorTurn, name: string): Election {
   let election = state.elections.get(name);
   if (election === undefined) {
-    election = { candidates: [], held: undefined, isProposing: false, modRevision: 0, holder: '' };
+    election = {
+      candidates: [],
+      held: undefined,
+      isProposing: false,
+      modRevision: 0,
+      holder: '',
+      namesOwnClient: false,
+    };
     state.elections.set(name, election);
   }
   return election;
@@ -57,20 +73,14 @@ export function onResign(turn: CoordinatorTurn, message: CoordinatorMessageOf<'r
   const election = state.elections.get(name);
   withdraw(turn, name, context.sender);
   if (election !== undefined && election.held?.token === token) election.held = undefined;
-  propose(
-    context,
-    state,
-    context.uniqueId(),
-    {
-      kind: 'txn',
-      requestId: '',
-      compare: [guardOf(name, token)],
-      then: [{ kind: 'delete', key: ELECTION_PREFIX + name }],
-      else: [],
-    },
-    { for: 'resign', election: name, replyTo },
-    { direct: false },
-  );
+  const deletion = { kind: 'delete', key: ELECTION_PREFIX + name } as const;
+  proposeIf(turn, guardOf(name, token), deletion, { for: 'resign', election: name, replyTo });
+}
+
+function proposeIf(turn: CoordinatorTurn, guard: Compare, operation: Operation, continuation: Continuation): void {
+  const { context, state } = turn;
+  const txn = { kind: 'txn', requestId: '', compare: [guard], then: [operation], else: [] } as const;
+  propose(context, state, context.uniqueId(), txn, continuation, { direct: false });
 }
 
 export function afterResign(turn: CoordinatorTurn, name: string, replyTo: ReplyTo): void {
@@ -111,8 +121,11 @@ export function applyElectionEvents(turn: CoordinatorTurn, events: readonly Watc
     const name = entry.key.slice(ELECTION_PREFIX.length);
     if (kind === 'delete' && !turn.state.elections.has(name)) continue;
     const election = electionOf(turn, name);
+    // A delete has no value, and an application can put any value under this prefix.
+    const { node, candidate } = (entry.value ?? {}) as { readonly node?: unknown; readonly candidate?: unknown };
     election.modRevision = kind === 'delete' ? 0 : entry.modRevision;
-    election.holder = kind === 'delete' ? '' : (entry.value as { readonly node: string }).node;
+    election.holder = typeof node === 'string' ? node : '';
+    election.namesOwnClient = typeof candidate === 'string' && isOwnClient(turn, candidate);
     if (election.held !== undefined && election.held.token < entry.modRevision) depose(turn, name, election);
     advanceElection(turn, name);
   }
@@ -129,6 +142,7 @@ export function restoreElections(turn: CoordinatorTurn, entries: readonly KeyVal
     if (present.has(name)) continue;
     election.modRevision = 0;
     election.holder = '';
+    election.namesOwnClient = false;
     depose(turn, name, election);
     advanceElection(turn, name);
   }
@@ -143,17 +157,27 @@ function depose({ context }: CoordinatorTurn, name: string, election: Election):
 
 /**
  * Tries to elect the first local candidate. The Raft leader's node tries immediately. Any other node waits until the
- * election has had no reachable leader for `takeoverMs`.
+ * election has had no reachable leader for `takeoverMs`. A client from `node.connect` wins a free election immediately on
+ * any node, because an application is waiting for it.
  */
 function advanceElection(turn: CoordinatorTurn, name: string): void {
   const { context, state } = turn;
   const election = state.elections.get(name);
   if (election === undefined || election.held !== undefined || election.isProposing) return;
-  if (election.candidates.length === 0) return context.cancelTimer(takeoverTimer(name));
-  if (state.role === 'leader') return elect(turn, name, election);
-  if (!isAbandoned(turn, election)) return context.cancelTimer(takeoverTimer(name));
+  const [first] = election.candidates;
+  if (first !== undefined) {
+    const isFree = election.modRevision === 0 && state.leader !== '';
+    if (state.role === 'leader' || (isFree && isOwnClient(turn, first.client))) return elect(turn, name, election);
+  }
+  const isDue = first === undefined ? election.namesOwnClient : isAbandoned(turn, election);
+  if (!isDue) return context.cancelTimer(takeoverTimer(name));
   if (context.hasTimer(takeoverTimer(name))) return;
   context.setTimer(takeoverTimer(name), state.options.takeoverMs, { type: 'takeover-due', election: name });
+}
+
+/** Whether the address belongs to a client that `node.connect` created on this node. */
+function isOwnClient({ context }: CoordinatorTurn, address: string): boolean {
+  return nodeOf(address) === localEdgeOf(context.node);
 }
 
 /**
@@ -173,30 +197,31 @@ export function onTakeoverDue(turn: CoordinatorTurn, message: CoordinatorMessage
   const { context, state } = turn;
   const election = state.elections.get(message.election);
   if (context.sender !== context.self || election === undefined) return;
-  if (election.held !== undefined || election.isProposing || election.candidates.length === 0) return;
+  if (election.held !== undefined || election.isProposing) return;
+  if (election.candidates.length === 0) return vacate(turn, message.election, election);
   if (state.leader !== '' && isAbandoned(turn, election)) return elect(turn, message.election, election);
   advanceElection(turn, message.election);
 }
 
-function elect({ context, state }: CoordinatorTurn, name: string, election: Election): void {
+function elect(turn: CoordinatorTurn, name: string, election: Election): void {
   const first = election.candidates[0];
   if (first === undefined) return;
   election.isProposing = true;
   const { client, candidate } = first;
-  propose(
-    context,
-    state,
-    context.uniqueId(),
-    {
-      kind: 'txn',
-      requestId: '',
-      compare: [guardOf(name, election.modRevision)],
-      then: [{ kind: 'put', key: ELECTION_PREFIX + name, value: { candidate, node: context.node }, leaseId: '' }],
-      else: [],
-    },
-    { for: 'campaign', election: name, client },
-    { direct: false },
-  );
+  const value = { candidate, node: turn.context.node };
+  const put = { kind: 'put', key: ELECTION_PREFIX + name, value, leaseId: '' } as const;
+  proposeIf(turn, guardOf(name, election.modRevision), put, { for: 'campaign', election: name, client });
+}
+
+/**
+ * Deletes a key that names a client of this node which no longer campaigns, for example after a restart or a failed
+ * resignation. Other followers see a leader on a reachable node, so they would never take over.
+ */
+function vacate(turn: CoordinatorTurn, name: string, election: Election): void {
+  if (!election.namesOwnClient) return;
+  election.isProposing = true;
+  const deletion = { kind: 'delete', key: ELECTION_PREFIX + name } as const;
+  proposeIf(turn, guardOf(name, election.modRevision), deletion, { for: 'campaign', election: name, client: '' });
 }
 
 /**

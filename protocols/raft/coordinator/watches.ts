@@ -20,6 +20,7 @@ export function onWatch(turn: CoordinatorTurn, message: CoordinatorMessageOf<'wa
   const { watchId, prefix, fromRevision } = message;
   const replyTo = context.replyTo();
   const client = context.sender;
+  if (message.ifMissing === true && state.watchers.has(watchKey(client, watchId))) return;
   if (!isWithin(context.node, client) || fromRevision < 0 || state.watchers.size >= WATCHES_MAX) {
     return answerClient(turn, replyTo, { type: 'watch-ended', watchId, error: 'invalid' });
   }
