@@ -1,12 +1,4 @@
-/**
- * The client side of a coordinator: the requests that an actor sends to the `coordinator` actor on its node, and
- * ready-made actors built on them.
- *
- * `cachedView` serves reads of a key prefix from memory. `shardedLocks` distributes locks on keys among the cluster's
- * members.
- *
- * @module orrery/coordinator
- */
+// The pure part of `orrery/coordinator`: the coordinator's messages, and ready-made actors built on them.
 export {
   CLUSTER_VERSION_KEY,
   clusterVersionOf,

@@ -1,0 +1,102 @@
+import type { Compare } from '../../protocols/coordinator/index.js';
+import type { RequestOptions } from '../../runtime/node/request-error.js';
+import type { RunningNode } from '../../runtime/node/running-node.js';
+import { CoordinationError } from './coordination-error.js';
+import { askOnce, newRequestId } from './requests.js';
+import { LinkedController, repeat } from './signals.js';
+
+/** What a function receives while it holds a lock or leads an election. */
+export interface Held {
+  /** The fencing token. It is greater than the token of every earlier holder of this name, except with gossip. */
+  readonly token: number;
+  /** Aborts when the right is lost, the node stops or the caller's `signal` aborts. The function should then return. */
+  readonly signal: AbortSignal;
+  /** Pass this to `put` or `delete`, or use it as a transaction's `compare`. The write fails once the right is lost. */
+  readonly guard: readonly Compare[];
+}
+
+/** The options of `lock` and `lead`. */
+export interface HoldOptions {
+  /** How long others wait for a holder that has crashed or is cut off. From 100 ms to one day. Default 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** Stops waiting when it aborts. If the function is already running, its `signal` aborts. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A lock or a leadership that the coordinator has granted. */
+export type Right = Omit<Held, 'signal'>;
+
+/** One attempt to get a right and keep it. A claim that is lost cannot be used again. */
+export class Claim {
+  /** Aborts when the right is lost, the node stops, or the caller aborts. */
+  readonly signal: AbortSignal;
+  /** Aborts once the claim is released or the node stops. Timers and connections end with it. */
+  readonly ended: AbortSignal;
+  /** The options for requests that wait as long as the claim is wanted. */
+  readonly waiting: RequestOptions;
+  /** Set once the right is lost. */
+  loss: CoordinationError | undefined;
+  /** When the right must be given up, by `performance.now()`, unless a renewal is acknowledged first. */
+  deadlineMs = Infinity;
+  readonly #wanted: LinkedController;
+  readonly #ended: LinkedController;
+  readonly #releases: (() => Promise<unknown>)[] = [];
+  #released: Promise<void> | undefined;
+
+  constructor(
+    readonly node: RunningNode,
+    /** Names the lock or election in errors. */
+    readonly what: string,
+    readonly ttlMs: number,
+    signal: AbortSignal,
+  ) {
+    this.#wanted = new LinkedController(signal);
+    this.#ended = new LinkedController(node.signal);
+    this.signal = this.#wanted.signal;
+    this.ended = this.#ended.signal;
+    this.waiting = { signal: this.signal, timeoutMs: Infinity };
+  }
+
+  lose(reason: string): void {
+    if (this.#released !== undefined) return;
+    this.loss ??= new CoordinationError('lost', `${this.what} was lost: ${reason}`, true);
+    this.#wanted.abort(this.loss);
+  }
+
+  /** Call this before relying on the right, because a blocked event loop delays the deadline's timer. */
+  checkDeadline(): void {
+    if (performance.now() < this.deadlineMs) return;
+    this.lose(
+      `its lease was not renewed in time (ttlMs is ${this.ttlMs}); the store was unreachable or the event loop was blocked`,
+    );
+  }
+
+  /** Notices a loss that nothing reports: the key was deleted, or the coordinator actor restarted and forgot us. */
+  keepChecking(guard: readonly Compare[]): void {
+    repeat(this.ttlMs / 4, this.ended, () => {
+      if (this.loss !== undefined) return;
+      const txn = { type: 'txn', requestId: newRequestId(), compare: guard, then: [], else: [] } as const;
+      askOnce(this.node, txn, { timeoutMs: this.ttlMs }).then(
+        ({ succeeded }) => succeeded || this.lose('its key in the store was deleted or replaced'),
+        () => undefined,
+      );
+    });
+  }
+
+  onRelease(release: () => Promise<unknown>): void {
+    this.#releases.push(release);
+  }
+
+  /** Gives everything back, newest first. It never rejects, because whatever remains expires with its lease. */
+  release(): Promise<void> {
+    this.#released ??= this.#release();
+    return this.#released;
+  }
+
+  async #release(): Promise<void> {
+    this.#wanted.unlink();
+    for (const release of this.#releases.toReversed()) await release().catch(() => undefined);
+    this.#ended.abort();
+    this.#ended.unlink();
+  }
+}

@@ -1,0 +1,187 @@
+import type { Compare, KeyValue, Operation, WatchEvent } from '../../protocols/coordinator/index.js';
+import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
+import type { RunningNode } from '../../runtime/node/running-node.js';
+import type { Plain, PlainInput } from '../../runtime/schema/data.js';
+import { toPlain } from '../../runtime/schema/to-plain.js';
+import { retry } from '../requests/retry.js';
+import type { Claim, Held, HoldOptions, Right } from './claim.js';
+import { CoordinationError } from './coordination-error.js';
+import { winElection } from './election.js';
+import { Holders } from './hold.js';
+import { acquireLock } from './lock.js';
+import { ask, askOnce, checkString, interruptionOf, newRequestId, readKey, readPrefix } from './requests.js';
+import { LinkedController } from './signals.js';
+import { eventsFrom, type WatchOptions } from './watch.js';
+
+/** The options of `put` and `delete`. */
+export interface WriteOptions extends RequestOptions {
+  /** Comparisons that must all hold, such as a lock's `guard`. Otherwise the write fails with `guard-failed`. */
+  readonly guard?: readonly Compare[] | undefined;
+}
+
+/** Locks, elections, keys and watches for async code. Its methods reject with `RequestError` or `CoordinationError`. */
+export interface CoordinatorClient {
+  /**
+   * Waits for the lock, runs `work`, releases the lock, and returns or throws what `work` did. If the lock is lost,
+   * the signal of `work` aborts, and the call rejects with `lost` once `work` has ended. Locks are not reentrant.
+   * The gossip coordinator has no locks.
+   */
+  lock<T>(name: string, work: (held: Held) => T | PromiseLike<T>, options?: HoldOptions): Promise<T>;
+  /**
+   * Like `lock`, but runs `work` as the leader of an election, in which actors can `campaign` too. With gossip, each
+   * side of a partition may have a leader.
+   */
+  lead<T>(election: string, work: (held: Held) => T | PromiseLike<T>, options?: HoldOptions): Promise<T>;
+  /** Yields each change under the prefix once, in order. It ends when the loop is left or the node stops. */
+  watch(prefix: string, options?: WatchOptions): AsyncIterableIterator<WatchEvent>;
+  /** Returns a key's entry, or undefined if the key does not exist. */
+  get(key: string, options?: RequestOptions): Promise<KeyValue | undefined>;
+  /** Returns the entries under a prefix, in key order. Watch from `revision + 1` to keep them up to date. */
+  list(
+    prefix: string,
+    options?: RequestOptions,
+  ): Promise<{ readonly revision: number; readonly entries: readonly KeyValue[] }>;
+  /** Writes plain data to a key, and returns the store's revision after the write. */
+  put<T>(key: string, value: PlainInput<T>, options?: WriteOptions): Promise<number>;
+  /** Deletes a key if it exists, and returns the store's revision after that. */
+  delete(key: string, options?: WriteOptions): Promise<number>;
+}
+
+/** The queues of locks and elections are under this prefix. */
+const OWN_PREFIX = 'coordinator-client/';
+
+const clients = new WeakMap<RunningNode, CoordinatorClient>();
+
+/** Returns the client for the coordinator that runs on `node`. It needs no closing, and ends with the node. */
+export function coordinatorClient(node: RunningNode): CoordinatorClient {
+  const client = clients.get(node) ?? new Client(node);
+  clients.set(node, client);
+  return client;
+}
+
+class Client implements CoordinatorClient {
+  readonly #node: RunningNode;
+  readonly #holders: Holders;
+  /** The reads that find the first revision of new watches. */
+  readonly #watchStarts = new Set<Promise<number>>();
+  #hasOneOrder: boolean | undefined;
+
+  constructor(node: RunningNode) {
+    this.#node = node;
+    this.#holders = new Holders(node);
+  }
+
+  readonly lock: CoordinatorClient['lock'] = async (name, work, options = {}) => {
+    checkString('name', name);
+    const acquire = async (claim: Claim): Promise<Right> => {
+      if (await this.#canLock(claim)) return acquireLock(claim, queueOf('lock', name));
+      const message = `${claim.what} was refused: gossip cannot keep a lock exclusive; use lead(), or the raft or lease coordinator`;
+      throw new RequestError('invalid', message, false);
+    };
+    return this.#holders.hold({ what: `lock ${JSON.stringify(name)}`, acquire }, work, options);
+  };
+
+  readonly lead: CoordinatorClient['lead'] = async (election, work, options = {}) => {
+    checkString('election', election);
+    const acquire = async (claim: Claim): Promise<Right> => {
+      // An election alone deposes a leader after the next one has started, and says nothing to one that is cut off.
+      // So only the holder of a lock campaigns, and the lock's deadline ends its leadership in time.
+      const lock = (await this.#canLock(claim)) ? await acquireLock(claim, queueOf('lead', election)) : undefined;
+      const { token, guard } = await winElection(claim, election);
+      return { token, guard: [...guard, ...(lock?.guard ?? [])] };
+    };
+    return this.#holders.hold({ what: `leadership of ${JSON.stringify(election)}`, acquire }, work, options);
+  };
+
+  readonly watch: CoordinatorClient['watch'] = (prefix, { fromRevision, signal } = {}) => {
+    checkString('prefix', prefix);
+    if (fromRevision !== undefined && !(Number.isSafeInteger(fromRevision) && fromRevision > 0)) {
+      throw new RequestError('invalid', `fromRevision must be a positive integer, got ${String(fromRevision)}`, false);
+    }
+    return this.#events(prefix, fromRevision ?? this.#nextRevision(signal), signal);
+  };
+
+  readonly get: CoordinatorClient['get'] = async (key, options = {}) => {
+    checkString('key', key);
+    return (await readKey(this.#node, key, options)).entries[0];
+  };
+
+  readonly list: CoordinatorClient['list'] = async (prefix, options = {}) => {
+    checkString('prefix', prefix);
+    return readPrefix(this.#node, prefix, options);
+  };
+
+  readonly put: CoordinatorClient['put'] = async (key, value, options = {}) => {
+    // A retry must send the value as it was at the call.
+    const copy = toPlain(value, 'value');
+    if (!copy.ok) throw new RequestError('invalid', `put ${JSON.stringify(key)} was not sent: ${copy.reason}`, false);
+    return this.#write({ kind: 'put', key, value: copy.value as Plain, leaseId: '' }, options);
+  };
+
+  readonly delete: CoordinatorClient['delete'] = (key, options = {}) => this.#write({ kind: 'delete', key }, options);
+
+  async #write(operation: Extract<Operation, { kind: 'put' | 'delete' }>, options: WriteOptions): Promise<number> {
+    checkString('key', operation.key);
+    const what = `${operation.kind} ${JSON.stringify(operation.key)}`;
+    const { guard: compare = [] } = options;
+    const txn = { type: 'txn', requestId: newRequestId(), compare, then: [operation], else: [] } as const;
+    const earlierWatches = [...this.#watchStarts];
+    let isInDoubt = false;
+    const { succeeded, revision } = await retry(what, options, (attempt) => {
+      // A write could overtake the read that starts a watch, and the watch would miss it.
+      if (attempt.signal?.aborted !== true && earlierWatches.some((start) => this.#watchStarts.has(start))) {
+        throw new RequestError('unavailable', 'the store has not responded to an earlier watch()', false);
+      }
+      return askOnce(this.#node, txn, attempt).catch((error: unknown) => {
+        isInDoubt ||= error instanceof RequestError && error.mayHaveHappened;
+        throw error;
+      });
+    });
+    if (succeeded) return revision;
+    // The store remembers only recent request ids, so an earlier attempt may have succeeded.
+    throw new CoordinationError('guard-failed', `${what} was refused, because its guard does not hold`, isInDoubt);
+  }
+
+  /** A lock needs one order of revisions for all nodes. Only stores that have one accept `keysOnly`. */
+  async #canLock({ what, waiting }: Claim): Promise<boolean> {
+    const read = { type: 'read', operations: [{ kind: 'get', key: OWN_PREFIX, keysOnly: true }] } as const;
+    this.#hasOneOrder ??= await ask(this.#node, what, read, waiting).then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof RequestError && error.code === 'invalid') return false;
+        throw error;
+      },
+    );
+    return this.#hasOneOrder;
+  }
+
+  #nextRevision(signal: AbortSignal | undefined): Promise<number> {
+    const start = readKey(this.#node, OWN_PREFIX, { signal, timeoutMs: Infinity }).then(({ revision }) => revision + 1);
+    const forget = (): boolean => this.#watchStarts.delete(start);
+    this.#watchStarts.add(start);
+    start.then(forget, forget);
+    return start;
+  }
+
+  async *#events(
+    prefix: string,
+    fromRevision: number | Promise<number>,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<WatchEvent, void> {
+    const node = this.#node;
+    const wanted = new LinkedController(signal, node.signal);
+    try {
+      yield* eventsFrom(node, prefix, await fromRevision, wanted.signal);
+    } catch (error) {
+      if (!wanted.signal.aborted) throw error;
+    } finally {
+      wanted.unlink();
+    }
+    if (signal?.aborted === true) throw interruptionOf(node, `the watch of ${JSON.stringify(prefix)}`, signal);
+  }
+}
+
+/** The name is escaped, so that one queue never lies under another's prefix. */
+function queueOf(kind: 'lock' | 'lead', name: string): string {
+  return `${OWN_PREFIX}${kind}/${encodeURIComponent(name)}/`;
+}

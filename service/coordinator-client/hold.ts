@@ -1,0 +1,117 @@
+import { RequestError } from '../../runtime/node/request-error.js';
+import type { RunningNode } from '../../runtime/node/running-node.js';
+import { Claim, type Held, type HoldOptions, type Right } from './claim.js';
+import { CoordinationError } from './coordination-error.js';
+import { interruptionOf } from './requests.js';
+import { LinkedController, unlessAborted } from './signals.js';
+
+const DEFAULT_TTL_MS = 10_000;
+const TTL_MIN_MS = 100;
+const TTL_MAX_MS = 86_400_000;
+
+/** A lock or an election. */
+export interface Holdable {
+  /** Names it in errors. Callers on one node with the same `what` take turns. */
+  readonly what: string;
+  acquire(claim: Claim): Promise<Right>;
+}
+
+/** Runs functions while they hold a right. */
+export class Holders {
+  /**
+   * For each right, a promise that resolves when its last caller has finished. Only one caller per node talks to the
+   * coordinator, so many callers cost one lease and one watch.
+   */
+  readonly #lastTurns = new Map<string, Promise<unknown>>();
+
+  constructor(private readonly node: RunningNode) {}
+
+  async hold<T>(holdable: Holdable, work: (held: Held) => T | PromiseLike<T>, options: HoldOptions): Promise<T> {
+    const { what } = holdable;
+    const { ttlMs = DEFAULT_TTL_MS, signal } = options;
+    checkArguments(what, work, ttlMs);
+    const wanted = new LinkedController(signal, this.node.signal);
+    const turn = this.#join(what);
+    let claim: Claim | undefined;
+    try {
+      let right: Right | undefined;
+      try {
+        await unlessAborted(turn.started, wanted.signal);
+        // A claim that is lost before the work starts has done no harm, so the call goes on waiting with a new one.
+        while (right === undefined || claim === undefined || !isUsable(claim)) {
+          if (claim !== undefined) await unlessAborted(claim.release(), wanted.signal);
+          claim = new Claim(this.node, what, ttlMs, wanted.signal);
+          right = await acquireUnlessLost(holdable, claim);
+        }
+      } catch (error) {
+        throw interruptionOf(this.node, what, signal) ?? withoutEffect(error);
+      }
+      return await run(claim, right, work);
+    } finally {
+      wanted.unlink();
+      turn.end(claim);
+    }
+  }
+
+  #join(what: string): Turn {
+    const turn = new Turn(this.#lastTurns.get(what));
+    const { finished } = turn;
+    this.#lastTurns.set(what, finished);
+    void finished.then(() => this.#lastTurns.get(what) === finished && this.#lastTurns.delete(what));
+    return turn;
+  }
+}
+
+/** A caller's place among the callers on its node. */
+class Turn {
+  readonly finished: Promise<unknown>;
+  end: (claim: Claim | undefined) => void = () => undefined;
+
+  constructor(readonly started: Promise<unknown> = Promise.resolve()) {
+    const ended = new Promise<Claim | undefined>((resolve) => (this.end = resolve));
+    this.finished = Promise.all([started, ended.then((claim) => claim?.release())]).then(() => undefined);
+  }
+}
+
+function checkArguments(what: string, work: unknown, ttlMs: number): void {
+  if (typeof work !== 'function') throw new RequestError('invalid', `${what} needs a function to run`, false);
+  if (Number.isInteger(ttlMs) && ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS) return;
+  const message = `ttlMs must be an integer from ${TTL_MIN_MS} to ${TTL_MAX_MS}, got ${String(ttlMs)}`;
+  throw new RequestError('invalid', message, false);
+}
+
+async function acquireUnlessLost(holdable: Holdable, claim: Claim): Promise<Right | undefined> {
+  try {
+    return await holdable.acquire(claim);
+  } catch (error) {
+    if (claim.loss === undefined) throw error;
+    return undefined;
+  }
+}
+
+function isUsable(claim: Claim): boolean {
+  claim.checkDeadline();
+  return !claim.signal.aborted;
+}
+
+/** For the caller, `mayHaveHappened` is about the work, which has not started. */
+function withoutEffect(error: unknown): unknown {
+  if (!(error instanceof RequestError) || !error.mayHaveHappened) return error;
+  return new RequestError(error.code, error.message, false, { cause: error });
+}
+
+async function run<T>(claim: Claim, { token, guard }: Right, work: (held: Held) => T | PromiseLike<T>): Promise<T> {
+  const { node, what, signal } = claim;
+  claim.keepChecking(guard);
+  const [outcome] = await Promise.allSettled([(async () => work({ token, signal, guard: structuredClone(guard) }))()]);
+  claim.checkDeadline();
+  const cause = outcome.status === 'rejected' ? { cause: outcome.reason as unknown } : {};
+  if (node.signal.aborted) {
+    throw new RequestError('stopped', `${what} was lost: ${(node.signal.reason as Error).message}`, true, cause);
+  }
+  // After a loss the store may be unreachable, so the caller does not wait for the release.
+  if (claim.loss !== undefined) throw new CoordinationError('lost', claim.loss.message, true, cause);
+  await claim.release();
+  if (outcome.status === 'rejected') throw outcome.reason;
+  return outcome.value;
+}

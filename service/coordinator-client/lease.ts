@@ -1,0 +1,56 @@
+import type { Claim } from './claim.js';
+import { ask, askOnce, isLeaseGone, newRequestId } from './requests.js';
+import { repeat } from './signals.js';
+
+/** The holder gives up this share of the TTL before the store does, to allow for clock drift and to let work stop. */
+const MARGIN = 0.1;
+/** A lease is renewed after this share of its TTL. */
+const RENEW_AFTER = 1 / 4;
+/** Renewals overlap at this share of the TTL, because one that went to a dead leader fails only after seconds. */
+export const RENEW_AGAIN_AFTER = 1 / 16;
+const REVOKE_MAX_MS = 5000;
+
+/**
+ * Grants a lease and renews it until the claim is released. The claim is lost before the store can expire the lease:
+ * the deadline counts from when the last acknowledged request was sent, and the store counts from when it arrived.
+ */
+export async function keepLease(claim: Claim): Promise<string> {
+  const { node, what, ttlMs } = claim;
+  // A reply may belong to any attempt, so only the time of the first one is safe.
+  let renewedMs = performance.now();
+  const extend = deadlineKeeper(claim);
+  extend(renewedMs);
+  const { leaseId } = await ask(node, what, { type: 'lease-grant', requestId: newRequestId(), ttlMs }, claim.waiting);
+  claim.onRelease(() => {
+    const revoke = { type: 'lease-revoke', requestId: newRequestId(), leaseId } as const;
+    return ask(node, what, revoke, { timeoutMs: Math.min(ttlMs, REVOKE_MAX_MS) });
+  });
+  repeat(ttlMs * RENEW_AGAIN_AFTER, claim.ended, () => {
+    const sentMs = performance.now();
+    if (sentMs >= claim.deadlineMs || sentMs - renewedMs < ttlMs * RENEW_AFTER) return;
+    askOnce(node, { type: 'lease-keep-alive', leaseId }, { timeoutMs: ttlMs }).then(
+      () => extend((renewedMs = Math.max(renewedMs, sentMs))),
+      (error: unknown) => isLeaseGone(error) && claim.lose('the store has ended its lease'),
+    );
+  });
+  return leaseId;
+}
+
+/** Returns a function that moves the claim's deadline to one TTL, less the margin, after `sentMs`. */
+function deadlineKeeper(claim: Claim): (sentMs: number) => void {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const arm = (): void => {
+    clearTimeout(timer);
+    const leftMs = claim.deadlineMs - performance.now();
+    // A timer can fire early, so it measures again.
+    if (leftMs <= 0) claim.checkDeadline();
+    else if (!claim.ended.aborted) timer = setTimeout(arm, Math.ceil(leftMs));
+  };
+  claim.ended.addEventListener('abort', () => clearTimeout(timer), { once: true });
+  return (sentMs) => {
+    // An acknowledgement that comes after the deadline must not revive the lease of a holder that has given up.
+    if (performance.now() >= claim.deadlineMs) return;
+    claim.deadlineMs = sentMs + claim.ttlMs * (1 - MARGIN);
+    arm();
+  };
+}

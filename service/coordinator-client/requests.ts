@@ -1,0 +1,90 @@
+import {
+  COORDINATOR_ACTOR,
+  type CoordinatorAnswer,
+  type CoordinatorRequest,
+  type KeyValue,
+} from '../../protocols/coordinator/index.js';
+import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
+import type { RunningNode } from '../../runtime/node/running-node.js';
+import { retry } from '../requests/retry.js';
+
+type Replies = {
+  txn: 'txn-done';
+  read: 'read-done';
+  'lease-grant': 'lease-granted';
+  'lease-keep-alive': 'lease-kept';
+  'lease-revoke': 'lease-revoked';
+};
+type Request = Extract<CoordinatorRequest, { type: keyof Replies }>;
+type ReplyTo<R extends Request> = Extract<CoordinatorAnswer, { type: Replies[R['type']] }>;
+type Failure = Extract<CoordinatorAnswer, { type: 'failed' }>;
+
+/** The keys under a prefix at one revision. */
+export interface Listing {
+  readonly revision: number;
+  readonly entries: readonly KeyValue[];
+}
+
+/** Sends a request to the node's coordinator once. A `failed` reply becomes the `cause` of a RequestError. */
+export async function askOnce<R extends Request>(
+  node: RunningNode,
+  request: R,
+  options: RequestOptions,
+): Promise<ReplyTo<R>> {
+  const reply = (await node.ask(COORDINATOR_ACTOR, request as Request, options)) as CoordinatorAnswer;
+  if (reply.type !== 'failed') return reply as ReplyTo<R>;
+  const code = reply.error === 'unavailable' || reply.error === 'unknown' ? 'unavailable' : 'invalid';
+  throw new RequestError(code, reply.detail, reply.error === 'unknown', { cause: reply });
+}
+
+/** Repeats a request, with the same request id, until it succeeds or fails for good. */
+export async function ask<R extends Request>(
+  node: RunningNode,
+  what: string,
+  request: R,
+  options: RequestOptions,
+): Promise<ReplyTo<R>> {
+  try {
+    return await retry(what, options, (attempt) => askOnce(node, request, attempt));
+  } catch (error) {
+    if (request.type !== 'read' || !(error instanceof RequestError) || !error.mayHaveHappened) throw error;
+    throw new RequestError(error.code, error.message, false, { cause: error.cause });
+  }
+}
+
+/** Whether the coordinator refused a request because its lease has ended. */
+export function isLeaseGone(error: unknown): boolean {
+  return error instanceof RequestError && (error.cause as Partial<Failure> | undefined)?.error === 'lease-not-found';
+}
+
+export async function readKey(node: RunningNode, key: string, options: RequestOptions): Promise<Listing> {
+  const read = { type: 'read', operations: [{ kind: 'get', key }] } as const;
+  const { revision, results } = await ask(node, `get ${JSON.stringify(key)}`, read, options);
+  return { revision, entries: results.flatMap((result) => (result.kind === 'get' ? (result.found ?? []) : [])) };
+}
+
+export async function readPrefix(node: RunningNode, prefix: string, options: RequestOptions): Promise<Listing> {
+  const read = { type: 'read', operations: [{ kind: 'range', prefix, limit: 0 }] } as const;
+  const { revision, results } = await ask(node, `list ${JSON.stringify(prefix)}`, read, options);
+  return { revision, entries: results.flatMap((result) => (result.kind === 'range' ? result.found : [])) };
+}
+
+export function newRequestId(): string {
+  return crypto.randomUUID();
+}
+
+/** Throws unless a key, prefix or name is a string that a message can hold. */
+export function checkString(name: string, value: unknown): void {
+  if (typeof value === 'string' && value.isWellFormed()) return;
+  const got = typeof value === 'string' ? 'one with a lone surrogate' : typeof value;
+  throw new RequestError('invalid', `${name} must be a string, got ${got}`, false);
+}
+
+/** The error of a call that was still waiting when its node stopped or its signal aborted. Otherwise undefined. */
+export function interruptionOf(node: RunningNode, what: string, signal: AbortSignal | undefined): Error | undefined {
+  if (signal?.aborted === true)
+    return new RequestError('aborted', `${what} was aborted`, false, { cause: signal.reason });
+  if (!node.signal.aborted) return undefined;
+  const cause = node.signal.reason as Error;
+  return new RequestError('stopped', `${what} did not start: ${cause.message}`, false, { cause });
+}
