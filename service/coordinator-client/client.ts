@@ -1,4 +1,10 @@
-import type { Compare, KeyValue, Operation, WatchEvent } from '../../protocols/coordinator/index.js';
+import {
+  COORDINATOR_ACTOR,
+  type Compare,
+  type KeyValue,
+  type Operation,
+  type WatchEvent,
+} from '../../protocols/coordinator/index.js';
 import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
 import type { Plain, PlainInput } from '../../runtime/schema/data.js';
@@ -52,7 +58,10 @@ const OWN_PREFIX = 'coordinator-client/';
 
 const clients = new WeakMap<RunningNode, CoordinatorClient>();
 
-/** Returns the client for the coordinator that runs on `node`. It needs no closing, and ends with the node. */
+/**
+ * Returns the client for the coordinator that runs on `node`. It needs no closing, and ends with the node. Throws
+ * RequestError if the node has no coordinator.
+ */
 export function coordinatorClient(node: RunningNode): CoordinatorClient {
   const client = clients.get(node) ?? new Client(node);
   clients.set(node, client);
@@ -67,6 +76,10 @@ class Client implements CoordinatorClient {
   #hasOneOrder: boolean | undefined;
 
   constructor(node: RunningNode) {
+    if (!node.signal.aborted && node.stateOf(COORDINATOR_ACTOR, () => true) === undefined) {
+      const message = `node ${node.node} has no actor named ${COORDINATOR_ACTOR}; start it with a coordinator's memberActors()`;
+      throw new RequestError('invalid', message, false);
+    }
     this.#node = node;
     this.#holders = new Holders(node);
   }

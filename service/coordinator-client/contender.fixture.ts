@@ -1,0 +1,65 @@
+// A simulated process that keeps taking a lock and a leadership, and watches the guarded writes of all holders.
+import assert from 'node:assert';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startNode } from '../../runtime/node/index.js';
+import { observe } from '../../sim/process/observe.js';
+import { BACKENDS } from './backends.fixture.js';
+import { CoordinationError, coordinatorClient, type Held } from './index.js';
+
+const STEP_MS = 50;
+const { NODE: id = '', BACKEND } = process.env;
+const { coordinator, stores } = BACKENDS.find(({ name }) => name === BACKEND) ?? assert.fail('unknown backend');
+const members = ['n1', 'n2', 'n3'];
+const cluster = { members, stores: members.slice(0, stores) };
+const node = await startNode({
+  node: id,
+  cluster: 'c',
+  dataDirectory: 'data',
+  listen: { host: '0.0.0.0', port: 7000 },
+  peers: Object.fromEntries(members.filter((host) => host !== id).map((host) => [host, { host, port: 7000 }])),
+  allowPlaintext: true,
+  actors: [
+    ...(cluster.stores.includes(id) ? coordinator.storeActors(id, cluster, null) : []),
+    ...coordinator.memberActors(id, cluster, null),
+  ],
+  event: () => undefined,
+  halted: (reason) => assert.fail(reason),
+});
+const store = coordinatorClient(node);
+
+async function work(verb: string, { token, signal, guard }: Held): Promise<void> {
+  const untilMs = performance.now() + (Math.random() < 0.3 ? 4000 : 300);
+  // This write has no signal, like one that is already on its way when the right is lost.
+  const write = (): void => void store.put(`written/${verb}`, token, { guard }).catch(() => undefined);
+  const holder = crypto.randomUUID();
+  write();
+  while (!signal.aborted && performance.now() < untilMs) {
+    const beforeMs = performance.now();
+    await sleep(STEP_MS);
+    // After a pause, this timer runs before the one that aborts the signal. Only the guard helps then.
+    const wasPaused = performance.now() - beforeMs > 2 * STEP_MS;
+    if (!signal.aborted && !wasPaused) observe({ type: 'worked', verb, token, holder });
+  }
+  write();
+}
+
+async function contend(verb: 'lock' | 'lead'): Promise<void> {
+  while (!node.signal.aborted) {
+    try {
+      await store[verb]('job', (held) => work(verb, held), { ttlMs: 2000 });
+      observe({ type: 'finished', verb });
+    } catch (error) {
+      if (!(error instanceof CoordinationError)) throw error;
+      observe({ type: 'lost', verb });
+    }
+    await sleep(Math.random() * 1000);
+  }
+}
+
+async function follow(): Promise<void> {
+  for await (const { entry } of store.watch('written/', { fromRevision: 1 })) {
+    observe({ type: 'watched', key: entry.key, version: entry.version, token: entry.value });
+  }
+}
+
+await Promise.all([contend('lock'), contend('lead'), follow()]);

@@ -1,0 +1,85 @@
+// Three simulated processes contend for a lock and a leadership under the standard faults.
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import { sized } from '../../checks/vitest/long-run.fixture.js';
+import { scenario } from '../../sim/define-scenario.js';
+import { runInlineAsync } from '../../sim/process/microtasks.js';
+import { nodeProcess } from '../../sim/process/node-process.js';
+import type { Scenario } from '../../sim/scenario.js';
+import { BACKENDS } from './backends.fixture.js';
+
+const MAIN = fileURLToPath(new URL('../../dist/service/coordinator-client/contender.fixture.js', import.meta.url));
+const NODES = ['n1', 'n2', 'n3'];
+const FAULT_MS = 12_000;
+
+const properties: Scenario['properties'] = {
+  always: {
+    oneHolderWithGrowingTokens: () => {
+      const latest = new Map<unknown, { token: number; holder: unknown }>();
+      return {
+        watches: ['worked'],
+        observe({ node, observation: { verb, token, holder } }) {
+          const before = latest.get(verb) ?? { token: 0, holder };
+          latest.set(verb, { token: Number(token), holder });
+          if (holder === before.holder || Number(token) > before.token) return undefined;
+          return `${node} worked under ${verb} with token ${token}, after another holder with token ${before.token}`;
+        },
+      };
+    },
+    guardsFenceFormerHolders: () => {
+      const latest = new Map<string, number>();
+      return {
+        watches: ['watched'],
+        observe({ node, incarnation, observation: { key, token } }) {
+          const before = latest.get(`${node} ${incarnation} ${key}`) ?? 0;
+          latest.set(`${node} ${incarnation} ${key}`, Number(token));
+          return Number(token) >= before ? undefined : `${key} was written with token ${token} after ${before}`;
+        },
+      };
+    },
+    watchesHaveNoGapOrDuplicate: () => {
+      const latest = new Map<string, number>();
+      return {
+        watches: ['watched'],
+        observe({ node, incarnation, observation: { key, version } }) {
+          const before = latest.get(`${node} ${incarnation} ${key}`) ?? 0;
+          latest.set(`${node} ${incarnation} ${key}`, Number(version));
+          return version === before + 1 ? undefined : `${node} saw version ${version} of ${key} after ${before}`;
+        },
+      };
+    },
+  },
+  eventually: {
+    everyNodeGetsItsTurn: () => {
+      const missing = new Set(NODES.flatMap((node) => [`${node} lock`, `${node} lead`]));
+      return {
+        watches: ['finished'],
+        observe: ({ node, atUs, observation }) =>
+          void (atUs > FAULT_MS * 1000 && missing.delete(`${node} ${observation['verb']}`)),
+        end: () => (missing.size === 0 ? undefined : `no turn after healing: ${[...missing].join(', ')}`),
+      };
+    },
+  },
+};
+
+function contention(backend: string): Scenario {
+  return scenario({
+    name: 'contention',
+    programs: Object.fromEntries(
+      NODES.map((NODE) => [NODE, () => [nodeProcess(MAIN, { env: { NODE, BACKEND: backend } })]]),
+    ),
+    setup: () => ({ nodes: NODES.map((id) => ({ id })) }),
+    faults: { maxDiskLost: 0 },
+    faultMs: FAULT_MS,
+    healMs: 40_000,
+    properties,
+  });
+}
+
+describe.each(BACKENDS.filter(({ coordinator }) => coordinator.guarantees.exclusiveLeader))('$name', ({ name }) => {
+  const [from, to] = (process.env.SEEDS ?? '1..1').split('..').map(Number);
+  it.each(Array.from({ length: to - from + 1 }, (_, index) => index + from))('passes seed %i', async (seed) => {
+    const { violations, reached } = await runInlineAsync(contention(name), { seed }, {});
+    expect(violations).toEqual([]);
+  });
+});
