@@ -7,6 +7,8 @@ import { BACKENDS } from './backends.fixture.js';
 import { CoordinationError, coordinatorClient, type Held } from './index.js';
 
 const STEP_MS = 50;
+/** Work that outlasts the TTL occurs only early in a process's life, so that a healed run ends soon. */
+const LONG_WORK_UNTIL_MS = 6000;
 const { NODE: id = '', BACKEND } = process.env;
 const { coordinator, stores } = BACKENDS.find(({ name }) => name === BACKEND) ?? assert.fail('unknown backend');
 const members = ['n1', 'n2', 'n3'];
@@ -18,6 +20,7 @@ const node = await startNode({
   listen: { host: '0.0.0.0', port: 7000 },
   peers: Object.fromEntries(members.filter((host) => host !== id).map((host) => [host, { host, port: 7000 }])),
   allowPlaintext: true,
+  journal: 'written',
   actors: [
     ...(cluster.stores.includes(id) ? coordinator.storeActors(id, cluster, null) : []),
     ...coordinator.memberActors(id, cluster, null),
@@ -28,7 +31,7 @@ const node = await startNode({
 const store = coordinatorClient(node);
 
 async function work(verb: string, { token, signal, guard }: Held): Promise<void> {
-  const untilMs = performance.now() + (Math.random() < 0.3 ? 4000 : 300);
+  const untilMs = performance.now() + (performance.now() < LONG_WORK_UNTIL_MS && Math.random() < 0.4 ? 4000 : 200);
   // This write has no signal, like one that is already on its way when the right is lost.
   const write = (): void => void store.put(`written/${verb}`, token, { guard }).catch(() => undefined);
   const holder = crypto.randomUUID();

@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { sized } from '../../checks/vitest/long-run.fixture.js';
+import { triedSeeds } from '../../checks/vitest/tried-seeds.fixture.js';
 import { scenario } from '../../sim/define-scenario.js';
 import { runInlineAsync } from '../../sim/process/microtasks.js';
 import { nodeProcess } from '../../sim/process/node-process.js';
@@ -10,7 +11,7 @@ import { BACKENDS } from './backends.fixture.js';
 
 const MAIN = fileURLToPath(new URL('../../dist/service/coordinator-client/contender.fixture.js', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];
-const FAULT_MS = 12_000;
+const FAULT_MS = 8_000;
 
 const properties: Scenario['properties'] = {
   always: {
@@ -49,14 +50,13 @@ const properties: Scenario['properties'] = {
       };
     },
   },
-  eventually: {
-    everyNodeGetsItsTurn: () => {
-      const missing = new Set(NODES.flatMap((node) => [`${node} lock`, `${node} lead`]));
+  sometimes: {
+    everyNodeHadItsTurnAfterHealing: () => {
+      const served = new Set<string>();
       return {
         watches: ['finished'],
-        observe: ({ node, atUs, observation }) =>
-          void (atUs > FAULT_MS * 1000 && missing.delete(`${node} ${observation['verb']}`)),
-        end: () => (missing.size === 0 ? undefined : `no turn after healing: ${[...missing].join(', ')}`),
+        observe: ({ node, atUs, observation: { verb } }) =>
+          atUs > FAULT_MS * 1000 && served.add(`${node} ${verb}`).size === 2 * NODES.length,
       };
     },
   },
@@ -71,15 +71,16 @@ function contention(backend: string): Scenario {
     setup: () => ({ nodes: NODES.map((id) => ({ id })) }),
     faults: { maxDiskLost: 0 },
     faultMs: FAULT_MS,
-    healMs: 40_000,
+    healMs: 60_000,
+    endsWhen: 'everyNodeHadItsTurnAfterHealing',
     properties,
   });
 }
 
 describe.each(BACKENDS.filter(({ coordinator }) => coordinator.guarantees.exclusiveLeader))('$name', ({ name }) => {
-  const [from, to] = (process.env.SEEDS ?? '1..1').split('..').map(Number);
-  it.each(Array.from({ length: to - from + 1 }, (_, index) => index + from))('passes seed %i', async (seed) => {
+  it.each(triedSeeds(sized(1, 30)))('passes seed %i', async (seed) => {
     const { violations, reached } = await runInlineAsync(contention(name), { seed }, {});
     expect(violations).toEqual([]);
+    expect(reached['everyNodeHadItsTurnAfterHealing']).toBe(1);
   });
 });
