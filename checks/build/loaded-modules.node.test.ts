@@ -35,7 +35,7 @@ function loadedBy(...args: readonly string[]) {
   const urls = readFileSync(join(cwd, 'loaded'), 'utf8').split('\n');
   const packages = new Set(urls.flatMap((url) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1] ?? []));
   const modules = urls.filter((url) => url.includes('/dist/') && !url.includes('/node_modules/')).length;
-  return { packages: [...packages].sort(), modules, output: stdout + stderr };
+  return { urls, packages: [...packages].sort(), modules, output: stdout + stderr };
 }
 
 const IMPORT = `import { Scheduler } from ${JSON.stringify(join(root, 'dist/service/tasks/index.js'))};`;
@@ -88,4 +88,13 @@ it.each([
   const loaded = loadedBy(...args);
   expect(loaded).toMatchObject({ packages, output: expect.stringContaining(prints) });
   expect(loaded.modules).toBeLessThanOrEqual(maxModules);
+});
+
+it('orrery/coordinator loads no built-in module, so that actors can import it', () => {
+  const entry = JSON.stringify(join(root, 'dist/service/coordinator-client/index.js'));
+  const { urls, output } = loadedBy(
+    ...script(`import { coordinatorClient } from ${entry}; console.log(typeof coordinatorClient);`),
+  );
+  expect(output).toContain('function');
+  expect(urls.filter((url) => /^node:|\/runtime\/node\/(?!request-error)/.test(url))).toEqual([]);
 });

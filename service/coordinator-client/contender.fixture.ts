@@ -31,7 +31,9 @@ const node = await startNode({
 const store = coordinatorClient(node);
 
 async function work(verb: string, { token, signal, guard }: Held): Promise<void> {
-  const untilMs = performance.now() + (performance.now() < LONG_WORK_UNTIL_MS && Math.random() < 0.4 ? 4000 : 200);
+  const isLong = performance.now() < LONG_WORK_UNTIL_MS && Math.random() < 0.4;
+  const untilMs = performance.now() + (isLong ? 4000 : 200);
+  if (isLong) observe({ type: 'long-work-started', verb });
   // This write has no signal, like one that is already on its way when the right is lost.
   const write = (): void => void store.put(`written/${verb}`, token, { guard }).catch(() => undefined);
   const holder = crypto.randomUUID();

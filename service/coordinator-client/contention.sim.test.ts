@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { sized } from '../../checks/vitest/long-run.fixture.js';
 import { triedSeeds } from '../../checks/vitest/tried-seeds.fixture.js';
 import { scenario } from '../../sim/define-scenario.js';
+import type { PlannedFault } from '../../sim/faults/plan.js';
 import { runInlineAsync } from '../../sim/process/microtasks.js';
 import { nodeProcess } from '../../sim/process/node-process.js';
 import type { Scenario } from '../../sim/scenario.js';
@@ -62,6 +63,12 @@ const properties: Scenario['properties'] = {
   },
 };
 
+/** Random partitions rarely hit a holder for longer than its TTL. */
+function cutOffHolder(occurrence: number): PlannedFault {
+  const at = { on: 'long-work-started', occurrence };
+  return { name: 'cut-off', fault: 'partition', at, target: { kind: 'observer' }, forMs: 4500, params: {} };
+}
+
 function contention(backend: string): Scenario {
   return scenario({
     name: 'contention',
@@ -69,7 +76,7 @@ function contention(backend: string): Scenario {
       NODES.map((NODE) => [NODE, () => [nodeProcess(MAIN, { env: { NODE, BACKEND: backend } })]]),
     ),
     setup: () => ({ nodes: NODES.map((id) => ({ id })) }),
-    faults: { maxDiskLost: 0 },
+    faults: { maxDiskLost: 0, scripted: (_setup, random) => [cutOffHolder(random.between(1, 2))] },
     faultMs: FAULT_MS,
     healMs: 60_000,
     endsWhen: 'everyNodeHadItsTurnAfterHealing',

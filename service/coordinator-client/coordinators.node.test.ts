@@ -153,6 +153,19 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
     isExclusive,
   );
 
+  test(
+    'each side of a partition has a leader, and one of them is aborted when it heals',
+    async () => {
+      const reconnect = cluster.isolate(nodes[2]);
+      const leaders = [a, c].map((client) => new Holder((work) => client.lead('split', work)));
+      await Promise.all(leaders.map(({ started }) => started));
+      reconnect();
+      expect(await Promise.race(leaders.map(({ ended }) => ended))).toMatchObject({ code: 'lost' });
+      expect(await Promise.all(leaders.map((leader) => leader.finish()))).toContain('done');
+    },
+    !isExclusive,
+  );
+
   test('a leader is aborted when its coordinator actor fails', () =>
     alone(async (node, client) => {
       const leader = new Holder((work) => client.lead('reaper', work, { ttlMs: 4000 }));

@@ -1,7 +1,7 @@
 import { messages, t, type Infer, type MessageOf } from '../../../runtime/schema/schema.js';
 import { compareType } from '../../coordinator/index.js';
 
-/** Requests that the `shardedLocks` actor accepts from actors on its node. */
+/** Requests that the `shardedLocks` actor accepts from actors and clients on its node. */
 export const locksRequests = messages('locks-request', {
   /** Looks up the lock for a key. The response is immediate: `lock-held`, `lock-elsewhere` or `locks-refused`. */
   'lock-of': { key: t.string },

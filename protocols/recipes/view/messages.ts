@@ -7,7 +7,7 @@ import { keyValueType } from '../../coordinator/index.js';
  */
 const atLeastType = t.object({ revision: t.int, waitMs: t.int });
 
-/** Requests that the `cachedView` actor accepts from actors on its node. */
+/** Requests that the `cachedView` actor accepts from actors and clients on its node. */
 export const viewRequests = messages('view-request', {
   /** Reads one key. The response is `view-found`, `view-behind` or `view-refused`. */
   'view-get': { key: t.string, atLeast: t.optional(atLeastType) },
