@@ -90,11 +90,10 @@ it.each([
   expect(loaded.modules).toBeLessThanOrEqual(maxModules);
 });
 
-it('orrery/coordinator loads no built-in module, so that actors can import it', () => {
-  const entry = JSON.stringify(join(root, 'dist/service/coordinator-client/index.js'));
-  const { urls, output } = loadedBy(
-    ...script(`import { coordinatorClient } from ${entry}; console.log(typeof coordinatorClient);`),
-  );
-  expect(output).toContain('function');
-  expect(urls.filter((url) => /^node:|\/runtime\/node\/(?!request-error)/.test(url))).toEqual([]);
+it('orrery/coordinator loads nothing of a real node, so that actors can import it', () => {
+  const importsOf = (entry: string): string[] =>
+    loadedBy(...script(`import ${JSON.stringify(join(root, 'dist', entry))};`)).urls;
+  const pure = new Set(importsOf('protocols/recipes/index.js'));
+  const added = importsOf('service/coordinator-client/index.js').filter((url) => !pure.has(url));
+  expect(added.filter((url) => /^node:|runtime.node/.test(url))).toEqual([expect.stringMatching(/request-error.js$/)]);
 });

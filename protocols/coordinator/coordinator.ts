@@ -1,5 +1,6 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
-import type { NodeId } from '../../runtime/actor/address.js';
+import { nodeOf, type AnyAddress, type NodeId } from '../../runtime/actor/address.js';
+import type { Context } from '../../runtime/actor/context.js';
 import type { Message, Plain } from '../../runtime/schema/data.js';
 
 /**
@@ -56,3 +57,11 @@ export interface Coordinator {
 
 /** The path of the coordinator actor on every member. */
 export const COORDINATOR_ACTOR = 'coordinator';
+
+/**
+ * Asks for `signals.terminated` when a client terminates, if the client is an actor on this node. The runtime cannot
+ * watch any other client, such as one from `node.connect`, which must therefore unsubscribe itself.
+ */
+export function watchClient(context: Pick<Context<never>, 'node' | 'watch'>, client: AnyAddress): void {
+  if (nodeOf(client) === context.node) context.watch(client);
+}

@@ -4,6 +4,7 @@ export {
   type CoordinatorCluster,
   type Farewell,
   type Guarantees,
+  watchClient,
 } from './coordinator.js';
 export {
   coordinatorAnswers,
@@ -38,4 +39,3 @@ export {
   type OperationResult,
   type Sort,
 } from './operations.js';
-export { watchClient } from './watch-client.js';

@@ -7,7 +7,42 @@
  *
  * @module orrery/coordinator
  */
-export * from '../../protocols/recipes/index.js';
+export {
+  cachedView,
+  CLUSTER_VERSION_KEY,
+  clusterVersionOf,
+  COORDINATOR_ACTOR,
+  coordinatorAnswers,
+  coordinatorRequests,
+  locksAnswers,
+  locksRequests,
+  shardedLocks,
+  shardOfKey,
+  viewAnswers,
+  viewRequests,
+  type Compare,
+  type Coordinator,
+  type CoordinatorAnswer,
+  type CoordinatorCluster,
+  type CoordinatorError,
+  type CoordinatorRequest,
+  type Farewell,
+  type Guarantees,
+  type HeldShard,
+  type KeyValue,
+  type LocksAnswer,
+  type LocksParams,
+  type LocksRequest,
+  type NestedTransaction,
+  type Operation,
+  type OperationResult,
+  type Sort,
+  type ViewAnswer,
+  type ViewChange,
+  type ViewParams,
+  type ViewRequest,
+  type WatchEvent,
+} from '../../protocols/recipes/index.js';
 export { coordinatorClient, type CoordinatorClient, type WriteOptions } from './client.js';
 export { CoordinationError } from './coordination-error.js';
 export type { Held, HoldOptions } from './claim.js';

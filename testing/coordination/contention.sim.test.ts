@@ -8,11 +8,24 @@ import type { PlannedFault } from '../../sim/faults/plan.js';
 import { runInlineAsync } from '../../sim/process/microtasks.js';
 import { nodeProcess } from '../../sim/process/node-process.js';
 import type { Scenario } from '../../sim/scenario.js';
-import { BACKENDS } from './backends.fixture.js';
+import { BACKENDS } from '../../service/coordinator-client/backends.fixture.js';
 
-const MAIN = fileURLToPath(new URL('../../dist/service/coordinator-client/contender.fixture.js', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../dist/testing/coordination/contender.fixture.js', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];
 const FAULT_MS = 8_000;
+
+/** Compares a field of each event that a process watches with the previous event of the same key. */
+function watchedInOrder(field: string, mayFollow: (before: number, next: number) => boolean) {
+  const latest = new Map<string, number>();
+  return {
+    watches: ['watched'],
+    observe({ node, incarnation, observation: { key, [field]: next } }) {
+      const before = latest.get(`${node} ${incarnation} ${key}`) ?? 0;
+      latest.set(`${node} ${incarnation} ${key}`, next);
+      return mayFollow(before, next) ? undefined : `${node} saw ${key} with ${field} ${next} after ${before}`;
+    },
+  };
+}
 
 const properties: Scenario['properties'] = {
   always: {
@@ -28,28 +41,8 @@ const properties: Scenario['properties'] = {
         },
       };
     },
-    guardsFenceFormerHolders: () => {
-      const latest = new Map<string, number>();
-      return {
-        watches: ['watched'],
-        observe({ node, incarnation, observation: { key, token } }) {
-          const before = latest.get(`${node} ${incarnation} ${key}`) ?? 0;
-          latest.set(`${node} ${incarnation} ${key}`, Number(token));
-          return Number(token) >= before ? undefined : `${key} was written with token ${token} after ${before}`;
-        },
-      };
-    },
-    watchesHaveNoGapOrDuplicate: () => {
-      const latest = new Map<string, number>();
-      return {
-        watches: ['watched'],
-        observe({ node, incarnation, observation: { key, version } }) {
-          const before = latest.get(`${node} ${incarnation} ${key}`) ?? 0;
-          latest.set(`${node} ${incarnation} ${key}`, Number(version));
-          return version === before + 1 ? undefined : `${node} saw version ${version} of ${key} after ${before}`;
-        },
-      };
-    },
+    guardsFenceFormerHolders: () => watchedInOrder('token', (before, next) => next >= before),
+    watchesHaveNoGapOrDuplicate: () => watchedInOrder('version', (before, next) => next === before + 1),
   },
   sometimes: {
     everyNodeHadItsTurnAfterHealing: () => {
