@@ -30,7 +30,8 @@ const ORDER = {
   scheduler: `model options observations store definitions upgrade election clock effects requests rollouts retention durable
     discovery dispatcher worker remote-client remote workflows schedules forecast api-actor program promise fault-points index exports service`,
   service: `packaging parsing requests coordinator-client log process values journal config tracing client lifecycle certificates membership status backup
-    autoscaling self-healing definitions etcd metrics run-logs executors durable control archive recording http grpc node outbox tasks guards`,
+    autoscaling self-healing definitions etcd metrics run-logs executors durable control archive recording http grpc node outbox tasks guards
+    raft-client`,
 };
 
 function orderRules([top, list]) {

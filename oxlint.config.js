@@ -175,8 +175,8 @@ const overrides = [
       ],
     },
   },
-  // Actors import `orrery/coordinator`, so it must not load real-time.js, which needs Node's modules.
-  { files: ['service/coordinator-client/*.ts'], rules: { 'no-restricted-globals': 'off' } },
+  // Actors import `orrery/coordinator` and `orrery/raft`, so these must not load real-time.js, which needs Node's modules.
+  { files: ['service/{coordinator-client,raft-client,requests}/*.ts'], rules: { 'no-restricted-globals': 'off' } },
   { files: tests, rules: { 'max-lines-per-function': 'off' } },
   { files: ['**/*.{cjs,cts}'], rules: { 'typescript/no-require-imports': 'off' } },
   {

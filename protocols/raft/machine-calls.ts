@@ -1,9 +1,15 @@
-import { warn } from '../../runtime/actor/warn.js';
-import { copyPlain, isPlain, type Plain } from '../../runtime/schema/data.js';
+import { warn } from '../../runtime/actor/turn.js';
+import {
+  copyPlain,
+  isPlain,
+  messageOfThrown,
+  NEVER_MUTATES,
+  toPlain,
+  type Converted,
+  type Plain,
+} from '../../runtime/schema/data.js';
 import { assertStorable } from '../../runtime/schema/lost-contents.js';
-import { NEVER_MUTATES } from '../../runtime/schema/never-mutates.js';
 import { imageOfState } from '../../runtime/schema/state-image.js';
-import { messageOfThrown, toPlain, type Converted } from '../../runtime/schema/to-plain.js';
 import type { AnyStateMachine, Applied, ImageInParts } from './machine.js';
 import type { RaftTurn } from './state.js';
 

@@ -7,9 +7,8 @@ import { isStaleRound } from './election/roles.js';
 import { onTimeoutNow, onTransferLeadership } from './election/transfer.js';
 import { hasRecentLeader, onPreVote, onRequestPreVote, onRequestVote, onVote } from './election/votes.js';
 import { observeConfiguration } from './configuration/active.js';
-import { recordFounders } from './configuration/founders.js';
+import { observeRecovery, recordFounders, recoverState } from './log/recovery.js';
 import { onChangeConfiguration } from './configuration/membership.js';
-import { extensionOf, type RaftActor } from './extension.js';
 import { introduce, onIntroduce, onIntroduced, onIntroductionsDue } from './identity/identity.js';
 import { advanceDurableIndex } from './log/durability.js';
 import type { AnyStateMachine } from './machine.js';
@@ -20,7 +19,6 @@ import { raftParameters, type RaftParameters } from './parameters.js';
 import { onForwardAnswered, onForwardTimedOut, onPropose, onRegisterSession } from './proposals.js';
 import { honourLeaseAfterRestart } from './reads/lease.js';
 import { onRead, onReadIndex, onReadIndexConfirmed } from './reads/reads.js';
-import { observeRecovery, recoverState } from './log/recovery.js';
 import {
   onAppendAccepted,
   onAppendEntries,
@@ -160,4 +158,18 @@ export function raftMember(
     params: raftParameters({ ...extensionOf(machine)?.defaults, ...parameters }),
     supervision: { strategy: 'escalate', maxRestarts: 0, withinMs: 0 },
   };
+}
+
+export type RaftActor = Actor<RaftState, RaftMessage, RaftParameters>;
+
+/** What a `stateMachine` adds to its members. The machine carries it, so that other members do not load that code. */
+export interface MemberExtension {
+  readonly defaults: Partial<RaftParameters>;
+  extend(raft: RaftActor): RaftActor;
+}
+
+export const EXTENSION = Symbol('member extension');
+
+export function extensionOf(machine: AnyStateMachine): MemberExtension | undefined {
+  return (machine as { readonly [EXTENSION]?: MemberExtension })[EXTENSION];
 }

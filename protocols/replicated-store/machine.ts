@@ -1,5 +1,4 @@
-import { NEVER_MUTATES } from '../../runtime/schema/never-mutates.js';
-import type { Plain } from '../../runtime/schema/data.js';
+import { NEVER_MUTATES, type Plain } from '../../runtime/schema/data.js';
 import type { KeyValue, Operation, OperationResult, StoreUsage, WatchEvent } from '../coordinator/index.js';
 import type { ImageInParts, StateMachine } from '../raft/index.js';
 import {

@@ -22,7 +22,6 @@ import { assertStorable } from '../schema/lost-contents.js';
 import { imageOfState } from '../schema/state-image.js';
 import type { PreparedState } from '../storage/prepared-state.js';
 import type { NodeStorage, StorageWrite } from '../storage/storage.js';
-import { WARN } from './warn.js';
 
 /**
  * How values passed between actors are isolated. `copy` copies each value. `share` passes it by reference, which suits
@@ -36,6 +35,9 @@ export type Isolation = 'copy' | 'freeze' | 'share';
  * stack trace that shows where the actor or timer was created.
  */
 export type Making = (actor: AnyAddress, timer?: string) => void;
+
+/** The method of the runtime's own context that reports a warning. It is not part of the public `Context`. */
+const WARN = Symbol('warn');
 
 /** The node's interface to `Turn`, the context object that handlers receive. */
 export interface TurnHost {
@@ -432,3 +434,11 @@ function assertDelay(what: string, delayMs: number): void {
 
 /** `context.save` stores the actor's state under this name. */
 export const SAVED_STATE = '$state';
+
+/**
+ * Reports a problem that the actor can continue with, once for each `kind` while the node runs. Unlike an observation, a
+ * warning does not affect a simulated run or its fingerprint.
+ */
+export function warn(context: object, kind: string, warning: string): void {
+  (context as { [WARN]?(kind: string, warning: string): void })[WARN]?.(kind, warning);
+}

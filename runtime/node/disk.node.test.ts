@@ -10,7 +10,7 @@ import { RecordingDisk } from '../../sim/disk/recording-disk.fixture.js';
 import type { Disk, DiskError } from '../ports.js';
 import { BAD_FILE_NAMES, DISK_CONFORMANCE, DISK_ORDER } from '../storage/conformance.fixture.js';
 import { requestOf, runDiskScript, type DiskRequest, type DiskScript } from '../storage/disk-script.js';
-import { DirectoryInUseError } from './directory-lock.js';
+import { DirectoryInUseError } from './directory/lock.js';
 import { openDirectoryDisk, type DirectoryDisk } from './disk.js';
 
 let directory: string;

@@ -18,7 +18,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DiskError, type Disk, type DiskDone } from '../ports.js';
 import { assertFileName, isFileName } from '../storage/format/file-names.js';
-import { lockDirectory } from './directory-lock.js';
+import { lockDirectory } from './directory/lock.js';
 import { nextTick } from './real-time.js';
 
 const openFile = promisify(open);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Disk, DiskError } from '../ports.js';
-import { recordOwner } from './directory-owner.js';
+import { recordOwner } from './directory/owner.js';
 import { openDirectoryDisk } from './disk.js';
 import { record } from './journal/journal-record.fixture.js';
 import { ObservationJournal } from './journal/journal-writer.js';

@@ -7,7 +7,7 @@
  */
 export { createCalendar } from './calendar.js';
 export type { DeadLetterEvent } from './dead-letter-notices.js';
-export { DirectoryInUseError } from './directory-lock.js';
+export { DirectoryInUseError } from './directory/lock.js';
 export { makeDirectory } from './durable-files.js';
 export { openDirectoryDisk, type DirectoryDisk } from './disk.js';
 export { inCausalOrder } from './journal/causal-order.js';
@@ -16,7 +16,7 @@ export { JournalError, type Journal, type JournalHeader } from './journal/journa
 export { findLeaks } from './leaks/find-leaks.js';
 export type { Leak } from './leaks/leak.js';
 export { type Answered, type ClientMessage, type DeadLetterAnswer, type LocalClient } from './local-clients.js';
-export type { NodeEvent, NodeOptions, StartOptions, WorkHost } from './node-options.js';
+export type { NodeEvent, NodeOptions, StartOptions, WorkFunctions, WorkHost } from './node-options.js';
 export type { RecordingEnded, RecordingOptions } from './recording/recorder.js';
 export { RequestError, type RequestErrorCode, type RequestOptions } from './request-error.js';
 export type { RunningNode } from './running-node.js';
@@ -26,4 +26,3 @@ export type { DropReason, TransportCounters, TransportEvent } from './transport/
 export { DEFAULT_LIMITS, type TransportLimits } from './transport/limits.js';
 export type { Endpoint } from './transport/outgoing-link.js';
 export { findInsecurity, type TlsOptions } from './transport/security.js';
-export type { WorkFunctions } from './work/functions.js';

@@ -8,7 +8,6 @@ import type { TransportEvent } from './transport/events.js';
 import type { TransportLimits } from './transport/limits.js';
 import type { Endpoint } from './transport/outgoing-link.js';
 import type { TlsOptions } from './transport/security.js';
-import type { WorkFunctions } from './work/functions.js';
 
 /** Options for `startNode`. */
 export interface NodeOptions {
@@ -98,6 +97,18 @@ export interface NodeOptions {
 export interface StartOptions extends Omit<NodeOptions, 'work'> {
   /** Performs the external work that actors request with `Context.startWork`. */
   readonly work?: WorkFunctions | ((host: WorkHost) => WorkPort);
+}
+
+/**
+ * The functions that perform external work, by the `kind` that an actor passes to `Context.startWork`. The actor gets
+ * the result, which must be plain data; undefined becomes null. If a function throws, the actor gets the error's
+ * message, and `mayHaveHappened` is true unless the error has a field of that name that is false.
+ *
+ * `signal` aborts when the actor cancels or aborts the work, when the actor restarts, and when the node stops or halts.
+ */
+export interface WorkFunctions {
+  // oxlint-disable-next-line typescript/no-explicit-any -- each function declares the type of its own input
+  readonly [kind: string]: (input: any, options: { readonly signal: AbortSignal }) => unknown;
 }
 
 /**

@@ -1,8 +1,7 @@
 import { actorPathOf, isAddress, localEdgeOf, nodeOf, type AnyAddress, type NodeId } from '../actor/address.js';
 import type { DeadLetter } from '../actor/dead-letter.js';
 import { SCHEMA_VERSION, type Envelope } from '../actor/envelope.js';
-import { copyPlain, type Message } from '../schema/data.js';
-import { toPlain } from '../schema/to-plain.js';
+import { copyPlain, toPlain, type Message } from '../schema/data.js';
 import type { ClientMessage } from './local-clients.js';
 import { clearTimeout, setTimeout } from './real-time.js';
 import { RequestError, timeoutMsOf, type RequestOptions } from './request-error.js';

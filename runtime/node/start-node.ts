@@ -13,8 +13,8 @@ import { ClockWatch } from './clock-watch.js';
 import { systemClock } from './clock.js';
 import { DeadLetterNotices } from './dead-letter-notices.js';
 import { printEvent, printHalt } from './default-log.js';
-import { lockDirectory } from './directory-lock.js';
-import { checkOwner, recordOwner } from './directory-owner.js';
+import { lockDirectory } from './directory/lock.js';
+import { checkOwner, recordOwner } from './directory/owner.js';
 import { openDirectoryDisk, type DirectoryDisk } from './disk.js';
 import { CURRENT_FILE } from './journal/journal-files.js';
 import { ObservationJournal } from './journal/journal-writer.js';
@@ -30,7 +30,7 @@ import type { NodeEvent, NodeOptions, StartOptions } from './node-options.js';
 import { PendingAsks } from './pending-asks.js';
 import { seededStreams } from './randomness.js';
 import { performance, setTimeout } from './real-time.js';
-import { Recorder } from './recording/recorder.js';
+import type { Recorder } from './recording/recorder.js';
 import { RequestError, type RequestOptions } from './request-error.js';
 import type { RunningNode } from './running-node.js';
 import { NodeSetupError } from './setup-error.js';
@@ -40,7 +40,7 @@ import type { TransportCounters } from './transport/events.js';
 import type { Identity } from './transport/handshake.js';
 import type { TlsOptions } from './transport/security.js';
 import { TcpTransport } from './transport/tcp-transport.js';
-import { workPort } from './work/port.js';
+import { workPort } from './work.js';
 
 /**
  * Starts a node that runs actors in real time, with a real disk and TCP. Resolves once the node has stored its new
@@ -56,10 +56,11 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
     );
   }
   if (options.tls !== undefined) checkTls(options.tls);
+  const recording = options.recording && (await import('./recording/recorder.js'));
   const releases: Release[] = [];
   let host: NodeHost | undefined;
   try {
-    host = new NodeHost(options, releases);
+    host = new NodeHost(options, releases, recording?.Recorder);
     await host.open();
     return host;
   } catch (error) {
@@ -118,6 +119,7 @@ class NodeHost implements RunningNode {
   constructor(
     private readonly options: StartOptions,
     private readonly releases: Release[],
+    private readonly recorderClass: typeof Recorder | undefined,
   ) {
     this.node = options.node;
     // Every request in flight may listen to the signal.
@@ -215,7 +217,7 @@ class NodeHost implements RunningNode {
     };
     const { cluster, dataDirectory, recording } = options;
     const event = (ended: NodeEvent): void => this.#report(ended);
-    const recorder = recording && new Recorder(deployment, recording, { cluster, dataDirectory, event });
+    const recorder = recording && new this.recorderClass!(deployment, recording, { cluster, dataDirectory, event });
     // Close the recorder last, because the disk and the network keep delivering inputs until they are closed.
     if (recorder !== undefined) releases.unshift(() => recorder.close());
     const actorNode = recorder?.actorNode ?? deployedNode(deployment);

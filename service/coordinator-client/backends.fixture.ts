@@ -2,7 +2,7 @@ import type { Coordinator } from '../../protocols/coordinator/index.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { leaseCoordinator } from '../../protocols/lease/index.js';
 import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/index.js';
-import { raftCoordinator } from '../../protocols/raft/user-index.js';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Plain } from '../../runtime/schema/data.js';
 
 export interface Backend {

@@ -7,8 +7,7 @@ import {
 } from '../../protocols/coordinator/index.js';
 import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
-import type { Plain, PlainInput } from '../../runtime/schema/data.js';
-import { toPlain } from '../../runtime/schema/to-plain.js';
+import { toPlain, type Plain, type PlainInput } from '../../runtime/schema/data.js';
 import { retry } from '../requests/retry.js';
 import type { Claim, Held, HoldOptions, Right } from './claim.js';
 import { CoordinationError } from './coordination-error.js';

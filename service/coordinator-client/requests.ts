@@ -6,7 +6,7 @@ import {
 } from '../../protocols/coordinator/index.js';
 import { RequestError, type RequestOptions } from '../../runtime/node/request-error.js';
 import type { RunningNode } from '../../runtime/node/running-node.js';
-import { retry } from '../requests/retry.js';
+import { retry, retryRead } from '../requests/retry.js';
 
 type Replies = {
   txn: 'txn-done';
@@ -44,12 +44,7 @@ export async function ask<R extends Request>(
   request: R,
   options: RequestOptions,
 ): Promise<ReplyTo<R>> {
-  try {
-    return await retry(what, options, (attempt) => askOnce(node, request, attempt));
-  } catch (error) {
-    if (request.type !== 'read' || !(error instanceof RequestError) || !error.mayHaveHappened) throw error;
-    throw new RequestError(error.code, error.message, false, { cause: error.cause });
-  }
+  return (request.type === 'read' ? retryRead : retry)(what, options, (attempt) => askOnce(node, request, attempt));
 }
 
 /** Whether the coordinator refused a request because its lease has ended. */

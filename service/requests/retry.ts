@@ -1,5 +1,3 @@
-// Actors import the modules that use this one, so it must not load real-time.js, which needs Node's modules.
-/* oxlint-disable no-restricted-globals */
 import { RequestError, timeoutMsOf, type RequestOptions } from '../../runtime/node/request-error.js';
 
 /** What one attempt may use. Pass it to `RunningNode.ask`. */

@@ -7,7 +7,7 @@ import { systemClock } from '../../runtime/node/clock.js';
 import type { NodeOptions, RunningNode, TransportCounters } from '../../runtime/node/index.js';
 import { LocalClients, type Answered, type LocalClient } from '../../runtime/node/local-clients.js';
 import { nextTurn, queueMicrotask, setImmediate } from '../../runtime/node/real-time.js';
-import { checkedResult } from '../../runtime/node/work/results.js';
+import { checkedResult } from '../../runtime/node/work.js';
 import { SystemTimers } from '../../runtime/node/timers.js';
 import type { Disk, NodePorts } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';

@@ -2,7 +2,7 @@ import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { LocalClients } from '../../runtime/node/local-clients.js';
 import { inVirtualTime, sleep, type VirtualTime, type VirtualTimer } from '../../runtime/node/real-time.js';
-import { checkedResult, noWork } from '../../runtime/node/work/results.js';
+import { checkedResult, noWork } from '../../runtime/node/work.js';
 import type { WorkPort, WorkResult } from '../../runtime/ports.js';
 import { SCHEDULER_ACTOR, schedulerObservation, type SchedulerRequest } from '../../scheduler/index.js';
 import { isTerminal, NEWEST_VERSION, RUNNER_ACTOR, type Execution } from '../../scheduler/model/index.js';

@@ -1,7 +1,6 @@
 import type { Durable } from '../../../runtime/actor/actor.js';
 import { assert } from '../../../runtime/assert.js';
 import { activateConfigurations, replaceConfigurations } from '../configuration/active.js';
-import { storedFounders } from '../configuration/founders.js';
 import { wholeOf } from '../snapshots/image-in-parts.js';
 import { withoutBase } from '../snapshots/log-replacement.js';
 import { HARD_STATE_CELL } from './durability.js';
@@ -13,6 +12,9 @@ import type { AnyStateMachine } from '../machine.js';
 import { observeRaft } from '../observations.js';
 import type { RaftParameters } from '../parameters.js';
 import { initialState, type RaftState, type RaftTurn } from '../state.js';
+import type { NodeId } from '../../../runtime/actor/address.js';
+import { warn } from '../../../runtime/actor/turn.js';
+import { membersOf } from '../configuration/configuration.js';
 
 const OBSERVED_ENTRIES_MAX = 128;
 
@@ -95,4 +97,35 @@ export function observeRecovery({ context, state }: RaftTurn): void {
     terms: tail.map((entry) => entry.term),
     hashes: log.prefixHashes.slice(-OBSERVED_ENTRIES_MAX),
   });
+}
+
+/*
+ * The initial configuration is not in the log. If a member took it from its parameters at every start, an edited list
+ * would give that member another quorum, and the group could elect two leaders.
+ */
+
+/** The storage key for the `members` that this member first started with. */
+const FOUNDERS_CELL = 'founders';
+
+export function storedFounders({ cells }: Durable): readonly NodeId[] | undefined {
+  return cells.get(FOUNDERS_CELL) as readonly NodeId[] | undefined;
+}
+
+/** Stores the initial members, or warns if the stored ones override the `given` parameters. */
+export function recordFounders({ context, state }: RaftTurn, given: RaftParameters): void {
+  const { members } = state.parameters;
+  if (!state.areFoundersStored) context.storage.put(FOUNDERS_CELL, members);
+  state.areFoundersStored = true;
+  const current = membersOf(state.configuration);
+  if (areSame(given.members, members) || areSame(given.members, current)) return;
+  warn(
+    context,
+    'members',
+    `members: [${given.members.join(', ')}] is ignored, because this group was founded by [${members.join(', ')}] and ` +
+      `now has [${current.join(', ')}]; restore the founders' list, and use addMember() or change-configuration`,
+  );
+}
+
+function areSame(left: readonly NodeId[], right: readonly NodeId[]): boolean {
+  return left.length === right.length && left.every((node) => right.includes(node));
 }

@@ -2,10 +2,9 @@ import { assert } from '../../../runtime/assert.js';
 import { Digest } from '../log/digest.js';
 import { imagePartsOf } from '../machine-calls.js';
 import type { RaftTurn } from '../state.js';
-import { failSnapshot, unlessUnstorable } from './failure.js';
+import { failSnapshot, imageWithoutMachine, makeSnapshot, sessionOf, unlessUnstorable, UNNAMED } from './snapshot.js';
 import { startImage, continueImage, type ImageWriting } from './image-writing.js';
 import { firstToKeep, replaceLog, storedAt, withoutBase } from './log-replacement.js';
-import { imageWithoutMachine, makeSnapshot, sessionOf, UNNAMED } from './snapshot.js';
 import type { Snapshot, BackgroundSnapshot, StoredSnapshot } from './types.js';
 
 type Joining = NonNullable<BackgroundSnapshot['joining']>;

@@ -1,9 +1,8 @@
 import { assert } from '../../../runtime/assert.js';
 import { prefixHashAt, termAt } from '../log/log.js';
 import type { RaftState, RaftTurn } from '../state.js';
-import { unlessUnstorable } from './failure.js';
+import { makeSnapshot, unlessUnstorable } from './snapshot.js';
 import { firstToKeep, replaceLog, storedAt } from './log-replacement.js';
-import { makeSnapshot } from './snapshot.js';
 import { estimatedStateBytes, isFull } from './state-size.js';
 import { startBackgroundSnapshot } from './background.js';
 

@@ -1,14 +1,16 @@
-import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
+import { messageOfThrown, type Plain, type PlainObject } from '../../../runtime/schema/data.js';
 import { stateFromPlain } from '../../../runtime/schema/state-image.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { AnyStateMachine } from '../machine.js';
-import { imageOf, imagePartsOf } from '../machine-calls.js';
+import { imageOf, imagePartsOf, isOwnMachine } from '../machine-calls.js';
 import { Digest } from '../log/digest.js';
 import { imageOfSessions, sessionsOfImage, type SessionsImage } from '../sessions/session-image.js';
-import type { Replica } from '../state.js';
+import type { RaftTurn, Replica } from '../state.js';
 import { withoutParts } from './image-in-parts.js';
 import { splitImage } from './image-reading.js';
 import type { Snapshot, SnapshotHead } from './types.js';
+import { warn } from '../../../runtime/actor/turn.js';
+import { observeRaft } from '../observations.js';
 
 /** Throws if the state cannot be stored. Warnings go to `context`. */
 export function makeSnapshot(
@@ -76,4 +78,27 @@ function digestOf(bytes: Uint8Array): number {
 /** Whether the image matches the size and digest in its header. */
 export function isIntact({ head, image }: Snapshot): boolean {
   return image.length === head.size && head.session === sessionOf(head, digestOf(image));
+}
+
+/** Gives up a snapshot. The log is kept, so nothing is lost, and the member tries again later. */
+export function failSnapshot(
+  { context, state }: RaftTurn,
+  { index, size }: Pick<SnapshotHead, 'index' | 'size'>,
+  reason: string,
+): void {
+  state.taking = undefined;
+  state.nextSnapshotIndex = state.applied + state.parameters.compactAfterEntries;
+  observeRaft(context, { type: 'raft-snapshot-failed', index, size });
+  warn(context, reason, `a snapshot failed, so the log is kept and grows until one succeeds: ${reason}`);
+}
+
+/** Calls `read`, which reads the state for the snapshot at `index`. If it throws, fails the snapshot. */
+export function unlessUnstorable<T>(turn: RaftTurn, index: number, read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (isOwnMachine(turn.machine)) throw error;
+    failSnapshot(turn, { index, size: 0 }, messageOfThrown(error));
+    return undefined;
+  }
 }

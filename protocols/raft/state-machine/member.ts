@@ -4,7 +4,7 @@ import type { Message } from '../../../runtime/schema/data.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
 import { mostUpToDate } from '../election/transfer.js';
-import type { RaftActor } from '../extension.js';
+import type { RaftActor } from '../raft.js';
 import { lastIndex } from '../log/log.js';
 import type { AnyStateMachine } from '../machine.js';
 import { raftMessages, type RaftMessage, type RaftMessageOf } from '../messages.js';

@@ -1,6 +1,5 @@
-import { copyPlain, isFieldName, isPlain, type Plain } from '../../../runtime/schema/data.js';
+import { copyPlain, isFieldName, isPlain, messageOfThrown, toPlain, type Plain } from '../../../runtime/schema/data.js';
 import { isInstance } from '../../../runtime/schema/lost-contents.js';
-import { messageOfThrown, toPlain } from '../../../runtime/schema/to-plain.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
 
 /*

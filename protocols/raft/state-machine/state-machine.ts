@@ -1,4 +1,4 @@
-import { EXTENSION, type MemberExtension } from '../extension.js';
+import { EXTENSION, type MemberExtension } from '../raft.js';
 import type { AnyStateMachine } from '../machine.js';
 import {
   signatureOf,

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { warn } from '../../../runtime/actor/warn.js';
+import { warn } from '../../../runtime/actor/turn.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
-import { messageOfThrown } from '../../../runtime/schema/to-plain.js';
+import { messageOfThrown } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import { lastIndex } from '../log/log.js';
 import { onPropose } from '../proposals.js';

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { openBeacon } from './directory-beacon.js';
-import { describeSelf, isFullHolder, isHeld, nameHolder, readHolder, type Holder } from './directory-holder.js';
+import { openBeacon } from './beacon.js';
+import { describeSelf, isFullHolder, isHeld, nameHolder, readHolder, type Holder } from './holder.js';
 
 let directory: string;
 beforeEach(() => (directory = mkdtempSync(join(tmpdir(), 'orrery-holder-'))));

@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, join } from 'node:path';
-import { isBeaconListening } from './directory-beacon.js';
+import { isBeaconListening } from './beacon.js';
 
 /**
  * The interval between lock renewals. The lock holder renews its lock by updating the modification time of the lock

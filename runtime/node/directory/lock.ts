@@ -1,10 +1,10 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { linkSync, readFileSync, renameSync, unlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openBeacon, removeBeacon } from './directory-beacon.js';
-import { describeSelf, isFullHolder, isHeld, nameHolder, pause, readHolder, RENEWAL_MS } from './directory-holder.js';
-import { makeDirectory } from './durable-files.js';
-import { clearInterval, setInterval, wallClockMs } from './real-time.js';
+import { openBeacon, removeBeacon } from './beacon.js';
+import { describeSelf, isFullHolder, isHeld, nameHolder, pause, readHolder, RENEWAL_MS } from './holder.js';
+import { makeDirectory } from '../durable-files.js';
+import { clearInterval, setInterval, wallClockMs } from '../real-time.js';
 
 /** Starts with a dot, so that it cannot collide with a `Disk` file name. */
 const LOCK_FILE = '.lock';

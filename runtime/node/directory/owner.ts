@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFile } from './durable-files.js';
-import { NodeSetupError } from './setup-error.js';
+import { replaceFile } from '../durable-files.js';
+import { NodeSetupError } from '../setup-error.js';
 
 /** Identifies the node that owns a data directory. */
 export interface DirectoryOwner {

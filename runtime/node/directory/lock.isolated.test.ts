@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { RENEWAL_MS } from './directory-holder.js';
-import { DirectoryInUseError, lockDirectory } from './directory-lock.js';
+import { RENEWAL_MS } from './holder.js';
+import { DirectoryInUseError, lockDirectory } from './lock.js';
 
 const BUILT = new URL('../../dist/runtime/node/directory-lock.js', import.meta.url).href;
 /** A script that tries to lock a directory, prints the result, and keeps running if it got the lock. */
