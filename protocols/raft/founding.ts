@@ -2,7 +2,7 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { StorageWrite } from '../../runtime/storage/storage.js';
 import { configurationOf } from './configuration/configuration.js';
 import { DISK_CELL } from './identity/identity.js';
-import { diskOfOrigin } from './identity/origin.js';
+import { diskOfOrigin } from './identity/identity-state.js';
 import { HARD_STATE_CELL } from './log/durability.js';
 import type { AnyStateMachine } from './machine.js';
 import { RAFT_ACTOR } from './raft.js';

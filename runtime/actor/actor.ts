@@ -117,6 +117,14 @@ export interface ActorDefinition<State, M extends Message, Params> {
    * from the last `context.save`, or else from `init`.
    */
   recover?(durable: Durable, params: Params): State;
+  /** The version of the shape of the state that `context.save` stores, an integer. Default 1. */
+  readonly version?: number;
+  /**
+   * Converts a state that was saved at the earlier version `from`. It runs at every start until the actor saves again.
+   * An actor with `recover` does not use it.
+   */
+  // oxlint-disable-next-line typescript/no-explicit-any -- the function declares the old shape
+  migrate?(old: any, from: number): NoInfer<State>;
   /** The first handler that runs after every start and restart. Set timers and send initial messages here. */
   start?(context: Context<M>, state: State, params: Params): void;
   /** The message handlers, by message type. */

@@ -8,8 +8,8 @@ import type { Lsn } from './envelope.js';
 import type { Delivery, Signal } from './mailbox.js';
 import type { Observation } from './observation.js';
 import type { PendingTable } from './pending-table.js';
-import { stateFromPlain } from '../schema/state-image.js';
-import { SAVED_STATE, type Isolation } from './turn.js';
+import { restoreState, SAVED_STATE } from './saved-state.js';
+import type { Isolation } from './turn.js';
 
 export interface LifecycleHost {
   readonly cells: Map<AnyAddress, ActorCell>;
@@ -176,10 +176,10 @@ export class Lifecycle {
     const params = copyPlain(cell.params);
     this.host.cells.set(cell.address, cell);
     try {
-      const saved = durable?.cells.get(SAVED_STATE);
       if (durable !== undefined && definition.recover !== undefined)
         cell.state = definition.recover(this.own(durable), params);
-      else cell.state = saved === undefined ? definition.init(params) : stateFromPlain(saved);
+      else if (durable?.cells.has(SAVED_STATE) === true) cell.state = restoreState(definition, durable.cells);
+      else cell.state = definition.init(params);
     } catch (error) {
       return this.failed(cell, error);
     }

@@ -72,3 +72,29 @@ it('a restarted actor gets the params that it first started with', () => {
   driven.tell('n1/a', { type: 'fail' });
   expect(driven.node.stateOf('a')).toEqual({ items: [1] });
 });
+
+describe('a saved state of another version', () => {
+  const start = (fields, before) => {
+    const definition = actor(messages('test', {}), {
+      init: () => ({ names: new Set(['ann']) }),
+      start: (context, state) => context.save(state),
+      on: {},
+      ...fields,
+    });
+    const found = new Map(before === undefined ? [] : [['a', before.storage.imageOf('a')]]);
+    return new HandDrivenNode([{ name: 'a', definition, params: null }], { found, incarnations: found.size });
+  };
+  const second = { version: 2, migrate: ({ names }, from) => ({ count: names.size, from }) };
+
+  it('is migrated once', () => {
+    const first = start({});
+    expect([...first.storage.imageOf('a').cells.keys()]).toEqual(['$state']);
+    expect(start(second, start(second, first)).node.stateOf('a')).toEqual({ count: 1, from: 1 });
+  });
+
+  it('halts the node if the code is older, or has no migrate', () => {
+    const older = start({}, start(second));
+    expect([older.node.status, older.errors]).toEqual(['halted', [expect.stringContaining('upgrade the code')]]);
+    expect(start({ version: 2 }, start({})).errors).toEqual([expect.stringContaining('define a migrate')]);
+  });
+});

@@ -14,6 +14,7 @@ import {
   type Plain,
 } from '../schema/data.js';
 import type { Effect } from './effect.js';
+import { SAVED_STATE, SAVED_VERSION, versionOf } from './saved-state.js';
 import type { Lsn } from './envelope.js';
 import type { Delivery } from './mailbox.js';
 import { findUnrecordable, type Observation } from './observation.js';
@@ -305,10 +306,12 @@ export class Turn implements Context<Message>, ActorStorage {
   }
 
   save(state: unknown): void {
-    const actor = this.current().path;
+    const { path: actor, definition } = this.current();
     const { image, warning } = imageOfState(state);
     if (warning !== undefined) this[WARN]('save', `save(): ${warning}`);
     this.write({ kind: 'put', actor, cell: SAVED_STATE, value: image });
+    const version = versionOf(definition);
+    if (version > 1) this.write({ kind: 'put', actor, cell: SAVED_VERSION, value: version });
   }
   [WARN](kind: string, warning: string): void {
     const actor = this.current().path;
@@ -431,9 +434,6 @@ function assertDelay(what: string, delayMs: number): void {
   if (delayMs < 0 || !Number.isFinite(delayMs))
     throw new AssertionFailure(`${what} must be a finite, non-negative number of milliseconds, got ${delayMs}`);
 }
-
-/** `context.save` stores the actor's state under this name. */
-export const SAVED_STATE = '$state';
 
 /**
  * Reports a problem that the actor can continue with, once for each `kind` while the node runs. Unlike an observation, a

@@ -231,8 +231,9 @@ function withoutUndefined(value: unknown, ancestors: readonly unknown[]): unknow
   if (value instanceof Uint8Array) return new Uint8Array(value);
   const inside = [...ancestors, value];
   if (Array.isArray(value)) return Array.from(value, (item) => withoutUndefined(item, inside));
+  // Under jest, the JSON that `fetch` parses has the `Object.prototype` of another realm.
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return value;
+  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
   return Object.fromEntries(fields.map(([name, field]) => [name, withoutUndefined(field, inside)]));
 }

@@ -4,8 +4,7 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { recordPendingWrite } from '../log/durability.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
-import type { Identity } from './identity-state.js';
-import { originOf } from './origin.js';
+import { originOf, type Identity } from './identity-state.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
 
 /** This storage key holds the disk's id, and a flag that says whether enough peers have recorded the id. */
