@@ -9,6 +9,7 @@
 export const VERSION_11 = 11;
 /** Release 0.3.0: typed values, remote workers, durable functions, flow control and the archive. */
 export const VERSION_12 = 12;
+/** Release 0.4.0: large results, tokens for all members, capacity in bytes and retries from a failed step. */
 export const VERSION_13 = 13;
 export const NEWEST_VERSION = 13;
 
