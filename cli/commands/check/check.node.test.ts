@@ -25,13 +25,14 @@ async function check(
 
 const legal = file('legal.log', '0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read 1\n');
 const illegal = file('illegal.log', '0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read 2\n');
-/** A history that is slow to check: 24 concurrent writes, and a read of a value that was never written. */
+/** A history that is slow to check: 64 concurrent compare-and-sets, and a read of a value that was never written. */
 const hard = file(
   'hard.log',
   [
-    ...Array.from({ length: 24 }, (_, process) => `${process} :invoke :write ${process}`),
+    '99 :invoke :write 0\n99 :ok :write 0',
+    ...Array.from({ length: 64 }, (_, process) => `${process} :invoke :cas [${process >> 3} ${process & 7}]`),
     '100 :invoke :read nil\n100 :ok :read 100',
-    ...Array.from({ length: 24 }, (_, process) => `${process} :ok :write ${process}`),
+    ...Array.from({ length: 64 }, (_, process) => `${process} :ok :cas [${process >> 3} ${process & 7}]`),
   ].join('\n'),
 );
 

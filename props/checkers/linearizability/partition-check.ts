@@ -3,6 +3,7 @@ import type { Operation } from '../histories/index.js';
 import { CompiledHistory } from './compiled-history.js';
 import { counterexampleOf, counterexampleOfArgument, type Counterexample } from './counterexample.js';
 import { decideFirst, type Refutation } from './decisions/decision.js';
+import { WithFrontier } from './frontier/with-frontier.js';
 import { JustInTimeSearch } from './just-in-time-search.js';
 import { ImpureModel, type Model } from './model.js';
 import { OrderVerifier } from './order-verifier.js';
@@ -59,7 +60,14 @@ export class PartitionCheck<State> {
       this.history !== undefined && this.search !== undefined,
       'an illegal partition must have a search or a refutation',
     );
-    return counterexampleOf(this.history, this.key, this.search.deadEnd());
+    const deadEnd = this.search.deadEnd();
+    if (deadEnd.isPrefixShort !== true) return counterexampleOf(this.history, this.key, deadEnd);
+    return counterexampleOfArgument(this.model, this.key, this.operations, {
+      culprit: this.history.operationOf(deadEnd.culprit),
+      witnesses: [],
+      state: 'unknown',
+      reason: 'no order of the operations up to its completion is valid, whichever pending operations took effect',
+    });
   }
 
   private start(goesOn: () => boolean): void {
@@ -85,7 +93,8 @@ export class PartitionCheck<State> {
   private startSearch(model: Model<State>): void {
     this.stepsBefore = this.steps;
     this.history = new CompiledHistory(model, this.key, this.operations);
-    this.search = this.algorithm === 'wgl' ? new WglSearch(this.history) : new JustInTimeSearch(this.history);
+    const first = this.algorithm === 'wgl' ? new WglSearch(this.history) : new JustInTimeSearch(this.history);
+    this.search = new WithFrontier(this.history, first);
   }
 
   private continueSearch(search: Search, steps: number): void {

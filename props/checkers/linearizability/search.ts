@@ -13,6 +13,8 @@ export interface DeadEnd {
   readonly state: number;
   /** A sample of the states that are possible just before `culprit` completes. */
   readonly states: readonly number[];
+  /** True if `culprit` is proved impossible, but `prefix` ends before it. An earlier operation may be impossible too. */
+  readonly isPrefixShort?: true;
 }
 
 /** A resumable search for a linearization. */

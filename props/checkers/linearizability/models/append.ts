@@ -2,6 +2,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { decideList } from '../decisions/list-reads.js';
 import { textOf, type Model } from '../model.js';
+import { withNeedlessRule } from './needless.js';
 import { classByResult, plainKey, validateName } from './values.js';
 
 /** A persistent linked list, so that appending takes constant time. */
@@ -39,15 +40,18 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
   return {
     name: 'append',
     initial: () => new Map(),
-    step(state, operation) {
-      let after: Lists = state;
-      for (const [kind, name, value] of stepsOf(operation)) {
-        const list = after.get(String(name)) ?? first;
-        if (!READS.has(kind)) after = new Map([...after, [String(name), lists.append(list, value ?? null)]]);
-        else if (value !== undefined && !isList(list, value)) return undefined;
-      }
-      return after;
-    },
+    step: withNeedlessRule<Lists>(
+      (state, operation) => {
+        let after: Lists = state;
+        for (const [kind, name, value] of stepsOf(operation)) {
+          const list = after.get(String(name)) ?? first;
+          if (!READS.has(kind)) after = new Map([...after, [String(name), lists.append(list, value ?? null)]]);
+          else if (value !== undefined && !isList(list, value)) return undefined;
+        }
+        return after;
+      },
+      (operations) => unseenAppends(operations, stepsOf),
+    ),
     stateKey: (state) =>
       [...state]
         .map(([name, { number }]) => `${number} ${JSON.stringify(name)}`)
@@ -61,6 +65,22 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateAppend(operation),
     describeState: describeLists,
   };
+}
+
+/** If an append that no read shows took effect, its list was never read again. */
+function unseenAppends(
+  operations: readonly Operation[],
+  stepsOf: (operation: Operation) => readonly Step[],
+): (pending: Operation) => boolean {
+  const read = new Map<string, Set<string | number>>();
+  for (const [kind, name, list] of operations.flatMap(stepsOf)) {
+    const items = read.get(String(name)) ?? new Set();
+    read.set(String(name), items);
+    if (READS.has(kind)) for (const item of (list ?? []) as readonly Plain[]) items.add(plainKey(item));
+  }
+  const isSeen = ([kind, name, value]: Step): boolean =>
+    !READS.has(kind) && read.get(String(name))?.has(plainKey(value ?? null)) === true;
+  return (pending) => !stepsOf(pending).some(isSeen);
 }
 
 /** Interns lists, so that equal lists are the same object. */

@@ -1,6 +1,7 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { textOf, type Model } from '../model.js';
+import { withNeedlessRule } from './needless.js';
 import { classByResult, samePlain, plainKey, validateName } from './values.js';
 
 const FUNCTIONS = ['get', 'put', 'append', 'delete'] as const;
@@ -13,7 +14,7 @@ export function keyValue(initial: Plain = ''): Model<Plain> {
   return {
     name: 'kv',
     initial: () => initial,
-    step: (value, operation) => stepKey(initial, value, operation),
+    step: withNeedlessRule((value, operation) => stepKey(initial, value, operation), unseenAppends),
     stateKey: plainKey,
     partition: ({ key }) => key,
     classOf: classByResult,
@@ -36,6 +37,17 @@ function stepKey(initial: Plain, value: Plain, { f, argument, result }: Operatio
     default:
       return undefined;
   }
+}
+
+/** If an append that no `get` shows took effect, the value was replaced before anyone read it. */
+function unseenAppends(operations: readonly Operation[]): (pending: Operation) => boolean {
+  const reads = operations.filter(({ f }) => f === 'get');
+  return ({ f, argument, calledAt }) =>
+    f === 'append' &&
+    !reads.some(
+      ({ result, returnedAt }) =>
+        returnedAt >= calledAt && typeof result === 'string' && result.includes(String(argument)),
+    );
 }
 
 function validateKeyValueOperation({ f, key, argument }: Operation): string | undefined {

@@ -1,6 +1,7 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { textOf, type Model } from '../model.js';
+import { withNeedlessRule } from './needless.js';
 import { classByResult, plainKey, samePlain, validateName } from './values.js';
 
 type Registers = Readonly<Record<string, Plain>>;
@@ -19,7 +20,7 @@ export function multiRegister(initial: Plain = {}): Model<Registers> {
   return {
     name: 'multi-register',
     initial: () => initial as Registers,
-    step: stepTransaction,
+    step: withNeedlessRule(stepTransaction, unseenWrites),
     stateKey: plainKey,
     partition: ({ key }) => key,
     classOf: classByResult,
@@ -43,6 +44,14 @@ function stepTransaction(registers: Registers, { argument, result }: Operation):
     }
   }
   return after;
+}
+
+/** A pending transaction matters only if some transaction read one of the values that it writes. */
+function unseenWrites(operations: readonly Operation[]): (pending: Operation) => boolean {
+  const keyOf = ([, name, value]: Step): string | number => plainKey([String(name), value ?? null]);
+  const steps = operations.flatMap(({ result }) => stepsOf(result ?? []));
+  const read = new Set(steps.filter(([kind]) => !WRITES.has(kind)).map(keyOf));
+  return ({ argument }) => !stepsOf(argument).some((step) => WRITES.has(step[0]) && read.has(keyOf(step)));
 }
 
 function stepsOf(value: Plain): readonly Step[] {

@@ -1,6 +1,7 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
-import type { Operation } from '../../histories/index.js';
+import { isOpen, type Operation } from '../../histories/index.js';
 import { textOf, type Model } from '../model.js';
+import { withNeedlessRule } from './needless.js';
 import { classByResult, plainKey, samePlain, validateName } from './values.js';
 
 type Items = readonly Plain[];
@@ -13,7 +14,7 @@ export function queue(initial: Plain = []): Model<Items> {
   return {
     name: 'queue',
     initial: () => initial as Items,
-    step: stepQueue,
+    step: withNeedlessRule(stepQueue, unseenEnqueues),
     stateKey: plainKey,
     partition: ({ key }) => key,
     classOf: classByResult,
@@ -28,6 +29,17 @@ function stepQueue(items: Items, { f, argument, result }: Operation): Items | un
   const [first] = items;
   if (first === undefined) return result === undefined || result === null ? items : undefined;
   return result === undefined || samePlain(first, result) ? items.slice(1) : undefined;
+}
+
+/**
+ * If an enqueue whose value nobody received took effect, the value is still in the queue, or a dequeue with an unknown
+ * result removed it. A pending dequeue can be left out together with the enqueue, but a completed one cannot.
+ */
+function unseenEnqueues(operations: readonly Operation[]): (pending: Operation) => boolean {
+  const results = operations.filter((one) => one.f !== 'enqueue' && !isOpen(one)).map(({ result }) => result);
+  if (results.includes(undefined)) return () => false;
+  const received = new Set(results.map((result) => plainKey(result ?? null)));
+  return ({ f, argument }) => f === 'enqueue' && !received.has(plainKey(argument));
 }
 
 function validateEnqueue({ f, argument }: Operation): string | undefined {

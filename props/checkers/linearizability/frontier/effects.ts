@@ -1,0 +1,60 @@
+import { IMPOSSIBLE, type CompiledHistory } from '../compiled-history.js';
+
+/** A `read` never changes the state. An `overwrite` leads to one state from every state. An `update` may do anything. */
+export type Effect = 'read' | 'overwrite' | 'update';
+
+/**
+ * Learns the effect of each operation by watching the model, so that custom models need no hints. It starts with the
+ * strongest assumption for each operation name, and weakens it when a transition contradicts it. A search must start
+ * again when `revision` changes, and must `apply` each available operation to each state that it reaches before it
+ * concludes that no order exists.
+ */
+export class Effects<State> {
+  revision = 0;
+  /** The number of transitions tried so far. */
+  steps = 0;
+  /** Indexed by operation. Operations with the same name share an entry. */
+  private readonly assumed: readonly { effect: Effect }[];
+  private readonly overwritten: number[] = [];
+
+  constructor(private readonly history: CompiledHistory<State>) {
+    const byName = new Map<string, { effect: Effect }>();
+    const first: Effect = history.model.isRead === undefined ? 'read' : 'overwrite';
+    this.assumed = history.operations.map(({ f, result }, operation) => {
+      const isRead = history.isRead[operation] === 1;
+      // A refused operation usually changes nothing, unlike the other operations with its name.
+      const name = `${isRead} ${result === false} ${f}`;
+      if (!byName.has(name)) byName.set(name, { effect: isRead ? 'read' : first });
+      return byName.get(name)!;
+    });
+  }
+
+  of(operation: number): Effect {
+    return this.assumed[operation]!.effect;
+  }
+
+  /** Whether `of(operation)` needs testing. The model's `isRead` is trusted. */
+  isAssumed(operation: number): boolean {
+    return this.history.isRead[operation] !== 1 && this.of(operation) !== 'update';
+  }
+
+  /** The state after the operation, or IMPOSSIBLE. */
+  apply(state: number, operation: number): number {
+    this.steps++;
+    const after = this.history.next(state, operation);
+    const effect = this.of(operation);
+    if (effect === 'update') return after;
+    if (effect === 'read') {
+      if (after !== state && after !== IMPOSSIBLE)
+        this.weaken(operation, this.isAssumed(operation) ? 'overwrite' : 'update');
+    } else if (after === IMPOSSIBLE || after !== (this.overwritten[operation] ??= after)) {
+      this.weaken(operation, 'update');
+    }
+    return after;
+  }
+
+  private weaken(operation: number, effect: Effect): void {
+    this.assumed[operation]!.effect = effect;
+    this.revision++;
+  }
+}

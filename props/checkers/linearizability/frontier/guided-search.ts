@@ -1,0 +1,166 @@
+import { IMPOSSIBLE, NONE } from '../compiled-history.js';
+import { STATES_SHOWN_MAX, type DeadEnd, type SearchStatus } from '../search.js';
+import type { Moves } from './moves.js';
+import { dominates, keyOf, orderOf, type Position } from './position.js';
+
+interface Visit {
+  readonly position: Position;
+  /** How unlikely the order is. It grows with each unusual choice, and while the visit works through its own choices. */
+  cost: number;
+  /** The next index into the pending choices. NONE until the completed operations have been tried. */
+  choice: number;
+  batch: number;
+  isDominated: boolean;
+}
+
+interface LevelVisits {
+  /** The visits that have moves left, indexed by cost above that of the level's first visit. */
+  readonly waiting: (Visit[] | undefined)[];
+  readonly base: number;
+  lowest: number;
+  readonly known: Map<string, readonly Visit[]>;
+}
+
+const COST = Object.freeze({ detour: 1, pending: 2, batch: 1, similar: 6, checking: 8 });
+/** How far a visit's cost may be below that of its level's first visit and still be told apart. */
+const CHEAPER_MAX = 32;
+const BATCH_MAX = 64;
+const TRIES_PER_LEVEL = 16;
+const VISITS_MAX = 1_000_000;
+
+/**
+ * A best-first search, which finds an order quickly if most pending operations took effect soon or never. It sweeps
+ * forward through the levels, and continues the most likely order of each. When it is stuck, it sweeps again from 1, 2,
+ * 1, 4, 1, 2, 1, 8… levels back. So unlike a depth-first search, it corrects an early mistake without first trying
+ * every combination of the later choices.
+ */
+export class GuidedSearch<State> {
+  status: SearchStatus = 'searching';
+  /** The first position that reached the highest level. */
+  furthest: Position;
+  private readonly furthestStates = new Set<number>();
+  private readonly levels: (LevelVisits | undefined)[] = [];
+  private visits = 0;
+  private waiting = 0;
+  private level = 0;
+  private tries = 0;
+  private sweeps = 0;
+
+  constructor(private readonly moves: Moves<State>) {
+    this.furthest = moves.start();
+    this.add(this.furthest, 0);
+  }
+
+  /** Does a small amount of work. */
+  step(): void {
+    if (this.level > this.furthest.level) {
+      this.sweeps++;
+      this.level = Math.max(0, this.furthest.level + 1 - (this.sweeps & -this.sweeps));
+    }
+    const visit = this.takeCheapest(this.levels[this.level]);
+    const hasAdvanced = visit !== undefined && !visit.isDominated && this.continue(visit);
+    if (visit === undefined || hasAdvanced || ++this.tries >= TRIES_PER_LEVEL) {
+      this.level++;
+      this.tries = 0;
+    }
+    if (this.status !== 'searching') return;
+    if (this.waiting === 0) this.status = 'illegal';
+    else if (this.visits > VISITS_MAX) this.status = 'exhausted';
+  }
+
+  /** Replays the furthest order, which lets `Effects` notice if the order relies on a wrong assumption. */
+  replay(): readonly number[] {
+    const order = orderOf(this.furthest);
+    let state = this.moves.history.initialState;
+    for (const operation of order) if (state !== IMPOSSIBLE) state = this.moves.effects.apply(state, operation);
+    return order;
+  }
+
+  deadEnd(): DeadEnd {
+    const { level, state } = this.furthest;
+    const culprit = this.moves.returningAt(level);
+    return { culprit, prefix: orderOf(this.furthest), state, states: [...this.furthestStates] };
+  }
+
+  /** Tries the next few moves of a visit. Returns true if one of them reached a new position at a higher level. */
+  private continue(visit: Visit): boolean {
+    const { moves } = this;
+    const { position } = visit;
+    let hasAdvanced = false;
+    const reach = (next: Position, isDetour: boolean): void => {
+      const isNew = this.add(next, visit.cost + (isDetour ? COST.detour : 0));
+      hasAdvanced ||= isNew && next.level > position.level;
+    };
+    const choices = moves.choicesAt(position);
+    if (visit.choice >= choices.length) {
+      moves.checkPending(position.state);
+      return false;
+    }
+    if (visit.choice === NONE) {
+      moves.byCompleted(position, reach);
+      visit.choice = 0;
+      visit.cost += COST.pending;
+    } else {
+      for (let left = visit.batch; left > 0 && visit.choice < choices.length; visit.choice++) {
+        if (moves.byPending(position, choices[visit.choice]!, reach)) left--;
+      }
+      visit.batch = Math.min(BATCH_MAX, 2 * visit.batch);
+      visit.cost += COST.batch;
+    }
+    if (visit.choice >= choices.length) visit.cost += COST.checking;
+    this.enqueue(visit);
+    return hasAdvanced;
+  }
+
+  private add(position: Position, given: number): boolean {
+    this.noteProgress(position);
+    if (this.status === 'legal') return true;
+    const { known } = (this.levels[position.level] ??= {
+      waiting: [],
+      base: given - CHEAPER_MAX,
+      lowest: 0,
+      known: new Map<string, readonly Visit[]>(),
+    });
+    const key = keyOf(position);
+    const similar = known.get(key) ?? [];
+    this.moves.effects.steps += similar.length >> 3;
+    if (similar.some((other) => dominates(other.position, position))) return false;
+    for (const other of similar) other.isDominated = dominates(position, other.position);
+    const kept = similar.filter(({ isDominated }) => !isDominated);
+    // A position that differs from a known one only in its pending operations rarely gets further.
+    const cost = kept.length === similar.length && kept.length > 0 ? given + COST.similar : given;
+    const visit: Visit = { position, cost, choice: NONE, batch: 1, isDominated: false };
+    known.set(key, [...kept, visit]);
+    this.visits++;
+    this.enqueue(visit);
+    return true;
+  }
+
+  private noteProgress(position: Position): void {
+    if (position.level > this.furthest.level) {
+      this.furthest = position;
+      this.furthestStates.clear();
+    }
+    if (position.level === this.moves.history.completedCount) this.status = 'legal';
+    const isShown = position.level === this.furthest.level && position.resumes === NONE;
+    if (isShown && this.furthestStates.size < STATES_SHOWN_MAX) this.furthestStates.add(position.state);
+  }
+
+  private enqueue(visit: Visit): void {
+    const level = this.levels[visit.position.level]!;
+    const index = Math.max(0, visit.cost - level.base);
+    (level.waiting[index] ??= []).push(visit);
+    level.lowest = Math.min(level.lowest, index);
+    this.waiting++;
+  }
+
+  private takeCheapest(level: LevelVisits | undefined): Visit | undefined {
+    for (; level !== undefined && level.lowest < level.waiting.length; level.lowest++) {
+      const visit = level.waiting[level.lowest]?.pop();
+      if (visit === undefined) continue;
+      this.waiting--;
+      return visit;
+    }
+    return undefined;
+  }
+}

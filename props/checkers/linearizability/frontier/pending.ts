@@ -1,0 +1,69 @@
+import type { Plain } from '../../../../runtime/schema/data.js';
+import { NONE, type CompiledHistory } from '../compiled-history.js';
+import { needlessAmong } from '../models/needless.js';
+
+/** Pending operations that are interchangeable. */
+export interface Twins {
+  /** The first to be invoked. */
+  readonly first: number;
+  /** One bit for each of them, as in `Timeline.pendingAt`. */
+  readonly members: bigint;
+}
+
+const CACHED_MAX = 4_000_000;
+
+/** The operations with an unknown outcome that a search may have to linearize. */
+export class Pending<State> {
+  readonly all: readonly Twins[];
+  /** Indexed by operation. Undefined if the operation is completed or cannot matter. */
+  private readonly twinsOf: ({ first: number; members: bigint } | undefined)[] = [];
+  private readonly seen = new Set<Twins>();
+  private readonly choices = new Map<number, readonly Twins[]>();
+  private cached = 0;
+
+  constructor(private readonly history: CompiledHistory<State>) {
+    const { operations, completedCount, twinBefore, isRead, model } = history;
+    const isNeedless = needlessAmong(model, operations);
+    const results = new Set<Plain>();
+    for (const { result, argument } of operations.slice(0, completedCount)) {
+      if (result === undefined) continue;
+      for (const value of scalarsOf([result, Array.isArray(argument) ? argument : null])) results.add(value);
+    }
+    const texts = [...results].filter((value) => typeof value === 'string');
+    const isSeen = (value: Plain): boolean =>
+      value === null || results.has(value) || (typeof value === 'string' && texts.some((text) => text.includes(value)));
+    for (let operation = completedCount; operation < operations.length; operation++) {
+      if (isRead[operation] === 1 || isNeedless(history.operationOf(operation))) continue;
+      const before = twinBefore[operation] ?? NONE;
+      const twins = this.twinsOf[before] ?? { first: operation, members: 0n };
+      twins.members |= 1n << BigInt(operation - completedCount);
+      this.twinsOf[operation] = twins;
+      const values = scalarsOf(history.operationOf(operation).argument);
+      if (!this.seen.has(twins) && values.every(isSeen)) this.seen.add(twins);
+    }
+    this.all = [...new Set(this.twinsOf)].filter((twins) => twins !== undefined);
+  }
+
+  /**
+   * The operations below `pendingEnd`, with those first that most likely took effect. An operation is likely if a
+   * completed operation mentions its argument, and if it is recent.
+   */
+  choicesBelow(pendingEnd: number): readonly Twins[] {
+    const known = this.choices.get(pendingEnd);
+    if (known !== undefined) return known;
+    const invoked = this.twinsOf.slice(this.history.completedCount, pendingEnd).reverse();
+    const recent = [...new Set(invoked)].filter((twins) => twins !== undefined);
+    const choices = [...recent.filter((one) => this.seen.has(one)), ...recent.filter((one) => !this.seen.has(one))];
+    this.cached += choices.length;
+    if (this.cached > CACHED_MAX) {
+      this.choices.clear();
+      this.cached = 0;
+    }
+    this.choices.set(pendingEnd, choices);
+    return choices;
+  }
+}
+
+function scalarsOf(value: Plain): readonly Plain[] {
+  return typeof value === 'object' && value !== null ? (Object.values(value) as Plain[]).flatMap(scalarsOf) : [value];
+}

@@ -1,0 +1,87 @@
+import { NONE } from '../compiled-history.js';
+import type { Moves } from './moves.js';
+import { dominates, keyOf, type Position } from './position.js';
+
+interface Visit {
+  readonly position: Position;
+  /** The next index into the pending choices. NONE until the completed operations have been tried. */
+  choice: number;
+  isDominated: boolean;
+}
+
+interface LevelVisits {
+  readonly queue: Visit[];
+  readonly known: Map<string, readonly Visit[]>;
+}
+
+const VISITS_MAX = 500_000;
+
+/**
+ * Proves that a history is illegal without trying every subset of its pending operations. It goes level by level, and
+ * merges positions that differ only in the pending operations that they have used. The merged position counts an
+ * operation as used only if both did. That allows more orders than the history does, so getting stuck proves a
+ * violation, and reaching the end proves nothing.
+ */
+export class RelaxedSearch<State> {
+  status: 'searching' | 'stuck' | 'inconclusive' = 'searching';
+  /** If the search is stuck, no order gets past this level. */
+  level: number;
+  private readonly levels = new Map<number, LevelVisits>();
+  private next = 0;
+
+  constructor(private readonly moves: Moves<State>) {
+    const start = moves.start();
+    this.level = start.level;
+    this.add(start);
+  }
+
+  /** Does a small amount of work. */
+  step(): void {
+    const visit = this.levels.get(this.level)?.queue[this.next];
+    if (visit === undefined) return this.leaveLevel();
+    const { moves } = this;
+    const { position, choice, isDominated } = visit;
+    const twins = moves.choicesAt(position)[choice];
+    visit.choice++;
+    if (isDominated) this.next++;
+    else if (choice === NONE) moves.byCompleted(position, (next) => this.add(next));
+    else if (twins !== undefined) moves.byPending(position, twins, (next) => this.add(next));
+    else {
+      moves.checkPending(position.state);
+      this.next++;
+    }
+  }
+
+  private leaveLevel(): void {
+    this.levels.delete(this.level);
+    this.next = 0;
+    if (this.levels.size === 0) this.status = 'stuck';
+    else this.level = Math.min(...this.levels.keys());
+  }
+
+  private add(given: Position): void {
+    const level = this.levels.get(given.level) ?? { queue: [], known: new Map<string, readonly Visit[]>() };
+    this.levels.set(given.level, level);
+    if (given.level === this.moves.history.completedCount || level.queue.length > VISITS_MAX) {
+      this.status = 'inconclusive';
+      return;
+    }
+    const key = keyOf(given);
+    const similar = level.known.get(key) ?? [];
+    this.moves.effects.steps += similar.length >> 3;
+    if (similar.some((other) => dominates(other.position, given))) return;
+    const { used, usedCount } =
+      similar.find(({ position }) => position.reads === given.reads && position.horizon === given.horizon)?.position ??
+      given;
+    const position: Position = {
+      ...given,
+      used: used & given.used,
+      usedCount: Math.min(usedCount, given.usedCount),
+      chosen: undefined,
+    };
+    for (const other of similar) other.isDominated = dominates(position, other.position);
+    const visit: Visit = { position, choice: NONE, isDominated: false };
+    level.known.set(key, [...similar.filter(({ isDominated }) => !isDominated), visit]);
+    level.queue.push(visit);
+  }
+}

@@ -1,0 +1,61 @@
+import type { CompiledHistory } from '../compiled-history.js';
+
+/** The moment just before one operation completes. Level n comes after n completions. */
+export interface Level {
+  /** The operation that completes next. */
+  readonly returning: number;
+  /** The operations that are in flight and will complete, in invocation order. */
+  readonly inFlight: readonly number[];
+  /** The completed operations with a lower number have been invoked. */
+  readonly completedEnd: number;
+  /** The pending operations with a lower number have been invoked. */
+  readonly pendingEnd: number;
+}
+
+/** Divides a history into levels, and gives each operation a bit for use in sets. */
+export class Timeline<State> {
+  private readonly levels: Level[] = [];
+  /** A completed operation's bit is used again after its completion, which keeps sets of such operations short. */
+  private readonly bits: bigint[] = [];
+  private readonly freeBits: bigint[] = [];
+  private nextBit = 1n;
+  private inFlight: readonly number[] = [];
+  private event = 0;
+  private completedEnd = 0;
+  private pendingEnd: number;
+
+  constructor(private readonly history: CompiledHistory<State>) {
+    this.pendingEnd = history.completedCount;
+  }
+
+  /** Levels are built on demand, because a search may never reach the later ones. */
+  at(level: number): Level {
+    const { events } = this.history;
+    while (this.levels.length <= level && this.event < events.length) this.pass(events[this.event++]!);
+    return this.levels[level]!;
+  }
+
+  /** The bit of a completed operation that is in flight at a level which has been built. */
+  bitOf(operation: number): bigint {
+    return this.bits[operation]!;
+  }
+
+  /** The set of the pending operations that have been invoked at a level, with one bit each in invocation order. */
+  pendingAt(level: number): bigint {
+    return level < 0 ? 0n : (1n << BigInt(this.at(level).pendingEnd - this.history.completedCount)) - 1n;
+  }
+
+  private pass(event: number): void {
+    if (event < 0) {
+      const { inFlight, completedEnd, pendingEnd } = this;
+      this.levels.push({ returning: ~event, inFlight, completedEnd, pendingEnd });
+      this.inFlight = inFlight.filter((operation) => operation !== ~event);
+      this.freeBits.push(this.bitOf(~event));
+    } else if (this.history.isOpen(event)) this.pendingEnd = event + 1;
+    else {
+      this.bits[event] = this.freeBits.pop() ?? (this.nextBit <<= 1n);
+      this.inFlight = [...this.inFlight, event];
+      this.completedEnd = event + 1;
+    }
+  }
+}
