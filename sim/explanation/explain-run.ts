@@ -6,6 +6,7 @@ import { ArrivalLog } from './capture/arrival-log.js';
 import { DetailCapture } from './capture/detail-capture.js';
 import { DiskLog } from './capture/disk-log.js';
 import { findEvidence, NO_EVIDENCE } from './story/evidence.js';
+import { operationEventsOf, withEvents } from './story/operation-events.js';
 import { Failure } from './story/failure.js';
 import { findHeldAtEnd } from './state/held-at-end.js';
 import type { ExecuteRun } from './what-if/no-return.js';
@@ -45,6 +46,7 @@ const QUERIES_PER_TURN = 30;
  * 5. Record the details of the handlers that made these writes.
  *
  * A run with processes is repeated once more, to record their source lines, traffic and files.
+ * So is a run that is not linearizable, to follow the writes that contradict the failing operation.
  * If a later pass is aborted, the result has fewer details. Returns undefined if the run has no violation.
  * @param inTime Calls a function that re-evaluates the property. Returns undefined if that function times out.
  */
@@ -78,7 +80,12 @@ export function explainRun(
   // the final states for the ids and words in the violation's message.
   const guessed = failure.isAtEnd && suspects.length === 0 ? findHeldAtEnd(failure, capture.lastStates) : [];
   const held = [...suspects, ...guessed];
-  const chosen = eventsOf(failure, disks);
+  const ofOperations = operationEventsOf(
+    failure,
+    evidence.operations,
+    (steps) => watch(new TurnCapture(steps))?.states,
+  );
+  const chosen = withEvents(eventsOf(failure, disks), ofOperations);
   const turns = addDetails(failure, chosen.filter(isOfActor), guessed.map(queryAtEnd), watch).map((event) => ({
     ...event,
     sentToDownNodes: arrivals.sentToDownNodes(event.turn, failure.trace),

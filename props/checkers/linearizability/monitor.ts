@@ -1,9 +1,12 @@
+import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Monitor } from '../../../sim/properties/property.js';
-import { pairEvents, type HistoryEvent, type Operation } from '../histories/index.js';
+import type { CulpritWithOperations } from '../../../sim/properties/related-operations.js';
+import { isOpen, pairEvents, type HistoryEvent, type Operation } from '../histories/index.js';
 import { checkLinearizable } from './check-history.js';
 import { describeConflict, type Counterexample } from './counterexample.js';
 import { describeOperation, type Model } from './model.js';
+import { relatedOperations } from './related-operations.js';
 
 /**
  * An invocation or completion observed by a client in a simulated run. Give each operation its own process if a client
@@ -28,7 +31,7 @@ export function linearizableHistory<State>(
   const events: HistoryEvent[] = [];
   /** The point in the simulation at which each event was observed, in the same order as `events`. */
   const places: Place[] = [];
-  let culprit: Place | undefined;
+  let culprit: CulpritWithOperations | undefined;
   return {
     observe(record) {
       const observed = eventOf(record);
@@ -45,9 +48,22 @@ export function linearizableHistory<State>(
       if (counterexample === undefined) {
         return `Linearizability is undecided after ${steps} search steps. Give the run fewer concurrent operations.`;
       }
-      const { process, line } = counterexample.culprit;
-      const response = events.findIndex((event, index) => index >= line && event.process === process);
-      culprit = places[response] ?? places[line - 1];
+      // An operation's times are the 1-based positions of its events.
+      const stepAt = (time: number): StepAddress => `${places[time - 1]!.node}:${places[time - 1]!.step}`;
+      culprit = {
+        ...places[
+          (isOpen(counterexample.culprit) ? counterexample.culprit.calledAt : counterexample.culprit.returnedAt) - 1
+        ]!,
+        operations: relatedOperations(model, counterexample).map(([operation, role]) => ({
+          role,
+          description: describeOperation(
+            role === 'witness' ? operation : { ...operation, result: undefined, returnedAt: 0 },
+          ),
+          argument: operation.argument,
+          invoked: stepAt(operation.calledAt),
+          completed: isOpen(operation) ? undefined : stepAt(operation.returnedAt),
+        })),
+      };
       return explain(counterexample, places);
     },
     culprit: () => culprit,

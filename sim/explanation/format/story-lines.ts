@@ -64,11 +64,12 @@ export function endLines(story: Story): readonly string[] {
 }
 
 function describeNodeEvent(
-  { node, observation, disk = [], unsynced = [] }: NodeEvent,
+  { node, observation, disk = [], unsynced = [], note }: NodeEvent,
   writer: TurnWriter,
 ): readonly string[] {
   return [
     observation.type === RECOVERING ? `${node} recovers` : `${node} observes ${writer.contents(observation)}`,
+    ...(note === undefined ? [] : [`note: ${note}`]),
     ...(disk.length === 0 ? [] : [`disk operations before this: ${describeOperations(disk)}`]),
     ...(unsynced.length === 0 ? [] : [`not yet synced: ${describeOperations(unsynced)}`]),
   ];

@@ -50,7 +50,7 @@ export function storyRows(
     const column = sideColumn?.of(event, story.events[index + 1]) ?? '';
     const isWhole = event.kind === 'node' || (event.kind === 'turn' && (event.isViolation || event.isKey === true));
     const shown = isBrief
-      ? [cut(event.kind === 'turn' ? writer.headline(event) : lines[0]!, room - 1)]
+      ? [cut(event.kind === 'turn' ? writer.headline(event) : withNote(lines[0]!, event), room - 1)]
       : lines.flatMap((line) => (isWhole ? inRows(line, room) : [cut(line, room - 1)]));
     return rowsOf(kind, placeOf(atMs, step.padEnd(stepWidth), column.padEnd(sideColumnWidth)), shown);
   });
@@ -82,6 +82,10 @@ export function conflictRows({ conflict }: Story, { width = WIDTH }: StoryTextOp
 /** The header row. */
 export function storyHead(story: Story, { sideColumn }: StoryTextOptions = {}): string {
   return `${placeOf('ms', 'step'.padEnd(stepWidthOf(story)), sideColumn === undefined ? '' : `${sideColumn.head}  `)}  what led to it`;
+}
+
+function withNote(line: string, event: StoryEvent): string {
+  return event.kind === 'node' && event.note !== undefined ? `${line}; ${event.note}` : line;
 }
 
 function stepWidthOf({ events }: Story): number {

@@ -67,6 +67,7 @@ export class TurnWriter {
     ];
     return [
       `${actorAddressOf(turn)} ${this.handled(event, room)}`,
+      ...(event.note === undefined ? [] : [`note: ${event.note}`]),
       ...this.observations(event, room),
       ...parts.filter(([, text]) => text !== '').map((part) => part.join(' ')),
       ...(turn.isDone ? [] : ['throws']),
@@ -78,6 +79,7 @@ export class TurnWriter {
     const room = roomOf(event);
     const observed = this.observations(event, room).join('; ');
     if (event.process !== undefined) return [stepSummary(event.process), ...this.observations(event, room)].join('; ');
+    if (event.note !== undefined) return event.note;
     return `${actorAddressOf(event.turn)} ${observed === '' ? this.handled(event, room) : observed}`;
   }
 

@@ -1,7 +1,8 @@
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import { partsToTry } from '../../minimise/delta-debugging.js';
 import { Judge } from '../../properties/judge.js';
-import type { EndOfRun, Violation } from '../../properties/property.js';
+import type { EndOfRun, Monitor, Violation } from '../../properties/property.js';
+import type { CulpritWithOperations, RelatedOperation } from '../../properties/related-operations.js';
 import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { traceEndReads, type ActorReads } from '../state/end-reads.js';
@@ -15,9 +16,11 @@ export interface Evidence {
    * run.
    */
   readonly read: readonly ActorReads[];
+  /** For a violation of linearizability, the failing operation and the operations that contradict it. */
+  readonly operations: readonly RelatedOperation[];
 }
 
-export const NO_EVIDENCE: Evidence = Object.freeze({ needed: new Set<Observation>(), read: [] });
+export const NO_EVIDENCE: Evidence = Object.freeze({ needed: new Set<Observation>(), read: [], operations: [] });
 
 const TRIALS_MAX = 500;
 /** The maximum total number of observations that are fed to the property during the search. */
@@ -40,8 +43,10 @@ export function findEvidence(
   if (monitor === undefined) return NO_EVIDENCE;
   const records = (result.trace ?? []).flatMap((one) => (one.kind === 'observation' ? [one.record] : []));
   const end = foundAtEnd === undefined ? undefined : endOfRun;
+  let latest: Monitor | undefined;
+  const remembering: typeof monitor = (setup, shared) => (latest = monitor(setup, shared));
   const failsWith = (kept: readonly ObservedRecord[], given = end): boolean => {
-    const checker = new Judge({ properties: { always: { [property]: monitor } } }, result.setup);
+    const checker = new Judge({ properties: { always: { [property]: remembering } } }, result.setup);
     for (const record of kept) checker.observe(record);
     if (given !== undefined) checker.end(given, step);
     // Compare only the start of the message. For a run that stalled, the simulator appends "; stalled: …" to the
@@ -49,8 +54,15 @@ export function findEvidence(
     return checker.violations.some((one) => one.step === step && `${message};`.startsWith(`${one.message};`));
   };
   const read = end === undefined ? [] : traceEndReads(end, (traced) => failsWith(records, traced));
-  const needed = failsWith(records) ? fewest(records, failsWith) : [];
-  return { needed: new Set(needed.length > NEEDED_MAX ? [] : needed.map(({ observation }) => observation)), read };
+  const fails = failsWith(records);
+  const culprit: CulpritWithOperations | undefined =
+    fails && foundAtEnd === 'culprit' ? latest?.culprit?.() : undefined;
+  const needed = fails ? fewest(records, failsWith) : [];
+  return {
+    needed: new Set(needed.length > NEEDED_MAX ? [] : needed.map(({ observation }) => observation)),
+    read,
+    operations: culprit?.operations ?? [],
+  };
 }
 
 function fewest<T>(items: readonly T[], failsWith: (kept: readonly T[]) => boolean): readonly T[] {

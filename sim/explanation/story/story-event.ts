@@ -76,6 +76,8 @@ export interface TurnEvent {
   readonly sinceLastIncarnation?: readonly StateChange[];
   /** For a liveness violation: how often the actor handled a similar input near the end of the run. */
   readonly repeats?: number;
+  /** For a violation of linearizability: what this event means for one of the operations involved. */
+  readonly note?: string;
   /** Set if the actor is a process. The details that only actors have are then absent. */
   readonly process?: ProcessDetails;
 }
@@ -125,6 +127,8 @@ export interface NodeEvent {
   readonly disk?: readonly DiskOperation[];
   /** If the failure involves storage and this event is a crash: the changes that had not been synced. */
   readonly unsynced?: readonly DiskOperation[];
+  /** For a violation of linearizability: the write that this crash lost. */
+  readonly note?: string;
 }
 
 export interface FaultEvent {

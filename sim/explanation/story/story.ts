@@ -1,4 +1,5 @@
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
+import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { chooseTurns } from './choose-turns.js';
 import type { DiskLog } from '../capture/disk-log.js';
 import type { Failure } from './failure.js';
@@ -95,17 +96,22 @@ function nearest<E extends StoryEvent>(events: readonly E[], atUs: number, count
  * Finds the dropped message that is most likely to matter. Dropped messages are grouped by sender, receiver, type and
  * fault, and the smallest group wins. A message that was dropped many times is probably one that the protocol resends
  * anyway, such as a heartbeat.
+ * @param isSender Selects the messages by the step that sent them. Default: those to or from the failure's nodes.
  */
-function lossesOf({ trace, turns, untilUs, nodes, processNodes }: Failure): readonly LossEvent[] {
+export function lossesOf(
+  { trace, turns, untilUs, nodes, processNodes }: Failure,
+  isSender?: (step: StepAddress) => boolean,
+): readonly LossEvent[] {
   const losses = new Map<string, LossEvent>();
   for (const record of trace) {
     if (record.kind !== 'lost' || record.atUs > untilUs) continue;
     const { atUs, from, to, type, by, causeStep } = record;
-    if (nodes.size > 0 && !nodes.has(nodeOf(from)) && !nodes.has(nodeOf(to))) continue;
+    const step = `${nodeOf(from)}:${causeStep}`;
+    const isInvolved = nodes.size === 0 || nodes.has(nodeOf(from)) || nodes.has(nodeOf(to));
+    if (!(isSender?.(step) ?? isInvolved)) continue;
     const isTcp = isBetweenProcesses(record, processNodes);
     const key = `${from} ${to} ${isTcp ? '' : type} ${by}`;
     const known = losses.get(key);
-    const step = `${nodeOf(from)}:${causeStep}`;
     const message = turns.get(step)?.sent.find((sent) => sent.to === to && sent.message.type === type)?.message;
     const first = known ?? { kind: 'loss', atUs, step, from, to, type, by, count: 0, message, ...(isTcp && { isTcp }) };
     losses.set(key, { ...first, count: first.count + 1 });
