@@ -14,7 +14,10 @@ export function relatedOperations<State>(model: Model<State>, counterexample: Co
     operation,
     model.isRead?.(operation) === true ? 'witness' : 'write',
   ];
-  const others = isArgued ? prefix.slice(-WITNESSES_MAX).map(roleOf) : aroundConflict(counterexample);
+  // A proof about a sum names no single write. The latest acknowledged writes are then the most likely to be lost.
+  const isEarlierWrite = (one: Operation): boolean => one.returnedAt < culprit.calledAt && roleOf(one)[1] === 'write';
+  const witnesses = prefix.length > 0 ? prefix : counterexample.operations.filter(isEarlierWrite);
+  const others = isArgued ? witnesses.slice(-WITNESSES_MAX).toReversed().map(roleOf) : aroundConflict(counterexample);
   return [[culprit, 'failing'], ...others];
 }
 

@@ -48,6 +48,8 @@ export function operationEventsOf(
 ): readonly StoryEvent[] {
   const trails = operations.map((operation) => trailOf(failure, operation));
   const writes = trails.filter(({ operation }) => operation.role === 'write');
+  const failing = trails.filter(({ operation }) => operation.role === 'failing');
+  const servers = new Set(failing.flatMap(({ turns }) => turns.map(actorAddressOf)));
   const changes = changesOf(
     failure,
     writes.flatMap(({ turns }) => turns),
@@ -55,10 +57,8 @@ export function operationEventsOf(
   );
   return [
     ...operations.flatMap((operation) => endsOf(failure, operation)),
-    ...writes.flatMap((trail, index) => fateOf(failure, trail, changes, index === 0)),
-    ...trails
-      .filter(({ operation }) => operation.role === 'failing')
-      .flatMap((own) => respondersOf(failure, own, writes[0], changes)),
+    ...writes.flatMap((trail, index) => fateOf(failure, trail, changes, servers, index === 0)),
+    ...failing.flatMap((own) => respondersOf(failure, own, writes[0], changes)),
   ];
 }
 
@@ -150,12 +150,25 @@ function restartsOf({ trace, past }: Failure, reached: readonly Turn[]): readonl
   return restarts;
 }
 
-/** @param isMain The write is the one that the violation names. Other writes are shown in less detail. */
-function fateOf(failure: Failure, trail: Trail, changes: Changes, isMain: boolean): readonly StoryEvent[] {
+/**
+ * @param servers The actors that handled the failing operation. Their changes are shown first.
+ * @param isMain The write is the one that the violation names. Other writes are shown in less detail.
+ */
+function fateOf(
+  failure: Failure,
+  trail: Trail,
+  changes: Changes,
+  servers: ReadonlySet<string>,
+  isMain: boolean,
+): readonly StoryEvent[] {
   const { description } = trail.operation;
   const events = holdersOf(trail, changes)
-    .map((turn) => ({ turn, losses: lossByCrash(description, turn, changes) }))
-    .sort((a, b) => b.losses.length - a.losses.length)
+    .map((turn) => ({
+      turn,
+      losses: lossByCrash(description, turn, changes),
+      isServer: servers.has(actorAddressOf(turn)),
+    }))
+    .sort((a, b) => b.losses.length - a.losses.length || Number(b.isServer) - Number(a.isServer))
     .filter(({ losses }, index) => index < (isMain || losses.length > 0 ? HOLDERS_MAX : 1))
     .flatMap(({ turn, losses }) => [
       noted(failure, turn, `${description} changes the state of ${actorAddressOf(turn)}`),
