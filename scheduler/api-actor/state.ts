@@ -1,5 +1,5 @@
 import type { Context } from '../../runtime/actor/context.js';
-import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
+import { combineMessages, messages, t, type MessageOf, type MessageSet } from '../../runtime/schema/schema.js';
 import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
 import { storeTimers, type StoreClient, type Transaction } from '../../protocols/recipes/client/client.js';
 import { timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
@@ -12,7 +12,17 @@ import { batchRequests } from '../requests/batch.js';
 
 const apiTimers = messages('scheduler', { 'ask-for-slots': {}, 'check-space': {}, 'read-back': { written: t.plain } });
 
-export const apiMessages = combineMessages(
+// Named set by set, because the inferred type would repeat every field in the package's declarations.
+export type ApiMessage = MessageOf<
+  | typeof schedulerRequests
+  | typeof batchRequests
+  | typeof slotAnswers
+  | typeof apiTimers
+  | typeof timeUpdates
+  | typeof storeTimers
+  | typeof coordinatorAnswers
+>;
+export const apiMessages: MessageSet<ApiMessage> = combineMessages(
   'scheduler',
   schedulerRequests,
   batchRequests,
@@ -22,7 +32,6 @@ export const apiMessages = combineMessages(
   storeTimers,
   coordinatorAnswers,
 );
-export type ApiMessage = MessageOf<typeof apiMessages>;
 export type ApiContext = Context<ApiMessage>;
 
 /** A submission to a namespace, with the transaction that would create its run. */

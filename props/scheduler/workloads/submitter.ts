@@ -30,7 +30,7 @@ const submitterRequests = messages('submitter', {
   'try-again': { submissionId: t.string },
 });
 const understood = combineMessages('submitter', submitterRequests, schedulerAnswers);
-export type SubmitterMessage = MessageOf<typeof understood>;
+export type SubmitterMessage = MessageOf<typeof submitterRequests | typeof schedulerAnswers>;
 type SubmitterContext = Context<SubmitterMessage>;
 
 export interface SubmitterParameters {
